@@ -16,30 +16,30 @@ namespace ostraka::backup {
 namespace {
 
 // Moments that are fixed for one point: keyspaces may come and go meanwhile.
-constexpr int kMomentsTriedMax = 5;
+constexpr int kTimestampAttemptsMax = 5;
 constexpr std::int64_t kRenewalsInLease = 10;
-constexpr codec::Moment kAllThatIsKept = 1;
+constexpr codec::Timestamp kFullRetention = 1;
 
-bool is_moment_lost(const base::Error& error) {
+bool is_timestamp_lost(const base::Error& error) {
   return error.code == base::ErrorCode::past_is_gone || error.code == base::ErrorCode::not_found;
 }
 
 // The others lie behind them.
-std::span<const Part> with_moments(std::span<const Part> parts) {
+std::span<const Part> with_timestamps(std::span<const Part> parts) {
   return {parts.begin(), std::ranges::find_if(parts, is_leaderless, &Part::keyspace)};
 }
 
 std::vector<Hold> holds_of(std::span<const Part> parts) {
   std::vector<Hold> holds;
-  for (const Part& part : with_moments(parts)) {
+  for (const Part& part : with_timestamps(parts)) {
     holds.push_back({part.keyspace.id, part.since});
   }
   return holds;
 }
 
-class Creation {
+class BackupRun {
  public:
-  Creation(port::FileSystem& files, Source& source, Watcher& watcher, const CreateOptions& options)
+  BackupRun(port::FileSystem& files, Source& source, Watcher& watcher, const CreateOptions& options)
       : files_(files), source_(source), watcher_(watcher), options_(options) {}
 
   base::Result<Manifest> run() {
@@ -51,9 +51,9 @@ class Creation {
                         "counts as a different cluster): use a separate directory");
     }
     OSTRAKA_TRY(choose_base());
-    base::Status done = folder_.begun.has_value() ? go_on() : begin();
-    for (int tried = 1; !done.has_value() && is_moment_lost(done.error()); ++tried) {
-      if (tried == kMomentsTriedMax) {
+    base::Status done = folder_.begun.has_value() ? proceed() : begin();
+    for (int tried = 1; !done.has_value() && is_timestamp_lost(done.error()); ++tried) {
+      if (tried == kTimestampAttemptsMax) {
         return std::unexpected(done.error());
       }
       watcher_.tell(fmt::format("restarting the backup: {}", done.error().context));
@@ -61,7 +61,7 @@ class Creation {
       done = begin();
     }
     OSTRAKA_TRY(done);
-    source_.let_go(point_.moment, holds_of(point_.parts));
+    source_.let_go(point_.timestamp, holds_of(point_.parts));
     return std::move(point_);
   }
 
@@ -84,11 +84,11 @@ class Creation {
     return {.cluster = cluster_,
             .number = folder_.begun.value_or(folder_.latest() + 1),
             .base = chain_.empty() ? 0 : chain_.front().number,
-            .base_moment = chain_.empty() ? 0 : chain_.front().moment,
+            .base_timestamp = chain_.empty() ? 0 : chain_.front().timestamp,
             .unfinished = Place()};
   }
 
-  base::Status go_on() {
+  base::Status proceed() {
     const Manifest wanted = empty_point();
     const auto lost = [&wanted](const char* why) {
       return base::fail(base::ErrorCode::past_is_gone,
@@ -98,7 +98,7 @@ class Creation {
       return lost("before it saved any data");
     }
     point_ = *folder_.unfinished;
-    if (point_.cluster != cluster_ || point_.base_moment != wanted.base_moment) {
+    if (point_.cluster != cluster_ || point_.base_timestamp != wanted.base_timestamp) {
       return lost("with a different base or cluster");
     }
     // History may reach further, but nobody expects a backup of last week from today's command.
@@ -107,21 +107,22 @@ class Creation {
     }
     OSTRAKA_TRY(renew());
     watcher_.tell(fmt::format("resuming point {} at {} after {} files", point_.number,
-                              text_of_moment(point_.moment), listed_files().size()));
+                              format_timestamp(point_.timestamp), listed_files().size()));
     return fill();
   }
 
   // The home shard, and the keyspaces that clients use; 0: now.
-  base::Result<std::vector<Part>> parts_at(codec::Moment moment, std::uint64_t home_history_ms) {
+  base::Result<std::vector<Part>> parts_at(codec::Timestamp timestamp,
+                                           std::uint64_t meta_shard_history_ms) {
     std::vector<Part> parts(1);
-    parts.front().keyspace.id = kHome;
-    parts.front().keyspace.history_ms = home_history_ms;
-    OSTRAKA_ASSIGN(auto keyspaces, source_.keyspaces(moment));
+    parts.front().keyspace.id = kMetaShardPart;
+    parts.front().keyspace.history_ms = meta_shard_history_ms;
+    OSTRAKA_ASSIGN(auto keyspaces, source_.keyspaces(timestamp));
     std::ranges::sort(keyspaces, {}, [](const model::KeyspaceRecord& each) {
       return std::pair(is_leaderless(each), each.id);
     });
     for (model::KeyspaceRecord& keyspace : keyspaces) {
-      if (has_the_keys(keyspace)) {
+      if (is_serving_keys(keyspace)) {
         parts.push_back({.keyspace = std::move(keyspace)});
       }
     }
@@ -132,18 +133,18 @@ class Creation {
     point_ = empty_point();
     const Manifest* const before =
         folder_.points.empty() ? nullptr : &folder_.points.rbegin()->second;
-    const codec::Moment from = before == nullptr ? kAllThatIsKept : before->moment;
-    OSTRAKA_ASSIGN(const std::uint64_t history_ms, source_.home_history_ms());
+    const codec::Timestamp from = before == nullptr ? kFullRetention : before->timestamp;
+    OSTRAKA_ASSIGN(const std::uint64_t history_ms, source_.meta_shard_history_ms());
     OSTRAKA_ASSIGN(const std::vector<Part> listed, parts_at(0, history_ms));
     std::vector<Hold> holds;
     holds.reserve(listed.size());
-    for (const Part& part : with_moments(listed)) {
+    for (const Part& part : with_timestamps(listed)) {
       // Without a policy there may be a past as well, of other readers; nobody has asked for it.
       holds.push_back({part.keyspace.id, part.keyspace.history_ms == 0 ? 0 : from});
     }
     OSTRAKA_ASSIGN(const auto fixed, source_.fix(holds));
-    point_.moment = fixed.front().moment;
-    OSTRAKA_ASSIGN(point_.parts, parts_at(point_.moment, history_ms));
+    point_.timestamp = fixed.front().timestamp;
+    OSTRAKA_ASSIGN(point_.parts, parts_at(point_.timestamp, history_ms));
     if (!std::ranges::equal(point_.parts, listed, [](const Part& then, const Part& before) {
           return then.keyspace.id == before.keyspace.id;
         })) {
@@ -151,9 +152,10 @@ class Creation {
                         "a keyspace was created or dropped while the backup was starting");
     }
     for (std::size_t i = 0; i < point_.parts.size(); ++i) {
-      const bool has_past = i < holds.size() && holds[i].from != 0;
-      point_.parts[i].since =
-          has_past ? std::min(std::max(fixed[i].since, from), point_.moment) : point_.moment;
+      const bool has_history = i < holds.size() && holds[i].from != 0;
+      point_.parts[i].since = has_history
+                                  ? std::min(std::max(fixed[i].since, from), point_.timestamp)
+                                  : point_.timestamp;
     }
     OSTRAKA_TRY(renew());
     OSTRAKA_TRY(files_.make_directory(point_path(point_.number)));
@@ -164,17 +166,17 @@ class Creation {
 
   // Of the parts that are left.
   base::Status renew() {
-    const auto left = with_moments(std::span(point_.parts).subspan(point_.unfinished->part));
+    const auto left = with_timestamps(std::span(point_.parts).subspan(point_.unfinished->part));
     renewed_ms_ = watcher_.now_ms();
     if (left.empty()) {
       return {};
     }
-    OSTRAKA_ASSIGN(const auto kept, source_.renew(point_.moment, holds_of(left)));
+    OSTRAKA_ASSIGN(const auto kept, source_.renew(point_.timestamp, holds_of(left)));
     for (std::size_t i = 0; i < left.size(); ++i) {
       if (kept[i].since > left[i].since) {
         return base::fail(base::ErrorCode::past_is_gone,
                           fmt::format("the cluster no longer retains the versions at {}",
-                                      text_of_moment(point_.moment)));
+                                      format_timestamp(point_.timestamp)));
       }
     }
     return {};
@@ -250,9 +252,9 @@ class Creation {
       const bool is_gathered = is_leaderless(part.keyspace);
       OSTRAKA_ASSIGN(const std::string answer, is_gathered
                                                    ? source_.gather(part, place)
-                                                   : source_.rows(part, point_.moment, place));
+                                                   : source_.rows(part, point_.timestamp, place));
       OSTRAKA_TRY(
-          store(is_gathered ? note_absent(answer, part) : codec::read_past_rows(answer), kinds));
+          store(is_gathered ? note_absent(answer, part) : codec::read_mvcc_rows(answer), kinds));
       unsaved_bytes_ += answer.size();
       watcher_.on_rows(point_, answer.size());
     } while (!place.cursor.empty());
@@ -263,7 +265,7 @@ class Creation {
   }
 
   // Gives the rows of the answer.
-  static std::optional<codec::PastRows> note_absent(base::ByteView answer, Part& part) {
+  static std::optional<codec::MvccRows> note_absent(base::ByteView answer, Part& part) {
     const std::optional<codec::GatheredRows> gathered = codec::read_gathered_rows(answer);
     if (!gathered.has_value()) {
       return std::nullopt;
@@ -276,7 +278,7 @@ class Creation {
     return gathered->rows;
   }
 
-  base::Status store(const std::optional<codec::PastRows>& rows, std::deque<KindWriter>& kinds) {
+  base::Status store(const std::optional<codec::MvccRows>& rows, std::deque<KindWriter>& kinds) {
     base::Reader in(rows.has_value() ? rows->rows : base::ByteView());
     while (in.remaining() > 0) {
       const base::ByteView key = in.bytes();
@@ -320,7 +322,7 @@ class Creation {
 
 base::Result<Manifest> create(port::FileSystem& files, Source& source, Watcher& watcher,
                               const CreateOptions& options) {
-  return Creation(files, source, watcher, options).run();
+  return BackupRun(files, source, watcher, options).run();
 }
 
 }  // namespace ostraka::backup

@@ -16,7 +16,7 @@ namespace ostraka::backup {
 // What a keyspace keeps from a moment on stays for the lease; 0: from now on.
 struct Hold {
   model::KeyspaceId keyspace;
-  codec::Moment from = 0;
+  codec::Timestamp from = 0;
 };
 
 // The cluster, as OSTRAKA.BACKUP shows it. It bridges outages as far as it wants to; past_is_gone
@@ -30,20 +30,20 @@ class Source {
 
   [[nodiscard]] virtual base::Result<std::string> identity() = 0;
   // For how long databases 0 to 15 keep former values.
-  [[nodiscard]] virtual base::Result<std::uint64_t> home_history_ms() = 0;
+  [[nodiscard]] virtual base::Result<std::uint64_t> meta_shard_history_ms() = 0;
   // As of a moment; 0: now.
   [[nodiscard]] virtual base::Result<std::vector<model::KeyspaceRecord>> keyspaces(
-      codec::Moment moment) = 0;
+      codec::Timestamp timestamp) = 0;
   // One for each keyspace. They are held for some seconds only.
-  [[nodiscard]] virtual base::Result<std::vector<codec::FixedMoment>> fix(
+  [[nodiscard]] virtual base::Result<std::vector<codec::SnapshotTimestamp>> fix(
       std::span<const Hold> holds) = 0;
   // The lease of the point with this moment begins, or does so anew.
-  [[nodiscard]] virtual base::Result<std::vector<codec::FixedMoment>> renew(
-      codec::Moment moment, std::span<const Hold> holds) = 0;
+  [[nodiscard]] virtual base::Result<std::vector<codec::SnapshotTimestamp>> renew(
+      codec::Timestamp timestamp, std::span<const Hold> holds) = 0;
   // It ends; should that fail, by itself.
-  virtual void let_go(codec::Moment moment, std::span<const Hold> holds) = 0;
-  // The next ones of the part, as codec::read_past_rows() takes them.
-  [[nodiscard]] virtual base::Result<std::string> rows(const Part& part, codec::Moment moment,
+  virtual void let_go(codec::Timestamp timestamp, std::span<const Hold> holds) = 0;
+  // The next ones of the part, as codec::read_mvcc_rows() takes them.
+  [[nodiscard]] virtual base::Result<std::string> rows(const Part& part, codec::Timestamp timestamp,
                                                        const Place& place) = 0;
   // The same of a leaderless one, as codec::read_gathered_rows() takes them.
   [[nodiscard]] virtual base::Result<std::string> gather(const Part& part, const Place& place) = 0;

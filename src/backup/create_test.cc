@@ -4,8 +4,8 @@
 #include "backup/directory.h"
 #include "backup/part_engine.h"
 #include "base/prng.h"
-#include "codec/leaderless/backup_rows.h"
 #include "codec/command/result_value.h"
+#include "codec/leaderless/backup_rows.h"
 #include "sim_ports/sim_disk.h"
 
 #include <fmt/format.h>
@@ -28,7 +28,7 @@ using ::testing::IsEmpty;
 using Rows = std::map<std::string, std::string>;
 using RowsOfPart = std::array<Rows, kRowKinds>;
 constexpr model::KeyspaceId kOrders = model::kPartitionedFirst;
-constexpr codec::Moment kFirstMoment = 1'772'375'400'000'000;
+constexpr codec::Timestamp kFirstTimestamp = 1'772'375'400'000'000;
 
 model::KeyspaceRecord keyspace_named(std::string name, model::KeyspaceId id,
                                      std::uint32_t database) {
@@ -39,34 +39,36 @@ class MapCluster final : public Source, public Watcher {
  public:
   struct State {
     std::vector<model::KeyspaceRecord> keyspaces = {keyspace_named("orders", kOrders, 17)};
-    std::map<model::KeyspaceId, RowsOfPart> rows = {{kHome, {}}, {kOrders, {}}};
+    std::map<model::KeyspaceId, RowsOfPart> rows = {{kMetaShardPart, {}}, {kOrders, {}}};
   };
 
   base::Result<std::string> identity() override { return name; }
-  base::Result<std::uint64_t> home_history_ms() override { return history_ms; }
-  base::Result<std::vector<model::KeyspaceRecord>> keyspaces(codec::Moment at) override {
+  base::Result<std::uint64_t> meta_shard_history_ms() override { return history_ms; }
+  base::Result<std::vector<model::KeyspaceRecord>> keyspaces(codec::Timestamp at) override {
     return (at == 0 ? now : kept.at(at)).keyspaces;
   }
-  base::Result<std::vector<codec::FixedMoment>> fix(std::span<const Hold> holds) override {
+  base::Result<std::vector<codec::SnapshotTimestamp>> fix(std::span<const Hold> holds) override {
     if (before_fix) {
       std::exchange(before_fix, nullptr)();
     }
-    moment += 60'000'000;
-    kept[moment] = now;
-    return std::vector(holds.size(), codec::FixedMoment{.moment = moment, .since = since});
+    timestamp += 60'000'000;
+    kept[timestamp] = now;
+    return std::vector(holds.size(),
+                       codec::SnapshotTimestamp{.timestamp = timestamp, .since = since});
   }
-  base::Result<std::vector<codec::FixedMoment>> renew(codec::Moment /*moment*/,
-                                                      std::span<const Hold> holds) override {
+  base::Result<std::vector<codec::SnapshotTimestamp>> renew(codec::Timestamp /*moment*/,
+                                                            std::span<const Hold> holds) override {
     ++renewals;
     EXPECT_FALSE(holds.empty());
     for (const Hold& hold : holds) {
       held.insert(hold.keyspace);
     }
-    return std::vector(holds.size(), codec::FixedMoment{.since = since});
+    return std::vector(holds.size(), codec::SnapshotTimestamp{.since = since});
   }
-  void let_go(codec::Moment of, std::span<const Hold> /*holds*/) override { given_back = of; }
+  void let_go(codec::Timestamp of, std::span<const Hold> /*holds*/) override { given_back = of; }
   // The cursor is the kind and the next key.
-  base::Result<std::string> rows(const Part& part, codec::Moment at, const Place& place) override {
+  base::Result<std::string> rows(const Part& part, codec::Timestamp at,
+                                 const Place& place) override {
     if (++answers == breaks_at) {
       return base::fail(break_code, "broken");
     }
@@ -84,16 +86,16 @@ class MapCluster final : public Source, public Watcher {
                                                       : "";
     std::string answer;
     codec::ResultWriter out(answer);
-    codec::write_past_rows({.kind = static_cast<RowKind>(kind), .rows = told, .cursor = cursor},
+    codec::write_mvcc_rows({.kind = static_cast<RowKind>(kind), .rows = told, .cursor = cursor},
                            out);
     return answer;
   }
   base::Result<std::string> gather(const Part& part, const Place& place) override {
-    OSTRAKA_ASSIGN(const std::string told, rows(part, moment, place));
+    OSTRAKA_ASSIGN(const std::string told, rows(part, timestamp, place));
     std::string answer;
     codec::ResultWriter out(answer);
     codec::write_gathered_rows(
-        {.absent = absent, .rows = codec::read_past_rows(told).value_or(codec::PastRows())}, out);
+        {.absent = absent, .rows = codec::read_mvcc_rows(told).value_or(codec::MvccRows())}, out);
     return answer;
   }
 
@@ -108,9 +110,9 @@ class MapCluster final : public Source, public Watcher {
 
   std::string name = "one";
   State now;
-  std::map<codec::Moment, State> kept;
-  codec::Moment moment = kFirstMoment;
-  codec::Moment since = kFirstMoment;
+  std::map<codec::Timestamp, State> kept;
+  codec::Timestamp timestamp = kFirstTimestamp;
+  codec::Timestamp since = kFirstTimestamp;
   std::uint64_t history_ms = 0;
   std::function<void()> before_fix;
   int answers = 0;
@@ -119,7 +121,7 @@ class MapCluster final : public Source, public Watcher {
   int renewals = 0;
   std::set<model::KeyspaceId> held;
   std::vector<std::string> absent;
-  codec::Moment given_back = 0;
+  codec::Timestamp given_back = 0;
   std::int64_t clock_ms = 0;
   std::int64_t pace_ms = 0;
   std::vector<std::string> lines;
@@ -187,7 +189,7 @@ class Points : public ::testing::Test {
     const auto chain = folder().chain(number);
     ASSERT_TRUE(chain.has_value()) << chain.error().context;
     EXPECT_THAT(troubles(number), IsEmpty());
-    for (const auto& [keyspace, kinds] : cluster_.kept.at(chain->front().moment).rows) {
+    for (const auto& [keyspace, kinds] : cluster_.kept.at(chain->front().timestamp).rows) {
       const auto engine = open_part(*files_, *chain, keyspace);
       Rows history;
       for (std::size_t kind = 1; kind < kRowKinds; ++kind) {
@@ -220,12 +222,12 @@ TEST_F(Points, LeaderlessKeyspacesComeLastWithoutALeaseAndNameWhoWasEverAbsent) 
   cluster_.absent = {"n2"};
   ASSERT_TRUE(make().has_value());
   EXPECT_THAT(cluster_.lines, ElementsAre(HasSubstr("resuming point 1")));
-  EXPECT_THAT(cluster_.held, ElementsAre(kHome, later));
+  EXPECT_THAT(cluster_.held, ElementsAre(kMetaShardPart, later));
   EXPECT_THAT(folder().points.at(1).parts.back().absent, ElementsAre("n2", "n3"));
   expect_point(1);
 }
 
-TEST_F(Points, EachOfAChainHasTheRowsOfItsMoment) {
+TEST_F(Points, EachOfAChainHasTheRowsOfItsTimestamp) {
   options_.file_bytes = 200'000;  // several files of several blocks
   for (const int changes : {500, 30, 0, 300}) {
     change(changes, 3000);
@@ -272,9 +274,9 @@ TEST_F(Points, ABreakAtAnyAnswerCostsOnlyTheLastFile) {
     cluster_.answers = 0;
     cluster_.breaks_at = at;
     ASSERT_FALSE(make().has_value());
-    const codec::Moment moment = cluster_.moment;
+    const codec::Timestamp timestamp = cluster_.timestamp;
     const Manifest point = make().value();
-    EXPECT_EQ(point.moment, moment);
+    EXPECT_EQ(point.timestamp, timestamp);
     expect_point(point.number);
     const int with_break = std::exchange(cluster_.answers, 0);
     cluster_.breaks_at = 0;
@@ -289,8 +291,8 @@ TEST_F(Points, ASlowOneGoesOnBehindABreakThoughItHasFilledNoFile) {
   cluster_.pace_ms = options_.lease_ms / 5;
   cluster_.breaks_at = 13;  // two leases on, in the second part
   ASSERT_FALSE(make().has_value());
-  const codec::Moment moment = cluster_.moment;
-  EXPECT_EQ(make().value().moment, moment);
+  const codec::Timestamp timestamp = cluster_.timestamp;
+  EXPECT_EQ(make().value().timestamp, timestamp);
   EXPECT_THAT(cluster_.lines, ElementsAre(HasSubstr("resuming")));
   expect_point(1);
 }
@@ -321,10 +323,10 @@ TEST_F(Points, ALossOfPowerAtAnyStepLeavesEarlierOnesWholeAndIsMadeGood) {
   }
 }
 
-TEST_F(Points, AMomentThatIsGoneOrOldIsGivenUp) {
+TEST_F(Points, ATimestampThatIsGoneOrOldIsGivenUp) {
   const std::map<std::string, std::function<void()>> reasons = {
       {"too long ago", [this] { cluster_.clock_ms += options_.lease_ms + 1; }},
-      {"no longer", [this] { cluster_.since = cluster_.moment + 1; }},
+      {"no longer", [this] { cluster_.since = cluster_.timestamp + 1; }},
       {"different base", [this] { options_.is_full = true; }}};
   ASSERT_TRUE(make().has_value());
   for (const auto& [reason, cause] : reasons) {
@@ -332,11 +334,11 @@ TEST_F(Points, AMomentThatIsGoneOrOldIsGivenUp) {
     options_.is_full = false;
     cluster_.breaks_at = cluster_.answers + 9;
     ASSERT_FALSE(make().has_value());
-    const codec::Moment given_up = cluster_.moment;
+    const codec::Timestamp given_up = cluster_.timestamp;
     cause();
     change(100);
     const Manifest point = make().value();
-    EXPECT_GT(point.moment, given_up);
+    EXPECT_GT(point.timestamp, given_up);
     EXPECT_THAT(cluster_.lines.back(), HasSubstr(reason));
     expect_point(point.number);
   }
@@ -360,10 +362,10 @@ TEST_F(Points, KeyspacesThatComeOrGoAreNoticed) {
 TEST_F(Points, WindowsReachBackToThePointBeforeWhereThereIsAPolicy) {
   const auto windows = [this] {
     const Manifest point = make().value();
-    std::vector<codec::Moment> seconds;
+    std::vector<codec::Timestamp> seconds;
     seconds.reserve(point.parts.size());
     for (const Part& part : point.parts) {
-      seconds.push_back((point.moment - part.since) / 1'000'000);
+      seconds.push_back((point.timestamp - part.since) / 1'000'000);
     }
     return seconds;
   };
@@ -376,7 +378,7 @@ TEST_F(Points, WindowsReachBackToThePointBeforeWhereThereIsAPolicy) {
   EXPECT_THAT(windows(), ElementsAre(0, 70, 70));
   EXPECT_THAT(windows(), ElementsAre(0, 60, 60));
   cluster_.history_ms = 1;
-  cluster_.now.keyspaces.back().phase = model::CutPhase::filling;
+  cluster_.now.keyspaces.back().phase = model::MigrationPhase::filling;
   EXPECT_THAT(windows(), ElementsAre(60, 60));
 }
 
@@ -385,7 +387,7 @@ TEST_F(Points, TheLeaseIsRenewedAndGivenBack) {
   const auto point = make();
   ASSERT_TRUE(point.has_value());
   EXPECT_EQ(cluster_.renewals, cluster_.answers);
-  EXPECT_EQ(cluster_.given_back, point->moment);
+  EXPECT_EQ(cluster_.given_back, point->timestamp);
 }
 
 TEST_F(Points, TheFolderOfAnotherClusterIsRefused) {
@@ -396,7 +398,7 @@ TEST_F(Points, TheFolderOfAnotherClusterIsRefused) {
 }
 
 TEST_F(Points, EveryDamagedByteIsNamedAndNothingIsBuiltOnIt) {
-  cluster_.of(kHome)["d1"] = "a value";
+  cluster_.of(kMetaShardPart)["d1"] = "a value";
   ASSERT_TRUE(make().has_value());
   const std::string rows = "point-000001/000001.rows";
   const std::string manifest = "point-000001/manifest";

@@ -25,7 +25,7 @@ std::uint32_t point_named(std::string_view name) {
   return name == point_path(number) ? number : 0;
 }
 
-std::string trouble_with(const std::string& path, const base::Error& error) {
+std::string problem_with(const std::string& path, const base::Error& error) {
   return error.code == base::ErrorCode::not_found
              ? path + " is missing"
              : fmt::format("{} cannot be read: {}", path, error.context);
@@ -36,7 +36,7 @@ base::Result<Manifest> read_manifest(port::FileSystem& files, std::uint32_t poin
   const std::string path = is_finished ? manifest_path(point) : unfinished_path(point);
   const auto encoded = port::read_whole_file(files, path, kManifestBytesMax);
   if (!encoded.has_value()) {
-    return base::fail(encoded.error().code, trouble_with(path, encoded.error()));
+    return base::fail(encoded.error().code, problem_with(path, encoded.error()));
   }
   base::Result<Manifest> manifest = decode_manifest(*encoded);
   if (!manifest.has_value()) {
@@ -100,7 +100,7 @@ base::Result<std::vector<Manifest>> Folder::chain(std::uint32_t point) const {
                               fmt::format("restore point {} does not exist", point))
                  : base::fail(base::ErrorCode::corruption, point_path(point) + " is missing");
     }
-    if (!found.empty() && (found.back().base_moment != at->second.moment ||
+    if (!found.empty() && (found.back().base_timestamp != at->second.timestamp ||
                            found.back().cluster != at->second.cluster)) {
       return base::fail(
           base::ErrorCode::corruption,
@@ -123,7 +123,7 @@ base::Result<Folder> read_folder(port::FileSystem& files) {
     }
     const base::Result<bool> is_finished = was_finished(files, point);
     if (!is_finished.has_value()) {
-      folder.damaged[point] = trouble_with(name, is_finished.error());
+      folder.damaged[point] = problem_with(name, is_finished.error());
     } else if (!*is_finished) {
       begun = std::max(begun, point);
     } else if (auto manifest = read_manifest(files, point, true); manifest.has_value()) {
@@ -149,7 +149,7 @@ std::vector<std::string> verify_files(port::FileSystem& files, const Manifest& p
       const std::string path = rows_path(point.number, file.number);
       base::Result<std::string> trouble = compare_file(files, path, file, on_read);
       if (!trouble.has_value()) {
-        troubles.push_back(trouble_with(path, trouble.error()));
+        troubles.push_back(problem_with(path, trouble.error()));
       } else if (!trouble->empty()) {
         troubles.push_back(*std::move(trouble));
       }

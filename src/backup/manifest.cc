@@ -17,9 +17,9 @@ constexpr base::ByteView kManifestMagic = "OSTRKBAK";
 constexpr std::uint16_t kManifestFormat = 1;
 
 void write_part(const Part& part, base::Writer& out) {
-  const bool is_home = part.keyspace.id == kHome;
-  out.bytes(is_home ? std::string() : codec::encode(part.keyspace));
-  if (is_home) {
+  const bool is_meta_shard = part.keyspace.id == kMetaShardPart;
+  out.bytes(is_meta_shard ? std::string() : codec::encode(part.keyspace));
+  if (is_meta_shard) {
     out.varint(part.keyspace.history_ms);
   }
   if (is_leaderless(part.keyspace)) {
@@ -44,7 +44,7 @@ void write_part(const Part& part, base::Writer& out) {
 base::Result<Part> read_part(base::Reader& in) {
   Part part;
   if (const base::ByteView definition = in.bytes(); definition.empty()) {
-    part.keyspace.id = kHome;
+    part.keyspace.id = kMetaShardPart;
     part.keyspace.history_ms = in.varint();
   } else {
     OSTRAKA_ASSIGN(part.keyspace, decode_keyspace(definition));
@@ -89,10 +89,10 @@ Place read_place(base::Reader& in) {
 
 bool is_consistent(const Manifest& manifest) {
   const auto has_window = [&manifest](const Part& part) {
-    return part.since > 0 && part.since <= manifest.moment;
+    return part.since > 0 && part.since <= manifest.timestamp;
   };
   return manifest.base < manifest.number && !manifest.parts.empty() &&
-         manifest.parts.front().keyspace.id == kHome &&
+         manifest.parts.front().keyspace.id == kMetaShardPart &&
          std::ranges::all_of(manifest.parts, has_window) &&
          (!manifest.unfinished.has_value() || manifest.unfinished->part < manifest.parts.size());
 }
@@ -122,17 +122,17 @@ std::uint64_t Manifest::bytes() const {
   return sum;
 }
 
-std::string text_of_moment(codec::Moment moment) {
-  return codec::time_text(base::WallTime::from_milliseconds(moment / codec::kMomentsPerMs));
+std::string format_timestamp(codec::Timestamp timestamp) {
+  return codec::time_text(base::WallTime::from_milliseconds(timestamp / codec::kTimestampsPerMs));
 }
 
 std::string name_of(const model::KeyspaceRecord& keyspace) {
-  return keyspace.id == kHome
+  return keyspace.id == kMetaShardPart
              ? "databases 0 to 15"
              : fmt::format("keyspace '{}' (database {})", keyspace.name, keyspace.database);
 }
 
-std::string warning_about(const Part& part) {
+std::string partial_read_warning(const Part& part) {
   return fmt::format("{} was read without {}: writes stored only on those nodes are missing",
                      name_of(part.keyspace), fmt::join(part.absent, ", "));
 }
@@ -143,9 +143,9 @@ std::string encode(const Manifest& manifest) {
   out.u16(kManifestFormat);
   out.bytes(manifest.cluster);
   out.u32(manifest.number);
-  out.i64(manifest.moment);
+  out.i64(manifest.timestamp);
   out.u32(manifest.base);
-  out.i64(manifest.base_moment);
+  out.i64(manifest.base_timestamp);
   out.varint(manifest.parts.size());
   for (const Part& part : manifest.parts) {
     write_part(part, out);
@@ -178,9 +178,9 @@ base::Result<Manifest> decode_manifest(base::ByteView encoded) {
   Manifest manifest;
   manifest.cluster = in.bytes();
   manifest.number = in.u32();
-  manifest.moment = in.i64();
+  manifest.timestamp = in.i64();
   manifest.base = in.u32();
-  manifest.base_moment = in.i64();
+  manifest.base_timestamp = in.i64();
   for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
     base::Result<Part> part = read_part(in);
     if (!part.has_value()) {

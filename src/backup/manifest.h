@@ -18,10 +18,10 @@
 namespace ostraka::backup {
 
 // Stands for the whole home shard: databases 0 to 15, the directory, functions and scripts.
-inline constexpr model::KeyspaceId kHome{1};
-inline constexpr std::uint32_t kHomeDatabases = 16;
+inline constexpr model::KeyspaceId kMetaShardPart{1};
+inline constexpr std::uint32_t kMetaShardDatabases = 16;
 inline constexpr std::size_t kRowKinds =
-    static_cast<std::size_t>(codec::RowKind::former_keyspaces) + 1;
+    static_cast<std::size_t>(codec::RowKind::old_keyspaces) + 1;
 
 // Rows of these kinds are stored where they differ from the point before; the others each time.
 [[nodiscard]] constexpr bool is_inherited(codec::RowKind kind) {
@@ -34,9 +34,9 @@ inline constexpr std::size_t kRowKinds =
 }
 
 // Whether clients use this keyspace, and not its database in the home shard.
-[[nodiscard]] inline bool has_the_keys(const model::KeyspaceRecord& keyspace) {
-  return keyspace.phase != model::CutPhase::filling &&
-         keyspace.phase != model::CutPhase::taking_over;
+[[nodiscard]] inline bool is_serving_keys(const model::KeyspaceRecord& keyspace) {
+  return keyspace.phase != model::MigrationPhase::filling &&
+         keyspace.phase != model::MigrationPhase::taking_over;
 }
 
 struct RowsFile {
@@ -52,7 +52,7 @@ struct RowsFile {
 // A keyspace, or the home shard.
 struct Part {
   model::KeyspaceRecord keyspace = {};  // of the home shard: `id` and `history_ms`
-  codec::Moment since = 0;              // from here to the moment of the point it can be restored
+  codec::Timestamp since = 0;           // from here to the moment of the point it can be restored
   std::uint64_t rows = 0;               // that the cluster gave
   std::vector<RowsFile> files = {};     // those of one kind in the order of their keys
   // Of a leaderless one: members without which some of it was read; sorted.
@@ -73,10 +73,10 @@ struct Place {
 struct Manifest {
   std::string cluster = {};
   std::uint32_t number = 0;
-  codec::Moment moment = 0;
+  codec::Timestamp timestamp = 0;
   // Of the point that this one has the differences from; 0: it has everything.
   std::uint32_t base = 0;
-  codec::Moment base_moment = 0;
+  codec::Timestamp base_timestamp = 0;
   std::vector<Part> parts = {};  // the home shard first
   std::optional<Place> unfinished = {};
   friend bool operator==(const Manifest&, const Manifest&) = default;
@@ -88,11 +88,11 @@ struct Manifest {
 };
 
 // "2026-03-01T14:30:05.250Z": the millisecond in which it lies.
-[[nodiscard]] std::string text_of_moment(codec::Moment moment);
+[[nodiscard]] std::string format_timestamp(codec::Timestamp timestamp);
 // "databases 0 to 15", or "keyspace 'orders' (database 17)".
 [[nodiscard]] std::string name_of(const model::KeyspaceRecord& keyspace);
 // "keyspace 'carts' (database 23) was read without n3: …". Requires somebody who was absent.
-[[nodiscard]] std::string warning_about(const Part& part);
+[[nodiscard]] std::string partial_read_warning(const Part& part);
 
 [[nodiscard]] std::string encode(const Manifest& manifest);
 // Errors: corruption, format_unknown.

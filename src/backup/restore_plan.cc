@@ -18,21 +18,22 @@ constexpr std::size_t kCutsMax = 255;
 constexpr std::size_t kCutBytesMax = 128;
 
 // Cuts travel as JSON, and any place near the old one is as good.
-std::string plain_cut(base::ByteView lower) {
+std::string plain_split_point(base::ByteView lower) {
   lower = lower.substr(0, kCutBytesMax);
   const auto odd = std::ranges::find_if(lower, [](char c) { return c < ' ' || c > '~'; });
   return std::string(
-      codec::cut_before(model::Partition::range, base::ByteView(lower.begin(), odd)));
+      codec::split_point_before(model::Partition::range, base::ByteView(lower.begin(), odd)));
 }
 
-Restored as_it_was(const model::KeyspaceRecord& keyspace, const model::Directory& directory) {
-  Restored restored{.database = keyspace.database, .keyspace = keyspace};
+RestoredDatabase keyspace_as_of(const model::KeyspaceRecord& keyspace,
+                                const model::Directory& directory) {
+  RestoredDatabase restored{.database = keyspace.database, .keyspace = keyspace};
   std::set<std::string> cuts;
   for (const model::ShardRecord& shard : directory.shards) {
     if (shard.bounds.keyspace == keyspace.id && !shard.expected && !shard.merged) {
       ++restored.shards;
       if (keyspace.partition == model::Partition::range) {
-        cuts.insert(plain_cut(shard.bounds.lower));
+        cuts.insert(plain_split_point(shard.bounds.lower));
       }
     }
   }
@@ -46,9 +47,9 @@ Restored as_it_was(const model::KeyspaceRecord& keyspace, const model::Directory
   return restored;
 }
 
-using ByDatabase = std::map<std::uint32_t, Restored>;
+using ByDatabase = std::map<std::uint32_t, RestoredDatabase>;
 
-base::Result<ByDatabase> choose_databases(ByDatabase all, const Wish& wish) {
+base::Result<ByDatabase> choose_databases(ByDatabase all, const RestoreRequest& wish) {
   if (wish.is_for_all()) {
     return all;
   }
@@ -75,8 +76,9 @@ base::Result<ByDatabase> choose_databases(ByDatabase all, const Wish& wish) {
 }
 
 // Empty: it can be had.
-std::string lack_of(const Restored& restored, const Manifest& point, const Wish& wish) {
-  const Part* const part = point.find(restored.keyspace ? restored.keyspace->id : kHome);
+std::string missing_error(const RestoredDatabase& restored, const Manifest& point,
+                          const RestoreRequest& wish) {
+  const Part* const part = point.find(restored.keyspace ? restored.keyspace->id : kMetaShardPart);
   if (part == nullptr) {
     return fmt::format(
         "\n  {}: dropped before the next restore point, so only earlier points contain it",
@@ -89,20 +91,20 @@ std::string lack_of(const Restored& restored, const Manifest& point, const Wish&
         "  {}: leaderless keyspaces do not support point-in-time restore; restore it without --at",
         name_of(part->keyspace));
   }
-  if (part->since <= moment_of(point, wish)) {
+  if (part->since <= timestamp_of(point, wish)) {
     return {};
   }
   const std::string window =
-      part->since / codec::kMomentsPerMs == point.moment / codec::kMomentsPerMs
+      part->since / codec::kTimestampsPerMs == point.timestamp / codec::kTimestampsPerMs
           ? "only at"
-          : fmt::format("from {} to", text_of_moment(part->since));
+          : fmt::format("from {} to", format_timestamp(part->since));
   return fmt::format("\n  {}: {} {}", name_of(part->keyspace), window,
-                     text_of_moment(point.moment));
+                     format_timestamp(point.timestamp));
 }
 
 }  // namespace
 
-base::Result<std::uint32_t> choose_point(const Folder& folder, const Wish& wish) {
+base::Result<std::uint32_t> choose_point(const Folder& folder, const RestoreRequest& wish) {
   if (folder.latest() == 0) {
     return base::fail(base::ErrorCode::not_found, "the directory has no completed backup");
   }
@@ -111,7 +113,7 @@ base::Result<std::uint32_t> choose_point(const Folder& folder, const Wish& wish)
   }
   // No window reaches back beyond the point before.
   for (const auto& [number, point] : folder.points) {
-    if (point.moment / codec::kMomentsPerMs >= *wish.at_ms) {
+    if (point.timestamp / codec::kTimestampsPerMs >= *wish.at_ms) {
       return number;
     }
   }
@@ -120,44 +122,44 @@ base::Result<std::uint32_t> choose_point(const Folder& folder, const Wish& wish)
   }
   return base::fail(base::ErrorCode::invalid_argument,
                     fmt::format("{} is later than the latest restore point, which was taken at {}",
-                                text_of_moment(codec::last_moment_of(*wish.at_ms)),
-                                text_of_moment(folder.points.rbegin()->second.moment)));
+                                format_timestamp(codec::last_timestamp_of(*wish.at_ms)),
+                                format_timestamp(folder.points.rbegin()->second.timestamp)));
 }
 
-codec::Moment moment_of(const Manifest& point, const Wish& wish) {
-  return wish.at_ms.has_value() ? std::min(codec::last_moment_of(*wish.at_ms), point.moment)
-                                : point.moment;
+codec::Timestamp timestamp_of(const Manifest& point, const RestoreRequest& wish) {
+  return wish.at_ms.has_value() ? std::min(codec::last_timestamp_of(*wish.at_ms), point.timestamp)
+                                : point.timestamp;
 }
 
-codec::Moment home_moment_of(const Manifest& point, const Wish& wish) {
-  const codec::Moment moment = moment_of(point, wish);
-  return point.parts.front().since <= moment ? moment : point.moment;
+codec::Timestamp meta_shard_timestamp_of(const Manifest& point, const RestoreRequest& wish) {
+  const codec::Timestamp timestamp = timestamp_of(point, wish);
+  return point.parts.front().since <= timestamp ? timestamp : point.timestamp;
 }
 
-base::Result<std::vector<Restored>> plan_restore(const Manifest& point,
-                                                 const model::Directory& directory,
-                                                 const Wish& wish) {
-  if (wish.at_ms.value_or(0) > point.moment / codec::kMomentsPerMs) {
+base::Result<std::vector<RestoredDatabase>> plan_restore(const Manifest& point,
+                                                         const model::Directory& directory,
+                                                         const RestoreRequest& wish) {
+  if (wish.at_ms.value_or(0) > point.timestamp / codec::kTimestampsPerMs) {
     return base::fail(base::ErrorCode::invalid_argument,
                       fmt::format("{} is later than point {}, which was taken at {}",
-                                  text_of_moment(codec::last_moment_of(*wish.at_ms)), point.number,
-                                  text_of_moment(point.moment)));
+                                  format_timestamp(codec::last_timestamp_of(*wish.at_ms)),
+                                  point.number, format_timestamp(point.timestamp)));
   }
   ByDatabase all;
-  for (std::uint32_t database = 0; database < kHomeDatabases; ++database) {
+  for (std::uint32_t database = 0; database < kMetaShardDatabases; ++database) {
     all[database] = {.database = database};
   }
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
-    if (has_the_keys(keyspace)) {
-      all[keyspace.database] = as_it_was(keyspace, directory);
+    if (is_serving_keys(keyspace)) {
+      all[keyspace.database] = keyspace_as_of(keyspace, directory);
     }
   }
   OSTRAKA_ASSIGN(ByDatabase chosen, choose_databases(std::move(all), wish));
-  const codec::Moment moment = moment_of(point, wish);
-  std::vector<Restored> plan;
+  const codec::Timestamp timestamp = timestamp_of(point, wish);
+  std::vector<RestoredDatabase> plan;
   std::set<std::string> lacks;
   for (auto& [database, restored] : chosen) {
-    lacks.insert(lack_of(restored, point, wish));
+    lacks.insert(missing_error(restored, point, wish));
     plan.push_back(std::move(restored));
   }
   lacks.erase("");
@@ -166,7 +168,7 @@ base::Result<std::vector<Restored>> plan_restore(const Manifest& point,
                       fmt::format("point {} cannot restore all data as of {}:{}\n"
                                   "choose another time, or use --keyspace and --db to select the "
                                   "data that covers this time",
-                                  point.number, text_of_moment(moment), fmt::join(lacks, "")));
+                                  point.number, format_timestamp(timestamp), fmt::join(lacks, "")));
   }
   return plan;
 }

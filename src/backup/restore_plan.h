@@ -13,7 +13,7 @@
 
 namespace ostraka::backup {
 
-struct Wish {
+struct RestoreRequest {
   std::uint32_t point = 0;                    // 0: the latest, or the one that has `at_ms`
   std::optional<std::int64_t> at_ms = {};     // none: the moment of the point
   std::vector<std::string> keyspaces = {};    // these
@@ -22,7 +22,7 @@ struct Wish {
   [[nodiscard]] bool is_for_all() const { return keyspaces.empty() && databases.empty(); }
 };
 
-struct Restored {
+struct RestoredDatabase {
   std::uint32_t database = 0;
   std::optional<model::KeyspaceRecord> keyspace = {};  // none: it lies in the home shard
   // Of a range: where it was cut, as far as that can be said in plain letters.
@@ -30,13 +30,14 @@ struct Restored {
   std::size_t shards = 0;  // that it had
 };
 
-[[nodiscard]] base::Result<std::uint32_t> choose_point(const Folder& folder, const Wish& wish);
-[[nodiscard]] codec::Moment moment_of(const Manifest& point, const Wish& wish);
+[[nodiscard]] base::Result<std::uint32_t> choose_point(const Folder& folder,
+                                                       const RestoreRequest& wish);
+[[nodiscard]] codec::Timestamp timestamp_of(const Manifest& point, const RestoreRequest& wish);
 // As of when the home shard is read: at that moment, if it reaches back so far.
-[[nodiscard]] codec::Moment home_moment_of(const Manifest& point, const Wish& wish);
-// `directory`: keyspaces and shards as of home_moment_of(). In the order of the databases.
-[[nodiscard]] base::Result<std::vector<Restored>> plan_restore(const Manifest& point,
-                                                               const model::Directory& directory,
-                                                               const Wish& wish);
+[[nodiscard]] codec::Timestamp meta_shard_timestamp_of(const Manifest& point,
+                                                       const RestoreRequest& wish);
+// `directory`: keyspaces and shards as of meta_shard_timestamp_of(). In the order of the databases.
+[[nodiscard]] base::Result<std::vector<RestoredDatabase>> plan_restore(
+    const Manifest& point, const model::Directory& directory, const RestoreRequest& wish);
 
 }  // namespace ostraka::backup

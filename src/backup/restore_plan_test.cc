@@ -19,8 +19,8 @@ constexpr std::int64_t kNoonMs = 1'772'366'400'000;
 class Plans : public ::testing::Test {
  protected:
   Plans() {
-    point_.parts.emplace_back().keyspace.id = kHome;
-    point_.parts.front().since = point_.moment;
+    point_.parts.emplace_back().keyspace.id = kMetaShardPart;
+    point_.parts.front().since = point_.timestamp;
   }
 
   model::KeyspaceRecord& add(std::string name, std::uint32_t database, std::int64_t since_ms) {
@@ -28,14 +28,14 @@ class Plans : public ::testing::Test {
     keyspace.id = model::KeyspaceId(model::kPartitionedFirst.value() + database);
     keyspace.name = std::move(name);
     keyspace.database = database;
-    point_.parts.push_back({.keyspace = keyspace, .since = since_ms * codec::kMomentsPerMs});
+    point_.parts.push_back({.keyspace = keyspace, .since = since_ms * codec::kTimestampsPerMs});
     return keyspace;
   }
-  std::string refusal(const Wish& wish) {
+  std::string refusal(const RestoreRequest& wish) {
     return plan_restore(point_, directory_, wish).error().context;
   }
 
-  Manifest point_{.number = 1, .moment = (kNoonMs * codec::kMomentsPerMs) + 500};
+  Manifest point_{.number = 1, .timestamp = (kNoonMs * codec::kTimestampsPerMs) + 500};
   model::Directory directory_;
 };
 
@@ -43,10 +43,10 @@ TEST_F(Plans, ATimeBelongsToTheFirstPointThatIsNotEarlier) {
   Folder folder;
   EXPECT_EQ(choose_point(folder, {}).error().code, base::ErrorCode::not_found);
   folder.points[1] = point_;
-  folder.points[2].moment = point_.moment + 60'000'000;
+  folder.points[2].timestamp = point_.timestamp + 60'000'000;
   EXPECT_EQ(choose_point(folder, {}), 2U);
   EXPECT_EQ(choose_point(folder, {.at_ms = kNoonMs}), 1U);
-  EXPECT_EQ(moment_of(point_, {.at_ms = kNoonMs}), point_.moment);
+  EXPECT_EQ(timestamp_of(point_, {.at_ms = kNoonMs}), point_.timestamp);
   EXPECT_EQ(choose_point(folder, {.at_ms = kNoonMs + 1}), 2U);
   EXPECT_THAT(choose_point(folder, {.at_ms = kNoonMs + 60'001}).error().context,
               HasSubstr("the latest restore point, which was taken at 2026-03-01T12:01:00.000Z"));
@@ -63,7 +63,7 @@ TEST_F(Plans, WhatHasNoHistoryThenIsNamedUnlessItIsLeftOut) {
   add("short", 18, kNoonMs - 1000);
   add("dropped", 19, 1);
   point_.parts.pop_back();
-  Wish wish{.at_ms = kNoonMs - 5000};
+  RestoreRequest wish{.at_ms = kNoonMs - 5000};
   EXPECT_THAT(
       refusal(wish),
       AllOf(HasSubstr("databases 0 to 15: only at 2026-03-01T12:00:00.000Z"),
@@ -72,7 +72,7 @@ TEST_F(Plans, WhatHasNoHistoryThenIsNamedUnlessItIsLeftOut) {
   wish.keyspaces = {"long"};
   wish.databases = {17};
   EXPECT_EQ(plan_restore(point_, directory_, wish)->size(), 1U);
-  EXPECT_EQ(home_moment_of(point_, wish), point_.moment);
+  EXPECT_EQ(meta_shard_timestamp_of(point_, wish), point_.timestamp);
   EXPECT_THAT(refusal({.keyspaces = {"nope"}}), HasSubstr("keyspace 'nope' did not exist"));
   EXPECT_THAT(refusal({.databases = {16}}), HasSubstr("database 16 did not exist"));
 }
@@ -87,16 +87,17 @@ TEST_F(Plans, ALeaderlessKeyspaceIsAsOfNoTimeNotEvenThatOfItsPoint) {
 }
 
 TEST_F(Plans, ADatabaseThatMovesIsTakenFromWhereClientsUsedIt) {
-  using model::CutPhase;
+  using model::MigrationPhase;
   for (std::uint32_t database = 0;
-       const CutPhase phase : {CutPhase::filling, CutPhase::taking_over, CutPhase::serving,
-                               CutPhase::emptying, CutPhase::handing_back}) {
+       const MigrationPhase phase :
+       {MigrationPhase::filling, MigrationPhase::taking_over, MigrationPhase::serving,
+        MigrationPhase::emptying, MigrationPhase::handing_back}) {
     add(std::to_string(database), database, kNoonMs).phase = phase;
     ++database;
   }
-  const std::vector<Restored> plan = plan_restore(point_, directory_, {}).value();
-  ASSERT_EQ(plan.size(), kHomeDatabases);
-  for (const Restored& restored : plan) {
+  const std::vector<RestoredDatabase> plan = plan_restore(point_, directory_, {}).value();
+  ASSERT_EQ(plan.size(), kMetaShardDatabases);
+  for (const RestoredDatabase& restored : plan) {
     EXPECT_EQ(restored.keyspace.has_value(), restored.database >= 2 && restored.database <= 4);
   }
 }

@@ -12,14 +12,14 @@
 
 namespace ostraka::base {
 
-class Pace {
+class RateLimit {
  public:
   // 0: no bound.
-  explicit Pace(std::uint64_t bytes_per_second) : bytes_per_second_(bytes_per_second) {}
+  explicit RateLimit(std::uint64_t bytes_per_second) : bytes_per_second_(bytes_per_second) {}
 
   // No bound from now on: somebody needs the job's end.
   void hurry() { bytes_per_second_.store(0); }
-  [[nodiscard]] bool hurries() const { return bytes_per_second_.load() == 0; }
+  [[nodiscard]] bool is_unlimited() const { return bytes_per_second_.load() == 0; }
   // The job has done so many bytes more: how long they may take.
   [[nodiscard]] Duration book(std::uint64_t bytes) {
     const std::uint64_t rate = bytes_per_second_.load();

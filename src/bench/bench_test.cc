@@ -1,11 +1,11 @@
 #include "base/prng.h"
-#include "bench/workload/load_balancer.h"
+#include "bench/load.h"
+#include "bench/stats/timeline.h"
 #include "bench/wire/codec.h"
 #include "bench/workload/command_pattern.h"
 #include "bench/workload/key_chooser.h"
+#include "bench/workload/load_balancer.h"
 #include "bench/workload/pacer.h"
-#include "bench/stats/timeline.h"
-#include "bench/load.h"
 
 #include <gtest/gtest.h>
 
@@ -415,7 +415,7 @@ TEST(Pacer, StagesFollowEachOtherAndTheLastGoesOn) {
   EXPECT_EQ(due, (std::vector<std::uint64_t>{0, kMs, 2 * kMs, 3 * kMs, 5 * kMs, 7 * kMs}));
 }
 
-TEST(Pacer, WithoutStagesNothingIsDue) {
+TEST(Pacer, WithoutPreparesNothingIsDue) {
   internal::Pacer pacer({}, 7, 0);
   EXPECT_EQ(pacer.due(), UINT64_MAX);
   EXPECT_EQ(pacer.give_up_all(UINT64_MAX), 0U);

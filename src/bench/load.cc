@@ -1,13 +1,13 @@
 #include "bench/load.h"
 
-#include "bench/workload/load_balancer.h"
-#include "bench/wire/codec.h"
-#include "bench/workload/command_pattern.h"
-#include "bench/wire/connection.h"
-#include "bench/workload/key_chooser.h"
-#include "bench/workload/pacer.h"
 #include "bench/stats/read_staleness.h"
 #include "bench/stats/timeline.h"
+#include "bench/wire/codec.h"
+#include "bench/wire/connection.h"
+#include "bench/workload/command_pattern.h"
+#include "bench/workload/key_chooser.h"
+#include "bench/workload/load_balancer.h"
+#include "bench/workload/pacer.h"
 
 #include <sys/resource.h>
 

@@ -18,20 +18,20 @@ namespace {
 constexpr std::array<std::string_view, 7> kLevelNames{
     "sequential",          "causal",  "read-your-writes", "monotonic-reads", "monotonic-writes",
     "writes-follow-reads", "eventual"};
-struct AnomalyWords {
+struct AnomalyText {
   std::string_view name;
   std::string_view text;
 };
-constexpr std::array kAnomalyWords{
-    AnomalyWords{"none", ""},
-    AnomalyWords{"thin-air-read", "a read returned what nobody wrote, or a write that failed"},
-    AnomalyWords{"cyclic-causality", "a read returned a write that follows from it"},
-    AnomalyWords{"initial-read", "a read found nothing, though it had to know of a write"},
-    AnomalyWords{"overwritten-read", "a read returned a value, and had to know of a later one"},
-    AnomalyWords{"cyclic-conflict", "the reads need the writes in orders that exclude each other"},
-    AnomalyWords{"no-single-order", "no one order of all operations explains these reads"},
-    AnomalyWords{"divergence", "final reads of a key differ"},
-    AnomalyWords{"lost-write", "a final read found nothing of a key that was written"}};
+constexpr std::array kAnomalyTexts{
+    AnomalyText{"none", ""},
+    AnomalyText{"thin-air-read", "a read returned what nobody wrote, or a write that failed"},
+    AnomalyText{"cyclic-causality", "a read returned a write that follows from it"},
+    AnomalyText{"initial-read", "a read found nothing, though it had to know of a write"},
+    AnomalyText{"overwritten-read", "a read returned a value, and had to know of a later one"},
+    AnomalyText{"cyclic-conflict", "the reads need the writes in orders that exclude each other"},
+    AnomalyText{"no-single-order", "no one order of all operations explains these reads"},
+    AnomalyText{"divergence", "final reads of a key differ"},
+    AnomalyText{"lost-write", "a final read found nothing of a key that was written"}};
 
 // With their ends, the nodes of a graph have 32 bits.
 constexpr std::size_t kEventsMax = std::size_t{1} << 30U;
@@ -110,7 +110,7 @@ Finding judge_knowledge(SessionLevel level, const Events& events, Meter& meter) 
 
 Finding judge(SessionLevel level, const Events& events, Meter& meter) {
   const Finding finding = judge_knowledge(level, events, meter);
-  return finding.is_valid() && level == SessionLevel::sequential ? find_one_order(events, meter)
+  return finding.is_valid() && level == SessionLevel::sequential ? find_total_order(events, meter)
                                                                  : finding;
 }
 
@@ -200,11 +200,11 @@ std::optional<SessionLevel> session_level_named(std::string_view name) {
 }
 
 std::string_view name_of(SessionAnomaly anomaly) {
-  return session::kAnomalyWords.at(static_cast<std::size_t>(anomaly)).name;
+  return session::kAnomalyTexts.at(static_cast<std::size_t>(anomaly)).name;
 }
 
 std::string_view text_of(SessionAnomaly anomaly) {
-  return session::kAnomalyWords.at(static_cast<std::size_t>(anomaly)).text;
+  return session::kAnomalyTexts.at(static_cast<std::size_t>(anomaly)).text;
 }
 
 base::Result<SessionReport> check_sessions(SessionLevel level, std::span<const Operation> history,

@@ -62,7 +62,7 @@ IsolationReport check_isolation(Isolation level, std::span<const Transaction> hi
   if (!graph.spend(steps_to_read(history))) {
     return over_budget(budget);
   }
-  const internal::Wording words(history, spelling);
+  const internal::HistoryFormatter words(history, spelling);
   internal::Accesses accesses;
   if (internal::Finding finding = internal::index_accesses(history, words, accesses)) {
     return std::move(*finding);
@@ -97,7 +97,7 @@ std::string explain(const IsolationReport& report, std::span<const Transaction> 
   if (report.verdict == Verdict::valid) {
     return "";
   }
-  const internal::Wording words(history, spelling);
+  const internal::HistoryFormatter words(history, spelling);
   std::string text = (report.verdict == Verdict::invalid ? anomaly_name(report) + ": " : "") +
                      report.reason + "\n";
   for (const std::size_t index : report.transactions) {

@@ -91,9 +91,9 @@ Recorded record(const Workload& workload, base::Prng& prng, std::vector<Contents
     if (commits) {
       states.push_back(after(transaction, states.back()));
     }
-    const bool is_told_ok = commits != (is_careless && prng.chance(1, 20));
+    const bool is_reported_ok = commits != (is_careless && prng.chance(1, 20));
     transaction.outcome = prng.chance(1, 8) ? Outcome::unknown
-                          : is_told_ok      ? Outcome::ok
+                          : is_reported_ok  ? Outcome::ok
                                             : Outcome::failed;
     now += 2;
     const std::int64_t told = is_careless ? now + prng.between(-4, 4) : now;
@@ -120,25 +120,25 @@ void garble(Recorded& history, base::Prng& prng) {
 class EveryOrder {
  public:
   EveryOrder(Isolation level, const Recorded& history)
-      : level_(level), history_(history), is_placed_(history.size()) {}
+      : level_(level), history_(history), is_hash_ordered_(history.size()) {}
 
   bool explains() {
     bool is_complete = true;
     for (std::size_t i = 0; i < history_.size(); ++i) {
-      if (is_placed_[i] || history_[i].outcome == Outcome::failed) {
+      if (is_hash_ordered_[i] || history_[i].outcome == Outcome::failed) {
         continue;
       }
       is_complete = is_complete && history_[i].outcome == Outcome::unknown;
       if (!may_be_next(history_[i])) {
         continue;
       }
-      is_placed_[i] = true;
+      is_hash_ordered_[i] = true;
       states_.push_back(after(history_[i], states_.back()));
       if (explains()) {
         return true;
       }
       states_.pop_back();
-      is_placed_[i] = false;
+      is_hash_ordered_[i] = false;
     }
     return is_complete;
   }
@@ -146,7 +146,7 @@ class EveryOrder {
  private:
   [[nodiscard]] bool may_be_next(const Transaction& next) const {
     for (std::size_t i = 0; i < history_.size(); ++i) {
-      if (level_ == Isolation::strict_serializable && !is_placed_[i] &&
+      if (level_ == Isolation::strict_serializable && !is_hash_ordered_[i] &&
           history_[i].outcome == Outcome::ok && history_[i].return_time < next.call_time) {
         return false;
       }
@@ -166,7 +166,7 @@ class EveryOrder {
 
   Isolation level_;
   const Recorded& history_;
-  std::vector<bool> is_placed_;
+  std::vector<bool> is_hash_ordered_;
   std::vector<Contents> states_{1};
 };
 

@@ -18,12 +18,12 @@ class App;
 namespace ostraka::cli {
 
 // Every subcommand reports its outcome with these names.
-using console::complain;
 using console::kExitFailed;
 using console::kExitOk;
 using console::kExitUnknown;
 using console::kExitUnreachable;
 using console::kExitUsage;
+using console::print_error;
 
 class Command {
  public:

@@ -9,12 +9,12 @@
 
 namespace ostraka::cli {
 
-bool is_of_laboratory(std::string_view command) {
+bool is_laboratory_command(std::string_view command) {
   return command == kSim.name || command == kCheck.name || command == kLab.name ||
          command == "completion" || command == "manual";
 }
 
-void become_laboratory(char** argv) {
+void exec_laboratory(char** argv) {
   const std::string own = own_path();
   const std::string folder = own.substr(0, own.rfind('/') + 1);
   // Beside this program in a build folder, among the programs' programs where it is installed.

@@ -21,9 +21,9 @@ inline constexpr LaboratoryCommand kLab{
     "lab", "Run, visualize and check distributed protocols under faults"};
 
 // True for the subcommands above, and for `completion` and `manual`, which print the flags of all.
-[[nodiscard]] bool is_of_laboratory(std::string_view command);
+[[nodiscard]] bool is_laboratory_command(std::string_view command);
 
 // Becomes the other program, with the same arguments. Returns only when that program cannot be run.
-void become_laboratory(char** argv);
+void exec_laboratory(char** argv);
 
 }  // namespace ostraka::cli

@@ -7,12 +7,13 @@
 int main(int argc, char** argv) {
   using namespace ostraka::cli;
   const std::string command = argc > 1 ? argv[1] : "";
-  if (is_of_laboratory(command)) {
-    become_laboratory(argv);
+  if (is_laboratory_command(command)) {
+    exec_laboratory(argv);
     if (command != "completion" && command != "manual") {
-      complain("'" + command +
-               "' requires the program ostraka-lab, which was not found; in a checkout, build it "
-               "with: cmake --build --preset release --target ostraka-lab");
+      print_error(
+          "'" + command +
+          "' requires the program ostraka-lab, which was not found; in a checkout, build it "
+          "with: cmake --build --preset release --target ostraka-lab");
       return kExitFailed;
     }
   }

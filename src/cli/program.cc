@@ -64,8 +64,8 @@ int finish(int code, int error = 0) {
   if (std::ferror(stdout) == 0) {
     return code;
   }
-  complain(std::string("cannot write to standard output: ") +
-           std::strerror(error == 0 ? EIO : error));
+  print_error(std::string("cannot write to standard output: ") +
+              std::strerror(error == 0 ? EIO : error));
   return code == kExitOk ? kExitFailed : code;
 }
 
@@ -105,7 +105,7 @@ int run_program(int argc, char** argv, std::span<const CommandFactory> factories
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() != 0) {
-      complain(explain(app, error));
+      print_error(explain(app, error));
       return kExitUsage;
     }
     app.exit(error);  // --help, --version

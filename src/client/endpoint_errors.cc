@@ -49,13 +49,13 @@ std::string port_mismatch(const std::string& address, const EndpointFlag& flag, 
 bool is_endpoint(const std::string& address, const EndpointFlag& flag) {
   const auto endpoints = parse_endpoints(address, kind_of(flag), flag.name);
   if (!endpoints.has_value()) {
-    console::complain(endpoints.error().context);
+    console::print_error(endpoints.error().context);
   }
   return endpoints.has_value();
 }
 
-std::string complaint_about(const std::string& address, const base::Error& error,
-                            const EndpointFlag& flag) {
+std::string error_message_about(const std::string& address, const base::Error& error,
+                                const EndpointFlag& flag) {
   if (error.code == base::ErrorCode::connection_refused) {
     return fmt::format(
         "no server answers at {} ({}): start a server, or specify another address with {}", address,
@@ -90,9 +90,9 @@ std::string complaint_about(const std::string& address, const base::Error& error
   return fmt::format("{}: {}", address, error.context.empty() ? error.to_string() : error.context);
 }
 
-void complain_about(const std::string& address, const base::Error& error,
-                    const EndpointFlag& flag) {
-  console::complain(complaint_about(address, error, flag));
+void print_error_about(const std::string& address, const base::Error& error,
+                       const EndpointFlag& flag) {
+  console::print_error(error_message_about(address, error, flag));
 }
 
 }  // namespace ostraka::client

@@ -10,7 +10,7 @@ namespace ostraka::client {
 
 // Connecting to a server takes no longer, nor does its first answer to a question that it need not
 // think about: a silent one is given up within five seconds.
-inline constexpr base::Duration kSilenceMax = base::Duration::milliseconds(2'200);
+inline constexpr base::Duration kResponseTimeout = base::Duration::milliseconds(2'200);
 
 // The flag --endpoint of one tool.
 struct EndpointFlag {
@@ -24,8 +24,9 @@ struct EndpointFlag {
 [[nodiscard]] bool is_endpoint(const std::string& address, const EndpointFlag& flag);
 // One line about a call that got no answer, and the same printed. If the port may speak
 // another protocol, it is probed and the line says which.
-[[nodiscard]] std::string complaint_about(const std::string& address, const base::Error& error,
-                                          const EndpointFlag& flag);
-void complain_about(const std::string& address, const base::Error& error, const EndpointFlag& flag);
+[[nodiscard]] std::string error_message_about(const std::string& address, const base::Error& error,
+                                              const EndpointFlag& flag);
+void print_error_about(const std::string& address, const base::Error& error,
+                       const EndpointFlag& flag);
 
 }  // namespace ostraka::client

@@ -82,7 +82,7 @@ bool is_unknown_command(std::string_view error) {
   return error.starts_with("ERR unknown") || error.starts_with("ERR Unknown");
 }
 
-bool is_passing(std::string_view error) {
+bool is_retryable(std::string_view error) {
   constexpr std::array<std::string_view, 8> kPassing = {
       "BUSY ", "NOLEADER", "NOQUORUM", "UNKNOWN", "LOADING", "TRYAGAIN", "CLUSTERDOWN", "DISKFULL"};
   return std::ranges::any_of(kPassing,

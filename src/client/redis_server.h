@@ -38,11 +38,11 @@ struct RedisServer {
 [[nodiscard]] std::int64_t now_ms();
 
 // Of one word of a command, as our nodes take it.
-inline constexpr std::size_t kWordBytesMax = std::size_t{64} << 20;
-inline constexpr std::string_view kWordTooLong = "longer than 64 MB";
+inline constexpr std::size_t kArgumentBytesMax = std::size_t{64} << 20;
+inline constexpr std::string_view kArgumentTooLong = "longer than 64 MB";
 
 // An error reply for what passes by itself: the same request may be done later, or may have been.
-[[nodiscard]] bool is_passing(std::string_view error);
+[[nodiscard]] bool is_retryable(std::string_view error);
 // One of a server that is too old for the command.
 [[nodiscard]] bool is_unknown_command(std::string_view error);
 

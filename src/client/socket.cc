@@ -85,17 +85,18 @@ base::Result<Socket> Socket::connect(const std::string& address, base::Duration 
     ::setsockopt(socket.fd_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     socket.set_limit(limit);
     if (credentials != nullptr) {
-      OSTRAKA_TRY(socket.shake_hands(*credentials, parsed.host));
+      OSTRAKA_TRY(socket.handshake(*credentials, parsed.host));
     }
     return socket;
   }
   return base::fail(base::ErrorCode::connection_refused, reason);
 }
 
-base::Status Socket::shake_hands(const tls::Credentials& credentials, const std::string& host) {
+base::Status Socket::handshake(const tls::Credentials& credentials, const std::string& host) {
   session_ = std::make_unique<tls::Session>(
-      credentials, tls::Role{.is_client = true, .proof = tls::Proof::required, .host = host});
-  return tls::shake_hands(
+      credentials,
+      tls::Role{.is_client = true, .proof = tls::PeerVerification::required, .host = host});
+  return tls::handshake(
       *session_, [this](std::string_view bytes) { return send_all(bytes); },
       [this](std::string& out) { return receive(out); });
 }

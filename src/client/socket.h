@@ -37,8 +37,8 @@ class Socket {
   void close();
 
  private:
-  [[nodiscard]] base::Status shake_hands(const tls::Credentials& credentials,
-                                         const std::string& host);
+  [[nodiscard]] base::Status handshake(const tls::Credentials& credentials,
+                                       const std::string& host);
   [[nodiscard]] base::Status send_all(std::string_view bytes) const;
   [[nodiscard]] base::Status receive(std::string& out) const;
 

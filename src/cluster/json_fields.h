@@ -11,18 +11,19 @@
 
 namespace ostraka::cluster {
 
-[[nodiscard]] inline bool flag_in(const nlohmann::ordered_json& json, const char* key) {
+[[nodiscard]] inline bool bool_field_or_false(const nlohmann::ordered_json& json, const char* key) {
   const auto at = json.find(key);
   return at != json.end() && at->is_boolean() && at->get<bool>();
 }
 
-[[nodiscard]] inline std::uint64_t number_in(const nlohmann::ordered_json& json, const char* key) {
+[[nodiscard]] inline std::uint64_t number_field_or_zero(const nlohmann::ordered_json& json,
+                                                        const char* key) {
   const auto at = json.find(key);
   return at != json.end() && at->is_number_unsigned() ? at->get<std::uint64_t>() : 0;
 }
 
-[[nodiscard]] inline std::vector<std::uint64_t> numbers_in(const nlohmann::ordered_json& json,
-                                                           const char* key) {
+[[nodiscard]] inline std::vector<std::uint64_t> number_list_field(
+    const nlohmann::ordered_json& json, const char* key) {
   std::vector<std::uint64_t> numbers;
   const auto at = json.find(key);
   if (at != json.end() && at->is_array()) {

@@ -14,7 +14,7 @@ const base::Duration kPauseMax = base::Duration::seconds(600);
 
 }  // namespace
 
-std::optional<std::string> RepeatGuard::admit(base::Instant now, std::string_view line) {
+std::optional<std::string> LogRateLimiter::admit(base::Instant now, std::string_view line) {
   const std::uint64_t hash = base::hash64(line);
   const auto at = std::ranges::find(texts_, hash, &Text::hash);
   if (at == texts_.end()) {
@@ -25,17 +25,18 @@ std::optional<std::string> RepeatGuard::admit(base::Instant now, std::string_vie
     return std::string(line);
   }
   if (now < at->next) {
-    ++at->left_out;
+    ++at->suppressed;
     return std::nullopt;
   }
-  const std::uint64_t left_out = std::exchange(at->left_out, 0);
-  at->pause = left_out > 0 ? std::min(at->pause * 4, kPauseMax) : kFirstPause;
+  const std::uint64_t suppressed = std::exchange(at->suppressed, 0);
+  at->pause = suppressed > 0 ? std::min(at->pause * 4, kPauseMax) : kFirstPause;
   at->next = now + at->pause;
-  return left_out == 0 ? std::string(line)
-                       : std::string(line) + " (and " + std::to_string(left_out) + " times before)";
+  return suppressed == 0
+             ? std::string(line)
+             : std::string(line) + " (and " + std::to_string(suppressed) + " times before)";
 }
 
-void GuardedLog::write(LogLevel level, std::string_view line) {
+void RateLimitedLog::write(LogLevel level, std::string_view line) {
   if (const std::optional<std::string> text = repeats_.admit(executor_.now(), line)) {
     log_.write(level, *text);
   }

@@ -17,7 +17,7 @@
 
 namespace ostraka::cluster {
 
-class RepeatGuard {
+class LogRateLimiter {
  public:
   static constexpr std::size_t kTexts = 64;
 
@@ -29,21 +29,21 @@ class RepeatGuard {
     std::uint64_t hash = 0;
     base::Instant next;  // not written again before
     base::Duration pause;
-    std::uint64_t left_out = 0;
+    std::uint64_t suppressed = 0;
   };
   std::deque<Text> texts_;  // the newest last
 };
 
 // Another log behind such a guard.
-class GuardedLog final : public Log {
+class RateLimitedLog final : public Log {
  public:
-  GuardedLog(port::Executor& executor, Log& log) : executor_(executor), log_(log) {}
+  RateLimitedLog(port::Executor& executor, Log& log) : executor_(executor), log_(log) {}
   void write(LogLevel level, std::string_view line) override;
 
  private:
   port::Executor& executor_;
   Log& log_;
-  RepeatGuard repeats_;
+  LogRateLimiter repeats_;
 };
 
 }  // namespace ostraka::cluster

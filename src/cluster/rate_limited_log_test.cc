@@ -9,8 +9,8 @@
 namespace ostraka::cluster {
 namespace {
 
-TEST(RepeatGuard, ALineOfALoopComesOnceAndThenRarely) {
-  RepeatGuard guard;
+TEST(LogRateLimiter, ALineOfALoopComesOnceAndThenRarely) {
+  LogRateLimiter guard;
   std::vector<std::string> written;
   base::Instant now;
   for (int i = 0; i < 20 * 3600; ++i) {  // twenty a second for an hour
@@ -26,8 +26,8 @@ TEST(RepeatGuard, ALineOfALoopComesOnceAndThenRarely) {
   EXPECT_EQ(guard.admit(now, "something else"), "something else");
 }
 
-TEST(RepeatGuard, AfterAPauseALineIsNewAgain) {
-  RepeatGuard guard;
+TEST(LogRateLimiter, AfterAPauseALineIsNewAgain) {
+  LogRateLimiter guard;
   EXPECT_EQ(guard.admit(base::Instant(), "x"), "x");
   EXPECT_EQ(guard.admit(base::Instant() + base::Duration::seconds(60), "x"), "x");
 }

@@ -6,7 +6,7 @@
 
 namespace ostraka::console {
 
-void complain(std::string_view line) {
+void print_error(std::string_view line) {
   std::fflush(stdout);
   // Nothing is left to be done where not even this can be written.
   static_cast<void>(std::fputs(fmt::format("ostraka: {}\n", line).c_str(), stderr));

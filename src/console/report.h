@@ -15,6 +15,6 @@ inline constexpr int kExitUnreachable = 3;  // no server answered
 inline constexpr int kExitUnknown = 4;      // the outcome is unknown: it may or may not be done
 
 // Prints one line "ostraka: …" to standard error.
-void complain(std::string_view line);
+void print_error(std::string_view line);
 
 }  // namespace ostraka::console

@@ -1,15 +1,15 @@
 #include "engine_rocksdb/engine_rocksdb.h"
 
+#include "engine_rocksdb/integrity/replace.h"
+#include "engine_rocksdb/integrity/verify.h"
 #include "engine_rocksdb/internal/batch.h"
 #include "engine_rocksdb/internal/db_options.h"
 #include "engine_rocksdb/internal/engine.h"
 #include "engine_rocksdb/internal/environment.h"
 #include "engine_rocksdb/internal/info_log.h"
 #include "engine_rocksdb/internal/iterator.h"
-#include "engine_rocksdb/integrity/replace.h"
 #include "engine_rocksdb/internal/status.h"
 #include "engine_rocksdb/internal/tables.h"
-#include "engine_rocksdb/integrity/verify.h"
 #include "engine_write/deferred_write.h"
 
 #include <string>
@@ -31,7 +31,7 @@ RocksEngine::RocksEngine(Location location, port::Executor& executor, const Opti
     : location_(std::move(location)),
       executor_(executor),
       options_(options),
-      anchor_(std::make_shared<Anchor>(this)),
+      lifetime_token_(std::make_shared<LifetimeToken>(this)),
       shared_(std::make_shared<Shared>()),
       retry_(executor.make_timer([this] {
         if (health_ == Health::failing) {
@@ -40,15 +40,15 @@ RocksEngine::RocksEngine(Location location, port::Executor& executor, const Opti
           try_reopen();
         }
       })),
-      rest_(executor.make_timer([this] { look_at_writes(); })),
-      merge_again_(executor.make_timer([this] {
-        lacks_room_ = false;
-        set_merging(true);
+      rest_(executor.make_timer([this] { check_write_load(); })),
+      compaction_retry_(executor.make_timer([this] {
+        is_low_on_space_ = false;
+        set_compacting(true);
       })),
-      load_(options_.rest_interval) {}
+      load_(options_.idle_interval) {}
 
 RocksEngine::~RocksEngine() {
-  anchor_->engine = nullptr;
+  lifetime_token_->engine = nullptr;
   std::shared_ptr<Database> last;
   {
     const std::scoped_lock lock(shared_->mutex);
@@ -112,16 +112,16 @@ void RocksEngine::watch_writes(const Batch& batch) {
   }
   if (!watching_) {
     watching_ = true;
-    rest_->arm(executor_.now() + options_.rest_interval);
+    rest_->arm(executor_.now() + options_.idle_interval);
   }
 }
 
-void RocksEngine::look_at_writes() {
-  const bool resting = load_.is_light();
+void RocksEngine::check_write_load() {
+  const bool is_idle = load_.is_light();
   // Also when nothing follows a load. An engine at rest is looked at again after its next write.
-  watching_ = !resting;
+  watching_ = !is_idle;
   if (watching_) {
-    rest_->arm(executor_.now() + options_.rest_interval);
+    rest_->arm(executor_.now() + options_.idle_interval);
   }
   const std::int64_t wanted = load_.wanted_pace();
   load_.begin_interval();
@@ -130,17 +130,18 @@ void RocksEngine::look_at_writes() {
   }
   executor_.run_blocking(
       options_.lane,
-      [database = database_, resting, wanted, ranges = load_.take_removed(resting || lacks_room_)] {
+      [database = database_, is_idle, wanted,
+       ranges = load_.take_removed(is_idle || is_low_on_space_)] {
         if (const Database::Use use(*database); use) {
           CompactionTuner& tuner = database->compaction();
-          const bool behind = tuner.look_at_level0(resting);
-          database->pace().SetBytesPerSecond(behind ? kBackgroundPaceMax : wanted);
-          tuner.look_at_blob_garbage(port::Family::data);
-          tuner.look_at_blob_garbage(port::Family::history);
+          const bool behind = tuner.tune_level0(is_idle);
+          database->pace().SetBytesPerSecond(behind ? kBackgroundRateMax : wanted);
+          tuner.check_blob_garbage(port::Family::data);
+          tuner.check_blob_garbage(port::Family::history);
           if (!database->damage().text().empty()) {
-            tuner.set_merging(false);
+            tuner.set_compacting(false);
           } else {
-            tuner.look_at_removed(ranges);
+            tuner.compact_removed_ranges(ranges);
           }
         }
       },
@@ -204,33 +205,36 @@ std::unique_ptr<port::EngineSnapshot> RocksEngine::snapshot() {
 
 void RocksEngine::flush(OnFlushed on_flushed) {
   if (health_ != Health::good) {
-    executor_.post([anchor = anchor_, failure = failure_, done = std::move(on_flushed)]() mutable {
-      if (anchor->engine != nullptr) {
+    executor_.post([lifetime_token = lifetime_token_, failure = failure_,
+                    done = std::move(on_flushed)]() mutable {
+      if (lifetime_token->engine != nullptr) {
         done(std::unexpected(std::move(failure)));
       }
     });
     return;
   }
   auto outcome = std::make_shared<base::Status>();
-  const bool merges =
-      location_.compactions && damage_->text().empty() && (!lacks_room_ || removed_);
-  lacks_room_ = lacks_room_ && !removed_;
+  const bool compacts =
+      location_.compactions && damage_->text().empty() && (!is_low_on_space_ || removed_);
+  is_low_on_space_ = is_low_on_space_ && !removed_;
   removed_ = false;
   executor_.run_blocking(
       options_.lane,
-      [database = database_, outcome, merges] {
+      [database = database_, outcome, compacts] {
         const Database::Use use(*database);
         *outcome = use ? flush_all(*database) : base::Status(ended());
-        if (outcome->has_value() && merges && room_at(database->location().root).is_short()) {
-          database->compaction().merge_now();
+        if (outcome->has_value() && compacts &&
+            disk_space_at(database->location().root).is_short()) {
+          database->compaction().compact_now();
         }
       },
-      [anchor = anchor_, database = database_, outcome, done = std::move(on_flushed)]() mutable {
-        if (anchor->engine == nullptr) {
+      [lifetime_token = lifetime_token_, database = database_, outcome,
+       done = std::move(on_flushed)]() mutable {
+        if (lifetime_token->engine == nullptr) {
           return;
         }
-        if (!outcome->has_value() && anchor->engine->database_ == database) {
-          anchor->engine->fail(outcome->error());
+        if (!outcome->has_value() && lifetime_token->engine->database_ == database) {
+          lifetime_token->engine->fail(outcome->error());
         }
         done(std::move(*outcome));
       });
@@ -244,13 +248,13 @@ std::shared_ptr<Database> RocksEngine::current() {
 base::Result<std::vector<port::TableFile>> RocksEngine::export_ranges(
     const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
     const std::string& folder) {
-  base::Pace at_once(0);
-  return export_at_pace(snapshot, ranges, folder, at_once);
+  base::RateLimit at_once(0);
+  return export_rate_limited(snapshot, ranges, folder, at_once);
 }
 
-base::Result<std::vector<port::TableFile>> RocksEngine::export_at_pace(
+base::Result<std::vector<port::TableFile>> RocksEngine::export_rate_limited(
     const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
-    const std::string& folder, base::Pace& pace) {
+    const std::string& folder, base::RateLimit& pace) {
   // The snapshot's own database, whichever is current: if it is closed by now, so is the snapshot.
   const auto* native = dynamic_cast<const Snapshot*>(&snapshot);
   if (native == nullptr) {
@@ -336,7 +340,7 @@ port::EngineStats RocksEngine::stats() {
                         stats.memory_bytes > options_.write_buffer_bytes * (kWriteBuffers - 3);
   if (stats.write_stalled) {
     // The owner holds back writes from now on: flushes must not take their time any longer.
-    database_->pace().SetBytesPerSecond(kBackgroundPaceMax);
+    database_->pace().SetBytesPerSecond(kBackgroundRateMax);
   }
   return stats;
 }

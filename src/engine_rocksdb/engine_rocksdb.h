@@ -50,10 +50,10 @@ struct Options {
   base::Duration recovery_interval = base::Duration::seconds(1);
   // After a merge without room. Longer: the space of deleted data comes back later; shorter: more
   // merges are begun in vain.
-  base::Duration merge_retry_interval = base::Duration::seconds(10);
+  base::Duration compaction_retry_interval = base::Duration::seconds(10);
   // After so long with few writes it merges; the pace of merges is measured over it, too. Shorter:
   // a mere pause starts merges; longer: reads look into more files for longer.
-  base::Duration rest_interval = base::Duration::seconds(2);
+  base::Duration idle_interval = base::Duration::seconds(2);
 };
 
 // Blocking. `files.root()` names the data directory and must not be empty; `files` and `executor`

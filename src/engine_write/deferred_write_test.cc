@@ -74,18 +74,18 @@ TEST_F(DeferredWriteTest, OneThatIsOverSaysSo) {
 TEST_F(DeferredWriteTest, WhatSomebodyHasBegunIsWaitedFor) {
   for (const bool drops : {false, true}) {
     std::latch begun(1);
-    std::latch go_on(1);
+    std::latch proceed(1);
     std::atomic<bool> ended = false;
     auto write = std::make_unique<DeferredWrite>(executor_, 7, [&]() -> base::Status {
       begun.count_down();
-      go_on.wait();
+      proceed.wait();
       ended = true;
       return {};
     });
     std::thread pool([job = std::move(executor_.jobs.back())]() mutable { job(); });
     begun.wait();
     EXPECT_FALSE(write->done());
-    std::thread other([&] { go_on.count_down(); });
+    std::thread other([&] { proceed.count_down(); });
     if (drops) {
       write.reset();
     } else {

@@ -31,7 +31,7 @@ using base::ErrorCode;
 using base::Result;
 using base::Status;
 
-constexpr std::size_t kPiecesPerCall = 256;
+constexpr std::size_t kBuffersPerCall = 256;
 constexpr std::size_t kZeroChunkBytes = 1U << 20;
 constexpr const char* kLockName = "LOCK";
 // Past the page cache a write costs a third less processor time than write and fdatasync, and waits
@@ -131,9 +131,9 @@ class PosixFile final : public port::File {
   }
 
   Status write_at(std::uint64_t offset, std::span<const base::ByteView> pieces) override {
-    std::array<iovec, kPiecesPerCall> vectors;
+    std::array<iovec, kBuffersPerCall> vectors;
     while (!pieces.empty()) {
-      const std::size_t count = std::min(pieces.size(), kPiecesPerCall);
+      const std::size_t count = std::min(pieces.size(), kBuffersPerCall);
       for (std::size_t i = 0; i < count; ++i) {
         // pwritev does not write through the pointer; its type predates const.
         vectors[i] = {const_cast<char*>(pieces[i].data()), pieces[i].size()};
@@ -190,11 +190,11 @@ class PosixFile final : public port::File {
   }
 
   Status preallocate(std::uint64_t bytes) override {
-    base::Pace at_once(0);
-    return preallocate_at_pace(bytes, at_once);
+    base::RateLimit at_once(0);
+    return preallocate_rate_limited(bytes, at_once);
   }
 
-  Status preallocate_at_pace(std::uint64_t bytes, base::Pace& pace) override {
+  Status preallocate_rate_limited(std::uint64_t bytes, base::RateLimit& pace) override {
     OSTRAKA_ASSIGN(const std::uint64_t old_size, size());
     if (bytes <= old_size) {
       return truncate(bytes);

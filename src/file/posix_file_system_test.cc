@@ -67,8 +67,8 @@ TEST(PosixFileSystem, ZeroesAtAPaceAreBooked) {
   TemporaryFolder folder;
   const auto files = folder.open();
   const auto file = files->open("f", port::OpenMode::create_new).value();
-  base::Pace pace(std::uint64_t{1} << 30);
-  ASSERT_TRUE(file->preallocate_at_pace(3U << 20, pace).has_value());
+  base::RateLimit pace(std::uint64_t{1} << 30);
+  ASSERT_TRUE(file->preallocate_rate_limited(3U << 20, pace).has_value());
   EXPECT_EQ(pace.booked_bytes(), 3U << 20);
   EXPECT_EQ(file->size().value(), 3U << 20);
 }

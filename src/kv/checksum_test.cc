@@ -18,7 +18,7 @@ namespace {
 class Checked final : public ChecksumListener {
  public:
   Checked()
-      : replica(world, model::kHomeShard, {}, {.write_behind_bytes = 1U << 20, .checksums = this}) {
+      : replica(world, model::kMetaShard, {}, {.write_behind_bytes = 1U << 20, .checksums = this}) {
   }
 
   void on_check_entry(model::ShardId, model::LogIndex, std::uint64_t,
@@ -76,7 +76,7 @@ class Checked final : public ChecksumListener {
 // Leaves old generations, orphaned elements, expired keys, old versions and forgotten replies.
 void make_garbage(Checked& node) {
   Replica& replica = node.replica;
-  past::set_policy(replica, 10'000);
+  mvcc::set_retention(replica, 10'000);
   replica.run(op(OpCode::set, "flushed", "x"));
   replica.advance_time(10);
   replica.run(op(OpCode::flush_keyspace));
@@ -84,7 +84,7 @@ void make_garbage(Checked& node) {
   node.fill_set("kept", 200);
   replica.run(op(OpCode::remove, "deleted"));
   Operation expiring = op(OpCode::set, "expiring", "x");
-  expiring.deadline_ms = replica.now_ms + 500;
+  expiring.expiry_ms = replica.now_ms + 500;
   replica.run(expiring);
   replica.register_session(5);
   for (std::uint64_t serial = 1; serial <= 100; ++serial) {
@@ -102,7 +102,7 @@ TEST(Checksum, DoesNotDependOnGarbageCollectionOrRestarts) {
   tidy.replica.stop();
   tidy.world.crash();
   tidy.replica.restart(7);
-  past::collect_all(tidy.replica);
+  mvcc::collect_all(tidy.replica);
   ASSERT_LT(tidy.rows(port::Family::data).size(), untidy.rows(port::Family::data).size());
   ASSERT_LT(tidy.rows(port::Family::history).size(), untidy.rows(port::Family::history).size());
 
@@ -116,7 +116,7 @@ TEST(Checksum, NamesTheKindOfStateThatLostARow) {
   const auto after_losing = [](std::optional<port::Family> family, bool keeps_history) {
     Checked node;
     node.fill_set("large", 200);
-    past::set_policy(node.replica, keeps_history ? past::kHourMs : 0);
+    mvcc::set_retention(node.replica, keeps_history ? mvcc::kHourMs : 0);
     node.replica.advance_time(10);
     node.replica.register_session(5);
     node.replica.run_in(5, 1, {command({op(OpCode::set, "z", "v")})});
@@ -137,9 +137,10 @@ TEST(Checksum, NamesTheKindOfStateThatLostARow) {
 TEST(Checksum, CoversCommitRecordsOfTransactions) {
   const auto with_record = [](bool loses_it) {
     Checked node;
-    const std::string name = codec::encode_name({.id = std::string(codec::kTransactionIdBytes, 't'),
-                                                 .anchor = {kSpace, {}},
-                                                 .deadline_ms = node.replica.now_ms + 10'000});
+    const std::string name =
+        codec::encode_txn_meta({.id = std::string(codec::kTransactionIdBytes, 't'),
+                                .primary_key = {kSpace, {}},
+                                .expiry_ms = node.replica.now_ms + 10'000});
     node.replica.run({.code = OpCode::settle, .keyspace = kSpace, .key2 = name});
     if (loses_it) {
       node.lose_last_row(port::Family::meta);
@@ -161,7 +162,7 @@ TEST(Checksum, ReadsItsSnapshotInStepsWhileTheShardChanges) {
   }
   ASSERT_TRUE(busy.scan->step().has_value());
   busy.replica.run(op(OpCode::flush_keyspace));
-  past::collect_all(busy.replica);
+  mvcc::collect_all(busy.replica);
   ASSERT_TRUE(busy.rows(port::Family::data).empty());
 
   const Checksum sum = quiet.finish_check();

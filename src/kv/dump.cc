@@ -1,8 +1,8 @@
 #include "kv/dump.h"
 
+#include "kv/mvcc/mvcc_view.h"
 #include "kv/state/cursor.h"
 #include "kv/state/live_keys.h"
-#include "kv/mvcc/mvcc_view.h"
 #include "kv/state/shard_state.h"
 #include "kv/types/dump/snapshot_engine.h"
 #include "kv/types/dump/value_dump.h"
@@ -32,7 +32,7 @@ class EngineDump final : public Dump {
     Cursor cursor(state_);
     for (cursor.seek_forward(keyspace, prefix, {});
          cursor.valid() && cursor.user_key().starts_with(prefix); cursor.advance()) {
-      Live live;
+      LiveRecord live;
       OSTRAKA_ASSIGN(const bool present, cursor.read(live));
       if (present) {
         found.emplace_back(live.value);
@@ -66,7 +66,7 @@ class EngineDump final : public Dump {
  private:
   // Both say how many bytes they have gone through.
   base::Result<std::size_t> write_key(std::uint64_t database, rdb::KeySink& file) {
-    Live live;
+    LiveRecord live;
     OSTRAKA_ASSIGN(const bool present, cursor_.read(live));
     const base::ByteView key = cursor_.user_key();
     const std::size_t bytes = key.size() + live.value.size();
@@ -82,7 +82,7 @@ class EngineDump final : public Dump {
       OSTRAKA_TRY(file.add_key(
           {.database = database,
            .key = std::string(key),
-           .expires_ms = live.deadline_ms == 0 ? std::nullopt : std::optional(live.deadline_ms),
+           .expires_ms = live.expiry_ms == 0 ? std::nullopt : std::optional(live.expiry_ms),
            .form = static_cast<std::uint8_t>(head.front()),
            .value = base::ByteView(head).substr(1)}));
     }
@@ -126,11 +126,11 @@ base::Result<std::unique_ptr<Dump>> Dump::take(model::ShardId shard, port::Engin
 
 base::Result<std::unique_ptr<Dump>> Dump::of_rows(port::Engine& engine,
                                                   const std::optional<model::ShardBounds>& all,
-                                                  codec::Moment moment) {
+                                                  codec::Timestamp timestamp) {
   const auto view =
-      std::make_shared<PastView>(engine, StateMachineOptions{.learns_bounds = all.has_value()},
+      std::make_shared<MvccView>(engine, StateMachineOptions{.learns_bounds = all.has_value()},
                                  std::numeric_limits<std::size_t>::max());
-  OSTRAKA_TRY(view->show(all, {}, moment));
+  OSTRAKA_TRY(view->show(all, {}, timestamp));
   return std::make_unique<EngineDump>(view, view->state);
 }
 

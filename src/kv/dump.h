@@ -28,12 +28,13 @@ class Dump {
   // Of what the engine has now: StateMachine::write_out() comes first.
   [[nodiscard]] static base::Result<std::unique_ptr<Dump>> take(model::ShardId shard,
                                                                 port::Engine& engine);
-  // Of an engine that holds nothing but what past_rows gave, of all shards of a keyspace or of the
+  // Of an engine that holds nothing but what mvcc_rows gave, of all shards of a keyspace or of the
   // home shard: as it was at `moment`, which is not later than that of the rows, and not earlier
   // than the one behind which the former ones were asked for. `all`: the keyspace without bounds;
   // none for the home shard. What has expired and was not removed is in it, with its deadline.
   [[nodiscard]] static base::Result<std::unique_ptr<Dump>> of_rows(
-      port::Engine& engine, const std::optional<model::ShardBounds>& all, codec::Moment moment);
+      port::Engine& engine, const std::optional<model::ShardBounds>& all,
+      codec::Timestamp timestamp);
   Dump() = default;
   Dump(const Dump&) = delete;
   Dump& operator=(const Dump&) = delete;

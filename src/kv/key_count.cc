@@ -16,12 +16,12 @@ constexpr std::size_t kKeysPerStepMax = 2000;
 // So many keys are counted while the asker waits.
 constexpr std::size_t kKeysAtOnce = 1000;
 constexpr base::Duration kStepInterval = base::Duration::milliseconds(20);
-constexpr base::Duration kWalkInterval = base::Duration::seconds(5);
+constexpr base::Duration kScanInterval = base::Duration::seconds(5);
 // Pauses, as multiples of the work before them. Steps that came more often would show among the
 // slowest hundredth of all answers.
-constexpr std::int64_t kPauseInFirstWalk = 20;
-constexpr std::int64_t kPauseInWalk = 400;
-constexpr std::int64_t kPauseBetweenWalks = 50;
+constexpr std::int64_t kPauseInFirstScan = 20;
+constexpr std::int64_t kPauseInScan = 400;
+constexpr std::int64_t kPauseBetweenScans = 50;
 
 base::Duration times(base::Duration duration, std::int64_t factor) {
   return base::Duration::nanoseconds(duration.as_nanoseconds() * factor);
@@ -33,7 +33,7 @@ KeyCounter::KeyCounter(port::Executor& executor, std::vector<CountedKeys> keyspa
     : executor_(executor),
       keyspaces_(std::move(keyspaces)),
       source_(std::move(source)),
-      walk_(begin()),
+      iter_(begin()),
       counted_(keyspaces_.size()),
       timer_(executor.make_timer([this] { on_timer(); })) {
   timer_->arm(executor_.now() + kStepInterval);
@@ -41,57 +41,57 @@ KeyCounter::KeyCounter(port::Executor& executor, std::vector<CountedKeys> keyspa
 
 KeyCounter::~KeyCounter() = default;
 
-KeyCounter::Walk KeyCounter::begin() const {
+KeyCounter::Scan KeyCounter::begin() const {
   return {
       .counts = std::vector<KeyCount>(keyspaces_.size()), .keyspace = 0, .next = {}, .took = {}};
 }
 
-bool KeyCounter::step(Walk& walk, std::size_t keys_max) {
+bool KeyCounter::step(Scan& iter, std::size_t keys_max) {
   StateMachine* const machine = source_();
-  while (machine != nullptr && keys_max > 0 && walk.keyspace < keyspaces_.size()) {
-    const CountedKeys& keys = keyspaces_[walk.keyspace];
-    walk.next = std::max(walk.next, keys.lower);
-    const auto examined = machine->count_keys(keys.keyspace, walk.next, keys_max,
-                                              walk.counts[walk.keyspace], keys.upper);
+  while (machine != nullptr && keys_max > 0 && iter.keyspace < keyspaces_.size()) {
+    const CountedKeys& keys = keyspaces_[iter.keyspace];
+    iter.next = std::max(iter.next, keys.lower);
+    const auto examined = machine->count_keys(keys.keyspace, iter.next, keys_max,
+                                              iter.counts[iter.keyspace], keys.upper);
     if (!examined.has_value()) {
       return false;
     }
     keys_max -= std::min(keys_max, *examined);
-    if (walk.next.empty()) {
-      ++walk.keyspace;
+    if (iter.next.empty()) {
+      ++iter.keyspace;
     }
   }
-  return walk.keyspace == keyspaces_.size();
+  return iter.keyspace == keyspaces_.size();
 }
 
 void KeyCounter::on_timer() {
   const base::Instant start = executor_.now();
-  const bool whole = step(walk_, keys_per_step_);
+  const bool whole = step(iter_, keys_per_step_);
   const base::Instant end = executor_.now();
   const base::Duration took = end - start;
-  walk_.took = walk_.took + took;
+  iter_.took = iter_.took + took;
   if (took > kStepMax) {
     keys_per_step_ = std::max(keys_per_step_ / 2, kKeysPerStepMin);
   } else if (times(took, 2) < kStepMax) {
     keys_per_step_ = std::min(keys_per_step_ * 2, kKeysPerStepMax);
   }
   if (whole) {
-    counted_ = walk_.counts;
+    counted_ = iter_.counts;
     has_counted_ = true;
-    timer_->arm(end + std::max(kWalkInterval, times(walk_.took, kPauseBetweenWalks)));
-    walk_ = begin();
+    timer_->arm(end + std::max(kScanInterval, times(iter_.took, kPauseBetweenScans)));
+    iter_ = begin();
     return;
   }
   timer_->arm(
-      end + std::max(kStepInterval, times(took, has_counted_ ? kPauseInWalk : kPauseInFirstWalk)));
+      end + std::max(kStepInterval, times(took, has_counted_ ? kPauseInScan : kPauseInFirstScan)));
 }
 
 std::vector<KeyCount> KeyCounter::counts() {
-  Walk now = begin();
+  Scan now = begin();
   if (step(now, kKeysAtOnce)) {
     return now.counts;
   }
-  std::vector<KeyCount> counts = has_counted_ ? counted_ : walk_.counts;
+  std::vector<KeyCount> counts = has_counted_ ? counted_ : iter_.counts;
   for (std::size_t i = 0; i < counts.size(); ++i) {
     if (i < now.keyspace || now.counts[i].keys > counts[i].keys) {
       counts[i] = now.counts[i];

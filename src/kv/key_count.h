@@ -55,23 +55,23 @@ class KeyCounter {
 
  private:
   // Where a walk over all keyspaces stands.
-  struct Walk {
+  struct Scan {
     std::vector<KeyCount> counts;
     std::size_t keyspace = 0;  // the one it is in
     std::string next;          // the key to go on with; empty: the first
     base::Duration took;
   };
 
-  [[nodiscard]] Walk begin() const;
+  [[nodiscard]] Scan begin() const;
   // Examines at most `keys_max` keys; true at the end of the last keyspace. False too when nothing
   // can be read now.
-  [[nodiscard]] bool step(Walk& walk, std::size_t keys_max);
+  [[nodiscard]] bool step(Scan& iter, std::size_t keys_max);
   void on_timer();
 
   port::Executor& executor_;
   std::vector<CountedKeys> keyspaces_;
   Source source_;
-  Walk walk_;
+  Scan iter_;
   std::vector<KeyCount> counted_;
   bool has_counted_ = false;
   std::size_t keys_per_step_ = 500;

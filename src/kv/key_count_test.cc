@@ -42,7 +42,7 @@ TEST_F(KeyCountTest, SmallKeyspacesAreCountedWhenAsked) {
   fill(10);
   fill(3, model::KeyspaceId(2));
   Operation expiring = op(OpCode::set, "key:0", "v");
-  expiring.deadline_ms = replica.now_ms + 5000;
+  expiring.expiry_ms = replica.now_ms + 5000;
   replica.run(expiring);
   const std::vector<KeyCount> counts = counter.counts();
   EXPECT_EQ(counts[0].keys, 10U);

@@ -25,8 +25,9 @@ base::Result<std::vector<port::FamilyRange>> marks_of_deleted_replicas(
     const auto it = engine.iterate(gap);
     for (it->seek_first(); it->valid(); it->next()) {
       const std::string key(it->key());
-      if (key.size() == kShardBytes + 1 && (key.back() == static_cast<char>(MetaKind::grave) ||
-                                            key.back() == static_cast<char>(MetaKind::had_copy))) {
+      if (key.size() == kShardBytes + 1 &&
+          (key.back() == static_cast<char>(MetaKind::replica_tombstone) ||
+           key.back() == static_cast<char>(MetaKind::had_replica))) {
         marks.push_back({.family = port::Family::meta, .lower = key, .upper = key + '\0'});
       }
     }

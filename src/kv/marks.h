@@ -1,4 +1,5 @@
-// What an engine keeps of replicas that were deleted: see is_buried() and had_copy().
+// What an engine keeps of replicas that were deleted: see has_replica_tombstone() and
+// had_replica().
 #pragma once
 
 #include "base/result.h"

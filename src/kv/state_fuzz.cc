@@ -56,7 +56,7 @@ std::uint64_t replay(base::ByteView input) {
   kv::testing::World world;
   kv::StateMachine machine(kShard, world.engine(), {.replies_kept_max = 4, .sessions_max = 4});
   OSTRAKA_ASSERT(machine.load().has_value(), "an empty engine loads");
-  kv::testing::Told told;
+  kv::testing::Notification told;
   base::Reader in(input);
   std::uint64_t index = 0;
   while (in.ok() && in.remaining() > 0) {

@@ -4,18 +4,18 @@
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
 #include "kv/apply/applier.h"
+#include "kv/apply/dry_run_layer.h"
+#include "kv/apply/operations.h"
+#include "kv/apply/sessions.h"
+#include "kv/mvcc/mvcc_reads.h"
+#include "kv/reshard/split.h"
 #include "kv/state/maintenance.h"
 #include "kv/state/meta_record.h"
-#include "kv/apply/operations.h"
-#include "kv/mvcc/mvcc_reads.h"
-#include "kv/apply/sessions.h"
-#include "kv/state/shard_state.h"
-#include "kv/reshard/split.h"
-#include "kv/state/state_hash.h"
-#include "kv/txn/steps.h"
-#include "kv/state/stored_keys.h"
-#include "kv/apply/dry_run_layer.h"
 #include "kv/state/shard_part.h"
+#include "kv/state/shard_state.h"
+#include "kv/state/state_hash.h"
+#include "kv/state/stored_keys.h"
+#include "kv/txn/steps.h"
 
 #include <algorithm>
 #include <optional>
@@ -42,7 +42,7 @@ class StateMachine::Impl {
         sessions(state),
         applier(state, steps, sessions),
         maintenance(state),
-        past_reads(state) {}
+        mvcc_reads(state) {}
 
   base::Status load() {
     ++loads;
@@ -74,22 +74,22 @@ class StateMachine::Impl {
   }
 
   base::Status read(base::ByteView encoded_command, std::string& results, ReadClock* clock,
-                    Claimed claimed) {
+                    IntentCheck locked) {
     state.begin_read(clock);
-    const base::Status status = read(encoded_command, results, claimed);
-    const bool met_overdue = state.end_read();
-    return status.has_value() && met_overdue
+    const base::Status status = read(encoded_command, results, locked);
+    const bool saw_expired_key = state.end_read();
+    return status.has_value() && saw_expired_key
                ? base::fail(base::ErrorCode::too_stale, "a key whose time is just over")
                : status;
   }
 
-  base::Status read(base::ByteView encoded_command, std::string& results, Claimed claimed) {
+  base::Status read(base::ByteView encoded_command, std::string& results, IntentCheck locked) {
     OSTRAKA_TRY(state.buffer.check_epoch());
     const std::size_t size = results.size();
     codec::CommandReader reader(encoded_command);
     codec::ResultWriter out(results);
     codec::Operation operation;
-    Steps::Reading reading{.heeds_claims = claimed == Claimed::heeded};
+    TxnParticipant::Reading reading{.checks_intents = locked == IntentCheck::enforced};
     for (;;) {
       OSTRAKA_ASSIGN(const bool more, reader.next(operation));
       if (!more) {
@@ -100,18 +100,18 @@ class StateMachine::Impl {
       }
       if (!state.meta.extent.holds(operation)) {
         results.resize(size);  // the answer to all of the command
-        out.failure(state.meta.extent.refusal_of({&operation, 1}));
+        out.failure(state.meta.extent.rejection_of({&operation, 1}));
         return {};
       }
       if (!steps.concerns(operation)) [[likely]] {
         OSTRAKA_TRY(operations.read(operation, out));
-      } else if (PastReads::begins(operation.code) && results.size() == size) {
-        return past_reads.read(operation, reader, results);
+      } else if (MvccReads::begins(operation.code) && results.size() == size) {
+        return mvcc_reads.read(operation, reader, results);
       } else {
         OSTRAKA_TRY(steps.read(operation, reading, out));
         if (reading.refusal.has_value()) {
           results.resize(size);
-          codec::write_refusal(*reading.refusal, out);
+          codec::write_lock_conflict(*reading.refusal, out);
           return {};
         }
       }
@@ -124,11 +124,11 @@ class StateMachine::Impl {
 
   ShardState state;
   Operations operations;
-  Steps steps;
+  TxnParticipant steps;
   Sessions sessions;
   Applier applier;
   Maintenance maintenance;
-  PastReads past_reads;
+  MvccReads mvcc_reads;
   std::optional<base::Error> failure;
   std::uint64_t loads = 0;
   // The engine may reopen at a state older than the raise, but a committed raise stays in force.
@@ -152,19 +152,19 @@ base::Status StateMachine::apply(std::span<const port::LogEntry> entries, ApplyL
 }
 
 base::Status StateMachine::read(base::ByteView encoded_command, std::string& results,
-                                ReadClock* clock, Claimed claimed) {
+                                ReadClock* clock, IntentCheck locked) {
   const std::size_t size = results.size();
-  base::Status status = impl_->read(encoded_command, results, clock, claimed);
+  base::Status status = impl_->read(encoded_command, results, clock, locked);
   if (!status.has_value()) {
     results.resize(size);
   }
-  if (impl_->state.rests) [[unlikely]] {
+  if (impl_->state.is_memory_released) [[unlikely]] {
     impl_->state.buffer.elements.cache().clear();
   }
   return status;
 }
 
-base::Result<std::unique_ptr<Trial>> StateMachine::begin_trial(base::WallTime log_time) {
+base::Result<std::unique_ptr<DryRun>> StateMachine::begin_dry_run(base::WallTime log_time) {
   if (impl_->failure.has_value()) {
     return std::unexpected(*impl_->failure);
   }
@@ -172,15 +172,15 @@ base::Result<std::unique_ptr<Trial>> StateMachine::begin_trial(base::WallTime lo
   if (!impl_->state.buffer.is_writing()) {
     OSTRAKA_TRY(impl_->state.buffer.settle());  // nothing new while the engine refuses what waits
   }
-  return std::make_unique<TrialLayer>(impl_->state, impl_->steps, impl_->sessions, impl_->loads,
-                                      log_time);
+  return std::make_unique<DryRunLayer>(impl_->state, impl_->steps, impl_->sessions, impl_->loads,
+                                       log_time);
 }
 
 base::Result<std::size_t> StateMachine::count_keys(model::KeyspaceId keyspace, std::string& next,
                                                    std::size_t keys_max, KeyCount& count,
                                                    base::ByteView end) {
   OSTRAKA_TRY(impl_->state.buffer.check_epoch());
-  if (!impl_->state.meta.extent.holds_part_of(keyspace)) {
+  if (!impl_->state.meta.extent.overlaps_keyspace(keyspace)) {
     next.clear();
     return std::size_t{0};
   }
@@ -223,7 +223,7 @@ const std::optional<model::ShardFreeze>& StateMachine::freeze() const {
   return impl_->state.meta.merge.freeze;
 }
 
-void StateMachine::let_go() { impl_->state.let_go(); }
+void StateMachine::relinquish_keys() { impl_->state.relinquish_keys(); }
 
 void StateMachine::put_absorbed(port::WriteBatch& batch) const {
   std::string record;
@@ -231,9 +231,9 @@ void StateMachine::put_absorbed(port::WriteBatch& batch) const {
   batch.put(port::Family::meta, meta_key(impl_->state.shard, MetaKind::merge), record);
 }
 
-std::int64_t StateMachine::history_ms() const { return impl_->state.past.policy_ms(); }
+std::int64_t StateMachine::history_ms() const { return impl_->state.mvcc.retention_ms(); }
 
-bool StateMachine::keeps_past() const { return impl_->state.past.is_kept(); }
+bool StateMachine::has_mvcc_history() const { return impl_->state.mvcc.is_kept(); }
 
 std::uint64_t StateMachine::newest_version() const {
   return impl_->state.meta.applied.index.value() + impl_->state.meta.merge.version_offset;
@@ -256,7 +256,7 @@ std::string StateMachine::expired_command(base::WallTime now, std::size_t max) {
   return impl_->maintenance.expired_command(now, max).value_or(std::string());
 }
 
-Unfinished StateMachine::unfinished(base::WallTime now, std::size_t max) const {
+UnresolvedTxns StateMachine::unfinished(base::WallTime now, std::size_t max) const {
   return impl_->steps.unfinished(now, max);
 }
 
@@ -265,20 +265,20 @@ bool StateMachine::has_expired_sessions(base::WallTime now) const {
 }
 
 base::WallTime StateMachine::idle_until() const {
-  const std::int64_t first = std::min(impl_->state.deadline_min, impl_->sessions.first_expiry());
+  const std::int64_t first = std::min(impl_->state.expiry_min, impl_->sessions.first_expiry());
   return base::WallTime::from_milliseconds(std::max<std::int64_t>(first, 0));
 }
 
 void StateMachine::release_memory() {
   impl_->state.release_memory();
-  impl_->state.rests = true;
+  impl_->state.is_memory_released = true;
 }
 
-void StateMachine::use_memory() { impl_->state.rests = false; }
+void StateMachine::use_memory() { impl_->state.is_memory_released = false; }
 
 std::size_t StateMachine::waiting_bytes() const { return impl_->state.buffer.waiting_bytes(); }
 
-void StateMachine::share_memory() {
+void StateMachine::trim_to_budget() {
   impl_->state.buffer.cache.give_back();
   impl_->state.buffer.elements.cache().give_back();
 }
@@ -301,23 +301,24 @@ std::vector<port::FamilyRange> StateMachine::ranges() const {
     return ranges_of(impl_->state.shard, *extent.bounds());
   }
   return snapshot_ranges(
-      {.shard = impl_->state.shard, .keys = extent.stored(), .elements = extent.stored_elements()});
+      {.shard = impl_->state.shard, .keys = extent.stored(), .elements = extent.element_ranges()});
 }
 
-base::Status StateMachine::erase(bool is_remembered) {
+base::Status StateMachine::erase(bool leaves_tombstone) {
   OSTRAKA_TRY(impl_->state.write());
   const auto batch = impl_->state.engine.new_batch();
   for (const port::FamilyRange& range : ranges()) {
     batch->remove_range(range.family, range.lower, range.upper);
   }
-  OSTRAKA_ASSIGN(const bool buried, is_buried(impl_->state.engine, impl_->state.shard));
-  if (buried || (freeze().has_value() && freeze()->absorbed)) {
-    bury(*batch, impl_->state.shard);
+  OSTRAKA_ASSIGN(const bool tombstoned,
+                 has_replica_tombstone(impl_->state.engine, impl_->state.shard));
+  if (tombstoned || (freeze().has_value() && freeze()->absorbed)) {
+    put_replica_tombstone(*batch, impl_->state.shard);
   }
   // A deletion that was interrupted is done again, by somebody who does not know why.
-  OSTRAKA_ASSIGN(const bool was_remembered, had_copy(impl_->state.engine, impl_->state.shard));
-  if (is_remembered || was_remembered) {
-    batch->put(port::Family::meta, meta_key(impl_->state.shard, MetaKind::had_copy),
+  OSTRAKA_ASSIGN(const bool left_tombstone, had_replica(impl_->state.engine, impl_->state.shard));
+  if (leaves_tombstone || left_tombstone) {
+    batch->put(port::Family::meta, meta_key(impl_->state.shard, MetaKind::had_replica),
                std::string(1, static_cast<char>(kMetaFormatVersion)));
   }
   OSTRAKA_TRY(impl_->state.engine.write(*batch));
@@ -333,7 +334,7 @@ base::Status StateMachine::succeed(model::ShardId successor,
   }
   OSTRAKA_TRY(state.buffer.check_epoch());
   OSTRAKA_TRY(state.buffer.settle());
-  put_successor(state, successor, members);
+  put_recovered_shard(state, successor, members);
   return state.engine.write(*state.buffer.batch);
 }
 
@@ -359,35 +360,35 @@ base::Result<std::vector<model::ShardId>> shards_in(port::Engine& engine) {
   return shards;
 }
 
-void bury(port::WriteBatch& batch, model::ShardId shard) {
+void put_replica_tombstone(port::WriteBatch& batch, model::ShardId shard) {
   for (const port::FamilyRange& range : snapshot_ranges({.shard = shard})) {
     batch.remove_range(range.family, range.lower, range.upper);
   }
   std::string mark;
   base::Writer(mark).u8(kMetaFormatVersion);
-  batch.put(port::Family::meta, meta_key(shard, MetaKind::grave), mark);
+  batch.put(port::Family::meta, meta_key(shard, MetaKind::replica_tombstone), mark);
 }
 
-base::Result<bool> is_buried(port::Engine& engine, model::ShardId shard) {
+base::Result<bool> has_replica_tombstone(port::Engine& engine, model::ShardId shard) {
   std::string mark;
-  return engine.get(port::Family::meta, meta_key(shard, MetaKind::grave), mark);
+  return engine.get(port::Family::meta, meta_key(shard, MetaKind::replica_tombstone), mark);
 }
 
-base::Result<bool> had_copy(port::Engine& engine, model::ShardId shard) {
+base::Result<bool> had_replica(port::Engine& engine, model::ShardId shard) {
   std::string mark;
-  return engine.get(port::Family::meta, meta_key(shard, MetaKind::had_copy), mark);
+  return engine.get(port::Family::meta, meta_key(shard, MetaKind::had_replica), mark);
 }
 
-void remove_grave(port::WriteBatch& batch, model::ShardId shard) {
-  batch.remove(port::Family::meta, meta_key(shard, MetaKind::grave));
+void remove_replica_tombstone(port::WriteBatch& batch, model::ShardId shard) {
+  batch.remove(port::Family::meta, meta_key(shard, MetaKind::replica_tombstone));
 }
 
 std::vector<port::FamilyRange> ranges_of(model::ShardId shard, const model::ShardBounds& bounds) {
   return snapshot_ranges({.shard = shard,
                           .keys = {stored_interval(bounds)},
                           .elements = {element_interval(bounds)},
-                          .old_versions = {former_interval(Former::record, bounds),
-                                           former_interval(Former::element, bounds)}});
+                          .old_versions = {old_version_interval(OldVersionKind::record, bounds),
+                                           old_version_interval(OldVersionKind::element, bounds)}});
 }
 
 }  // namespace ostraka::kv

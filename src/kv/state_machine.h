@@ -67,9 +67,9 @@ struct StateMachineOptions {
   std::size_t cache_bytes = std::size_t{320} << 20;
   // What all shards of a node take that from. Null: the shard has it for itself.
   base::Budget* cache_budget = nullptr;
-  // For a log with entries missing (store/recovery/salvage.h): a session's commands are executed though
-  // earlier ones, or its registration, never came.
-  bool bridges_gaps = false;
+  // For a log with entries missing (store/recovery/salvage.h): a session's commands are executed
+  // though earlier ones, or its registration, never came.
+  bool tolerates_log_gaps = false;
   // Told which keys apply has changed; outlives the state machine. Null: nobody.
   KeyWatcher* watcher = nullptr;
   // Gets a scan for each consistency check; outlives the state machine. Null: none is made.
@@ -110,10 +110,11 @@ class ApplyListener {
                                                     model::LogIndex /*frozen_at*/) {
     return {};
   }
-  // It has them: the state machine of `right` has to let_go() before it does anything else.
+  // It has them: the state machine of `right` has to relinquish_keys() before it does anything
+  // else.
   virtual void on_absorbed(model::ShardId /*right*/) {}
   // Whether apply() may say `busy` in the middle of long work, to be called again soon.
-  [[nodiscard]] virtual bool lets_pause() const { return false; }
+  [[nodiscard]] virtual bool allows_yield() const { return false; }
 };
 
 // What the engine's checkpoint says about a shard.
@@ -126,12 +127,12 @@ struct AppliedState {
   model::ClusterVersion cluster_version = model::kClusterVersionFirst;
 };
 
-struct KeyCount;    // key_count.h
-class Trial;        // trial.h
-struct Unfinished;  // unfinished.h
+struct KeyCount;        // key_count.h
+class DryRun;           // trial.h
+struct UnresolvedTxns;  // unfinished.h
 
 // Of a read: whether it is refused where a transaction has staged writes that may be committed.
-enum class Claimed : bool { ignored, heeded };
+enum class IntentCheck : bool { ignored, enforced };
 
 // Reads of keys that did not wait for the engine, and memory in use.
 struct CacheStatus {
@@ -184,11 +185,12 @@ class StateMachine {
   // applied log time. Only the log may end it, else it could come back: apply an entry of at least
   // that log time, then read again.
   [[nodiscard]] base::Status read(base::ByteView encoded_command, std::string& results,
-                                  ReadClock* clock = nullptr, Claimed claimed = Claimed::heeded);
+                                  ReadClock* clock = nullptr,
+                                  IntentCheck locked = IntentCheck::enforced);
 
   // What the next entries, with this log time, would do. Errors: busy, while the engine refuses
   // what was applied before: ask again soon; io_error, disk_full, corruption.
-  [[nodiscard]] base::Result<std::unique_ptr<Trial>> begin_trial(base::WallTime log_time);
+  [[nodiscard]] base::Result<std::unique_ptr<DryRun>> begin_dry_run(base::WallTime log_time);
 
   // Adds live keys of the keyspace to `count`, from `next` up to `end`; `next` becomes where to go
   // on: empty at the end. Returns how many of the `keys_max` that may be examined are used up.
@@ -212,12 +214,12 @@ class StateMachine {
   [[nodiscard]] const std::optional<model::ShardFreeze>& freeze() const;
   // The left neighbour on this engine has the keys. What the shard was asked before is still
   // answered from its sessions.
-  void let_go();
+  void relinquish_keys();
   // Says so once more: the neighbour's own word of it may never reach the engine.
   void put_absorbed(port::WriteBatch& batch) const;
-  // For how long former values are kept by policy (codec::kPastPolicy); 0: not at all.
+  // For how long former values are kept by policy (codec::kRetainByPolicy); 0: not at all.
   [[nodiscard]] std::int64_t history_ms() const;
-  [[nodiscard]] bool keeps_past() const;  // by that, or for a reader
+  [[nodiscard]] bool has_mvcc_history() const;  // by that, or for a reader
   // No key here has a later one.
   [[nodiscard]] std::uint64_t newest_version() const;
   [[nodiscard]] const CacheStatus& cache() const;
@@ -235,7 +237,7 @@ class StateMachine {
   // now` lets the leader look ahead of applied log time. Hashes with such fields are among them.
   [[nodiscard]] std::string expired_command(base::WallTime now, std::size_t max);
   // What transactions over shards have left here, by the log time `now`; about `max` of them.
-  [[nodiscard]] Unfinished unfinished(base::WallTime now, std::size_t max) const;
+  [[nodiscard]] UnresolvedTxns unfinished(base::WallTime now, std::size_t max) const;
   // Whether a session ends as soon as the log time reaches `now`: in an idle shard only an entry of
   // the leader moves it there.
   [[nodiscard]] bool has_expired_sessions(base::WallTime now) const;
@@ -250,7 +252,7 @@ class StateMachine {
   [[nodiscard]] std::size_t waiting_bytes() const;
   // Called now and then: gives back what other shards need for their records
   // (StateMachineOptions::cache_budget).
-  void share_memory();
+  void trim_to_budget();
   // Background work: removes the keys of flushed keyspaces, and up to `max_keys` old entries of the
   // expiry index. True when there is more.
   [[nodiscard]] bool collect_garbage(std::size_t max_keys);
@@ -265,8 +267,8 @@ class StateMachine {
   // Removes all that the shard has in the engine, at once: a copy that was moved away. What is left
   // is a machine as before its first entry, also for a later copy of the same shard; of one whose
   // keys another shard has, a grave. Errors: busy, io_error, as apply(); everything is there still.
-  // `is_remembered`: had_copy() says so from then on, until a snapshot brings another one.
-  [[nodiscard]] base::Status erase(bool is_remembered = false);
+  // `leaves_tombstone`: had_replica() says so from then on, until a snapshot brings another one.
+  [[nodiscard]] base::Status erase(bool leaves_tombstone = false);
   // Everything that the shard holds is `successor`'s, at once, with what waits for the engine: it
   // begins here as a shard that was split off does, with these members. Nothing is left of this
   // one, and the object is of no more use. Errors: not_found (it holds nothing that could be handed
@@ -287,11 +289,11 @@ class StateMachine {
 
 // A shard that was merged, and whose copy here is gone but for its log: replayed, that would write
 // old data over what its neighbour has now. The mark stays until the log is gone as well.
-void bury(port::WriteBatch& batch, model::ShardId shard);
-[[nodiscard]] base::Result<bool> is_buried(port::Engine& engine, model::ShardId shard);
-void remove_grave(port::WriteBatch& batch, model::ShardId shard);
+void put_replica_tombstone(port::WriteBatch& batch, model::ShardId shard);
+[[nodiscard]] base::Result<bool> has_replica_tombstone(port::Engine& engine, model::ShardId shard);
+void remove_replica_tombstone(port::WriteBatch& batch, model::ShardId shard);
 
-[[nodiscard]] base::Result<bool> had_copy(port::Engine& engine, model::ShardId shard);
+[[nodiscard]] base::Result<bool> had_replica(port::Engine& engine, model::ShardId shard);
 
 // What a shard with these bounds has in the engine.
 [[nodiscard]] std::vector<port::FamilyRange> ranges_of(model::ShardId shard,

@@ -31,12 +31,12 @@ std::size_t keys_in(World& world, port::Family family) {
 
 class Machine : public ::testing::Test {
  protected:
-  void fill(std::size_t count, std::int64_t deadline_ms = 0) {
+  void fill(std::size_t count, std::int64_t expiry_ms = 0) {
     std::vector<std::string> commands;
     for (std::size_t i = 0; i < count; ++i) {
       const std::string key = name(i);
       Operation operation = op(OpCode::set, key, "v");
-      operation.deadline_ms = deadline_ms;
+      operation.expiry_ms = expiry_ms;
       commands.push_back(command({operation}));
     }
     replica.apply({}, commands);
@@ -104,7 +104,7 @@ TEST_F(Machine, RandomKeyFindsEveryKeyAndOnlyLiveOnes) {
   EXPECT_EQ(replica.read(op(OpCode::random_key)), "nil");
   fill(20);
   Operation expiring = op(OpCode::set, "key:000007", "v");
-  expiring.deadline_ms = replica.now_ms + 5;
+  expiring.expiry_ms = replica.now_ms + 5;
   replica.run({expiring, op(OpCode::set, "", "v"), op(OpCode::set, "\xff\xff", "v")});
   replica.advance_time(5);
   std::set<std::string> found;
@@ -154,11 +154,11 @@ TEST_F(Machine, StaleEntriesOfTheExpiryIndexAreDropped) {
 }
 
 // A deadline that comes back finds its old index entry, or a new one: the key expires either way.
-TEST_F(Machine, EveryLiveDeadlineIsInTheIndex) {
+TEST_F(Machine, EveryLiveExpiryIsInTheIndex) {
   Operation with = op(OpCode::set, "a", "v");
-  with.deadline_ms = replica.now_ms + 10;
+  with.expiry_ms = replica.now_ms + 10;
   Operation again = op(OpCode::expire_at, "a");
-  again.deadline_ms = replica.now_ms + 10;
+  again.expiry_ms = replica.now_ms + 10;
   replica.run(with);
   replica.run({op(OpCode::persist, "a"), op(OpCode::remove, "a"), with});
   replica.run(op(OpCode::set, "a", "v"));
@@ -193,7 +193,7 @@ TEST_F(Machine, FlushedKeysAreCollectedAtOnce) {
   EXPECT_EQ(keys_in(world, port::Family::expiry), 0U);
 }
 
-TEST_F(Machine, TheHashSeesValuesDeadlinesAndVersionsButNotGenerations) {
+TEST_F(Machine, TheHashSeesValuesExpiriesAndVersionsButNotGenerations) {
   fill(3);
   std::set<std::uint64_t> seen = {replica.hash()};
   const auto is_new = [&] { return seen.insert(replica.hash()).second; };
@@ -225,7 +225,7 @@ TEST_F(Machine, ShardsSideBySideTouchOnlyTheirOwn) {
   const std::uint64_t hash = left.hash();
   Operation set = op(OpCode::set, "a", "right");
   set.keyspace = model::KeyspaceId(2);
-  set.deadline_ms = right.now_ms + 1;
+  set.expiry_ms = right.now_ms + 1;
   right.run(set);
   Operation flush = op(OpCode::flush_keyspace);
   EXPECT_EQ(right.run(flush), "!wrong_shard");
@@ -369,12 +369,12 @@ class WriteBehind : public ::testing::Test {
   World world;
   FaultyEngine engine{world.engine()};
   StateMachine machine{model::ShardId(1), engine, {}, {.write_behind_bytes = 2000}};
-  Told told;
+  Notification told;
 };
 
-std::string set(const std::string& key, base::ByteView value, std::int64_t deadline_ms = 0) {
+std::string set(const std::string& key, base::ByteView value, std::int64_t expiry_ms = 0) {
   Operation operation = op(OpCode::set, key, value);
-  operation.deadline_ms = deadline_ms;
+  operation.expiry_ms = expiry_ms;
   return command({operation});
 }
 
@@ -485,7 +485,7 @@ class BesideTheReactor : public WriteBehind {
   base::Status fill() { return apply({set("fill", std::string(2001, 'v'))}); }
 };
 
-TEST_F(BesideTheReactor, WhatIsOnItsWayIsReadEditedAndWalked) {
+TEST_F(BesideTheReactor, WhatIsOnItsWayIsReadEditedAndScanned) {
   ASSERT_TRUE(apply({set("a", "1"), set("b", "2", 2'000'000), set("c", "3"), set("d", "4")}));
   ASSERT_TRUE(fill().has_value());
   ASSERT_EQ(in_engine(), 0U);
@@ -502,13 +502,13 @@ TEST_F(BesideTheReactor, WhatIsOnItsWayIsReadEditedAndWalked) {
   EXPECT_EQ(all(), seen);
   Operation scan = op(OpCode::scan);
   scan.number = 10;
-  const std::string walked = read(scan);
-  EXPECT_EQ(walked, "[nil, [\"a\", \"b\", \"d\", \"fill\"]]");
+  const std::string scanned = read(scan);
+  EXPECT_EQ(scanned, "[nil, [\"a\", \"b\", \"d\", \"fill\"]]");
   EXPECT_EQ(read(op(OpCode::count)), "4");
   world.run_jobs();
   EXPECT_EQ(in_engine(), 5U);
   EXPECT_EQ(all(), seen);
-  EXPECT_EQ(read(scan), walked);
+  EXPECT_EQ(read(scan), scanned);
   ASSERT_TRUE(machine.write_out().has_value());
   EXPECT_EQ(in_engine(), 4U);
   EXPECT_EQ(keys_in(world, port::Family::expiry), 0U);

@@ -2,8 +2,8 @@
 // fed with commands, and results as text.
 #pragma once
 
-#include "codec/log/entry.h"
 #include "codec/command/operation.h"
+#include "codec/log/entry.h"
 #include "kv/state_machine.h"
 #include "port/executor.h"
 #include "port/file_system.h"
@@ -174,7 +174,7 @@ inline constexpr model::KeyspaceId kSpace = model::KeyspaceId(1);
 [[nodiscard]] std::string text_of(base::ByteView results);
 
 // Where the results of an entry go: "text", or "error <name>".
-class Told final : public ApplyListener {
+class Notification final : public ApplyListener {
  public:
   void on_result(model::SessionId session, model::Serial serial,
                  const base::Result<base::ByteView>& results) override;
@@ -185,7 +185,7 @@ class Told final : public ApplyListener {
   }
   base::Status prepare_absorb(model::ShardId right, model::LogIndex frozen_at) override;
   void on_absorbed(model::ShardId right) override;
-  [[nodiscard]] bool lets_pause() const override { return is_patient; }
+  [[nodiscard]] bool allows_yield() const override { return is_patient; }
 
   std::map<model::ShardId, StateMachine*> others;  // that may be absorbed
   bool is_patient = false;
@@ -237,7 +237,7 @@ class Replica {
   // After World::crash(): loads, and applies what the engine lacks, `step` entries a call.
   void restart(std::size_t step = 1);
 
-  Told told;
+  Notification told;
   const std::vector<port::LogEntry>& log() const { return log_; }
 
  private:

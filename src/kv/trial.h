@@ -15,12 +15,12 @@
 
 namespace ostraka::kv {
 
-class Trial {
+class DryRun {
  public:
-  Trial() = default;
-  Trial(const Trial&) = delete;
-  Trial& operator=(const Trial&) = delete;
-  virtual ~Trial() = default;
+  DryRun() = default;
+  DryRun(const DryRun&) = delete;
+  DryRun& operator=(const DryRun&) = delete;
+  virtual ~DryRun() = default;
 
   // The next entry begins, with so many commands of the session: the first one is that behind
   // StateMachine::applied(). Of its commands those up to the serial that is returned will not be

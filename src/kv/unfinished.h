@@ -15,21 +15,21 @@ namespace ostraka::kv {
 // Among the numbers of ApplyListener::on_awaited(): a transaction has left something in the shard.
 inline constexpr std::uint64_t kAwaitedByTransactions = 0;
 
-struct Unfinished {
+struct UnresolvedTxns {
   // By identifier: the keys that it claims without having staged anything.
-  std::map<std::string, std::vector<codec::KeyName>> lapsed;
-  // By codec::TransactionName: the keys that wait for its decision.
-  std::map<std::string, std::vector<codec::KeyName>> staged;
+  std::map<std::string, std::vector<codec::QualifiedKey>> expired_locks;
+  // By codec::TxnMeta: the keys that wait for its decision.
+  std::map<std::string, std::vector<codec::QualifiedKey>> prepared;
   // By the same: it has committed, and its keys elsewhere may not know.
   struct Commit {
-    std::vector<codec::KeyName> keys;
-    codec::Moment moment = 0;
+    std::vector<codec::QualifiedKey> keys;
+    codec::Timestamp timestamp = 0;
   };
   std::map<std::string, Commit> committed;
   // Names of those that were aborted and could not commit any more anyway.
   std::vector<std::string> aborted;
   // There is something, overdue or not.
-  bool is_anything_left = false;
+  bool has_unresolved = false;
 };
 
 }  // namespace ostraka::kv

@@ -202,24 +202,24 @@ std::string text_of(base::ByteView results) {
   return text;
 }
 
-void Told::on_result(model::SessionId, model::Serial serial,
-                     const base::Result<base::ByteView>& result) {
+void Notification::on_result(model::SessionId, model::Serial serial,
+                             const base::Result<base::ByteView>& result) {
   results.push_back(result.has_value()
                         ? text_of(*result)
                         : "error " + std::string(base::name_of(result.error().code)));
   serials.push_back(serial.value());
 }
 
-void Told::on_state_hash(model::LogIndex, std::uint64_t hash) { hashes.push_back(hash); }
+void Notification::on_state_hash(model::LogIndex, std::uint64_t hash) { hashes.push_back(hash); }
 
-base::Status Told::prepare_absorb(model::ShardId right, model::LogIndex frozen_at) {
+base::Status Notification::prepare_absorb(model::ShardId right, model::LogIndex frozen_at) {
   const auto other = others.find(right);
   const bool ready = other != others.end() && other->second->write_out().has_value() &&
                      other->second->stored() >= frozen_at;
   return ready ? base::Status() : base::fail(base::ErrorCode::busy);
 }
 
-void Told::on_absorbed(model::ShardId right) { others.at(right)->let_go(); }
+void Notification::on_absorbed(model::ShardId right) { others.at(right)->relinquish_keys(); }
 
 Replica::Replica(World& world, model::ShardId shard, SessionLimits limits,
                  StateMachineOptions options)

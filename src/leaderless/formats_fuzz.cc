@@ -3,13 +3,13 @@
 #include "base/assert.h"
 #include "base/testing/one_of_test.h"
 #include "codec/leaderless/siblings.h"
-#include "leaderless/storage/journal.h"
-#include "leaderless/requests/key_commands.h"
 #include "leaderless/membership/layout.h"
-#include "leaderless/repair/merkle_tree.h"
+#include "leaderless/membership/report.h"
 #include "leaderless/messages.h"
 #include "leaderless/record.h"
-#include "leaderless/membership/report.h"
+#include "leaderless/repair/merkle_tree.h"
+#include "leaderless/requests/key_commands.h"
+#include "leaderless/storage/journal.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -45,11 +45,12 @@ void try_frame(base::ByteView input) {
     base::Reader in(again);
     Message same;
     OSTRAKA_ASSERT(take_message(in, same) && same == message, "a message comes back");
-    static_cast<void>(pairs_in(message.body));
-    const Reports reports = reports_in(message.body);
-    OSTRAKA_ASSERT(reports_in(encode(reports)) == reports, "reports come back");
-    const Testimony testimony = testimony_in(message.body);
-    OSTRAKA_ASSERT(testimony_in(encode(testimony)) == testimony, "a testimony comes back");
+    static_cast<void>(parse_pairs(message.body));
+    const Reports reports = parse_reports(message.body);
+    OSTRAKA_ASSERT(parse_reports(encode(reports)) == reports, "reports come back");
+    const StabilityReport stability_report = parse_stability_report(message.body);
+    OSTRAKA_ASSERT(parse_stability_report(encode(stability_report)) == stability_report,
+                   "a testimony comes back");
   }
 }
 

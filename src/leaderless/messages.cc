@@ -12,7 +12,7 @@ constexpr unsigned kUnhurriedBit = 0x80;  // of the kind
 void append_message(std::string& frame, const Message& message) {
   base::Writer out(frame);
   out.u8(static_cast<std::uint8_t>(std::to_underlying(message.kind) |
-                                   (message.is_unhurried ? kUnhurriedBit : 0)));
+                                   (message.is_low_priority ? kUnhurriedBit : 0)));
   out.u64(message.id);
   out.u32(message.keyspace.value());
   out.varint(message.epoch);
@@ -29,7 +29,7 @@ bool take_message(base::Reader& frame, Message& message) {
     return false;
   }
   message.kind = static_cast<Kind>(kind);
-  message.is_unhurried = kind != first;
+  message.is_low_priority = kind != first;
   message.id = frame.u64();
   message.keyspace = model::KeyspaceId(frame.u32());
   message.epoch = frame.varint();
@@ -52,7 +52,7 @@ void append_pair(std::string& list, base::ByteView key, std::uint64_t hash) {
   out.u64(hash);
 }
 
-std::optional<std::vector<Pair>> pairs_in(base::ByteView list) {
+std::optional<std::vector<Pair>> parse_pairs(base::ByteView list) {
   std::vector<Pair> pairs;
   base::Reader in(list);
   while (in.remaining() > 0) {

@@ -21,7 +21,7 @@ enum class Kind : std::uint8_t {
   define = 3,   // body = Definition
   gossip = 4,   // body = a packet of SWIM
   // behind an ack: number = its stamp, body = Testimony
-  testimony = 5,
+  stability_report = 5,
   // number = level + 256 * ms left, body = a command of one operation, key = kNeedsLease or empty
   forward = 6,
   // key, number = hash that the asker has -> number = own hash, body = the record if it differs
@@ -57,7 +57,7 @@ struct Message {
   base::ByteView key = {};
   base::ByteView body = {};
   // The quorum is expected without it: it, and its answer, may wait a moment for company.
-  bool is_unhurried = false;
+  bool is_low_priority = false;
   friend bool operator==(const Message&, const Message&) = default;
 };
 
@@ -72,8 +72,8 @@ struct Pair {
 void append_pair(std::string& list, base::ByteView key, base::ByteView value);
 void append_pair(std::string& list, base::ByteView key, std::uint64_t hash);
 // None when it is malformed.
-[[nodiscard]] std::optional<std::vector<Pair>> pairs_in(base::ByteView list);
-[[nodiscard]] inline std::uint64_t hash_in(const Pair& pair) {
+[[nodiscard]] std::optional<std::vector<Pair>> parse_pairs(base::ByteView list);
+[[nodiscard]] inline std::uint64_t parse_hash(const Pair& pair) {
   return base::Reader(pair.value).u64();
 }
 

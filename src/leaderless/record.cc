@@ -49,7 +49,7 @@ std::size_t keep_last_write(Record& record) {
 }
 
 std::uint64_t due_by_content(const Record& record) {
-  return record.has_content() ? static_cast<std::uint64_t>(record.lifetime.deadline_ms)
+  return record.has_content() ? static_cast<std::uint64_t>(record.lifetime.expiry_ms)
                               : kDueOfTombstones;
 }
 
@@ -59,12 +59,12 @@ void write_dot(Dot dot, base::Writer& out) {
 }
 
 Dot read_dot(base::Reader& in) {
-  const Stamp stamp = in.u64();
+  const HlcTimestamp stamp = in.u64();
   return {.stamp = stamp, .actor = Actor(in.u64())};
 }
 
 Sum read_sum(base::Reader& in) {
-  const Stamp stamp = in.varint();
+  const HlcTimestamp stamp = in.varint();
   return {.stamp = stamp, .total = in.varint()};
 }
 
@@ -77,8 +77,8 @@ bool rises(const Items& items, Order order) {
 
 bool is_well_formed(const Record& record) {
   const Seen& seen = record.seen;
-  return record != Record() && record.lifetime.deadline_ms >= 0 &&
-         record.highest_stamp() < std::numeric_limits<Stamp>::max() / 2 &&
+  return record != Record() && record.lifetime.expiry_ms >= 0 &&
+         record.highest_timestamp() < std::numeric_limits<HlcTimestamp>::max() / 2 &&
          rises(seen.latest, &Dot::actor) && rises(record.versions, &Version::dot) &&
          rises(record.tallies, &Tally::first) &&
          std::ranges::all_of(
@@ -104,7 +104,7 @@ void Seen::add(Dot dot) {
   }
 }
 
-void Seen::raise_floor(Stamp stamp) {
+void Seen::raise_floor(HlcTimestamp stamp) {
   floor = std::max(floor, stamp);
   std::erase_if(latest, [this](Dot dot) { return dot.stamp <= floor; });
 }
@@ -114,8 +114,8 @@ bool Record::has_counted() const {
                              [](const Tally& tally) { return tally.counted != tally.cleared; });
 }
 
-Stamp Record::highest_stamp() const {
-  Stamp highest = std::max(seen.floor, lifetime.stamp);
+HlcTimestamp Record::highest_timestamp() const {
+  HlcTimestamp highest = std::max(seen.floor, lifetime.stamp);
   for (const Dot dot : seen.latest) {
     highest = std::max(highest, dot.stamp);
   }
@@ -154,7 +154,7 @@ std::string encode(const Record& record) {
   out.u8(kRecordFormat);
   out.varint(due_by_content(record));
   out.u64(record.lifetime.stamp);
-  out.varint(static_cast<std::uint64_t>(record.lifetime.deadline_ms));
+  out.varint(static_cast<std::uint64_t>(record.lifetime.expiry_ms));
   out.varint(record.seen.floor);
   out.varint(record.seen.latest.size());
   for (const Dot dot : record.seen.latest) {
@@ -187,7 +187,7 @@ base::Result<Record> decode_record(base::ByteView bytes) {
   }
   const std::uint64_t due = in.varint();
   record.lifetime.stamp = in.u64();
-  record.lifetime.deadline_ms = static_cast<std::int64_t>(in.varint());
+  record.lifetime.expiry_ms = static_cast<std::int64_t>(in.varint());
   record.seen.floor = in.varint();
   for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
     record.seen.latest.push_back(read_dot(in));

@@ -24,25 +24,25 @@ namespace ostraka::leaderless {
 // have lost one goes on as another actor.
 using Actor = base::StrongId<struct ActorTag>;
 // A hybrid clock: microseconds since 1970, or one more than anything that the writer has seen.
-using Stamp = std::uint64_t;
-inline constexpr Stamp kStampsPerMs = 1'000;
+using HlcTimestamp = std::uint64_t;
+inline constexpr HlcTimestamp kTimestampsPerMs = 1'000;
 
 // The name of one write.
 struct Dot {
-  Stamp stamp = 0;
+  HlcTimestamp stamp = 0;
   Actor actor = {};
   friend auto operator<=>(const Dot&, const Dot&) = default;
 };
 
 // The writes that a record has heard of, whether their values are still in it or not.
 struct Seen {
-  Stamp floor = 0;               // all up to this one, whoever wrote them
+  HlcTimestamp floor = 0;        // all up to this one, whoever wrote them
   std::vector<Dot> latest = {};  // of each actor, by actor; above the floor
   friend bool operator==(const Seen&, const Seen&) = default;
 
   [[nodiscard]] bool covers(Dot dot) const;
   void add(Dot dot);
-  void raise_floor(Stamp stamp);
+  void raise_floor(HlcTimestamp stamp);
 };
 
 struct Version {
@@ -53,7 +53,7 @@ struct Version {
 
 // All that an actor had added by then, modulo 2^64.
 struct Sum {
-  Stamp stamp = 0;
+  HlcTimestamp stamp = 0;
   std::uint64_t total = 0;
   friend auto operator<=>(const Sum&, const Sum&) = default;
 };
@@ -72,12 +72,12 @@ struct Lifetime {
   // A deadline that every clock has passed. It replaces any other of the same stamp.
   static constexpr std::int64_t kOver = 1;
 
-  Stamp stamp = 0;
-  std::int64_t deadline_ms = 0;  // 0: none
+  HlcTimestamp stamp = 0;
+  std::int64_t expiry_ms = 0;  // 0: none
   friend bool operator==(const Lifetime&, const Lifetime&) = default;
   friend std::strong_ordering operator<=>(const Lifetime& a, const Lifetime& b) {
-    return std::tuple(a.stamp, a.deadline_ms == kOver, a.deadline_ms) <=>
-           std::tuple(b.stamp, b.deadline_ms == kOver, b.deadline_ms);
+    return std::tuple(a.stamp, a.expiry_ms == kOver, a.expiry_ms) <=>
+           std::tuple(b.stamp, b.expiry_ms == kOver, b.expiry_ms);
   }
 };
 
@@ -92,9 +92,9 @@ struct Record {
   // Else it is a tombstone, or nothing at all.
   [[nodiscard]] bool has_content() const { return !versions.empty() || has_counted(); }
   [[nodiscard]] bool is_alive(std::int64_t now_ms) const {
-    return has_content() && (lifetime.deadline_ms == 0 || now_ms <= lifetime.deadline_ms);
+    return has_content() && (lifetime.expiry_ms == 0 || now_ms <= lifetime.expiry_ms);
   }
-  [[nodiscard]] Stamp highest_stamp() const;
+  [[nodiscard]] HlcTimestamp highest_timestamp() const;
   // Becomes the tombstone of all that it has.
   void clear();
 };

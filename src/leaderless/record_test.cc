@@ -31,14 +31,14 @@ struct Copy {
   ConflictRule rule = ConflictRule::siblings;
   Record record = {};
   std::int64_t now_ms = kNow;
-  Stamp clock = 1;
+  HlcTimestamp clock = 1;
 
   // All values of the result; a failure as "-" and its detail or number.
   Texts run(codec::Operation operation) {
     operation.key = operation.key.empty() ? "k" : operation.key;
     std::string encoded;
     codec::ResultWriter results(encoded);
-    const Dot dot{std::max(clock, record.highest_stamp() + 1), actor};
+    const Dot dot{std::max(clock, record.highest_timestamp() + 1), actor};
     carry_out(operation, {.dot = dot, .now_ms = now_ms, .rule = rule}, record, results);
     Texts texts;
     codec::ResultReader reader(encoded);
@@ -70,17 +70,17 @@ struct Copy {
   std::size_t hear(const Copy& other) { return merge(record, other.record, rule); }
 };
 
-std::vector<Copy> three_copies(ConflictRule rule) {
+std::vector<Copy> three_replicas(ConflictRule rule) {
   return {{Actor(1), rule}, {Actor(2), rule}, {Actor(3), rule}};
 }
 
 // Every state that a copy has had.
 std::vector<Record> any_history(base::Prng& prng, ConflictRule rule) {
-  std::vector<Copy> copies = three_copies(rule);
+  std::vector<Copy> replicas = three_replicas(rule);
   std::vector<Record> states(1);
   Texts contexts{""};
   for (int step = 0; step < 30; ++step) {
-    Copy& copy = copies[prng.below(copies.size())];
+    Copy& copy = replicas[prng.below(replicas.size())];
     copy.clock = prng.below(40);
     copy.now_ms = kNow + prng.between(0, 10);
     const std::uint64_t kind = prng.below(10);
@@ -93,7 +93,7 @@ std::vector<Record> any_history(base::Prng& prng, ConflictRule rule) {
     } else if (kind == 3) {
       copy.remove();
     } else if (kind == 4) {
-      copy.run({.code = OpCode::expire_in, .deadline_ms = prng.between(1, 8)});
+      copy.run({.code = OpCode::expire_in, .expiry_ms = prng.between(1, 8)});
     } else if (kind == 5) {
       contexts.push_back(copy.read().front());
     } else if (kind == 6) {
@@ -128,11 +128,11 @@ RC_GTEST_PROP(LeaderlessRecord, MergeIsCommutativeAssociativeAndIdempotent,
 // The values that stay are exactly those that no write was made in knowledge of.
 RC_GTEST_PROP(LeaderlessRecord, SiblingsAreTheTrulyConcurrentWrites, (std::uint64_t seed)) {
   base::Prng prng(seed);
-  std::vector<Copy> copies = three_copies(ConflictRule::siblings);
+  std::vector<Copy> replicas = three_replicas(ConflictRule::siblings);
   std::vector<Texts> reads{{""}};
   std::set<std::string> standing;
   for (int step = 0; step < 40; ++step) {
-    Copy& copy = copies[prng.below(copies.size())];
+    Copy& copy = replicas[prng.below(replicas.size())];
     copy.clock = prng.below(40);
     if (prng.chance(1, 3)) {
       const Texts& read = reads[prng.below(reads.size())];
@@ -142,30 +142,30 @@ RC_GTEST_PROP(LeaderlessRecord, SiblingsAreTheTrulyConcurrentWrites, (std::uint6
     } else if (prng.chance(1, 2)) {
       reads.push_back(copy.read());
     } else {
-      copy.hear(copies[prng.below(copies.size())]);
+      copy.hear(replicas[prng.below(replicas.size())]);
     }
   }
-  copies[0].hear(copies[1]);
-  copies[0].hear(copies[2]);
-  const Texts left = copies[0].siblings();
+  replicas[0].hear(replicas[1]);
+  replicas[0].hear(replicas[2]);
+  const Texts left = replicas[0].siblings();
   RC_ASSERT(std::set<std::string>(left.begin(), left.end()) == standing);
-  RC_ASSERT(copies[0].record.seen.latest.size() <= copies.size());
+  RC_ASSERT(replicas[0].record.seen.latest.size() <= replicas.size());
 }
 
 RC_GTEST_PROP(LeaderlessRecord, CountersHaveEveryIncrementOnce, (std::uint64_t seed)) {
   base::Prng prng(seed);
-  std::vector<Copy> copies = three_copies(ConflictRule::last_writer_wins);
+  std::vector<Copy> replicas = three_replicas(ConflictRule::last_writer_wins);
   std::int64_t sum = 1;
-  copies[0].add(sum);
+  replicas[0].add(sum);
   for (int step = 0; step < 40; ++step) {
     const std::int64_t amount = prng.between(-100, 100);
-    copies[prng.below(copies.size())].add(amount);
+    replicas[prng.below(replicas.size())].add(amount);
     sum += amount;
-    copies[prng.below(copies.size())].hear(copies[prng.below(copies.size())]);
+    replicas[prng.below(replicas.size())].hear(replicas[prng.below(replicas.size())]);
   }
-  copies[0].hear(copies[1]);
-  copies[0].hear(copies[2]);
-  RC_ASSERT(copies[0].get() == Texts{std::to_string(sum)});
+  replicas[0].hear(replicas[1]);
+  replicas[0].hear(replicas[2]);
+  RC_ASSERT(replicas[0].get() == Texts{std::to_string(sum)});
 }
 
 class LeaderlessPair : public ::testing::Test {
@@ -213,7 +213,7 @@ TEST_F(LeaderlessPair, TheLastWriterWinsByStampThenByNodeAndTheLossIsCounted) {
 
 TEST_F(LeaderlessPair, WhatHasExpiredIsNotBroughtBackByTheNextWrite) {
   a_.add(5);
-  a_.run({.code = OpCode::expire_in, .deadline_ms = 10});
+  a_.run({.code = OpCode::expire_in, .expiry_ms = 10});
   a_.add(1);
   EXPECT_EQ(due_of(encode(a_.record)), kNow + 10);
   b_.hear(a_);
@@ -222,7 +222,7 @@ TEST_F(LeaderlessPair, WhatHasExpiredIsNotBroughtBackByTheNextWrite) {
   b_.put("7", "");
   a_.hear(b_);
   EXPECT_THAT(a_.get(), ElementsAre("8"));
-  EXPECT_THAT(a_.run({.code = OpCode::deadline}), ElementsAre("-1"));
+  EXPECT_THAT(a_.run({.code = OpCode::expiry_of}), ElementsAre("-1"));
 }
 
 TEST_F(LeaderlessPair, BlindWritesAreRefusedBeforeTheyExplode) {

@@ -1,16 +1,16 @@
 #include "leaderless/service.h"
 
 #include "base/assert.h"
-#include "leaderless/repair/anti_entropy.h"
-#include "leaderless/requests/client_session.h"
-#include "leaderless/internal/context.h"
-#include "leaderless/requests/coordinator.h"
 #include "leaderless/backup/backup_scanner.h"
+#include "leaderless/internal/context.h"
 #include "leaderless/membership/gossip.h"
+#include "leaderless/repair/anti_entropy.h"
 #include "leaderless/repair/hinted_handoff.h"
-#include "leaderless/repair/tombstone_collector.h"
-#include "leaderless/requests/responder.h"
 #include "leaderless/repair/merkle_tree.h"
+#include "leaderless/repair/tombstone_collector.h"
+#include "leaderless/requests/client_session.h"
+#include "leaderless/requests/coordinator.h"
+#include "leaderless/requests/responder.h"
 
 #include <algorithm>
 #include <array>
@@ -21,7 +21,7 @@
 namespace ostraka::leaderless {
 namespace {
 
-constexpr base::Duration kServiceLook = base::Duration::milliseconds(50);
+constexpr base::Duration kServiceTickInterval = base::Duration::milliseconds(50);
 // Of a frame: their records are fetched from memory side by side.
 constexpr std::size_t kMessagesAtOnce = 16;
 
@@ -43,7 +43,7 @@ class Service::Impl {
   void stop();
 
   Context context;
-  Gatherer gatherer{context};
+  BackupScanner gatherer{context};
   Coordinator coordinator{context, gatherer};
   // The directory's word, until the shelf can take it and ever after.
   std::map<model::KeyspaceId, Definition> listed;
@@ -61,8 +61,8 @@ class Service::Impl {
   void look();
 
   AntiEntropy anti_entropy_{context};
-  HandOff hand_off_{context};
-  Reaper reaper_{context};
+  HintedHandoff hand_off_{context};
+  TombstoneCollector reaper_{context};
   model::KeyspaceId next_keyspace_;  // of the directory
   // Of what the shelf had at the start and of `listed`, everything is in `context`.
   bool has_definitions_ = false;
@@ -80,7 +80,7 @@ void Service::Impl::follow(const model::Directory& directory) {
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
     if (keyspace.replication.kind == model::ReplicationKind::leaderless) {
       // One that cannot be read is not served, and not taken for dropped.
-      listed[keyspace.id] = definition_in(keyspace).value_or(Definition());
+      listed[keyspace.id] = parse_definition(keyspace).value_or(Definition());
     }
   }
   has_definitions_ = false;
@@ -88,10 +88,10 @@ void Service::Impl::follow(const model::Directory& directory) {
 }
 
 void Service::Impl::take_definitions() {
-  if (!has_definitions_ && !is_stopped_ && context.shelf.ready().has_value()) {
+  if (!has_definitions_ && !is_stopped_ && context.local_store.ready().has_value()) {
     has_definitions_ = true;
     if (!std::exchange(has_restored_, true)) {
-      for (const auto& [id, encoded] : context.shelf.stored().definitions()) {
+      for (const auto& [id, encoded] : context.local_store.stored().definitions()) {
         if (base::Result<Definition> stored = decode_definition(encoded); stored.has_value()) {
           context.keyspaces.try_emplace(id, *std::move(stored)).first->second.known_since =
               context.now();
@@ -102,7 +102,7 @@ void Service::Impl::take_definitions() {
       const model::KeyspaceId id = (at++)->first;
       if (was_dropped(id)) {
         context.keyspaces.erase(id);
-        context.shelf.drop(id);
+        context.local_store.drop(id);
         coordinator.on_defined(id);
       }
     }
@@ -114,7 +114,7 @@ void Service::Impl::take_definitions() {
     }
   }
   const bool has_work =
-      !listed.empty() || !context.keyspaces.empty() || !context.shelf.is_at_rest();
+      !listed.empty() || !context.keyspaces.empty() || !context.local_store.is_idle();
   if (has_work && !is_stopped_ && !std::exchange(is_looking_, true)) {
     timer_->arm(context.now());
   }
@@ -128,7 +128,7 @@ void Service::Impl::adopt(Definition definition) {
     return;
   }
   Keyspace fresh(std::move(definition));
-  fresh.defined = context.shelf.define(id, encode(fresh.definition));
+  fresh.defined = context.local_store.define(id, encode(fresh.definition));
   OSTRAKA_ASSERT(known == nullptr || fresh.defined >= known->defined,
                  "an epoch is logged after all writes of the epoch before");
   fresh.known_since = context.now();
@@ -157,8 +157,8 @@ void Service::Impl::on_message(model::NodeId from, const Message& message) {
     coordinator.on_lease_reply(from, message);
   } else if (message.kind == Kind::gossip) {
     gossip.on_packet(from, message);
-  } else if (message.kind == Kind::testimony) {
-    gossip.on_testimony(from, message);
+  } else if (message.kind == Kind::stability_report) {
+    gossip.on_stability_report(from, message);
   } else if (message.kind == Kind::define) {
     base::Result<Definition> told = decode_definition(message.body);
     if (told.has_value() && has_restored_ && !was_dropped(told->id)) {
@@ -178,20 +178,20 @@ void Service::Impl::on_message(model::NodeId from, const Message& message) {
 }
 
 void Service::Impl::on_answer(model::NodeId from, const Message& answer) {
-  switch (static_cast<Asker>(answer.id % (1U << kAskerBits))) {
-    case Asker::coordinator:
+  switch (static_cast<Requester>(answer.id % (1U << kRequesterBits))) {
+    case Requester::coordinator:
       coordinator.on_answer(from, answer);
       return;
-    case Asker::repair:
+    case Requester::repair:
       anti_entropy_.on_answer(from, answer);
       return;
-    case Asker::hand_off:
+    case Requester::hand_off:
       hand_off_.on_answer(from, answer);
       return;
-    case Asker::reaper:
+    case Requester::reaper:
       reaper_.on_answer(from, answer);
       return;
-    case Asker::gatherer:
+    case Requester::gatherer:
       gatherer.on_answer(from, answer);
       return;
   }
@@ -213,13 +213,13 @@ void Service::Impl::ask_for_turn_end() {
         if (const std::shared_ptr<bool> still = asked.lock()) {
           *still = false;
           context.outbox.flush();
-          context.shelf.seal();
+          context.local_store.seal();
         }
       });
 }
 
 void Service::Impl::on_durable() {
-  context.outbox.on_durable(context.shelf.durable());
+  context.outbox.on_durable(context.local_store.durable());
   coordinator.on_durable();
 }
 
@@ -234,10 +234,10 @@ void Service::Impl::on_lost() {
 
 void Service::Impl::look() {
   take_definitions();
-  context.shelf.look();
+  context.local_store.look();
   if (std::exchange(must_define_again_, false)) {
     for (const auto& [id, keyspace] : context.keyspaces) {
-      context.shelf.define(id, encode(keyspace.definition));
+      context.local_store.define(id, encode(keyspace.definition));
     }
   }
   gossip.look();
@@ -246,9 +246,9 @@ void Service::Impl::look() {
   hand_off_.look();
   reaper_.look();
   gatherer.look();
-  is_looking_ = !listed.empty() || !context.keyspaces.empty() || !context.shelf.is_at_rest();
+  is_looking_ = !listed.empty() || !context.keyspaces.empty() || !context.local_store.is_idle();
   if (is_looking_) {
-    timer_->arm(context.now() + kServiceLook);
+    timer_->arm(context.now() + kServiceTickInterval);
   }
 }
 
@@ -260,7 +260,7 @@ void Service::Impl::stop() {
   hand_off_.stop();
   coordinator.stop();
   gatherer.stop();
-  context.outbox.flush_unhurried();
+  context.outbox.flush_low_priority();
 }
 
 Service::Service(const Environment& environment, const Options& options)
@@ -269,7 +269,7 @@ Service::Service(const Environment& environment, const Options& options)
 Service::~Service() = default;
 
 base::Status Service::open() {
-  OSTRAKA_TRY(impl_->context.shelf.open());
+  OSTRAKA_TRY(impl_->context.local_store.open());
   impl_->take_definitions();
   return {};
 }
@@ -292,7 +292,7 @@ void Service::on_frame(model::NodeId from, base::ByteView body) {
       ++count;
     }
     const std::span<const Message> taken = std::span(messages).first(count);
-    impl_->context.shelf.expect(taken);
+    impl_->context.local_store.expect(taken);
     for (const Message& message : taken) {
       impl_->on_message(from, message);
     }
@@ -321,10 +321,10 @@ std::optional<NodeState> Service::state_of(model::KeyspaceId keyspace, model::No
   }
   const auto witness = known->witnesses.find(node);
   return NodeState{.epoch = found->second.epoch,
-                   .has_strays = found->second.has_strays,
+                   .has_hints = found->second.has_hints,
                    .is_listed = found->second.is_listed,
-                   .denies_strays = witness != known->witnesses.end() &&
-                                    witness->second.has_no_strays(impl_->context.now())};
+                   .denies_hints = witness != known->witnesses.end() &&
+                                   witness->second.has_no_hints(impl_->context.now())};
 }
 
 bool Service::may_settle(model::KeyspaceId keyspace, std::uint64_t epoch) const {
@@ -344,7 +344,7 @@ bool Service::may_settle(model::KeyspaceId keyspace, std::uint64_t epoch) const 
 Status Service::status() const {
   const Context& context = impl_->context;
   Status status{.counters = context.counters, .keyspaces = {}};
-  status.counters.overwritten = context.shelf.overwritten();
+  status.counters.overwritten = context.local_store.overwritten();
   if (const protocol::swim::Swim* const swim = impl_->gossip.swim()) {
     using enum protocol::swim::State;
     for (const protocol::swim::State state : {alive, suspect, dead}) {
@@ -366,7 +366,7 @@ Status Service::status() const {
     status.keyspaces.push_back({.id = id,
                                 .epoch = keyspace.epoch(),
                                 .is_changing = keyspace.definition.layout.is_changing(),
-                                .partitions_with_strays = partitions_with_strays(context, keyspace),
+                                .partitions_with_hints = partitions_with_hints(context, keyspace),
                                 .unrepaired = context.now() - oldest,
                                 .loss_window = loss_window(id)});
   }
@@ -392,7 +392,7 @@ std::optional<LossWindow> Service::loss_window(model::KeyspaceId keyspace) const
 std::vector<Service::PartitionState> Service::partitions(model::KeyspaceId keyspace) const {
   std::vector<PartitionState> all;
   const Keyspace* const known = impl_->context.find(keyspace);
-  const MerkleTree& tree = impl_->context.shelf.stored().tree(keyspace);
+  const MerkleTree& tree = impl_->context.local_store.stored().tree(keyspace);
   for (std::uint32_t partition = 0; known != nullptr && partition < kPartitions; ++partition) {
     all.push_back({.hash = tree.hash(Level::partition, partition),
                    .is_owner = known->owners.has(partition, impl_->context.self())});

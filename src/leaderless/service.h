@@ -30,17 +30,17 @@ inline constexpr std::size_t kKeyspacesMax = 64;
 // What gossip says of a node and a keyspace.
 struct NodeState {
   std::uint64_t epoch = 0;
-  bool has_strays = false;
+  bool has_hints = false;
   bool is_listed = false;  // its clients can choose the keyspace
   // No gossip: asked within the last second, it had none, and the same epoch as this node.
-  bool denies_strays = false;
+  bool denies_hints = false;
 };
 
 struct KeyspaceStatus {
   model::KeyspaceId id;
   std::uint64_t epoch = 0;
   bool is_changing = false;
-  std::size_t partitions_with_strays = 0;
+  std::size_t partitions_with_hints = 0;
   // This node has all that other owners had so long ago.
   base::Duration unrepaired;
   std::optional<LossWindow> loss_window = {};

@@ -24,9 +24,9 @@ inline constexpr ClusterVersion kClusterVersionOrders{3};
 // The first one with transactions over shards.
 inline constexpr ClusterVersion kClusterVersionTransactions{3};
 // The first one in which shards keep their past: snapshots, reads at a time, backups.
-inline constexpr ClusterVersion kClusterVersionPast{3};
+inline constexpr ClusterVersion kClusterVersionMvcc{3};
 // The first one in which databases 0 to 15 are cut.
-inline constexpr ClusterVersion kClusterVersionCutting{3};
+inline constexpr ClusterVersion kClusterVersionResharding{3};
 // The first one in which keyspaces are replicated other than by consensus.
 inline constexpr ClusterVersion kClusterVersionReplication{3};
 // Replicas compare checksums.

@@ -7,8 +7,8 @@
 #pragma once
 
 #include "base/time.h"
-#include "model/primary_config.h"
 #include "model/ids.h"
+#include "model/primary_config.h"
 #include "model/replication.h"
 #include "model/shard.h"
 
@@ -21,7 +21,7 @@
 namespace ostraka::model {
 
 // Who answers a read that any copy may answer (READONLY). Numbers are stored: never re-used.
-enum class ReadSpread : std::uint8_t {
+enum class ReadRouting : std::uint8_t {
   near = 0,  // the copy of the node that is asked, else the leader's
   round_robin = 1,
   weighted = 2,  // by the nodes' labels `weight`
@@ -34,7 +34,7 @@ enum class ReadSpread : std::uint8_t {
 
 // Of one of databases 0 to 15 on its way between the home shard and a keyspace. Numbers are stored:
 // never re-used.
-enum class CutPhase : std::uint8_t {
+enum class MigrationPhase : std::uint8_t {
   serving = 0,       // as all other keyspaces
   filling = 1,       // clients use the home shard, from which the keys are copied
   taking_over = 2,   // they wait for the last changes
@@ -68,10 +68,10 @@ struct KeyspaceRecord {
   std::string prefer_leader = {};   // LABEL=VALUE of nodes that lead if they can; empty: any
   std::uint64_t split_bytes = 256U << 20;  // a shard that is larger is cut in two; 0 = never
   std::uint64_t split_ops = 5'000;         // or gets more reads and writes a second; 0 = never
-  ReadSpread reads = ReadSpread::near;
+  ReadRouting reads = ReadRouting::near;
   std::uint64_t history_ms = 0;      // for how long former values are kept
   std::uint64_t commit_wait_ms = 0;  // for how long writes wait out the difference of clocks
-  CutPhase phase = CutPhase::serving;
+  MigrationPhase phase = MigrationPhase::serving;
   std::string progress = {};  // of that phase, as the controller writes it
   Replication replication = {};
   std::string ring = {};  // of a leaderless one: who has what (leaderless/membership/layout.h)
@@ -92,10 +92,10 @@ struct KeyspaceRecord {
 }
 
 // A disk history of a node; another one has to be told everything anew.
-struct Holder {
+struct ReplicaNode {
   NodeId node;
   Incarnation incarnation;
-  friend auto operator<=>(const Holder&, const Holder&) = default;
+  friend auto operator<=>(const ReplicaNode&, const ReplicaNode&) = default;
 };
 
 // What a takeover in the mode performance has cost, as the node that answered the writes found it.
@@ -108,8 +108,8 @@ struct LostWrites {
 };
 
 // Shared, since directories are copied and most shards have none; compared by value.
-struct SharedAppointment : std::shared_ptr<const Appointment> {
-  friend bool operator==(const SharedAppointment& a, const SharedAppointment& b) {
+struct SharedPrimaryConfig : std::shared_ptr<const PrimaryConfig> {
+  friend bool operator==(const SharedPrimaryConfig& a, const SharedPrimaryConfig& b) {
     return a.get() == b.get() || (a && b && *a == *b);
   }
 };
@@ -119,9 +119,9 @@ struct ShardRecord {
   ShardBounds bounds;
   // Who votes first, until the group has a leader. A holder that has nothing of the shard begins it
   // with these; the first of them asks for leadership. Whoever comes later begins with nothing.
-  std::vector<Holder> founders;
+  std::vector<ReplicaNode> initial_members;
   // Who may hold a copy now; whoever is not in it deletes what it has.
-  std::vector<Holder> holders;
+  std::vector<ReplicaNode> replica_nodes;
   // To be split off from the shard that has its keys; nobody has confirmed yet that it was. It is
   // not routed to, not begun and not deleted.
   bool expected = false;
@@ -129,7 +129,7 @@ struct ShardRecord {
   // its copies answer what is sent again, and give the keys to copies of the neighbour that lag.
   bool merged = false;
   // Only for a shard with an external configuration. Only its own replicas change it.
-  SharedAppointment appointment = {};
+  SharedPrimaryConfig primary_config = {};
   LostWrites lost = {};  // the last time
   friend bool operator==(const ShardRecord&, const ShardRecord&) = default;
 };
@@ -153,7 +153,7 @@ struct RecoveryId {
 struct RecoveryRecord {
   RecoveryId id;
   ShardId successor;
-  Holder survivor;
+  ReplicaNode survivor;
   friend bool operator==(const RecoveryRecord&, const RecoveryRecord&) = default;
 };
 

@@ -14,11 +14,13 @@
 namespace ostraka::model {
 
 // Added to the identifier of such a shard: whoever opens a copy knows its engine by that alone.
-inline constexpr ShardId kAppointedFirst{1'000'000'000};
+inline constexpr ShardId kFirstPrimaryBackupShard{1'000'000'000};
 
 // As Directory::next_shard counts it.
-[[nodiscard]] constexpr ShardId without_kind(ShardId shard) {
-  return shard >= kAppointedFirst ? ShardId(shard.value() - kAppointedFirst.value()) : shard;
+[[nodiscard]] constexpr ShardId shard_number_of(ShardId shard) {
+  return shard >= kFirstPrimaryBackupShard
+             ? ShardId(shard.value() - kFirstPrimaryBackupShard.value())
+             : shard;
 }
 
 [[nodiscard]] constexpr bool has_mode(const Replication& rules, BackupMode mode) {
@@ -39,7 +41,7 @@ struct EpochEnd {
 };
 inline constexpr std::size_t kEpochEndsMax = 64;
 
-struct Appointment {
+struct PrimaryConfig {
   std::uint64_t serial =
       1;          // one more with each change, which is recorded only over the one before
   Term epoch{2};  // one more with each takeover; a shard's first entries have 1
@@ -51,7 +53,7 @@ struct Appointment {
   // In the mode performance: where earlier epochs end in the log of the primary of `ends_of`.
   Term ends_of = {};
   std::vector<EpochEnd> ends = {};  // rising
-  friend bool operator==(const Appointment&, const Appointment&) = default;
+  friend bool operator==(const PrimaryConfig&, const PrimaryConfig&) = default;
 
   [[nodiscard]] bool has_backup(NodeId node) const {
     return std::ranges::find(backups, node) != backups.end();
@@ -67,13 +69,14 @@ struct Appointment {
 };
 
 // Of a new shard. Requires a founder; the first one leads.
-[[nodiscard]] inline Appointment first_appointment(const Replication& rules,
-                                                   const std::vector<Member>& founders) {
-  Appointment first{.primary = founders.front().id, .rules = rules, .is_handed_over = true};
-  first.members.voters = founders;
+[[nodiscard]] inline PrimaryConfig initial_primary_config(
+    const Replication& rules, const std::vector<Member>& initial_members) {
+  PrimaryConfig first{
+      .primary = initial_members.front().id, .rules = rules, .is_handed_over = true};
+  first.members.voters = initial_members;
   std::ranges::sort(first.members.voters, {}, &Member::id);
-  for (std::size_t i = 1; i < founders.size() && i <= first.backups_wanted(); ++i) {
-    first.backups.push_back(founders[i].id);
+  for (std::size_t i = 1; i < initial_members.size() && i <= first.backups_wanted(); ++i) {
+    first.backups.push_back(initial_members[i].id);
   }
   return first;
 }

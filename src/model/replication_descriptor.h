@@ -2,8 +2,8 @@
 // for a capability instead of comparing kinds, so a new kind starts as one more entry here.
 #pragma once
 
-#include "model/primary_config.h"
 #include "model/ids.h"
+#include "model/primary_config.h"
 #include "model/replication.h"
 
 namespace ostraka::model {
@@ -66,7 +66,7 @@ inline constexpr ReplicationDescriptor kLeaderlessDescriptor{};
 // The range of a shard's identifier gives the descriptor, so a node can open a replica before it
 // has read the directory.
 [[nodiscard]] constexpr ReplicationDescriptor descriptor_of(ShardId shard) {
-  return shard >= kAppointedFirst ? kPrimaryBackupDescriptor : kConsensusDescriptor;
+  return shard >= kFirstPrimaryBackupShard ? kPrimaryBackupDescriptor : kConsensusDescriptor;
 }
 
 }  // namespace ostraka::model

@@ -11,11 +11,12 @@ namespace ostraka::model {
 namespace {
 
 TEST(ReplicationDescriptor, AShardIdentifierGivesTheDescriptorOfItsKeyspace) {
-  const ShardId last_by_consensus(kAppointedFirst.value() - 1);
-  EXPECT_EQ(descriptor_of(kHomeShard), descriptor_of(ReplicationKind::consensus));
+  const ShardId last_by_consensus(kFirstPrimaryBackupShard.value() - 1);
+  EXPECT_EQ(descriptor_of(kMetaShard), descriptor_of(ReplicationKind::consensus));
   EXPECT_EQ(descriptor_of(last_by_consensus), descriptor_of(ReplicationKind::consensus));
-  EXPECT_EQ(descriptor_of(kAppointedFirst), descriptor_of(ReplicationKind::primary_backup));
-  EXPECT_EQ(descriptor_of(kAppointedFirst), descriptor_of(ReplicationKind::chain));
+  EXPECT_EQ(descriptor_of(kFirstPrimaryBackupShard),
+            descriptor_of(ReplicationKind::primary_backup));
+  EXPECT_EQ(descriptor_of(kFirstPrimaryBackupShard), descriptor_of(ReplicationKind::chain));
 }
 
 TEST(ReplicationDescriptor, TheDefaultReplicationNeverAcknowledgesEarly) {

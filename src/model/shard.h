@@ -1,8 +1,8 @@
 // How a keyspace is cut into shards. Values only.
 //
 // The *position* of a key orders a keyspace and says which shard has the key: of `slots` the slot
-// (u16, big-endian) and then the key, of `range` the key itself (codec/cluster/position.h). A shard holds
-// the positions of [lower, upper).
+// (u16, big-endian) and then the key, of `range` the key itself (codec/cluster/position.h). A shard
+// holds the positions of [lower, upper).
 #pragma once
 
 #include "model/ids.h"
@@ -14,15 +14,15 @@ namespace ostraka::model {
 
 // Numbers are stored: never re-used.
 enum class Partition : std::uint8_t {
-  whole = 0,  // one shard for ever, together with others of this kind: databases 0 to 15
-  range = 1,  // ordered by key
-  slots = 2,  // 16,384 slots by CRC16 with {tags}, as Redis Cluster counts them
-  ring = 3,   // of a leaderless keyspace, which has no shards: by a hash. In no record
+  unsharded = 0,  // one shard for ever, together with others of this kind: databases 0 to 15
+  range = 1,      // ordered by key
+  slots = 2,      // 16,384 slots by CRC16 with {tags}, as Redis Cluster counts them
+  ring = 3,       // of a leaderless keyspace, which has no shards: by a hash. In no record
 };
 
 // The shard that every member of the cluster has: databases 0 to 15 and the directory. Its members
 // are the members of the cluster.
-inline constexpr ShardId kHomeShard{1};
+inline constexpr ShardId kMetaShard{1};
 
 // Keyspaces of these identifiers are cut into shards; all others lie in the home shard.
 inline constexpr KeyspaceId kPartitionedFirst{0x0001'0000U};

@@ -4,8 +4,8 @@
 #include "cluster/membership/engine_choice.h"
 #include "cluster/membership/origin.h"
 #include "leaderless/service.h"
-#include "node/recovery/contribution.h"
 #include "node/lifecycle/node_context.h"
+#include "node/recovery/contribution.h"
 #include "node/recovery/survivor_directory.h"
 #include "store/recovery/keyspace_shard_salvage.h"
 #include "wal/data_directory.h"
@@ -34,7 +34,7 @@ class Survivor::Impl {
   [[nodiscard]] base::Status examine(const protocol::Engine& engine);
   [[nodiscard]] base::Status salvage_leaderless();
   void salvage_keyspaces(OnDone on_done);
-  void give_up_home(OnDone on_done);
+  void give_up_meta_shard(OnDone on_done);
   [[nodiscard]] base::Status finish();
   [[nodiscard]] base::Status finish_contribution();
 
@@ -48,16 +48,16 @@ class Survivor::Impl {
   bool has_leaderless_ = false;  // in the log
   std::unique_ptr<port::Engine> engine_;
   std::unique_ptr<store::Salvage> salvage_;
-  std::unique_ptr<store::PieceSalvage> pieces_;
+  std::unique_ptr<store::KeyspaceShardSalvage> pieces_;
 };
 
 base::Status Survivor::Impl::open(EngineFactory open_engine, const std::string& engine,
                                   std::uint64_t seed) {
   OSTRAKA_ASSIGN(const std::optional<wal::DirectoryState> state,
                  wal::examine_data_directory(files_));
-  OSTRAKA_ASSIGN(const bool is_marked, files_.exists(kContributionMarker));
+  OSTRAKA_ASSIGN(const bool is_progress_updated, files_.exists(kContributionMarker));
   // With an identity and no change under way, the marker is left over from a completed join.
-  report_.contributes = is_marked && (!state.has_value() || state->next.has_value());
+  report_.contributes = is_progress_updated && (!state.has_value() || state->next.has_value());
   if (report_.contributes && !state.has_value()) {
     OSTRAKA_ASSIGN(origin_, cluster::read_origin(files_));
     report_.name = origin_.name;
@@ -121,8 +121,8 @@ base::Status Survivor::Impl::examine(const protocol::Engine& engine) {
   }
   self_ = *self;
   self_.incarnation = next_.incarnation;
-  pieces_ = std::make_unique<store::PieceSalvage>(*engine_, engine.keeps_slots);
-  OSTRAKA_ASSIGN(const store::PieceSalvage::Found replicas,
+  pieces_ = std::make_unique<store::KeyspaceShardSalvage>(*engine_, engine.keeps_slots);
+  OSTRAKA_ASSIGN(const store::KeyspaceShardSalvage::Found replicas,
                  pieces_->examine(*log, leaderless::kJournalShard));
   OSTRAKA_ASSIGN(const model::Directory directory,
                  directory_after(salvage_->state(), salvage_->unapplied()));
@@ -163,7 +163,7 @@ void Survivor::Impl::contribute(OnDone on_done) {
     return;
   }
   if (report_.contributes) {
-    give_up_home(std::move(on_done));
+    give_up_meta_shard(std::move(on_done));
     return;
   }
   salvage_keyspaces([this, done = std::move(on_done)](const base::Status& salvaged) mutable {
@@ -172,7 +172,7 @@ void Survivor::Impl::contribute(OnDone on_done) {
       done(std::move(marked));
       return;
     }
-    give_up_home(std::move(done));
+    give_up_meta_shard(std::move(done));
   });
 }
 
@@ -191,7 +191,7 @@ void Survivor::Impl::salvage_keyspaces(OnDone on_done) {
 }
 
 // The node will receive the home shard of the cluster that it joins.
-void Survivor::Impl::give_up_home(OnDone on_done) {
+void Survivor::Impl::give_up_meta_shard(OnDone on_done) {
   if (salvage_ == nullptr) {  // an earlier run has dropped the identity already
     on_done(wal::drop_identity(files_));
     return;

@@ -23,7 +23,7 @@ const std::vector<model::Member> kAll{member(1, "10.0.0.1:7379"), member(2, "10.
                                       member(3, "[fd00::3]:7379")};
 
 std::string about(const std::vector<std::string>& names, std::size_t who) {
-  return objection(names, kAll[who - 1], kAll);
+  return certificate_error(names, kAll[who - 1], kAll);
 }
 
 TEST(Certificate, IsOfTheMemberWhoseNameOrHostItHas) {

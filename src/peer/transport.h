@@ -2,8 +2,8 @@
 // acknowledgements, requests; bulk: entries, snapshots), batches, reconnection with back-off,
 // bounds in bytes.
 //
-// Threads: one reactor. Frames are codec/peer/peer_frame.h; a payload is attached as Buffers and sent
-// without copying. Messages to a peer on one channel arrive in order or not at all (a broken
+// Threads: one reactor. Frames are codec/peer/peer_frame.h; a payload is attached as Buffers and
+// sent without copying. Messages to a peer on one channel arrive in order or not at all (a broken
 // connection loses what was queued and tells on_disconnected).
 #pragma once
 
@@ -103,12 +103,12 @@ struct TransportOptions {
 
 struct PeerConnectionStatus {
   model::NodeId id;
-  model::Incarnation incarnation;  // as configured, or as learned when that was none
-  bool connected = false;          // both channels to the peer are up
-  bool stranger_there = false;     // the peer refused this node: it knows no such member
-  bool hears = false;              // the peer has a connection to this node
-  std::string address;             // where it is connected, else where it is looked for
-  std::string failure;             // why the last attempt to connect failed; empty: it did not
+  model::Incarnation incarnation;   // as configured, or as learned when that was none
+  bool connected = false;           // both channels to the peer are up
+  bool is_unknown_to_peer = false;  // the peer refused this node: it knows no such member
+  bool hears = false;               // the peer has a connection to this node
+  std::string address;              // where it is connected, else where it is looked for
+  std::string failure;              // why the last attempt to connect failed; empty: it did not
   std::uint16_t version = 0;
   model::ClusterVersion knows;  // the highest cluster version, as announced; none: not connected
   std::size_t queued_bytes = 0;
@@ -158,9 +158,9 @@ class Transport {
   }
   // Why the certificate of who made this call is not for a new member of this name at this address;
   // empty when it is, or when the call came without one.
-  [[nodiscard]] virtual std::string objection_to_caller(model::ShardId /*call*/,
-                                                        const std::string& /*name*/,
-                                                        const std::string& /*address*/) const {
+  [[nodiscard]] virtual std::string caller_certificate_error(model::ShardId /*call*/,
+                                                             const std::string& /*name*/,
+                                                             const std::string& /*address*/) const {
     return {};
   }
   // One request to an address that is not a member yet (join): connects, sends, waits for one

@@ -165,7 +165,7 @@ TEST_F(TransportSimTest, AnAddressWhereSomebodyElseAnswersIsNotBelieved) {
 
 TEST_F(TransportSimTest, OneWayCutsAreFoundToo) {
   connect_pair();
-  fabric.cut_one_way("n2", "n1");
+  fabric.partition_one_way("n2", "n1");
   ASSERT_TRUE(run_until([&] { return a->seen.log == "+2-2" && b->seen.log == "+1-1"; }))
       << a->seen.log << b->seen.log << lines;
   fabric.heal_all();
@@ -211,7 +211,7 @@ TEST_F(TransportSimTest, AMessageWithoutEntriesOvertakesThemUnlessItAsksNotTo) {
   const std::vector<base::Buffer> payloads = {base::Buffer::take(std::string(2U << 20, 'p'))};
   EXPECT_TRUE(a->transport->send(model::ShardId(1), m, payloads));
   protocol::Message question = message(1, 2, 6);
-  question.behind_entries = true;
+  question.after_entries = true;
   EXPECT_TRUE(a->transport->send(model::ShardId(1), question, {}));
   EXPECT_TRUE(a->transport->send(model::ShardId(1), message(1, 2, 7), {}));
   ASSERT_TRUE(run_until([&] { return b->seen.contexts.size() == 3; }));
@@ -233,7 +233,7 @@ TEST_F(TransportSimTest, OrderHoldsOverResetsCutsAndRestarts) {
         fabric.reset_connections("n1", "n2");
         break;
       case 1:
-        fabric.cut_one_way("n1", "n2");
+        fabric.partition_one_way("n1", "n2");
         break;
       case 2:
         fabric.heal_all();
@@ -344,7 +344,7 @@ class TransportAdversary : public TransportSimTest {
     if (change) {
       change(hello);
     }
-    internal::seal_hello(kSecret, hello, transcript);
+    internal::sign_hello(kSecret, hello, transcript);
     std::string wire;
     codec::PeerFrameWriter().append(wire, 241, model::ShardId(), transcript.hello);
     send(stranger, wire);

@@ -18,8 +18,8 @@ namespace ostraka::placement::testing {
 
 inline constexpr model::KeyspaceId kOrders{0x10000};
 
-inline NodePicture node_in(std::uint32_t id, std::uint32_t zones) {
-  NodePicture node{.id = model::NodeId(id)};
+inline NodeInfo node_in(std::uint32_t id, std::uint32_t zones) {
+  NodeInfo node{.id = model::NodeId(id)};
   if (zones > 0) {
     node.labels["zone"] = std::string(1, static_cast<char>('a' + id % zones));
   }
@@ -35,46 +35,47 @@ inline model::KeyspaceRecord orders(std::uint8_t replicas, std::vector<std::stri
 }
 
 // Nodes 1 to `nodes`, and shards that place() put there, each with 100 reads and writes a second.
-inline Picture new_cluster(std::uint32_t nodes, std::size_t shards,
-                           const model::KeyspaceRecord& keyspace, std::uint32_t zones = 0) {
-  Picture picture;
+inline ClusterInfo new_cluster(std::uint32_t nodes, std::size_t shards,
+                               const model::KeyspaceRecord& keyspace, std::uint32_t zones = 0) {
+  ClusterInfo cluster_info;
   for (std::uint32_t id = 1; id <= nodes; ++id) {
-    picture.nodes.push_back(node_in(id, zones));
+    cluster_info.nodes.push_back(node_in(id, zones));
   }
-  picture.keyspaces.push_back(keyspace);
-  const auto founders = place(picture, keyspace, shards);
+  cluster_info.keyspaces.push_back(keyspace);
+  const auto initial_members = place(cluster_info, keyspace, shards);
   for (std::size_t i = 0; i < shards; ++i) {
-    ShardPicture shard;
+    ShardInfo shard;
     shard.id = model::ShardId(i + 2);
     shard.keyspace = keyspace.id;
     shard.configuration = model::LogIndex(1);
-    shard.leader = founders[i].front();
+    shard.leader = initial_members[i].front();
     shard.bytes = 64U << 20;
     shard.reads = 100;
     shard.writes = 100;
-    for (const model::NodeId node : founders[i]) {
+    for (const model::NodeId node : initial_members[i]) {
       shard.replicas.push_back({.node = node});
     }
-    picture.shards.push_back(std::move(shard));
+    cluster_info.shards.push_back(std::move(shard));
   }
-  return picture;
+  return cluster_info;
 }
 
 // One turn of the controller: plans, checks that no step harms, carries out, waits a second.
-inline std::size_t turn(Rehearsal& cluster, const Limits& limits = {}) {
-  const Plan next = plan(cluster.picture(), limits);
+inline std::size_t turn(PlacementSimulator& cluster, const Limits& limits = {}) {
+  const Plan next = plan(cluster.cluster_info(), limits);
   for (const Step& step : next.steps) {
-    const auto shard = std::ranges::find(cluster.picture().shards, step.shard, &ShardPicture::id);
-    EXPECT_EQ(objection_to(step, cluster.picture(), *shard), "") << to_text(step);
+    const auto shard = std::ranges::find(cluster.cluster_info().shards, step.shard, &ShardInfo::id);
+    EXPECT_EQ(rejection_reason(step, cluster.cluster_info(), *shard), "") << to_text(step);
   }
-  cluster.picture().balancing = next.balancing;
+  cluster.cluster_info().balancing = next.balancing;
   cluster.carry_out(next.steps);
   cluster.advance(1);
   return next.steps.size();
 }
 
 // Turns until nothing is left to do; how many. A failure after `turns_max`.
-inline std::size_t settle(Rehearsal& cluster, std::size_t turns_max, const Limits& limits = {}) {
+inline std::size_t settle(PlacementSimulator& cluster, std::size_t turns_max,
+                          const Limits& limits = {}) {
   for (std::size_t turns = 0; turns < turns_max; ++turns) {
     const bool waits = cluster.copies_under_way() > 0;
     if (turn(cluster, limits) == 0 && !waits) {

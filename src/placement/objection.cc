@@ -6,24 +6,24 @@
 namespace ostraka::placement {
 namespace {
 
-const ReplicaPicture* replica_on(const ShardPicture& shard, model::NodeId node) {
-  const auto found = std::ranges::find(shard.replicas, node, &ReplicaPicture::node);
+const ReplicaInfo* replica_on(const ShardInfo& shard, model::NodeId node) {
+  const auto found = std::ranges::find(shard.replicas, node, &ReplicaInfo::node);
   return found == shard.replicas.end() ? nullptr : &*found;
 }
 
-bool is_alive(const Picture& picture, model::NodeId node) {
-  const auto found = std::ranges::find(picture.nodes, node, &NodePicture::id);
-  return found != picture.nodes.end() && found->alive && !found->given_up;
+bool is_alive(const ClusterInfo& cluster_info, model::NodeId node) {
+  const auto found = std::ranges::find(cluster_info.nodes, node, &NodeInfo::id);
+  return found != cluster_info.nodes.end() && found->alive && !found->declared_dead;
 }
 
 // Has what is committed and would answer.
-bool is_sound(const Picture& picture, const ShardPicture& shard, model::NodeId node) {
-  const ReplicaPicture* replica = replica_on(shard, node);
-  return replica != nullptr && replica->caught_up && is_alive(picture, node);
+bool is_healthy(const ClusterInfo& cluster_info, const ShardInfo& shard, model::NodeId node) {
+  const ReplicaInfo* replica = replica_on(shard, node);
+  return replica != nullptr && replica->caught_up && is_alive(cluster_info, node);
 }
 
-std::string objection_to_voters(const Step& step, const Picture& picture,
-                                const ShardPicture& shard) {
+std::string objection_to_voters(const Step& step, const ClusterInfo& cluster_info,
+                                const ShardInfo& shard) {
   const std::size_t count = step.voters.size();
   if (count != 1 && count != 3 && count != 5) {
     return std::to_string(count) + " voters: one, three or five";
@@ -32,13 +32,13 @@ std::string objection_to_voters(const Step& step, const Picture& picture,
     return "the voters are not sorted, or one is named twice";
   }
   std::size_t before = 0;
-  for (const ReplicaPicture& replica : shard.replicas) {
-    before += replica.voter && is_sound(picture, shard, replica.node) ? 1 : 0;
+  for (const ReplicaInfo& replica : shard.replicas) {
+    before += replica.voter && is_healthy(cluster_info, shard, replica.node) ? 1 : 0;
   }
   std::size_t after = 0;
   for (const model::NodeId node : step.voters) {
-    const ReplicaPicture* replica = replica_on(shard, node);
-    const bool sound = is_sound(picture, shard, node);
+    const ReplicaInfo* replica = replica_on(shard, node);
+    const bool sound = is_healthy(cluster_info, shard, node);
     if (replica == nullptr || (!replica->voter && !sound)) {
       return "node " + std::to_string(node.value()) + " has no complete copy to vote with";
     }
@@ -52,23 +52,24 @@ std::string objection_to_voters(const Step& step, const Picture& picture,
 
 }  // namespace
 
-std::string objection_to(const Step& step, const Picture& picture, const ShardPicture& shard) {
+std::string rejection_reason(const Step& step, const ClusterInfo& cluster_info,
+                             const ShardInfo& shard) {
   if (step.configuration != shard.configuration || shard.changing) {
     return "the group's configuration is another one by now";
   }
-  const ReplicaPicture* replica = replica_on(shard, step.node);
+  const ReplicaInfo* replica = replica_on(shard, step.node);
   switch (step.kind) {
     case StepKind::add_learner:
-      return replica != nullptr              ? "the node has a copy"
-             : !is_alive(picture, step.node) ? "the node does not answer"
-                                             : "";
+      return replica != nullptr                   ? "the node has a copy"
+             : !is_alive(cluster_info, step.node) ? "the node does not answer"
+                                                  : "";
     case StepKind::change_voters:
-      return objection_to_voters(step, picture, shard);
+      return objection_to_voters(step, cluster_info, shard);
     case StepKind::remove_learner:
       return replica == nullptr || replica->voter ? "the node is no learner of it" : "";
     case StepKind::transfer:
       return replica == nullptr || !replica->voter || !replica->fit ||
-                     !is_sound(picture, shard, step.node)
+                     !is_healthy(cluster_info, shard, step.node)
                  ? "the node cannot lead"
                  : "";
     case StepKind::split:

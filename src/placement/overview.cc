@@ -11,10 +11,10 @@
 namespace ostraka::placement {
 namespace {
 
-Evenness evenness_of(Cluster& cluster) {
+Imbalance evenness_of(Cluster& cluster) {
   Amounts mean = {};
   double capacity = 0;
-  for (const Place& place : cluster.places()) {
+  for (const NodeLoad& place : cluster.places()) {
     if (place.stays()) {
       capacity += place.capacity;
       for (std::size_t i = 0; i < mean.size(); ++i) {
@@ -23,13 +23,13 @@ Evenness evenness_of(Cluster& cluster) {
     }
   }
   Amounts most = {};
-  for (const Place& place : cluster.places()) {
+  for (const NodeLoad& place : cluster.places()) {
     for (std::size_t i = 0; i < mean.size() && place.stays(); ++i) {
       const double due = mean[i] / capacity;
       most[i] = std::max(most[i], due > 0 ? std::abs(place.level[i] - due) / due : 0);
     }
   }
-  return {.copies = most[0], .leaders = most[1], .load = most[2]};
+  return {.replicas = most[0], .leaders = most[1], .load = most[2]};
 }
 
 std::string many(std::size_t count, const char* what) {
@@ -50,17 +50,17 @@ std::string listed(std::vector<std::string> items) {
   return text;
 }
 
-bool share(const Places& places, std::size_t label) {
+bool share(const NodeLoads& places, std::size_t label) {
   std::vector<std::uint32_t> values;
   std::ranges::transform(places, std::back_inserter(values),
-                         [label](const Place* place) { return place->domains[label]; });
+                         [label](const NodeLoad* place) { return place->domains[label]; });
   std::ranges::sort(values);
   return std::ranges::adjacent_find(values) != values.end();
 }
 
-Places voting_places(const ShardPicture& shard, Cluster& cluster) {
-  Places places;
-  for (const ReplicaPicture& replica : shard.replicas) {
+NodeLoads voting_places(const ShardInfo& shard, Cluster& cluster) {
+  NodeLoads places;
+  for (const ReplicaInfo& replica : shard.replicas) {
     if (replica.voter) {
       places.push_back(&cluster.at(replica.node));
     }
@@ -68,17 +68,18 @@ Places voting_places(const ShardPicture& shard, Cluster& cluster) {
   return places;
 }
 
-void add_lack_of_room(const Picture& picture, Cluster& cluster, const Policy& policy,
-                      const NodeNames& names, std::vector<Shortcoming>& all) {
+void add_lack_of_room(const ClusterInfo& cluster_info, Cluster& cluster, const Policy& policy,
+                      const NodeNames& names, std::vector<PlacementProblem>& all) {
   std::size_t shards = 0;
   std::set<model::NodeId> full;
-  for (const ShardPicture& shard : picture.shards) {
+  for (const ShardInfo& shard : cluster_info.shards) {
     if (shard.keyspace != policy.keyspace->id) {
       continue;
     }
     const auto staying = static_cast<std::size_t>(
-        std::ranges::count_if(voting_places(shard, cluster), &Place::stays));
-    const Room room = room_for(shard, policy.voters - std::min(staying, policy.voters), picture);
+        std::ranges::count_if(voting_places(shard, cluster), &NodeLoad::stays));
+    const Room room =
+        room_for(shard, policy.voters - std::min(staying, policy.voters), cluster_info);
     shards += room.too_full.empty() ? 0 : 1;
     full.insert(room.too_full.begin(), room.too_full.end());
   }
@@ -90,17 +91,17 @@ void add_lack_of_room(const Picture& picture, Cluster& cluster, const Policy& po
   }
 }
 
-void add_shared(const Picture& picture, Cluster& cluster, const Policy& policy, std::size_t label,
-                std::vector<Shortcoming>& all) {
+void add_shared(const ClusterInfo& cluster_info, Cluster& cluster, const Policy& policy,
+                std::size_t label, std::vector<PlacementProblem>& all) {
   std::vector<std::string> shards;
-  for (const ShardPicture& shard : picture.shards) {
+  for (const ShardInfo& shard : cluster_info.shards) {
     if (shard.keyspace != policy.keyspace->id) {
       continue;
     }
-    Places voters = voting_places(shard, cluster);
+    NodeLoads voters = voting_places(shard, cluster);
     // An even number votes while one takes the place of another, often of its own zone.
     const bool is_changing = voters.size() % 2 == 0 && voters.size() != policy.voters;
-    std::erase_if(voters, [](const Place* place) { return place->node->given_up; });
+    std::erase_if(voters, [](const NodeLoad* place) { return place->node->declared_dead; });
     if (!is_changing && share(voters, label)) {
       shards.push_back(std::to_string(shard.id.value()));
     }
@@ -116,24 +117,25 @@ void add_shared(const Picture& picture, Cluster& cluster, const Policy& policy, 
 
 }  // namespace
 
-Room room_for(const ShardPicture& shard, std::size_t copies, const Picture& picture) {
+Room room_for(const ShardInfo& shard, std::size_t replicas, const ClusterInfo& cluster_info) {
   Room room;
-  for (auto node = picture.nodes.begin(); node != picture.nodes.end() && copies > 0; ++node) {
+  for (auto node = cluster_info.nodes.begin(); node != cluster_info.nodes.end() && replicas > 0;
+       ++node) {
     // Without the bytes that are under way: nobody is told to give up for what passes.
-    Place place;
+    NodeLoad place;
     place.node = &*node;
-    const auto copy = std::ranges::find(shard.replicas, node->id, &ReplicaPicture::node);
+    const auto copy = std::ranges::find(shard.replicas, node->id, &ReplicaInfo::node);
     const bool has_one = copy != shard.replicas.end();
     if (!place.stays() || (has_one && copy->voter)) {
       continue;
     }
     if (has_one || !place.is_full(shard.bytes)) {
-      --copies;
+      --replicas;
     } else {
       room.too_full.push_back(node->id);
     }
   }
-  return copies == 0 ? Room{.is_there = true, .too_full = {}} : room;
+  return replicas == 0 ? Room{.is_there = true, .too_full = {}} : room;
 }
 
 std::string too_full_text(const std::vector<model::NodeId>& nodes, const NodeNames& names) {
@@ -147,18 +149,18 @@ std::string too_full_text(const std::vector<model::NodeId>& nodes, const NodeNam
          " % with another copy)";
 }
 
-Overview overview(const Picture& picture) {
-  Cluster cluster(picture);
+Overview overview(const ClusterInfo& cluster_info) {
+  Cluster cluster(cluster_info);
   Overview all;
-  all.shards = picture.shards.size();
-  all.copying = cluster.copies();
-  all.evenness = evenness_of(cluster);
-  for (const ShardPicture& shard : picture.shards) {
+  all.shards = cluster_info.shards.size();
+  all.copying = cluster.replica_copies();
+  all.imbalance = evenness_of(cluster);
+  for (const ShardInfo& shard : cluster_info.shards) {
     const Policy* policy = cluster.policy_of(shard.keyspace);
     const auto sound = static_cast<std::size_t>(
-        std::ranges::count_if(shard.replicas, [&cluster](const ReplicaPicture& replica) {
-          const NodePicture& node = *cluster.at(replica.node).node;
-          return replica.voter && replica.caught_up && node.alive && !node.given_up;
+        std::ranges::count_if(shard.replicas, [&cluster](const ReplicaInfo& replica) {
+          const NodeInfo& node = *cluster.at(replica.node).node;
+          return replica.voter && replica.caught_up && node.alive && !node.declared_dead;
         }));
     all.under_replicated += policy != nullptr && sound < policy->voters ? 1 : 0;
     all.without_leader += cluster.at(shard.leader).node->alive ? 0 : 1;
@@ -166,10 +168,11 @@ Overview overview(const Picture& picture) {
   return all;
 }
 
-std::vector<Shortcoming> shortcomings(const Picture& picture, const NodeNames& names) {
-  Cluster cluster(picture);
-  std::vector<Shortcoming> all;
-  for (const model::KeyspaceRecord& keyspace : picture.keyspaces) {
+std::vector<PlacementProblem> placement_problems(const ClusterInfo& cluster_info,
+                                                 const NodeNames& names) {
+  Cluster cluster(cluster_info);
+  std::vector<PlacementProblem> all;
+  for (const model::KeyspaceRecord& keyspace : cluster_info.keyspaces) {
     const Policy& policy = *cluster.policy_of(keyspace.id);
     if (cluster.staying() < policy.voters) {
       all.push_back({Lack::nodes, keyspace.id,
@@ -177,8 +180,8 @@ std::vector<Shortcoming> shortcomings(const Picture& picture, const NodeNames& n
                          " are wanted, there are " + many(cluster.staying(), "node") +
                          " for them"});
     }
-    add_lack_of_room(picture, cluster, policy, names, all);
-    const Places spread = cluster.best_spread(
+    add_lack_of_room(cluster_info, cluster, policy, names, all);
+    const NodeLoads spread = cluster.best_spread(
         policy, voters_of(std::min(policy.voters, cluster.staying()), keyspace));
     for (const std::size_t label : policy.labels) {
       if (share(spread, label)) {
@@ -186,7 +189,7 @@ std::vector<Shortcoming> shortcomings(const Picture& picture, const NodeNames& n
                        keyspace.name + ": some replicas of a shard share a " +
                            cluster.label(label) + ", there are too few of them"});
       }
-      add_shared(picture, cluster, policy, label, all);
+      add_shared(cluster_info, cluster, policy, label, all);
     }
   }
   return all;

@@ -15,8 +15,8 @@
 namespace ostraka::placement {
 
 // The largest distance of a node from its due, as a part of it: 0.08 = 8 %.
-struct Evenness {
-  double copies = 0;
+struct Imbalance {
+  double replicas = 0;
   double leaders = 0;
   double load = 0;
 };
@@ -26,10 +26,10 @@ struct Overview {
   std::uint64_t without_leader = 0;
   std::uint64_t under_replicated = 0;  // fewer living voters than the keyspace wants
   std::uint64_t copying = 0;           // copies under way
-  Evenness evenness;                   // over the nodes that are neither draining nor given up
+  Imbalance imbalance;                 // over the nodes that are neither draining nor given up
 };
 
-[[nodiscard]] Overview overview(const Picture& picture);
+[[nodiscard]] Overview overview(const ClusterInfo& cluster_info);
 
 enum class Lack : std::uint8_t {
   nodes,   // fewer than the keyspace wants replicas
@@ -38,19 +38,19 @@ enum class Lack : std::uint8_t {
   shared,  // two replicas of these shards share the value of a label now, avoidable or not
 };
 
-struct Shortcoming {
+struct PlacementProblem {
   Lack lack = Lack::nodes;
   model::KeyspaceId keyspace;
   std::string text;  // "orders: 3 replicas are wanted, there are 2 nodes for them"
-  friend bool operator==(const Shortcoming&, const Shortcoming&) = default;
+  friend bool operator==(const PlacementProblem&, const PlacementProblem&) = default;
 };
 
 // What people call a node; an empty one says "node 4".
 using NodeNames = std::function<std::string(model::NodeId)>;
 
 // What cannot be had with the present nodes, whatever is moved, and which shards are not spread.
-[[nodiscard]] std::vector<Shortcoming> shortcomings(const Picture& picture,
-                                                    const NodeNames& names = {});
+[[nodiscard]] std::vector<PlacementProblem> placement_problems(const ClusterInfo& cluster_info,
+                                                               const NodeNames& names = {});
 
 // Whether nodes that stay, and do not vote in a shard, can take `copies` more of it.
 struct Room {
@@ -58,7 +58,8 @@ struct Room {
   std::vector<model::NodeId> too_full;  // when it is not: those that lack nothing but disk
 };
 
-[[nodiscard]] Room room_for(const ShardPicture& shard, std::size_t copies, const Picture& picture);
+[[nodiscard]] Room room_for(const ShardInfo& shard, std::size_t replicas,
+                            const ClusterInfo& cluster_info);
 
 // "the disk of n4 is too full (over 85 % with another copy)". Requires a node.
 [[nodiscard]] std::string too_full_text(const std::vector<model::NodeId>& nodes,

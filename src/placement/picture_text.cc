@@ -34,18 +34,18 @@ std::string number(double value) {
   return {text, std::to_chars(text, text + sizeof text, value).ptr};
 }
 
-void print_node(const NodePicture& node, std::string& out) {
+void print_node(const NodeInfo& node, std::string& out) {
   out += "node " + std::to_string(node.id.value());
   for (const auto& [label, value] : node.labels) {
     out += " " + escape(label) + "=" + escape(value);
   }
   out += node.capacity == 1 ? "" : " @capacity=" + number(node.capacity);
-  out += node.processor == 0 ? "" : " @processor=" + number(node.processor);
+  out += node.cpu == 0 ? "" : " @processor=" + number(node.cpu);
   if (node.disk_used != 0 || node.disk_free != 0) {
     out += " @disk=" + std::to_string(node.disk_used) + "/" + std::to_string(node.disk_free);
   }
   out += node.draining ? " @draining" : "";
-  out += node.given_up ? " @lost" : "";
+  out += node.declared_dead ? " @lost" : "";
   out += node.away ? " @away" : "";
   out += node.alive ? "" : " @silent";
   out += "\n";
@@ -64,9 +64,9 @@ void print_keyspace(const model::KeyspaceRecord& keyspace, std::string& out) {
          (keyspace.partition == model::Partition::slots ? " @slots\n" : "\n");
 }
 
-void print_shard(const ShardPicture& shard, std::string& out) {
+void print_shard(const ShardInfo& shard, std::string& out) {
   out += "shard " + std::to_string(shard.id.value()) + " " + std::to_string(shard.keyspace.value());
-  for (const ReplicaPicture& replica : shard.replicas) {
+  for (const ReplicaInfo& replica : shard.replicas) {
     out += " " + std::to_string(replica.node.value());
     out += replica.node == shard.leader ? "*" : "";
     out += replica.voter ? "" : "+";
@@ -82,8 +82,8 @@ void print_shard(const ShardPicture& shard, std::string& out) {
     out += " @move=" + std::to_string(shard.ordered->from.value()) + "/" +
            std::to_string(shard.ordered->to.value());
   }
-  out += shard.copies_rest ? " @copies-rest" : "";
-  out += shard.leader_rests ? " @leader-rests" : "";
+  out += shard.replicas_in_cooldown ? " @copies-rest" : "";
+  out += shard.leader_in_cooldown ? " @leader-rests" : "";
   if (!shard.pinned_leader.is_none()) {
     out += " @pinned-leader=" + std::to_string(shard.pinned_leader.value());
   }
@@ -158,7 +158,7 @@ std::pair<std::string_view, std::string_view> attribute(std::string_view word) {
   return {word.substr(0, equals), word.substr(std::min(equals + 1, word.size()))};
 }
 
-bool set(NodePicture& node, std::string_view name, std::string_view value) {
+bool set(NodeInfo& node, std::string_view name, std::string_view value) {
   const std::size_t slash = std::min(value.find('/'), value.size());
   if (name == "@disk") {
     return read(value.substr(0, slash), node.disk_used) &&
@@ -168,10 +168,10 @@ bool set(NodePicture& node, std::string_view name, std::string_view value) {
     return read(value, node.capacity);
   }
   if (name == "@processor") {
-    return read(value, node.processor);
+    return read(value, node.cpu);
   }
   node.draining = node.draining || name == "@draining";
-  node.given_up = node.given_up || name == "@lost";
+  node.declared_dead = node.declared_dead || name == "@lost";
   node.away = node.away || name == "@away";
   node.alive = node.alive && name != "@silent";
   if (!name.starts_with('@')) {
@@ -204,8 +204,8 @@ bool set(model::KeyspaceRecord& keyspace, std::string_view name, std::string_vie
          (name == "@split-ops" && read(value, keyspace.split_ops));
 }
 
-bool add_replica(ShardPicture& shard, std::string_view word) {
-  ReplicaPicture replica;
+bool add_replica(ShardInfo& shard, std::string_view word) {
+  ReplicaInfo replica;
   bool leads = false;
   while (!word.empty() && std::string_view("*+-!").find(word.back()) != std::string_view::npos) {
     leads = leads || word.back() == '*';
@@ -222,19 +222,19 @@ bool add_replica(ShardPicture& shard, std::string_view word) {
   return true;
 }
 
-bool set(ShardPicture& shard, std::string_view name, std::string_view value) {
+bool set(ShardInfo& shard, std::string_view name, std::string_view value) {
   if (!name.starts_with('@')) {
     return value.empty() && add_replica(shard, name);
   }
   if (name == "@changing" || name == "@copies-rest" || name == "@leader-rests") {
     shard.changing = shard.changing || name == "@changing";
-    shard.copies_rest = shard.copies_rest || name == "@copies-rest";
-    shard.leader_rests = shard.leader_rests || name == "@leader-rests";
+    shard.replicas_in_cooldown = shard.replicas_in_cooldown || name == "@copies-rest";
+    shard.leader_in_cooldown = shard.leader_in_cooldown || name == "@leader-rests";
     return value.empty();
   }
   if (name == "@move") {
     const std::size_t slash = std::min(value.find('/'), value.size());
-    CopyMove& move = shard.ordered.emplace();
+    ReplicaMove& move = shard.ordered.emplace();
     return read_id(value.substr(0, slash), move.from) &&
            read_id(value.substr(std::min(slash + 1, value.size())), move.to);
   }
@@ -257,63 +257,64 @@ base::Status set_all(Record& record, Words& words) {
   return {};
 }
 
-base::Status parse_line(std::string_view line, Picture& picture) {
+base::Status parse_line(std::string_view line, ClusterInfo& cluster_info) {
   Words words(line);
   const std::string_view kind = words.next();
   if (kind.empty()) {
     return {};
   }
   if (kind == "balancing") {
-    picture.balancing = true;
+    cluster_info.balancing = true;
     return {};
   }
-  if (kind.starts_with('@') && !picture.shards.empty()) {
+  if (kind.starts_with('@') && !cluster_info.shards.empty()) {
     Words again(line);
-    return set_all(picture.shards.back(), again);
+    return set_all(cluster_info.shards.back(), again);
   }
   const std::string_view id = words.next();
-  if (kind == "node" && read_id(id, picture.nodes.emplace_back().id)) {
-    return set_all(picture.nodes.back(), words);
+  if (kind == "node" && read_id(id, cluster_info.nodes.emplace_back().id)) {
+    return set_all(cluster_info.nodes.back(), words);
   }
-  if (kind == "keyspace" && read_id(id, picture.keyspaces.emplace_back().id) &&
-      unescape(words.next(), picture.keyspaces.back().name) &&
-      !picture.keyspaces.back().name.empty()) {
-    return set_all(picture.keyspaces.back(), words);
+  if (kind == "keyspace" && read_id(id, cluster_info.keyspaces.emplace_back().id) &&
+      unescape(words.next(), cluster_info.keyspaces.back().name) &&
+      !cluster_info.keyspaces.back().name.empty()) {
+    return set_all(cluster_info.keyspaces.back(), words);
   }
-  if (kind == "shard" && read_id(id, picture.shards.emplace_back().id) &&
-      read_id(words.next(), picture.shards.back().keyspace)) {
-    return set_all(picture.shards.back(), words);
+  if (kind == "shard" && read_id(id, cluster_info.shards.emplace_back().id) &&
+      read_id(words.next(), cluster_info.shards.back().keyspace)) {
+    return set_all(cluster_info.shards.back(), words);
   }
   return wrong(line);
 }
 
 }  // namespace
 
-std::string print_picture(const Picture& picture) {
+std::string print_cluster_info(const ClusterInfo& cluster_info) {
   std::string out;
-  for (const NodePicture& node : picture.nodes) {
+  for (const NodeInfo& node : cluster_info.nodes) {
     print_node(node, out);
   }
-  for (const model::KeyspaceRecord& keyspace : picture.keyspaces) {
+  for (const model::KeyspaceRecord& keyspace : cluster_info.keyspaces) {
     print_keyspace(keyspace, out);
   }
-  for (const ShardPicture& shard : picture.shards) {
+  for (const ShardInfo& shard : cluster_info.shards) {
     print_shard(shard, out);
   }
-  return out + (picture.balancing ? "balancing\n" : "");
+  return out + (cluster_info.balancing ? "balancing\n" : "");
 }
 
-base::Result<Picture> parse_picture(std::string_view text) {
-  Picture picture;
+base::Result<ClusterInfo> parse_cluster_info(std::string_view text) {
+  ClusterInfo cluster_info;
   for (std::size_t number = 1; !text.empty(); ++number) {
     const std::size_t end = std::min(text.find('\n'), text.size());
-    if (const base::Status done = parse_line(text.substr(0, end), picture); !done.has_value()) {
+    if (const base::Status done = parse_line(text.substr(0, end), cluster_info);
+        !done.has_value()) {
       return base::fail(base::ErrorCode::invalid_argument,
                         "line " + std::to_string(number) + ": cannot read " + done.error().context);
     }
     text.remove_prefix(std::min(end + 1, text.size()));
   }
-  return picture;
+  return cluster_info;
 }
 
 }  // namespace ostraka::placement

@@ -25,7 +25,7 @@
 
 namespace ostraka::placement {
 
-[[nodiscard]] std::string print_picture(const Picture& picture);
-[[nodiscard]] base::Result<Picture> parse_picture(std::string_view text);
+[[nodiscard]] std::string print_cluster_info(const ClusterInfo& cluster_info);
+[[nodiscard]] base::Result<ClusterInfo> parse_cluster_info(std::string_view text);
 
 }  // namespace ostraka::placement

@@ -5,25 +5,25 @@
 namespace ostraka::placement {
 namespace {
 
-TEST(PictureText, ComesBack) {
-  Picture picture;
-  picture.nodes.push_back({.id = model::NodeId(3),
-                           .labels = {{"zone", "a b"}, {"host", "m=7"}},
-                           .capacity = 1.5,
-                           .alive = false,
-                           .given_up = true,
-                           .draining = true,
-                           .processor = 0.25,
-                           .disk_used = 7,
-                           .disk_free = 9});
-  picture.keyspaces.push_back({.id = model::KeyspaceId(0x10000),
-                               .name = "orders",
-                               .database = 17,
-                               .partition = model::Partition::slots,
-                               .replicas = 5,
-                               .spread = {"zone", "host"},
-                               .prefer_leader = "zone=a"});
-  ShardPicture shard;
+TEST(ClusterInfoText, ComesBack) {
+  ClusterInfo cluster_info;
+  cluster_info.nodes.push_back({.id = model::NodeId(3),
+                                .labels = {{"zone", "a b"}, {"host", "m=7"}},
+                                .capacity = 1.5,
+                                .alive = false,
+                                .declared_dead = true,
+                                .draining = true,
+                                .cpu = 0.25,
+                                .disk_used = 7,
+                                .disk_free = 9});
+  cluster_info.keyspaces.push_back({.id = model::KeyspaceId(0x10000),
+                                    .name = "orders",
+                                    .database = 17,
+                                    .partition = model::Partition::slots,
+                                    .replicas = 5,
+                                    .spread = {"zone", "host"},
+                                    .prefer_leader = "zone=a"});
+  ShardInfo shard;
   shard.id = model::ShardId(2);
   shard.keyspace = model::KeyspaceId(0x10000);
   shard.replicas = {{.node = model::NodeId(3)},
@@ -32,16 +32,16 @@ TEST(PictureText, ComesBack) {
   shard.reads = 0.125;
   shard.changing = true;
   shard.split_at = std::string("\0%\xff", 3);
-  picture.shards.push_back(shard);
-  picture.balancing = true;
-  const auto read = parse_picture(print_picture(picture));
+  cluster_info.shards.push_back(shard);
+  cluster_info.balancing = true;
+  const auto read = parse_cluster_info(print_cluster_info(cluster_info));
   ASSERT_TRUE(read.has_value()) << read.error().context;
-  EXPECT_EQ(*read, picture) << print_picture(picture);
+  EXPECT_EQ(*read, cluster_info) << print_cluster_info(cluster_info);
 }
 
-TEST(PictureText, SaysWhichLineIsWrong) {
+TEST(ClusterInfoText, SaysWhichLineIsWrong) {
   const auto error_of = [](std::string_view text) {
-    const auto read = parse_picture(text);
+    const auto read = parse_cluster_info(text);
     return read.has_value() ? "" : read.error().context;
   };
   EXPECT_EQ(error_of("\n# a comment\nnode 1 zone=a  # another\r\n"), "");

@@ -27,7 +27,7 @@ class Emptiest {
   [[nodiscard]] std::size_t size() const { return order_.size(); }
 
   // Takes out the first that adds at most `accepted`, else the one that adds least.
-  Place& take(const Policy& policy, const Places& chosen, Misplacement accepted) {
+  NodeLoad& take(const Policy& policy, const NodeLoads& chosen, Misplacement accepted) {
     auto best = order_.begin();
     Misplacement least = std::numeric_limits<Misplacement>::max();
     for (auto at = order_.begin(); at != order_.end() && least > accepted; ++at) {
@@ -42,13 +42,13 @@ class Emptiest {
     return cluster_.places()[place];
   }
 
-  void put_back(const Place& place) {
+  void put_back(const NodeLoad& place) {
     put(static_cast<std::size_t>(&place - cluster_.places().data()));
   }
 
  private:
   void put(std::size_t place) {
-    const Place& node = cluster_.places()[place];
+    const NodeLoad& node = cluster_.places()[place];
     const double level = node.is_full(0) ? 1e9 : node.level[0];
     order_.emplace(level, prng_.next(), place);
   }
@@ -59,8 +59,8 @@ class Emptiest {
 };
 
 // The one that shall lead: preferred, then with the fewest leaders.
-void put_leader_first(const Policy& policy, Places& chosen) {
-  const auto rank = [&policy](const Place* place) {
+void put_leader_first(const Policy& policy, NodeLoads& chosen) {
+  const auto rank = [&policy](const NodeLoad* place) {
     return std::pair(!policy.prefers(*place), place->level[1]);
   };
   std::iter_swap(chosen.begin(), std::ranges::min_element(chosen, {}, rank));
@@ -73,8 +73,8 @@ void spread_leaders(Cluster& cluster, const Policy& policy,
   constexpr Amounts kLeader = {0, 1, 0};
   for (std::vector<model::NodeId>& list : all) {
     for (model::NodeId& other : list) {
-      Place& leads = cluster.at(list.front());
-      Place& follows = cluster.at(other);
+      NodeLoad& leads = cluster.at(list.front());
+      NodeLoad& follows = cluster.at(other);
       if (policy.prefers(follows) == policy.prefers(leads) &&
           cluster.worth(leads, follows, kLeader, 0) > 0) {
         cluster.take(leads, kLeader);
@@ -87,14 +87,15 @@ void spread_leaders(Cluster& cluster, const Policy& policy,
 
 // Drained nodes fill in where the others are too few. A drain never lowers the number of replicas
 // of an existing shard either.
-Picture with_enough_nodes(const Picture& picture, const model::KeyspaceRecord& record) {
-  Picture usable = picture;
-  const auto is_up = [](const NodePicture& node) { return node.alive && !node.given_up; };
+ClusterInfo with_enough_nodes(const ClusterInfo& cluster_info,
+                              const model::KeyspaceRecord& record) {
+  ClusterInfo usable = cluster_info;
+  const auto is_up = [](const NodeInfo& node) { return node.alive && !node.declared_dead; };
   const auto up = static_cast<std::size_t>(std::ranges::count_if(usable.nodes, is_up));
   const std::size_t wanted = voters_of(std::min<std::size_t>(record.replicas, up), record);
   auto undrained = static_cast<std::size_t>(std::ranges::count_if(
-      usable.nodes, [&is_up](const NodePicture& node) { return is_up(node) && !node.draining; }));
-  for (NodePicture& node : usable.nodes) {
+      usable.nodes, [&is_up](const NodeInfo& node) { return is_up(node) && !node.draining; }));
+  for (NodeInfo& node : usable.nodes) {
     if (undrained < wanted && is_up(node) && std::exchange(node.draining, false)) {
       ++undrained;
     }
@@ -104,32 +105,32 @@ Picture with_enough_nodes(const Picture& picture, const model::KeyspaceRecord& r
 
 }  // namespace
 
-std::vector<std::vector<model::NodeId>> place(const Picture& picture,
+std::vector<std::vector<model::NodeId>> place(const ClusterInfo& cluster_info,
                                               const model::KeyspaceRecord& record,
                                               std::size_t shards) {
-  const Picture usable = with_enough_nodes(picture, record);
+  const ClusterInfo usable = with_enough_nodes(cluster_info, record);
   Cluster cluster(usable, &record);
   const Policy& policy = *cluster.policy_of(record.id);
   Emptiest emptiest(cluster, record.id.value());
-  const std::size_t founders = voters_of(std::min(policy.voters, emptiest.size()), record);
+  const std::size_t initial_members = voters_of(std::min(policy.voters, emptiest.size()), record);
   // What each one must add at least, with the present labels.
   std::vector<Misplacement> accepted;
-  const Places spread = cluster.best_spread(policy, founders);
+  const NodeLoads spread = cluster.best_spread(policy, initial_members);
   accepted.reserve(spread.size());
   for (std::size_t i = 0; i < spread.size(); ++i) {
     accepted.push_back(joining(policy, std::span(spread).first(i), *spread[i]));
   }
   std::vector<std::vector<model::NodeId>> all(shards);
   for (std::vector<model::NodeId>& list : all) {
-    Places chosen;
-    while (chosen.size() < founders) {
+    NodeLoads chosen;
+    while (chosen.size() < initial_members) {
       chosen.push_back(&emptiest.take(policy, chosen, accepted[chosen.size()]));
     }
     if (chosen.empty()) {
       continue;
     }
     put_leader_first(policy, chosen);
-    for (Place* place : chosen) {
+    for (NodeLoad* place : chosen) {
       cluster.add(*place, {1, place == chosen.front() ? 1.0 : 0.0, 0});
       emptiest.put_back(*place);
       list.push_back(place->node->id);

@@ -47,12 +47,12 @@ struct Step {
 inline constexpr std::size_t kShardsPerNode = 2;
 
 struct Limits {
-  std::size_t steps = 1'000;         // of one plan that copy nothing
-  std::size_t copies = 4'096;        // being copied at once in the cluster,
-  std::size_t copies_to_node = 2;    // to one node,
-  std::size_t copies_from_node = 2;  // and from one, by the leaders that it has
-  std::size_t transfers = 10;        // of one plan, to or from one node
-  bool split = false;                // whether the nodes can carry it out
+  std::size_t steps = 1'000;           // of one plan that copy nothing
+  std::size_t replica_copies = 4'096;  // being copied at once in the cluster,
+  std::size_t copies_to_node = 2;      // to one node,
+  std::size_t copies_from_node = 2;    // and from one, by the leaders that it has
+  std::size_t transfers = 10;          // of one plan, to or from one node
+  bool split = false;                  // whether the nodes can carry it out
   bool merge = false;
 };
 
@@ -63,22 +63,22 @@ struct Plan {
   bool balancing = false;
 };
 
-[[nodiscard]] Plan plan(const Picture& picture, const Limits& limits);
+[[nodiscard]] Plan plan(const ClusterInfo& cluster_info, const Limits& limits);
 
 // Whether a shard would not hinder a merge with a neighbour, by its size and load.
-[[nodiscard]] bool is_small(const ShardPicture& shard, const model::KeyspaceRecord& keyspace);
+[[nodiscard]] bool is_small(const ShardInfo& shard, const model::KeyspaceRecord& keyspace);
 
 // Founders of new shards, spread over the nodes; the first of each list leads. Fewer than the
 // keyspace wants when there are too few nodes, never two; empty lists when there is none. Drained
 // nodes are used only where the others are too few. `record` need not be in the picture.
-[[nodiscard]] std::vector<std::vector<model::NodeId>> place(const Picture& picture,
+[[nodiscard]] std::vector<std::vector<model::NodeId>> place(const ClusterInfo& cluster_info,
                                                             const model::KeyspaceRecord& record,
                                                             std::size_t shards);
 
 // Why a step would harm the shard as it is now; empty when it would not. The planner never needs
 // it: it is for whoever carries out what may be old, and for tests.
-[[nodiscard]] std::string objection_to(const Step& step, const Picture& picture,
-                                       const ShardPicture& shard);
+[[nodiscard]] std::string rejection_reason(const Step& step, const ClusterInfo& cluster_info,
+                                           const ShardInfo& shard);
 
 // "shard 7: node 4 begins a copy (node 2 is lost)"
 [[nodiscard]] std::string to_text(const Step& step);

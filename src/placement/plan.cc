@@ -2,8 +2,8 @@
 // the cluster even.
 #include "placement/internal/balance.h"
 #include "placement/internal/cluster_model.h"
-#include "placement/internal/shard_planner.h"
 #include "placement/internal/merges.h"
+#include "placement/internal/shard_planner.h"
 #include "placement/placement.h"
 
 #include <algorithm>
@@ -25,11 +25,11 @@ constexpr double kBegin = 0.17;
 constexpr double kGoOn = 0.04;
 
 // Looks at a node in vain that one plan may spend: some hundredths of a second.
-constexpr std::size_t kLooksMax = 2'000'000;
+constexpr std::size_t kCandidatesMax = 2'000'000;
 
 constexpr std::size_t kVotersMax = 5;
 
-bool is_to_be_cut(const ShardPicture& shard, const model::KeyspaceRecord& keyspace) {
+bool needs_split(const ShardInfo& shard, const model::KeyspaceRecord& keyspace) {
   return shard.split_at.has_value() &&
          ((keyspace.split_bytes != 0 && shard.bytes > keyspace.split_bytes) ||
           (keyspace.split_ops != 0 &&
@@ -37,55 +37,55 @@ bool is_to_be_cut(const ShardPicture& shard, const model::KeyspaceRecord& keyspa
 }
 
 // Of a shard whose voters are all there.
-bool goes_back_to_its_leader(const ShardPicture& shard) {
+bool goes_back_to_its_leader(const ShardInfo& shard) {
   if (shard.pinned_leader.is_none() || shard.pinned_leader == shard.leader) {
     return false;
   }
-  const auto copy = std::ranges::find(shard.replicas, shard.pinned_leader, &ReplicaPicture::node);
+  const auto copy = std::ranges::find(shard.replicas, shard.pinned_leader, &ReplicaInfo::node);
   return copy != shard.replicas.end() && copy->voter && copy->fit;
 }
 
 // A merge freezes the right shard first, which stalls its writes. So it begins only when the left
 // shard can absorb: the same nodes vote in both, and all of them are current.
-bool can_absorb(const ShardPicture& left, const ShardPicture& right) {
+bool can_absorb(const ShardInfo& left, const ShardInfo& right) {
   return left.replicas.size() == right.replicas.size() && !left.ordered.has_value() &&
-         std::ranges::all_of(left.replicas, [&right](const ReplicaPicture& replica) {
+         std::ranges::all_of(left.replicas, [&right](const ReplicaInfo& replica) {
            return replica.voter && replica.caught_up &&
-                  std::ranges::find(right.replicas, replica.node, &ReplicaPicture::node) !=
+                  std::ranges::find(right.replicas, replica.node, &ReplicaInfo::node) !=
                       right.replicas.end();
          });
 }
 
 class Planner {
  public:
-  Planner(const Picture& picture, const Limits& limits)
-      : picture_(picture),
+  Planner(const ClusterInfo& cluster_info, const Limits& limits)
+      : cluster_info_(cluster_info),
         limits_(limits),
-        cluster_(picture),
+        cluster_(cluster_info),
         judge_(cluster_),
         balance_(cluster_, threshold(), limits.copies_to_node),
-        has_step_(picture.shards.size()) {
+        has_step_(cluster_info.shards.size()) {
     if (limits.merge) {
-      merging_ = find_merges(picture, cluster_);
+      merging_ = find_merges(cluster_info, cluster_);
     }
   }
 
   Plan run() {
-    for (std::size_t i = 0; i < picture_.shards.size(); ++i) {
+    for (std::size_t i = 0; i < cluster_info_.shards.size(); ++i) {
       look_at(i);
     }
-    begin_urgent_copies();
-    begin_ordered_copies();
+    begin_urgent_repairs();
+    begin_manual_moves();
     std::ranges::move(changes_, std::back_inserter(plan_.steps));
-    begin_balancing_copies();
+    begin_rebalancing_moves();
     return std::move(plan_);
   }
 
  private:
-  using Voters = std::array<Place*, kVotersMax>;
+  using Voters = std::array<NodeLoad*, kVotersMax>;
 
   void look_at(std::size_t i) {
-    const ShardPicture& shard = picture_.shards[i];
+    const ShardInfo& shard = cluster_info_.shards[i];
     Policy* policy = cluster_.policy_of(shard.keyspace);
     // Only its leader can change a shard, one thing at a time.
     if (policy == nullptr || shard.changing || !is_led(shard)) {
@@ -109,7 +109,7 @@ class Planner {
       waiting_[static_cast<std::size_t>(*verdict.copy)].push_back(i);
     }
     plan_.balancing = plan_.balancing || verdict.moving;
-    if (!verdict.calm) {
+    if (!verdict.stable) {
       return;
     }
     if (merging_of(i) == Merging::right && !verdict.copy) {
@@ -121,7 +121,7 @@ class Planner {
 
   // False when the shard needs something else first.
   bool obey(std::size_t i, Policy& policy) {
-    const ShardPicture& shard = picture_.shards[i];
+    const ShardInfo& shard = cluster_info_.shards[i];
     judge_.look_at(shard, policy, nullptr);
     std::optional<Verdict> verdict = judge_.verdict_on(*shard.ordered);
     if (verdict.has_value() && verdict->step) {
@@ -132,19 +132,19 @@ class Planner {
     return verdict.has_value();
   }
 
-  bool is_led(const ShardPicture& shard) {
+  bool is_led(const ShardInfo& shard) {
     return cluster_.at(shard.leader).node->alive &&
-           std::ranges::any_of(shard.replicas, [&shard](const ReplicaPicture& replica) {
+           std::ranges::any_of(shard.replicas, [&shard](const ReplicaInfo& replica) {
              return replica.voter && replica.node == shard.leader;
            });
   }
 
   // Exactly what is wanted, in the best places: true of nearly all shards, nearly always.
-  bool is_whole(const ShardPicture& shard, Policy& policy, Voters& voters) {
+  bool is_whole(const ShardInfo& shard, Policy& policy, Voters& voters) {
     if (shard.replicas.size() != policy.voters) {
       return false;
     }
-    for (const ReplicaPicture& replica : shard.replicas) {
+    for (const ReplicaInfo& replica : shard.replicas) {
       if (!replica.voter || !replica.caught_up || !cluster_.at(replica.node).takes()) {
         return false;
       }
@@ -154,15 +154,15 @@ class Planner {
            cluster_.lowest_misplacement(policy);
   }
 
-  void fill(const ShardPicture& shard, Voters& voters) {
-    std::ranges::transform(shard.replicas, voters.begin(), [this](const ReplicaPicture& replica) {
+  void fill(const ShardInfo& shard, Voters& voters) {
+    std::ranges::transform(shard.replicas, voters.begin(), [this](const ReplicaInfo& replica) {
       return &cluster_.at(replica.node);
     });
   }
 
-  void keep_even(std::size_t i, const Policy& policy, std::span<Place* const> voters) {
-    const ShardPicture& shard = picture_.shards[i];
-    if (limits_.split && is_to_be_cut(shard, *policy.keyspace)) {
+  void keep_even(std::size_t i, const Policy& policy, std::span<NodeLoad* const> voters) {
+    const ShardInfo& shard = cluster_info_.shards[i];
+    if (limits_.split && needs_split(shard, *policy.keyspace)) {
       Step step = step_for(shard, StepKind::split, "it is large or busy");
       step.position = *shard.split_at;
       change(shard, std::move(step));
@@ -170,28 +170,29 @@ class Planner {
       Step step = step_for(shard, StepKind::transfer, "it is pinned there");
       step.node = shard.pinned_leader;
       change(shard, std::move(step));
-    } else if (const Place* to = shard.leader_rests ? nullptr
-                                                    : balance_.better_leader(shard, policy, voters,
-                                                                             limits_.transfers);
+    } else if (const NodeLoad* to =
+                   shard.leader_in_cooldown
+                       ? nullptr
+                       : balance_.better_leader(shard, policy, voters, limits_.transfers);
                to != nullptr) {
       Step step = step_for(shard, StepKind::transfer, "to spread the leaders");
       step.node = to->node->id;
       plan_.balancing = true;
       change(shard, std::move(step));
-    } else if (!shard.copies_rest) {
+    } else if (!shard.replicas_in_cooldown) {
       balance_.consider(shard, i, policy, voters);
     }
   }
 
   // When the replicas of both stand together; their leaders may not.
   void merge(std::size_t right) {
-    const ShardPicture& shard = picture_.shards[right];
-    const ShardPicture& left = picture_.shards[right - 1];
+    const ShardInfo& shard = cluster_info_.shards[right];
+    const ShardInfo& left = cluster_info_.shards[right - 1];
     if (left.changing || has_step_[right - 1] || !can_absorb(left, shard)) {
       return;
     }
     if (left.leader != shard.leader) {
-      const auto heir = std::ranges::find(shard.replicas, left.leader, &ReplicaPicture::node);
+      const auto heir = std::ranges::find(shard.replicas, left.leader, &ReplicaInfo::node);
       if (heir == shard.replicas.end() || !heir->fit) {
         return;
       }
@@ -206,99 +207,100 @@ class Planner {
   }
 
   // A step that copies nothing.
-  void change(const ShardPicture& shard, Step step) {
+  void change(const ShardInfo& shard, Step step) {
     if (changes_.size() >= limits_.steps) {
       return;
     }
     if (step.kind == StepKind::transfer) {
-      Place& from = cluster_.at(shard.leader);
-      Place& to = cluster_.at(step.node);
+      NodeLoad& from = cluster_.at(shard.leader);
+      NodeLoad& to = cluster_.at(step.node);
       if (std::max(from.transfers, to.transfers) >= limits_.transfers) {
         return;
       }
       ++from.transfers;
       ++to.transfers;
-      cluster_.take(from, lead_of(shard));
-      cluster_.add(to, lead_of(shard));
+      cluster_.take(from, leader_amounts(shard));
+      cluster_.add(to, leader_amounts(shard));
     }
     has_step_[index_of(shard)] = true;
     changes_.push_back(std::move(step));
   }
 
-  void begin_urgent_copies() {
+  void begin_urgent_repairs() {
     std::size_t looks = 0;
     for (std::size_t urgency = 0; urgency < kUrgencies; ++urgency) {
       for (const std::size_t i : waiting_[urgency]) {
-        const ShardPicture& shard = picture_.shards[i];
-        if (looks > kLooksMax || !can_send(shard)) {
+        const ShardInfo& shard = cluster_info_.shards[i];
+        if (looks > kCandidatesMax || !can_send(shard)) {
           continue;
         }
         judge_.look_at(shard, *cluster_.policy_of(shard.keyspace), partner_of(i));
-        Place* to = judge_.place_for_copy(Urgency(urgency), limits_);
+        NodeLoad* to = judge_.node_for_new_replica(Urgency(urgency), limits_);
         if (to == nullptr) {
           looks += cluster_.places().size();
         } else {
-          begin_copy(shard, *to, judge_.reason_of(Urgency(urgency)));
+          begin_replica_copy(shard, *to, judge_.reason_of(Urgency(urgency)));
         }
       }
     }
   }
 
-  void begin_ordered_copies() {
+  void begin_manual_moves() {
     for (const std::size_t i : ordered_) {
-      const ShardPicture& shard = picture_.shards[i];
-      Place& to = cluster_.at(shard.ordered->to);
+      const ShardInfo& shard = cluster_info_.shards[i];
+      NodeLoad& to = cluster_.at(shard.ordered->to);
       if (can_send(shard) && to.copies_to < limits_.copies_to_node) {
-        begin_copy(shard, to,
-                   "an operator moves it from node " + std::to_string(shard.ordered->from.value()));
+        begin_replica_copy(
+            shard, to,
+            "an operator moves it from node " + std::to_string(shard.ordered->from.value()));
       }
     }
   }
 
-  void begin_balancing_copies() {
+  void begin_rebalancing_moves() {
     for (const Surplus& surplus : balance_.surplus()) {
-      const ShardPicture& shard = picture_.shards[surplus.shard];
+      const ShardInfo& shard = cluster_info_.shards[surplus.shard];
       if (!can_send(shard)) {
         continue;
       }
       judge_.look_at(shard, *cluster_.policy_of(shard.keyspace), nullptr);
-      Place* to = judge_.place_instead_of(*surplus.from, limits_);
+      NodeLoad* to = judge_.replacement_node(*surplus.from, limits_);
       const bool leads = &cluster_.at(shard.leader) == surplus.from;
-      const Amounts amounts = copy_of(shard, leads);
+      const Amounts amounts = replica_amounts(shard, leads);
       // Since it was found, other steps have been planned.
       if (to == nullptr || cluster_.worth(*surplus.from, *to, amounts, threshold()) <= 0) {
         continue;
       }
-      begin_copy(
+      begin_replica_copy(
           shard, *to,
           "node " + std::to_string(surplus.from->node->id.value()) + " has more than others");
       cluster_.take(*surplus.from, amounts);
       if (leads) {
-        cluster_.add(*to, lead_of(shard));
+        cluster_.add(*to, leader_amounts(shard));
       }
       plan_.balancing = true;
     }
   }
 
-  bool can_send(const ShardPicture& shard) {
-    return !has_step_[index_of(shard)] && cluster_.copies() < limits_.copies &&
+  bool can_send(const ShardInfo& shard) {
+    return !has_step_[index_of(shard)] && cluster_.replica_copies() < limits_.replica_copies &&
            cluster_.at(shard.leader).copies_from < limits_.copies_from_node;
   }
 
-  void begin_copy(const ShardPicture& shard, Place& to, std::string reason) {
+  void begin_replica_copy(const ShardInfo& shard, NodeLoad& to, std::string reason) {
     Step step = step_for(shard, StepKind::add_learner, std::move(reason));
     step.node = to.node->id;
     plan_.steps.push_back(std::move(step));
-    cluster_.begin_copy(shard, to);
+    cluster_.begin_replica_copy(shard, to);
     has_step_[index_of(shard)] = true;
   }
 
-  [[nodiscard]] std::size_t index_of(const ShardPicture& shard) const {
-    return static_cast<std::size_t>(&shard - picture_.shards.data());
+  [[nodiscard]] std::size_t index_of(const ShardInfo& shard) const {
+    return static_cast<std::size_t>(&shard - cluster_info_.shards.data());
   }
-  [[nodiscard]] double threshold() const { return picture_.balancing ? kGoOn : kBegin; }
+  [[nodiscard]] double threshold() const { return cluster_info_.balancing ? kGoOn : kBegin; }
 
-  static Step step_for(const ShardPicture& shard, StepKind kind, std::string reason) {
+  static Step step_for(const ShardInfo& shard, StepKind kind, std::string reason) {
     Step step;
     step.kind = kind;
     step.shard = shard.id;
@@ -310,14 +312,14 @@ class Planner {
   [[nodiscard]] Merging merging_of(std::size_t i) const {
     return merging_.empty() ? Merging::no : merging_[i];
   }
-  [[nodiscard]] const ShardPicture* partner_of(std::size_t i) const {
-    return merging_of(i) == Merging::right ? &picture_.shards[i - 1] : nullptr;
+  [[nodiscard]] const ShardInfo* partner_of(std::size_t i) const {
+    return merging_of(i) == Merging::right ? &cluster_info_.shards[i - 1] : nullptr;
   }
 
-  const Picture& picture_;
+  const ClusterInfo& cluster_info_;
   const Limits& limits_;
   Cluster cluster_;
-  Judge judge_;
+  ShardEvaluator judge_;
   Balance balance_;
   std::vector<Merging> merging_;                              // empty: none
   std::array<std::vector<std::size_t>, kUrgencies> waiting_;  // for a copy; in Picture::shards
@@ -329,6 +331,8 @@ class Planner {
 
 }  // namespace
 
-Plan plan(const Picture& picture, const Limits& limits) { return Planner(picture, limits).run(); }
+Plan plan(const ClusterInfo& cluster_info, const Limits& limits) {
+  return Planner(cluster_info, limits).run();
+}
 
 }  // namespace ostraka::placement

@@ -7,60 +7,60 @@
 
 namespace ostraka::placement {
 
-Rehearsal::Rehearsal(Picture picture, double copy_speed)
-    : picture_(std::move(picture)), copy_speed_(copy_speed) {
+PlacementSimulator::PlacementSimulator(ClusterInfo cluster_info, double copy_speed)
+    : cluster_info_(std::move(cluster_info)), copy_speed_(copy_speed) {
   index_nodes();
   index_shards();
 }
 
-void Rehearsal::index_nodes() {
+void PlacementSimulator::index_nodes() {
   node_at_.clear();
-  for (std::size_t i = 0; i < picture_.nodes.size(); ++i) {
-    node_at_.resize(std::max<std::size_t>(node_at_.size(), picture_.nodes[i].id.value() + 1),
+  for (std::size_t i = 0; i < cluster_info_.nodes.size(); ++i) {
+    node_at_.resize(std::max<std::size_t>(node_at_.size(), cluster_info_.nodes[i].id.value() + 1),
                     SIZE_MAX);
-    node_at_[picture_.nodes[i].id.value()] = i;
+    node_at_[cluster_info_.nodes[i].id.value()] = i;
   }
 }
 
-void Rehearsal::index_shards() {
+void PlacementSimulator::index_shards() {
   shard_at_.clear();
-  for (std::size_t i = 0; i < picture_.shards.size(); ++i) {
-    shard_at_.resize(std::max<std::size_t>(shard_at_.size(), picture_.shards[i].id.value() + 1),
-                     SIZE_MAX);
-    shard_at_[picture_.shards[i].id.value()] = i;
+  for (std::size_t i = 0; i < cluster_info_.shards.size(); ++i) {
+    shard_at_.resize(
+        std::max<std::size_t>(shard_at_.size(), cluster_info_.shards[i].id.value() + 1), SIZE_MAX);
+    shard_at_[cluster_info_.shards[i].id.value()] = i;
   }
 }
 
-ShardPicture* Rehearsal::find(model::ShardId id) {
+ShardInfo* PlacementSimulator::find(model::ShardId id) {
   return id.value() < shard_at_.size() && shard_at_[id.value()] != SIZE_MAX
-             ? &picture_.shards[shard_at_[id.value()]]
+             ? &cluster_info_.shards[shard_at_[id.value()]]
              : nullptr;
 }
 
-bool Rehearsal::is_sound(const ReplicaPicture& replica) const {
+bool PlacementSimulator::is_healthy(const ReplicaInfo& replica) const {
   const std::size_t node = replica.node.value();
   return replica.caught_up && node < node_at_.size() && node_at_[node] != SIZE_MAX &&
-         picture_.nodes[node_at_[node]].alive;
+         cluster_info_.nodes[node_at_[node]].alive;
 }
 
-std::size_t Rehearsal::sound_voters(const ShardPicture& shard) const {
+std::size_t PlacementSimulator::healthy_voters(const ShardInfo& shard) const {
   return static_cast<std::size_t>(std::ranges::count_if(
       shard.replicas,
-      [this](const ReplicaPicture& replica) { return replica.voter && is_sound(replica); }));
+      [this](const ReplicaInfo& replica) { return replica.voter && is_healthy(replica); }));
 }
 
-void Rehearsal::carry_out(const std::vector<Step>& steps) {
+void PlacementSimulator::carry_out(const std::vector<Step>& steps) {
   index_nodes();  // some may have joined
   for (const Step& step : steps) {
-    ShardPicture* shard = find(step.shard);
+    ShardInfo* shard = find(step.shard);
     const bool is_done = shard != nullptr && !shard->leader.is_none() &&
                          shard->configuration == step.configuration && carry_out(*shard, step);
     counts_.refused += is_done ? 0 : 1;
   }
 }
 
-bool Rehearsal::carry_out(ShardPicture& shard, const Step& step) {
-  const auto replica = std::ranges::find(shard.replicas, step.node, &ReplicaPicture::node);
+bool PlacementSimulator::carry_out(ShardInfo& shard, const Step& step) {
+  const auto replica = std::ranges::find(shard.replicas, step.node, &ReplicaInfo::node);
   const bool is_there = replica != shard.replicas.end();
   switch (step.kind) {
     case StepKind::add_learner:
@@ -69,7 +69,7 @@ bool Rehearsal::carry_out(ShardPicture& shard, const Step& step) {
       }
       shard.replicas.push_back({.node = step.node, .voter = false, .caught_up = false});
       copying_.push_back({shard.id, step.node, static_cast<double>(shard.bytes)});
-      ++counts_.copies;
+      ++counts_.replica_copies;
       break;
     case StepKind::change_voters:
       return change_voters(shard, step);
@@ -80,7 +80,7 @@ bool Rehearsal::carry_out(ShardPicture& shard, const Step& step) {
       shard.replicas.erase(replica);
       break;
     case StepKind::transfer:
-      if (!is_there || !replica->voter || !is_sound(*replica)) {
+      if (!is_there || !replica->voter || !is_healthy(*replica)) {
         return false;
       }
       counts_.transfers += shard.leader == step.node ? 0 : 1;
@@ -95,42 +95,41 @@ bool Rehearsal::carry_out(ShardPicture& shard, const Step& step) {
   return true;
 }
 
-bool Rehearsal::change_voters(ShardPicture& shard, const Step& step) {
-  const auto votes = [&step](const ReplicaPicture& replica) {
+bool PlacementSimulator::change_voters(ShardInfo& shard, const Step& step) {
+  const auto votes = [&step](const ReplicaInfo& replica) {
     return std::ranges::binary_search(step.voters, replica.node);
   };
   if (std::ranges::count_if(shard.replicas, votes) != std::ssize(step.voters)) {
     return false;
   }
-  const std::size_t before = sound_voters(shard);
-  std::erase_if(shard.replicas, [&votes](const ReplicaPicture& replica) {
-    return replica.voter && !votes(replica);
-  });
-  for (ReplicaPicture& replica : shard.replicas) {
+  const std::size_t before = healthy_voters(shard);
+  std::erase_if(shard.replicas,
+                [&votes](const ReplicaInfo& replica) { return replica.voter && !votes(replica); });
+  for (ReplicaInfo& replica : shard.replicas) {
     replica.voter = votes(replica);
   }
   shard.configuration = shard.configuration.next();
   const std::size_t count = step.voters.size();
-  const std::size_t after = sound_voters(shard);
+  const std::size_t after = healthy_voters(shard);
   if (harm_.empty() &&
       (count % 2 == 0 || count > 5 || after <= count / 2 || after < std::min(before, count))) {
     harm_ = to_text(step) + ": " + std::to_string(after) + " of " + std::to_string(count) +
             " voters are alive, " + std::to_string(before) + " were before";
   }
-  if (std::ranges::find(shard.replicas, shard.leader, &ReplicaPicture::node) ==
-      shard.replicas.end()) {
+  if (std::ranges::find(shard.replicas, shard.leader, &ReplicaInfo::node) == shard.replicas.end()) {
     elect(shard);
   }
   return true;
 }
 
-bool Rehearsal::split(const ShardPicture& shard) {
+bool PlacementSimulator::split(const ShardInfo& shard) {
   const std::size_t at = shard_at_[shard.id.value()];
-  ShardPicture right = shard;
+  ShardInfo right = shard;
   right.id = model::ShardId(shard_at_.size());
   right.configuration = model::LogIndex(1);
-  picture_.shards.insert(picture_.shards.begin() + static_cast<std::ptrdiff_t>(at) + 1, right);
-  for (ShardPicture* half : {&picture_.shards[at], &picture_.shards[at + 1]}) {
+  cluster_info_.shards.insert(cluster_info_.shards.begin() + static_cast<std::ptrdiff_t>(at) + 1,
+                              right);
+  for (ShardInfo* half : {&cluster_info_.shards[at], &cluster_info_.shards[at + 1]}) {
     half->bytes /= 2;
     half->reads /= 2;
     half->writes /= 2;
@@ -140,35 +139,35 @@ bool Rehearsal::split(const ShardPicture& shard) {
   return true;
 }
 
-bool Rehearsal::merge(ShardPicture& left, const Step& step) {
-  const ShardPicture* right = find(step.other);
+bool PlacementSimulator::merge(ShardInfo& left, const Step& step) {
+  const ShardInfo* right = find(step.other);
   if (right == nullptr || right != &left + 1 || right->leader != left.leader ||
-      !std::ranges::is_permutation(right->replicas, left.replicas, {}, &ReplicaPicture::node,
-                                   &ReplicaPicture::node)) {
+      !std::ranges::is_permutation(right->replicas, left.replicas, {}, &ReplicaInfo::node,
+                                   &ReplicaInfo::node)) {
     return false;
   }
   left.bytes += right->bytes;
   left.reads += right->reads;
   left.writes += right->writes;
   left.configuration = left.configuration.next();
-  picture_.shards.erase(picture_.shards.begin() + (right - picture_.shards.data()));
+  cluster_info_.shards.erase(cluster_info_.shards.begin() + (right - cluster_info_.shards.data()));
   ++counts_.merges;
   index_shards();
   return true;
 }
 
-void Rehearsal::advance(double seconds) {
+void PlacementSimulator::advance(double seconds) {
   OSTRAKA_ASSERT(seconds >= 0, "time does not go back");
-  std::erase_if(copying_, [this, seconds](Copying& copy) {
-    ShardPicture* shard = find(copy.shard);
+  std::erase_if(copying_, [this, seconds](ReplicaTransfer& copy) {
+    ShardInfo* shard = find(copy.shard);
     if (shard == nullptr) {
       return true;
     }
-    const auto replica = std::ranges::find(shard->replicas, copy.node, &ReplicaPicture::node);
+    const auto replica = std::ranges::find(shard->replicas, copy.node, &ReplicaInfo::node);
     if (replica == shard->replicas.end()) {
       return true;
     }
-    if (!picture_.nodes[node_at_[copy.node.value()]].alive || shard->leader.is_none()) {
+    if (!cluster_info_.nodes[node_at_[copy.node.value()]].alive || shard->leader.is_none()) {
       return false;  // goes on when they are back
     }
     copy.bytes -= copy_speed_ * seconds;
@@ -177,10 +176,10 @@ void Rehearsal::advance(double seconds) {
   });
 }
 
-void Rehearsal::set_alive(model::NodeId node, bool alive) {
+void PlacementSimulator::set_alive(model::NodeId node, bool alive) {
   index_nodes();
-  picture_.nodes[node_at_[node.value()]].alive = alive;
-  for (ShardPicture& shard : picture_.shards) {
+  cluster_info_.nodes[node_at_[node.value()]].alive = alive;
+  for (ShardInfo& shard : cluster_info_.shards) {
     if (alive ? shard.leader.is_none() : shard.leader == node) {
       elect(shard);
     }
@@ -189,12 +188,12 @@ void Rehearsal::set_alive(model::NodeId node, bool alive) {
 
 // A sound voter, when there is a majority of them; not always the first, or one node would inherit
 // all that another one led.
-void Rehearsal::elect(ShardPicture& shard) {
+void PlacementSimulator::elect(ShardInfo& shard) {
   std::vector<model::NodeId> able;
   std::size_t voters = 0;
-  for (const ReplicaPicture& replica : shard.replicas) {
+  for (const ReplicaInfo& replica : shard.replicas) {
     voters += replica.voter ? 1 : 0;
-    if (replica.voter && is_sound(replica)) {
+    if (replica.voter && is_healthy(replica)) {
       able.push_back(replica.node);
     }
   }

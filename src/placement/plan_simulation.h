@@ -18,22 +18,22 @@
 
 namespace ostraka::placement {
 
-struct RehearsalCounts {
-  std::uint64_t copies = 0;  // begun
+struct PlacementSimulatorCounts {
+  std::uint64_t replica_copies = 0;  // begun
   std::uint64_t transfers = 0;
   std::uint64_t splits = 0;
   std::uint64_t merges = 0;
   std::uint64_t refused = 0;
 };
 
-class Rehearsal {
+class PlacementSimulator {
  public:
   // Each copy under way gets so many bytes a second.
-  Rehearsal(Picture picture, double copy_speed);
+  PlacementSimulator(ClusterInfo cluster_info, double copy_speed);
 
   // What the controller sees. Loads, labels and marks of nodes may be changed at any time.
-  [[nodiscard]] Picture& picture() { return picture_; }
-  [[nodiscard]] const Picture& picture() const { return picture_; }
+  [[nodiscard]] ClusterInfo& cluster_info() { return cluster_info_; }
+  [[nodiscard]] const ClusterInfo& cluster_info() const { return cluster_info_; }
 
   void carry_out(const std::vector<Step>& steps);
   // Copies go on. Requires seconds >= 0.
@@ -41,35 +41,35 @@ class Rehearsal {
   // The node dies, or is back with what it has. Shards elect other leaders where they can.
   void set_alive(model::NodeId node, bool alive);
 
-  [[nodiscard]] const RehearsalCounts& counts() const { return counts_; }
+  [[nodiscard]] const PlacementSimulatorCounts& counts() const { return counts_; }
   [[nodiscard]] std::size_t copies_under_way() const { return copying_.size(); }
   // The first thing that a step did and no step may do; empty when there was none.
   [[nodiscard]] const std::string& harm() const { return harm_; }
 
  private:
-  struct Copying {
+  struct ReplicaTransfer {
     model::ShardId shard;
     model::NodeId node;
     double bytes = 0;  // still to come
   };
 
-  [[nodiscard]] ShardPicture* find(model::ShardId id);
-  [[nodiscard]] bool is_sound(const ReplicaPicture& replica) const;
-  [[nodiscard]] std::size_t sound_voters(const ShardPicture& shard) const;
-  bool carry_out(ShardPicture& shard, const Step& step);
-  bool change_voters(ShardPicture& shard, const Step& step);
-  bool split(const ShardPicture& shard);
-  bool merge(ShardPicture& left, const Step& step);
-  void elect(ShardPicture& shard);
+  [[nodiscard]] ShardInfo* find(model::ShardId id);
+  [[nodiscard]] bool is_healthy(const ReplicaInfo& replica) const;
+  [[nodiscard]] std::size_t healthy_voters(const ShardInfo& shard) const;
+  bool carry_out(ShardInfo& shard, const Step& step);
+  bool change_voters(ShardInfo& shard, const Step& step);
+  bool split(const ShardInfo& shard);
+  bool merge(ShardInfo& left, const Step& step);
+  void elect(ShardInfo& shard);
   void index_nodes();
   void index_shards();
 
-  Picture picture_;
+  ClusterInfo cluster_info_;
   double copy_speed_;
   std::vector<std::size_t> node_at_;   // by number
   std::vector<std::size_t> shard_at_;  // by number; the number of shards for none
-  std::vector<Copying> copying_;
-  RehearsalCounts counts_;
+  std::vector<ReplicaTransfer> copying_;
+  PlacementSimulatorCounts counts_;
   std::string harm_;
 };
 

@@ -13,24 +13,24 @@ using testing::settle;
 
 constexpr double kSpeed = 32e6;  // two turns a shard
 
-std::size_t copies_on(const Picture& picture, std::uint32_t node) {
+std::size_t replicas_on(const ClusterInfo& cluster_info, std::uint32_t node) {
   return static_cast<std::size_t>(
-      std::ranges::count_if(picture.shards, [node](const ShardPicture& shard) {
-        return std::ranges::find(shard.replicas, model::NodeId(node), &ReplicaPicture::node) !=
+      std::ranges::count_if(cluster_info.shards, [node](const ShardInfo& shard) {
+        return std::ranges::find(shard.replicas, model::NodeId(node), &ReplicaInfo::node) !=
                shard.replicas.end();
       }));
 }
 
-void lose(Rehearsal& cluster, std::uint32_t node) {
+void lose(PlacementSimulator& cluster, std::uint32_t node) {
   cluster.set_alive(model::NodeId(node), false);
-  cluster.picture().nodes[node - 1].given_up = true;
+  cluster.cluster_info().nodes[node - 1].declared_dead = true;
 }
 
 TEST(Plan, LeavesANewClusterAlone) {
   for (const std::uint32_t nodes : {1U, 2U, 3U, 5U, 9U}) {
     for (const std::uint8_t replicas : std::initializer_list<std::uint8_t>{1, 3, 5}) {
-      const Picture picture = new_cluster(nodes, 90, orders(replicas));
-      for (const Step& step : plan(picture, {}).steps) {
+      const ClusterInfo cluster_info = new_cluster(nodes, 90, orders(replicas));
+      for (const Step& step : plan(cluster_info, {}).steps) {
         ADD_FAILURE() << nodes << " nodes: " << to_text(step);
       }
     }
@@ -38,91 +38,91 @@ TEST(Plan, LeavesANewClusterAlone) {
 }
 
 TEST(Plan, ANodeThatJoinsTakesItsShare) {
-  Rehearsal cluster(new_cluster(3, 90, orders(3)), kSpeed);
-  cluster.picture().nodes.push_back(testing::node_in(4, 0));
+  PlacementSimulator cluster(new_cluster(3, 90, orders(3)), kSpeed);
+  cluster.cluster_info().nodes.push_back(testing::node_in(4, 0));
   settle(cluster, 500);
-  const Overview now = overview(cluster.picture());
-  EXPECT_LE(now.evenness.copies, 0.1);
-  EXPECT_LE(now.evenness.leaders, 0.1);
-  EXPECT_LE(now.evenness.load, 0.1);
+  const Overview now = overview(cluster.cluster_info());
+  EXPECT_LE(now.imbalance.replicas, 0.1);
+  EXPECT_LE(now.imbalance.leaders, 0.1);
+  EXPECT_LE(now.imbalance.load, 0.1);
   EXPECT_EQ(cluster.harm(), "");
   // 270 copies over four nodes: none was moved in vain.
-  EXPECT_LE(cluster.counts().copies, 68U);
+  EXPECT_LE(cluster.counts().replica_copies, 68U);
 }
 
 TEST(Plan, AShardShrinksToOneReplicaThoughItsLearnerHasTheBestPlace) {
-  Picture picture = new_cluster(3, 9, orders(3));
-  picture.nodes.push_back(testing::node_in(4, 0));
-  picture.keyspaces.front().replicas = 1;
-  for (ShardPicture& shard : picture.shards) {
+  ClusterInfo cluster_info = new_cluster(3, 9, orders(3));
+  cluster_info.nodes.push_back(testing::node_in(4, 0));
+  cluster_info.keyspaces.front().replicas = 1;
+  for (ShardInfo& shard : cluster_info.shards) {
     shard.replicas.push_back({.node = model::NodeId(4), .voter = false});
   }
   for (std::size_t node = 0; node < 3; ++node) {
-    picture.nodes[node].draining = true;
+    cluster_info.nodes[node].draining = true;
   }
-  Rehearsal cluster(std::move(picture), kSpeed);
+  PlacementSimulator cluster(std::move(cluster_info), kSpeed);
   settle(cluster, 500);
-  for (const ShardPicture& shard : cluster.picture().shards) {
+  for (const ShardInfo& shard : cluster.cluster_info().shards) {
     EXPECT_EQ(shard.replicas.size(), 1U);
   }
   EXPECT_EQ(cluster.harm(), "");
 }
 
 TEST(Plan, ALostNodeIsMadeGood) {
-  Rehearsal cluster(new_cluster(5, 90, orders(3)), kSpeed);
+  PlacementSimulator cluster(new_cluster(5, 90, orders(3)), kSpeed);
   lose(cluster, 2);
   settle(cluster, 500);
-  EXPECT_EQ(copies_on(cluster.picture(), 2), 0U);
-  EXPECT_EQ(overview(cluster.picture()).under_replicated, 0U);
+  EXPECT_EQ(replicas_on(cluster.cluster_info(), 2), 0U);
+  EXPECT_EQ(overview(cluster.cluster_info()).under_replicated, 0U);
   EXPECT_EQ(cluster.harm(), "");
 }
 
 // Its node may be given up much later: nobody needs to wait for that, since the copy never voted.
-TEST(Plan, ACopyThatADeadNodeWasToGetIsMadeElsewhere) {
-  Rehearsal cluster(new_cluster(6, 60, orders(3)), kSpeed);
+TEST(Plan, AReplicaPlannedForADeadNodeIsCreatedElsewhere) {
+  PlacementSimulator cluster(new_cluster(6, 60, orders(3)), kSpeed);
   lose(cluster, 1);
   testing::turn(cluster);
   const auto waits_for = [&cluster](std::uint32_t node) {
-    return std::ranges::count_if(cluster.picture().shards, [node](const ShardPicture& shard) {
+    return std::ranges::count_if(cluster.cluster_info().shards, [node](const ShardInfo& shard) {
       return !shard.leader.is_none() &&
-             std::ranges::any_of(shard.replicas, [node](const ReplicaPicture& replica) {
+             std::ranges::any_of(shard.replicas, [node](const ReplicaInfo& replica) {
                return replica.node == model::NodeId(node) && !replica.caught_up;
              });
     });
   };
   ASSERT_GT(waits_for(2), 0);
   cluster.set_alive(model::NodeId(2), false);
-  cluster.picture().nodes[1].away = true;
+  cluster.cluster_info().nodes[1].away = true;
   for (int turns = 0; turns < 60; ++turns) {
     testing::turn(cluster);
   }
   EXPECT_EQ(waits_for(2), 0);
-  for (const ShardPicture& shard : cluster.picture().shards) {
+  for (const ShardInfo& shard : cluster.cluster_info().shards) {
     EXPECT_TRUE(shard.leader.is_none() || shard.replicas.size() == 3) << shard.id.value();
   }
   EXPECT_EQ(cluster.harm(), "");
 }
 
-TEST(Plan, WhereNoNodeIsFreeTheDeadCopyStays) {
-  Rehearsal cluster(new_cluster(3, 30, orders(3)), kSpeed);
+TEST(Plan, WhereNoNodeIsFreeTheDeadReplicaStays) {
+  PlacementSimulator cluster(new_cluster(3, 30, orders(3)), kSpeed);
   lose(cluster, 2);
   settle(cluster, 50);
-  EXPECT_EQ(copies_on(cluster.picture(), 2), 30U);
-  EXPECT_EQ(cluster.counts().copies, 0U);
-  EXPECT_EQ(shortcomings(cluster.picture()).size(), 1U);
+  EXPECT_EQ(replicas_on(cluster.cluster_info(), 2), 30U);
+  EXPECT_EQ(cluster.counts().replica_copies, 0U);
+  EXPECT_EQ(placement_problems(cluster.cluster_info()).size(), 1U);
 }
 
 // Ten leaders on three nodes: one has more than the others, and loads that come and go make it seem
 // now this one, now that.
 TEST(Plan, LeadersRestThoughLoadsComeAndGo) {
-  Rehearsal cluster(new_cluster(5, 10, orders(3)), kSpeed);
+  PlacementSimulator cluster(new_cluster(5, 10, orders(3)), kSpeed);
   lose(cluster, 4);
   lose(cluster, 5);
   settle(cluster, 200);
   const std::uint64_t before = cluster.counts().transfers;
   base::Prng prng(1);
   for (int turns = 0; turns < 100; ++turns) {
-    for (ShardPicture& shard : cluster.picture().shards) {
+    for (ShardInfo& shard : cluster.cluster_info().shards) {
       shard.reads = 90 + 20 * prng.unit();
       shard.writes = 90 + 20 * prng.unit();
     }
@@ -133,53 +133,54 @@ TEST(Plan, LeadersRestThoughLoadsComeAndGo) {
 
 // It would give the leadership up again at once.
 TEST(Plan, WhoIsNotFitToLeadIsNotAskedTo) {
-  Rehearsal cluster(new_cluster(3, 30, orders(3)), kSpeed);
-  for (ShardPicture& shard : cluster.picture().shards) {
-    for (ReplicaPicture& replica : shard.replicas) {
+  PlacementSimulator cluster(new_cluster(3, 30, orders(3)), kSpeed);
+  for (ShardInfo& shard : cluster.cluster_info().shards) {
+    for (ReplicaInfo& replica : shard.replicas) {
       replica.fit = replica.node != model::NodeId(2);
     }
     shard.leader = model::NodeId(1);
   }
-  cluster.picture().nodes[0].draining = true;
+  cluster.cluster_info().nodes[0].draining = true;
   settle(cluster, 50);
   const auto led_by = [&cluster](std::uint32_t node) {
-    return std::ranges::count(cluster.picture().shards, model::NodeId(node), &ShardPicture::leader);
+    return std::ranges::count(cluster.cluster_info().shards, model::NodeId(node),
+                              &ShardInfo::leader);
   };
   EXPECT_EQ(led_by(3), 30);
-  cluster.picture().nodes[0].draining = false;
+  cluster.cluster_info().nodes[0].draining = false;
   settle(cluster, 50);
   EXPECT_GT(led_by(1), 10);
   EXPECT_EQ(led_by(2), 0);
 }
 
 TEST(Plan, ADrainedNodeIsEmptiedLeadersFirst) {
-  Rehearsal cluster(new_cluster(4, 60, orders(3)), kSpeed);
-  cluster.picture().nodes[0].draining = true;
+  PlacementSimulator cluster(new_cluster(4, 60, orders(3)), kSpeed);
+  cluster.cluster_info().nodes[0].draining = true;
   for (int turns = 0; turns < 3; ++turns) {
     testing::turn(cluster);
   }
-  EXPECT_EQ(std::ranges::count(cluster.picture().shards, model::NodeId(1), &ShardPicture::leader),
+  EXPECT_EQ(std::ranges::count(cluster.cluster_info().shards, model::NodeId(1), &ShardInfo::leader),
             0);
   settle(cluster, 500);
-  EXPECT_EQ(copies_on(cluster.picture(), 1), 0U);
+  EXPECT_EQ(replicas_on(cluster.cluster_info(), 1), 0U);
   EXPECT_EQ(cluster.harm(), "");
 }
 
 TEST(Plan, WhatAnOperatorMovesIsMovedSafelyAndStays) {
-  Rehearsal cluster(new_cluster(4, 12, orders(3)), kSpeed);
-  ShardPicture& shard = cluster.picture().shards[0];
+  PlacementSimulator cluster(new_cluster(4, 12, orders(3)), kSpeed);
+  ShardInfo& shard = cluster.cluster_info().shards[0];
   const model::NodeId from = shard.leader;  // the hardest: it has to hand over first
   model::NodeId to;
-  for (const NodePicture& node : cluster.picture().nodes) {
-    if (std::ranges::find(shard.replicas, node.id, &ReplicaPicture::node) == shard.replicas.end()) {
+  for (const NodeInfo& node : cluster.cluster_info().nodes) {
+    if (std::ranges::find(shard.replicas, node.id, &ReplicaInfo::node) == shard.replicas.end()) {
       to = node.id;
     }
   }
   shard.ordered = {.from = from, .to = to};
-  shard.copies_rest = true;
+  shard.replicas_in_cooldown = true;
   settle(cluster, 50);
   const auto holds = [&shard](model::NodeId node) {
-    return std::ranges::find(shard.replicas, node, &ReplicaPicture::node) != shard.replicas.end();
+    return std::ranges::find(shard.replicas, node, &ReplicaInfo::node) != shard.replicas.end();
   };
   EXPECT_TRUE(holds(to));
   EXPECT_FALSE(holds(from));
@@ -188,112 +189,113 @@ TEST(Plan, WhatAnOperatorMovesIsMovedSafelyAndStays) {
 }
 
 TEST(Plan, OfManyShardsOnOneHostTheFirstAreNamed) {
-  Picture picture = new_cluster(3, 30, orders(3));
-  picture.nodes[0].labels["host"] = picture.nodes[1].labels["host"] = "m1";
-  const std::vector<Shortcoming> all = shortcomings(picture);
+  ClusterInfo cluster_info = new_cluster(3, 30, orders(3));
+  cluster_info.nodes[0].labels["host"] = cluster_info.nodes[1].labels["host"] = "m1";
+  const std::vector<PlacementProblem> all = placement_problems(cluster_info);
   ASSERT_EQ(all.size(), 2U);
   EXPECT_EQ(all.back().text,
             "orders: shards 2, 3, 4, 5, 6, 7, 8, 9 and 22 more have two copies with the same host");
 }
 
 TEST(Plan, APlannerThatRemovesFirstIsCaught) {
-  Rehearsal cluster(new_cluster(5, 30, orders(3)), kSpeed);
+  PlacementSimulator cluster(new_cluster(5, 30, orders(3)), kSpeed);
   lose(cluster, 2);
   const base::PlantBug bug(base::PlantedBug::placement_remove_first);
   for (int turns = 0; turns < 5; ++turns) {
-    cluster.carry_out(plan(cluster.picture(), {}).steps);
+    cluster.carry_out(plan(cluster.cluster_info(), {}).steps);
     cluster.advance(1);
   }
   EXPECT_NE(cluster.harm().find("of 2 voters are alive"), std::string::npos) << cluster.harm();
 }
 
-void remove_node(Picture& picture, std::uint32_t node) {
-  std::erase_if(picture.nodes, [node](const NodePicture& each) { return each.id.value() == node; });
+void remove_node(ClusterInfo& cluster_info, std::uint32_t node) {
+  std::erase_if(cluster_info.nodes,
+                [node](const NodeInfo& each) { return each.id.value() == node; });
 }
 
 // One shard on nodes 1 to 5, led by node 1, in a cluster of so many.
-Picture five_replicas_among(std::uint32_t nodes) {
-  Picture picture = new_cluster(5, 1, orders(5));
-  picture.shards[0].leader = model::NodeId(1);
+ClusterInfo five_replicas_among(std::uint32_t nodes) {
+  ClusterInfo cluster_info = new_cluster(5, 1, orders(5));
+  cluster_info.shards[0].leader = model::NodeId(1);
   for (std::uint32_t id = 6; id <= nodes; ++id) {
-    picture.nodes.push_back(testing::node_in(id, 0));
+    cluster_info.nodes.push_back(testing::node_in(id, 0));
   }
-  return picture;
+  return cluster_info;
 }
 
 TEST(Plan, ReplacesTwoRemovedVoters) {
-  Picture picture = five_replicas_among(7);
-  remove_node(picture, 4);
-  remove_node(picture, 5);
-  Rehearsal cluster(picture, kSpeed);
+  ClusterInfo cluster_info = five_replicas_among(7);
+  remove_node(cluster_info, 4);
+  remove_node(cluster_info, 5);
+  PlacementSimulator cluster(cluster_info, kSpeed);
   settle(cluster, 50);
   for (const std::uint32_t node : {1U, 2U, 3U, 6U, 7U}) {
-    EXPECT_EQ(copies_on(cluster.picture(), node), 1U) << node;
+    EXPECT_EQ(replicas_on(cluster.cluster_info(), node), 1U) << node;
   }
-  EXPECT_EQ(cluster.picture().shards[0].replicas.size(), 5U);
+  EXPECT_EQ(cluster.cluster_info().shards[0].replicas.size(), 5U);
 }
 
 TEST(Plan, DropsRemovedVotersThatNoMemberCanReplace) {
-  Picture picture = five_replicas_among(5);
-  remove_node(picture, 4);
-  remove_node(picture, 5);
-  Rehearsal cluster(picture, kSpeed);
+  ClusterInfo cluster_info = five_replicas_among(5);
+  remove_node(cluster_info, 4);
+  remove_node(cluster_info, 5);
+  PlacementSimulator cluster(cluster_info, kSpeed);
   settle(cluster, 50);
-  EXPECT_EQ(cluster.picture().shards[0].replicas.size(), 3U);
+  EXPECT_EQ(cluster.cluster_info().shards[0].replicas.size(), 3U);
   EXPECT_EQ(cluster.harm(), "");
 }
 
 TEST(Plan, DropsARemovedLearner) {
-  Picture picture = five_replicas_among(5);
-  picture.balancing = true;
-  picture.shards[0].replicas.push_back(
+  ClusterInfo cluster_info = five_replicas_among(5);
+  cluster_info.balancing = true;
+  cluster_info.shards[0].replicas.push_back(
       {.node = model::NodeId(6), .voter = false, .caught_up = false});
-  const Plan next = plan(picture, {});
+  const Plan next = plan(cluster_info, {});
   ASSERT_EQ(next.steps.size(), 1U);
   EXPECT_EQ(next.steps[0].kind, StepKind::remove_learner);
   EXPECT_EQ(next.steps[0].node, model::NodeId(6));
 }
 
 // Two shards on four nodes that differ in one replica; an operator wants them merged.
-Picture neighbours_apart() {
-  Picture picture = new_cluster(4, 2, orders(3, {"zone"}), 3);
-  const auto put = [](ShardPicture& shard, std::initializer_list<std::uint32_t> nodes) {
+ClusterInfo neighbours_apart() {
+  ClusterInfo cluster_info = new_cluster(4, 2, orders(3, {"zone"}), 3);
+  const auto put = [](ShardInfo& shard, std::initializer_list<std::uint32_t> nodes) {
     shard.replicas.clear();
     for (const std::uint32_t node : nodes) {
       shard.replicas.push_back({.node = model::NodeId(node)});
     }
     shard.leader = model::NodeId(2);
   };
-  put(picture.shards[0], {1, 2, 3});
-  put(picture.shards[1], {2, 3, 4});
-  picture.shards[1].joins = true;
-  return picture;
+  put(cluster_info.shards[0], {1, 2, 3});
+  put(cluster_info.shards[1], {2, 3, 4});
+  cluster_info.shards[1].joins = true;
+  return cluster_info;
 }
 
-void expect_merged_without_a_failed_attempt(const Picture& picture) {
-  Rehearsal cluster(picture, kSpeed);
-  for (int turn = 0; turn < 50 && cluster.picture().shards.size() == 2; ++turn) {
-    const Plan next = plan(cluster.picture(), {.merge = true});
+void expect_merged_without_a_failed_attempt(const ClusterInfo& cluster_info) {
+  PlacementSimulator cluster(cluster_info, kSpeed);
+  for (int turn = 0; turn < 50 && cluster.cluster_info().shards.size() == 2; ++turn) {
+    const Plan next = plan(cluster.cluster_info(), {.merge = true});
     cluster.carry_out(next.steps);
     cluster.advance(1);
     const bool froze =
         std::ranges::find(next.steps, StepKind::merge, &Step::kind) != next.steps.end();
-    ASSERT_EQ(froze, cluster.picture().shards.size() == 1) << "turn " << turn;
+    ASSERT_EQ(froze, cluster.cluster_info().shards.size() == 1) << "turn " << turn;
   }
-  EXPECT_EQ(cluster.picture().shards.size(), 1U);
+  EXPECT_EQ(cluster.cluster_info().shards.size(), 1U);
 }
 
 TEST(Plan, AnOrderedMergeOverridesAnEarlierMove) {
-  Picture picture = neighbours_apart();
-  picture.shards[1].copies_rest = true;
-  expect_merged_without_a_failed_attempt(picture);
+  ClusterInfo cluster_info = neighbours_apart();
+  cluster_info.shards[1].replicas_in_cooldown = true;
+  expect_merged_without_a_failed_attempt(cluster_info);
 }
 
 TEST(Plan, AnOrderedMergeFollowsALeftShardThatWasMovedAgainstTheSpread) {
-  Picture picture = neighbours_apart();
-  picture.shards[0].replicas[2].node = model::NodeId(4);  // in the zone of node 1
-  picture.shards[0].copies_rest = true;
-  expect_merged_without_a_failed_attempt(picture);
+  ClusterInfo cluster_info = neighbours_apart();
+  cluster_info.shards[0].replicas[2].node = model::NodeId(4);  // in the zone of node 1
+  cluster_info.shards[0].replicas_in_cooldown = true;
+  expect_merged_without_a_failed_attempt(cluster_info);
 }
 
 }  // namespace

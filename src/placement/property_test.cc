@@ -11,44 +11,44 @@ constexpr std::uint64_t kSeeds = 6;
 constexpr double kSpeed = 64e6;  // a shard in two turns
 
 // Some shards are a hundred times as busy as others.
-void make_busy(Picture& picture, base::Prng& prng) {
-  for (ShardPicture& shard : picture.shards) {
+void make_busy(ClusterInfo& cluster_info, base::Prng& prng) {
+  for (ShardInfo& shard : cluster_info.shards) {
     shard.reads = std::pow(10, 3 * prng.unit());
     shard.writes = std::pow(10, 3 * prng.unit());
   }
 }
 
-Picture random_cluster(base::Prng& prng) {
+ClusterInfo random_cluster(base::Prng& prng) {
   const auto nodes = static_cast<std::uint32_t>(prng.between(3, 12));
   const auto zones = static_cast<std::uint32_t>(prng.below(5));
   const auto replicas = static_cast<std::uint8_t>(1 + 2 * prng.below(3));
-  Picture picture =
+  ClusterInfo cluster_info =
       testing::new_cluster(nodes, 10 + prng.below(50), testing::orders(replicas, {"zone"}), zones);
-  for (NodePicture& node : picture.nodes) {
+  for (NodeInfo& node : cluster_info.nodes) {
     node.capacity = prng.chance(1, 4) ? 2 : 1;
   }
-  make_busy(picture, prng);
-  return picture;
+  make_busy(cluster_info, prng);
+  return cluster_info;
 }
 
 // An operator wants a copy elsewhere, sensible or not, and what is done by hand to stay.
-void order(Rehearsal& cluster, base::Prng& prng) {
-  Picture& picture = cluster.picture();
-  ShardPicture& shard = picture.shards[prng.below(picture.shards.size())];
+void order(PlacementSimulator& cluster, base::Prng& prng) {
+  ClusterInfo& cluster_info = cluster.cluster_info();
+  ShardInfo& shard = cluster_info.shards[prng.below(cluster_info.shards.size())];
   shard.ordered = {.from = shard.replicas[prng.below(shard.replicas.size())].node,
-                   .to = picture.nodes[prng.below(picture.nodes.size())].id};
-  shard.copies_rest = prng.chance(1, 2);
-  shard.leader_rests = prng.chance(1, 2);
+                   .to = cluster_info.nodes[prng.below(cluster_info.nodes.size())].id};
+  shard.replicas_in_cooldown = prng.chance(1, 2);
+  shard.leader_in_cooldown = prng.chance(1, 2);
 }
 
 // A node is lost, comes back, is drained or not any more; a node joins; other replicas are wanted.
-void disturb(Rehearsal& cluster, base::Prng& prng) {
-  Picture& picture = cluster.picture();
-  NodePicture& node = picture.nodes[prng.below(picture.nodes.size())];
+void disturb(PlacementSimulator& cluster, base::Prng& prng) {
+  ClusterInfo& cluster_info = cluster.cluster_info();
+  NodeInfo& node = cluster_info.nodes[prng.below(cluster_info.nodes.size())];
   switch (prng.below(8)) {
     case 0:
     case 1:
-      node.given_up = node.alive;
+      node.declared_dead = node.alive;
       cluster.set_alive(node.id, !node.alive);
       break;
     case 2:
@@ -58,28 +58,28 @@ void disturb(Rehearsal& cluster, base::Prng& prng) {
       node.draining = !node.draining;
       break;
     case 4:
-      picture.nodes.push_back(
-          testing::node_in(static_cast<std::uint32_t>(picture.nodes.size() + 1), 3));
+      cluster_info.nodes.push_back(
+          testing::node_in(static_cast<std::uint32_t>(cluster_info.nodes.size() + 1), 3));
       break;
     case 5:
     case 6:
       order(cluster, prng);
       break;
     default:
-      picture.keyspaces[0].replicas = static_cast<std::uint8_t>(1 + 2 * prng.below(3));
+      cluster_info.keyspaces[0].replicas = static_cast<std::uint8_t>(1 + 2 * prng.below(3));
   }
 }
 
-void mend(Rehearsal& cluster) {
-  for (std::size_t i = 0; i < cluster.picture().nodes.size(); ++i) {
-    cluster.picture().nodes[i].given_up = false;
-    cluster.picture().nodes[i].draining = false;
-    cluster.set_alive(cluster.picture().nodes[i].id, true);
+void mend(PlacementSimulator& cluster) {
+  for (std::size_t i = 0; i < cluster.cluster_info().nodes.size(); ++i) {
+    cluster.cluster_info().nodes[i].declared_dead = false;
+    cluster.cluster_info().nodes[i].draining = false;
+    cluster.set_alive(cluster.cluster_info().nodes[i].id, true);
   }
-  for (ShardPicture& shard : cluster.picture().shards) {
+  for (ShardInfo& shard : cluster.cluster_info().shards) {
     shard.ordered.reset();
-    shard.copies_rest = false;
-    shard.leader_rests = false;
+    shard.replicas_in_cooldown = false;
+    shard.leader_in_cooldown = false;
   }
 }
 
@@ -87,7 +87,7 @@ TEST(Planning, NeverHarmsAndComesToRest) {
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     base::Prng prng(seed);
-    Rehearsal cluster(random_cluster(prng), kSpeed);
+    PlacementSimulator cluster(random_cluster(prng), kSpeed);
     for (int event = 0; event < 8; ++event) {
       disturb(cluster, prng);
       for (std::uint64_t turns = prng.below(20); turns > 0; --turns) {
@@ -98,9 +98,9 @@ TEST(Planning, NeverHarmsAndComesToRest) {
     testing::settle(cluster, 1'000);
     EXPECT_EQ(cluster.harm(), "");
     EXPECT_EQ(cluster.counts().refused, 0U);
-    const std::size_t wanted = std::min<std::size_t>(cluster.picture().keyspaces[0].replicas,
-                                                     cluster.picture().nodes.size());
-    for (const ShardPicture& shard : cluster.picture().shards) {
+    const std::size_t wanted = std::min<std::size_t>(cluster.cluster_info().keyspaces[0].replicas,
+                                                     cluster.cluster_info().nodes.size());
+    for (const ShardInfo& shard : cluster.cluster_info().shards) {
       EXPECT_EQ(shard.replicas.size(), wanted - (wanted % 2 == 0 ? 1 : 0));
     }
   }
@@ -110,11 +110,11 @@ TEST(Planning, LeavesABalancedClusterAloneWhateverItsLoadsDo) {
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     base::Prng prng(seed);
-    Rehearsal cluster(random_cluster(prng), kSpeed);
+    PlacementSimulator cluster(random_cluster(prng), kSpeed);
     testing::settle(cluster, 1'000);
     for (int turns = 0; turns < 20; ++turns) {
-      Picture noisy = cluster.picture();
-      for (ShardPicture& shard : noisy.shards) {
+      ClusterInfo noisy = cluster.cluster_info();
+      for (ShardInfo& shard : noisy.shards) {
         shard.reads *= 0.95 + 0.1 * prng.unit();
         shard.writes *= 0.95 + 0.1 * prng.unit();
       }
@@ -127,12 +127,12 @@ TEST(Planning, LeavesABalancedClusterAloneWhateverItsLoadsDo) {
 
 TEST(Planning, ALeadershipTooManyIsNotHandedRound) {
   base::Prng prng(1);
-  Rehearsal cluster(testing::new_cluster(3, 10, testing::orders(3)), kSpeed);
+  PlacementSimulator cluster(testing::new_cluster(3, 10, testing::orders(3)), kSpeed);
   for (int turns = 0; turns < 100; ++turns) {
-    for (ShardPicture& shard : cluster.picture().shards) {
+    for (ShardInfo& shard : cluster.cluster_info().shards) {
       shard.reads = 950 + 100 * prng.unit();
     }
-    cluster.picture().balancing = true;
+    cluster.cluster_info().balancing = true;
     testing::turn(cluster);
   }
   EXPECT_EQ(cluster.counts().transfers, 0U);
@@ -144,25 +144,25 @@ TEST(Planning, MovesLittleMoreThanItMust) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     base::Prng prng(seed);
     const auto nodes = static_cast<std::uint32_t>(prng.between(3, 8));
-    Rehearsal cluster(testing::new_cluster(nodes, 100, testing::orders(3)), kSpeed);
-    cluster.picture().nodes.push_back(testing::node_in(nodes + 1, 0));
+    PlacementSimulator cluster(testing::new_cluster(nodes, 100, testing::orders(3)), kSpeed);
+    cluster.cluster_info().nodes.push_back(testing::node_in(nodes + 1, 0));
     testing::settle(cluster, 1'000);
-    EXPECT_LE(cluster.counts().copies, 300 / (nodes + 1) + 1);
-    EXPECT_LE(overview(cluster.picture()).evenness.copies, 0.1);
-    EXPECT_LE(overview(cluster.picture()).evenness.leaders, 0.1);
+    EXPECT_LE(cluster.counts().replica_copies, 300 / (nodes + 1) + 1);
+    EXPECT_LE(overview(cluster.cluster_info()).imbalance.replicas, 0.1);
+    EXPECT_LE(overview(cluster.cluster_info()).imbalance.leaders, 0.1);
   }
 }
 
 TEST(Planning, ALostNodeIsMadeGoodTheSoonerTheMoreThereAre) {
   const auto turns_with = [](std::uint32_t nodes) {
     constexpr std::uint32_t kShardsOfEach = 100;
-    Rehearsal cluster(
+    PlacementSimulator cluster(
         testing::new_cluster(nodes, std::size_t{kShardsOfEach} * nodes, testing::orders(3)),
         kSpeed);
-    cluster.picture().nodes.front().given_up = true;
-    cluster.set_alive(cluster.picture().nodes.front().id, false);
+    cluster.cluster_info().nodes.front().declared_dead = true;
+    cluster.set_alive(cluster.cluster_info().nodes.front().id, false);
     int turns = 0;
-    for (; turns < 1'000 && overview(cluster.picture()).under_replicated > 0; ++turns) {
+    for (; turns < 1'000 && overview(cluster.cluster_info()).under_replicated > 0; ++turns) {
       testing::turn(cluster);
     }
     return turns;
@@ -174,13 +174,13 @@ TEST(Planning, AnOldPlanDoesNoHarm) {
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     base::Prng prng(seed);
-    Rehearsal cluster(random_cluster(prng), kSpeed);
+    PlacementSimulator cluster(random_cluster(prng), kSpeed);
     std::vector<Step> old;
     for (int turns = 0; turns < 60; ++turns) {
       if (turns % 10 == 0) {
         disturb(cluster, prng);
       }
-      std::vector<Step> steps = plan(cluster.picture(), {}).steps;
+      std::vector<Step> steps = plan(cluster.cluster_info(), {}).steps;
       cluster.carry_out(steps);
       cluster.carry_out(steps);
       cluster.advance(1);

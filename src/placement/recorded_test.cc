@@ -23,13 +23,13 @@ class Recorded : public ::testing::TestWithParam<const char*> {};
 
 TEST_P(Recorded, IsPlannedAsBefore) {
   const std::string path = std::string("testdata/") + GetParam();
-  const auto picture = parse_picture(read_file(path + ".txt"));
-  ASSERT_TRUE(picture.has_value()) << picture.error().context;
+  const auto cluster_info = parse_cluster_info(read_file(path + ".txt"));
+  ASSERT_TRUE(cluster_info.has_value()) << cluster_info.error().context;
   std::string is;
-  for (const Step& step : plan(*picture, {.split = true, .merge = true}).steps) {
+  for (const Step& step : plan(*cluster_info, {.split = true, .merge = true}).steps) {
     is += to_text(step) + "\n";
   }
-  for (const Shortcoming& lack : shortcomings(*picture)) {
+  for (const PlacementProblem& lack : placement_problems(*cluster_info)) {
     is += lack.text + "\n";
   }
   const char* mode = std::getenv("OSTRAKA_GOLDEN");  // NOLINT(concurrency-mt-unsafe)

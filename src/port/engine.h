@@ -73,8 +73,8 @@ class EngineIterator {
   [[nodiscard]] virtual bool valid() const = 0;
   [[nodiscard]] virtual base::ByteView key() const = 0;
   [[nodiscard]] virtual base::ByteView value() const = 0;
-  // Of a walk with FamilyRange::shows_gaps: it stands where there is no key. key() is a place
-  // behind the last one and in front of the next; there is no value().
+  // Of a walk with FamilyRange::yields_at_tombstones: it stands where there is no key. key() is a
+  // place behind the last one and in front of the next; there is no value().
   [[nodiscard]] virtual bool is_gap() const { return false; }
   // An error ended the walk (io_error, corruption).
   [[nodiscard]] virtual base::Status status() const = 0;
@@ -87,7 +87,7 @@ struct FamilyRange {
   // For iterate(), forwards. An engine may keep a mark for each removed key until it merges its
   // files, and one step over a million of them takes a fifth of a second. With this a step ends
   // after about a thousand, at a gap. Where that is differs between replicas.
-  bool shows_gaps = false;
+  bool yields_at_tombstones = false;
 };
 
 // One exported table: a file in the data directory, relative path.
@@ -166,9 +166,9 @@ class Engine {
       const EngineSnapshot& snapshot, const std::vector<FamilyRange>& ranges,
       const std::string& folder) = 0;
   // Blocking. The same, no faster than `pace` allows for the keys and values that it reads.
-  [[nodiscard]] virtual base::Result<std::vector<TableFile>> export_at_pace(
+  [[nodiscard]] virtual base::Result<std::vector<TableFile>> export_rate_limited(
       const EngineSnapshot& snapshot, const std::vector<FamilyRange>& ranges,
-      const std::string& folder, base::Pace& /*pace*/) {
+      const std::string& folder, base::RateLimit& /*pace*/) {
     return export_ranges(snapshot, ranges, folder);
   }
   // Blocking. Atomically and durably: everything in `ranges` is replaced by the tables (which lie

@@ -66,8 +66,8 @@ class File {
   // Makes the file this long with real zeroed blocks (so that later writes inside need no
   // metadata). Errors: disk_full.
   [[nodiscard]] virtual base::Status preallocate(std::uint64_t bytes) = 0;
-  [[nodiscard]] virtual base::Status preallocate_at_pace(std::uint64_t bytes,
-                                                         base::Pace& /*pace*/) {
+  [[nodiscard]] virtual base::Status preallocate_rate_limited(std::uint64_t bytes,
+                                                              base::RateLimit& /*pace*/) {
     return preallocate(bytes);
   }
   [[nodiscard]] virtual base::Status truncate(std::uint64_t bytes) = 0;

@@ -33,7 +33,7 @@ class ScriptState {
   [[nodiscard]] virtual bool has_written() const = 0;
 
   // It is not one shard but all of them, as a transaction sees them: only keys that are named.
-  [[nodiscard]] virtual bool is_over_shards() const { return false; }
+  [[nodiscard]] virtual bool is_cross_shard() const { return false; }
   // There a command takes time: execute() has appended nothing, and the run has to pause. It is
   // advanced when the results have come, and gets them by giving the same command again.
   [[nodiscard]] virtual bool is_waiting() const { return false; }

@@ -57,7 +57,7 @@ TEST(AofManifest, NamesTheWrongLine) {
             "line 2: the file is listed twice");
 }
 
-TEST(AofCommands, EveryCutInsideATransactionIsAnError) {
+TEST(AofCommands, EveryTruncationInsideATransactionIsAnError) {
   const std::string head = "#TS:1\r\n";
   const std::string file =
       head + "*1\r\n$5\r\nmulti\r\n#TS:2\r\n*2\r\n$3\r\nDEL\r\n$1\r\n#\r\n*1\r\n$4\r\nEXEC\r\n";

@@ -19,7 +19,7 @@ using Texts = std::vector<std::string>;
 
 struct Collected final : Visitor {
   void on_item(std::string item) override { items.push_back(std::move(item)); }
-  void on_deadline(std::int64_t /*ms*/) override {}
+  void on_expiry(std::int64_t /*ms*/) override {}
   void on_entry(StreamEntry entry) override {
     items.insert(items.end(), entry.fields.begin(), entry.fields.end());
   }

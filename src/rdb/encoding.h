@@ -16,7 +16,7 @@ namespace ostraka::rdb {
 // What is written: as Redis 7.0 does.
 inline constexpr std::uint16_t kVersion = 10;
 // But for payloads of hashes whose fields expire: as Redis 7.4 does.
-inline constexpr std::uint16_t kVersionWithDeadlines = 12;
+inline constexpr std::uint16_t kVersionWithFieldExpiry = 12;
 // What is read: as Redis does up to 8.8. Unknown forms of a value are refused where they stand.
 inline constexpr std::uint16_t kVersionNewest = 14;
 // And as Valkey 9 does.

@@ -40,7 +40,7 @@ class ItemCounter final : public Visitor {
 
  private:
   void on_item(std::string /*item*/) override { ++items; }
-  void on_deadline(std::int64_t /*ms*/) override {}
+  void on_expiry(std::int64_t /*ms*/) override {}
   void on_entry(StreamEntry /*entry*/) override {}
   void on_stream(StreamState /*state*/) override {}
 };

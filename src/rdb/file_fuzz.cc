@@ -20,8 +20,8 @@ class Counter final : public rdb::Visitor {
 
  private:
   void on_item(std::string item) override { bytes += item.size(); }
-  void on_deadline(std::int64_t ms) override {
-    OSTRAKA_ASSERT(ms >= 0 && ms <= codec::kFieldDeadlineMax, "a deadline that a field can have");
+  void on_expiry(std::int64_t ms) override {
+    OSTRAKA_ASSERT(ms >= 0 && ms <= codec::kFieldExpiryMax, "a deadline that a field can have");
   }
   void on_entry(rdb::StreamEntry entry) override { bytes += entry.fields.size(); }
   void on_stream(rdb::StreamState state) override {
@@ -52,7 +52,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (const rdb::Dialect dialect : {rdb::Dialect::redis, rdb::Dialect::valkey}) {
     base::Reader in(bytes);
     const std::uint8_t form = in.u8();
-    static_cast<void>(rdb::rewrite_timed_hash(form, in.rest(), dialect, kBytesMax));
+    static_cast<void>(rdb::rewrite_hash_with_expiries(form, in.rest(), dialect, kBytesMax));
     Counter counter;
     static_cast<void>(rdb::read_value(form, in, kBytesMax, counter, dialect));
   }

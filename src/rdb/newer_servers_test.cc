@@ -24,7 +24,7 @@ constexpr std::int64_t kFar = 4'102'444'800'000;
 
 struct Stream final : Visitor {
   void on_item(std::string /*item*/) override {}
-  void on_deadline(std::int64_t /*ms*/) override {}
+  void on_expiry(std::int64_t /*ms*/) override {}
   void on_entry(StreamEntry /*entry*/) override { ++entries; }
   void on_stream(StreamState rest) override { state = std::move(rest); }
 
@@ -81,11 +81,11 @@ TEST(NewerServers, ReleasedEntriesBelongToAConsumerWithoutAName) {
 TEST(NewerServers, FieldsOfValkeyThatExpire) {
   const std::string file = saved("valkey_9_1_fields");
   const Piece piece = only_key(file);
-  const auto later = rewrite_timed_hash(piece.form, piece.value, piece.dialect, kBytesMax,
-                                        [](std::int64_t ms) { return ms + 1; });
+  const auto later = rewrite_hash_with_expiries(piece.form, piece.value, piece.dialect, kBytesMax,
+                                                [](std::int64_t ms) { return ms + 1; });
   EXPECT_TRUE(later == write_hash({"a", "1", "b", "2"}, {kFar + 1, 0}) ||
               later == write_hash({"b", "2", "a", "1"}, {0, kFar + 1}));
-  EXPECT_FALSE(rewrite_timed_hash(piece.form, piece.value, Dialect::redis, kBytesMax));
+  EXPECT_FALSE(rewrite_hash_with_expiries(piece.form, piece.value, Dialect::redis, kBytesMax));
 }
 
 TEST(NewerServers, PayloadsTellTheirDialect) {

@@ -15,12 +15,12 @@
 namespace ostraka::rdb {
 
 // Gives the deadline that stands for this one, both in ms since 1970.
-using ChangeDeadline = std::function<std::int64_t(std::int64_t ms)>;
+using ExpiryMapper = std::function<std::int64_t(std::int64_t ms)>;
 
 // With its form in front. Nothing: it is no such hash, is damaged, or its strings have more bytes
 // than that.
-[[nodiscard]] std::optional<std::string> rewrite_timed_hash(
+[[nodiscard]] std::optional<std::string> rewrite_hash_with_expiries(
     std::uint8_t form, base::ByteView value, Dialect dialect, std::size_t bytes_max,
-    const ChangeDeadline& change = std::identity());
+    const ExpiryMapper& change = std::identity());
 
 }  // namespace ostraka::rdb

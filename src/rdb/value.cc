@@ -1,7 +1,7 @@
 #include "rdb/value.h"
 
-#include "codec/types/field_expiry.h"
 #include "codec/resp/resp_number.h"
+#include "codec/types/field_expiry.h"
 #include "codec/types/score.h"
 #include "rdb/encoding.h"
 #include "rdb/internal/packed.h"
@@ -171,22 +171,22 @@ class ValueReader {
     }
   }
 
-  void add_deadline(std::uint64_t ms) {
-    if (ms > codec::kFieldDeadlineMax) {
+  void add_expiry(std::uint64_t ms) {
+    if (ms > codec::kFieldExpiryMax) {
       in_.mark_bad();
     }
     if (in_.ok()) {
-      visitor_.on_deadline(static_cast<std::int64_t>(ms));
+      visitor_.on_expiry(static_cast<std::int64_t>(ms));
     }
   }
 
   // In front of a field stands 0, or its deadline, counted from 1 for the earliest.
   void add_timed() {
-    constexpr std::uint64_t kTooLate = codec::kFieldDeadlineMax + 1;  // so that no sum wraps
+    constexpr std::uint64_t kTooLate = codec::kFieldExpiryMax + 1;  // so that no sum wraps
     const std::uint64_t earliest = std::min(in_.u64(), kTooLate);
     for (std::uint64_t left = read_length(in_); left > 0 && in_.ok(); --left) {
       const std::uint64_t later = read_length(in_);
-      add_deadline(later == 0 ? 0 : earliest + std::min(later - 1, kTooLate));
+      add_expiry(later == 0 ? 0 : earliest + std::min(later - 1, kTooLate));
       add_strings(1, 2);
     }
   }
@@ -200,7 +200,7 @@ class ValueReader {
         field.push_back(std::move(item));
         return;
       }
-      add_deadline(static_cast<std::uint64_t>(codec::parse_resp_integer(item).value_or(-1)));
+      add_expiry(static_cast<std::uint64_t>(codec::parse_resp_integer(item).value_or(-1)));
       add(std::move(field[0]));
       add(std::move(field[1]));
       field.clear();
@@ -219,8 +219,8 @@ class ValueReader {
       if (ms < -1) {
         in_.mark_bad();
       }
-      const auto deadline = std::clamp<std::int64_t>(ms, 1, codec::kFieldDeadlineMax);
-      add_deadline(ms == -1 ? 0 : static_cast<std::uint64_t>(deadline));
+      const auto deadline = std::clamp<std::int64_t>(ms, 1, codec::kFieldExpiryMax);
+      add_expiry(ms == -1 ? 0 : static_cast<std::uint64_t>(deadline));
       add(std::move(field));
       add(std::move(value));
     }
@@ -310,7 +310,7 @@ std::optional<DataType> type_of(std::uint8_t form, Dialect dialect) {
   return row == std::end(kForms) ? std::nullopt : std::optional(row->type);
 }
 
-bool has_deadlines(std::uint8_t form, Dialect dialect) {
+bool has_expiries(std::uint8_t form, Dialect dialect) {
   return dialect == Dialect::valkey ? form == kHashTimedOfValkey
                                     : form == kHashTimed || form == kHashTimedPacked;
 }
@@ -357,11 +357,10 @@ void ValueWriter::begin(std::uint64_t elements, std::string& out) const {
   }
 }
 
-void ValueWriter::add(base::ByteView item, base::ByteView value, std::int64_t deadline_ms,
+void ValueWriter::add(base::ByteView item, base::ByteView value, std::int64_t expiry_ms,
                       std::string& out) const {
   if (earliest_ms != 0) {
-    append_length(deadline_ms > 0 ? static_cast<std::uint64_t>(deadline_ms - earliest_ms + 1) : 0,
-                  out);
+    append_length(expiry_ms > 0 ? static_cast<std::uint64_t>(expiry_ms - earliest_ms + 1) : 0, out);
   }
   append_string(item, out);
   if (type == DataType::hash) {
@@ -374,13 +373,13 @@ void ValueWriter::add(base::ByteView item, base::ByteView value, std::int64_t de
 namespace {
 
 std::string write_whole(const ValueWriter& writer, const std::vector<base::ByteView>& items,
-                        const std::vector<std::int64_t>& deadlines) {
+                        const std::vector<std::int64_t>& expiries) {
   const std::size_t each =
       writer.type == DataType::hash || writer.type == DataType::sorted_set ? 2 : 1;
   std::string value;
   writer.begin(items.size() / each, value);
   for (std::size_t i = 0; i < items.size() / each; ++i) {
-    writer.add(items[i * each], items[(i + 1) * each - 1], i < deadlines.size() ? deadlines[i] : 0,
+    writer.add(items[i * each], items[(i + 1) * each - 1], i < expiries.size() ? expiries[i] : 0,
                value);
   }
   return value;
@@ -393,12 +392,12 @@ std::string write_value(DataType type, const std::vector<base::ByteView>& items)
 }
 
 std::string write_hash(const std::vector<base::ByteView>& items,
-                       const std::vector<std::int64_t>& deadlines) {
+                       const std::vector<std::int64_t>& expiries) {
   std::int64_t earliest = 0;
-  for (const std::int64_t ms : deadlines) {
+  for (const std::int64_t ms : expiries) {
     earliest = ms > 0 && (earliest == 0 || ms < earliest) ? ms : earliest;
   }
-  return write_whole({.type = DataType::hash, .earliest_ms = earliest}, items, deadlines);
+  return write_whole({.type = DataType::hash, .earliest_ms = earliest}, items, expiries);
 }
 
 }  // namespace ostraka::rdb

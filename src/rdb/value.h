@@ -30,8 +30,8 @@ class Visitor {
   // A string alone; items; members; fields, each with its value; members, each with its score as
   // codec::encode_score() gives it.
   virtual void on_item(std::string item) = 0;
-  // In front of each field of a form that has_deadlines(): ms since 1970, or 0 for none.
-  virtual void on_deadline(std::int64_t ms) = 0;
+  // In front of each field of a form that has_expiries(): ms since 1970, or 0 for none.
+  virtual void on_expiry(std::int64_t ms) = 0;
   // Of a stream: the entries first.
   virtual void on_entry(StreamEntry entry) = 0;
   virtual void on_stream(StreamState state) = 0;
@@ -41,7 +41,7 @@ class Visitor {
 [[nodiscard]] std::optional<codec::DataType> type_of(std::uint8_t form,
                                                      Dialect dialect = Dialect::redis);
 // Whether it is of a hash whose fields may expire, which Redis reads from 7.4 on.
-[[nodiscard]] bool has_deadlines(std::uint8_t form, Dialect dialect = Dialect::redis);
+[[nodiscard]] bool has_expiries(std::uint8_t form, Dialect dialect = Dialect::redis);
 // What a value of another form is, for people.
 [[nodiscard]] std::string_view explain_form(std::uint8_t form, Dialect dialect);
 
@@ -57,8 +57,8 @@ struct ValueWriter {
 
   // The form, and how many elements follow.
   void begin(std::uint64_t elements, std::string& out) const;
-  // `value`, that of a field or a score, and `deadline_ms` count where the form has them.
-  void add(base::ByteView item, base::ByteView value, std::int64_t deadline_ms,
+  // `value`, that of a field or a score, and `expiry_ms` count where the form has them.
+  void add(base::ByteView item, base::ByteView value, std::int64_t expiry_ms,
            std::string& out) const;
 };
 
@@ -67,6 +67,6 @@ struct ValueWriter {
                                       const std::vector<base::ByteView>& items);
 // The same with the deadlines of its first fields, 0 for none. Without any it has the plain form.
 [[nodiscard]] std::string write_hash(const std::vector<base::ByteView>& items,
-                                     const std::vector<std::int64_t>& deadlines);
+                                     const std::vector<std::int64_t>& expiries);
 
 }  // namespace ostraka::rdb

@@ -24,7 +24,7 @@ constexpr std::size_t kBytesMax = std::numeric_limits<std::size_t>::max();
 
 struct Heard final : Visitor {
   void on_item(std::string item) override { items.push_back(std::move(item)); }
-  void on_deadline(std::int64_t ms) override { items.push_back("@" + std::to_string(ms)); }
+  void on_expiry(std::int64_t ms) override { items.push_back("@" + std::to_string(ms)); }
   void on_entry(StreamEntry entry) override { entries.push_back(std::move(entry)); }
   void on_stream(StreamState rest) override { state = std::move(rest); }
 
@@ -156,14 +156,14 @@ TEST(Values, DamagedOnesAndTooLongOnesAreRefused) {
   EXPECT_TRUE(read(value, heard, 4));
 }
 
-TEST(Values, FieldsKeepTheirDeadlines) {
+TEST(Values, FieldsKeepTheirExpiries) {
   const std::vector<base::ByteView> items = {"a", "1", "b", "2", "c", "3", "d", "4"};
   EXPECT_EQ(items_of(write_hash(items, {4'102'444'800'000, 0, 7})),
             (Words{"@4102444800000", "a", "1", "@0", "b", "2", "@7", "c", "3", "@0", "d", "4"}));
   EXPECT_EQ(write_hash(items, {0, 0}), write_value(codec::DataType::hash, items));
 }
 
-TEST(Values, DeadlinesInBothFormsOfRedis) {
+TEST(Values, ExpiriesInBothFormsOfRedis) {
   std::ifstream in("testdata/redis_7_4.rdb", std::ios::binary);
   const std::string file(std::istreambuf_iterator<char>(in), {});
   FileReader reader(file, /*compares=*/true);
@@ -178,7 +178,7 @@ TEST(Values, DeadlinesInBothFormsOfRedis) {
   }
 }
 
-TEST(Values, DeadlinesThatNoFieldCanHaveAreDamage) {
+TEST(Values, ExpiriesThatNoFieldCanHaveAreDamage) {
   const auto packed = [](const Words& words) {
     ListpackWriter pack;
     for (const std::string& word : words) {

@@ -7,6 +7,6 @@ namespace ostraka::replica {
 
 // The first two entries say who votes and which keys the shard holds. They stay in the stored log
 // until a checkpoint covers them, although the protocol's log starts after them.
-inline constexpr model::LogIndex kFoundedAt{2};
+inline constexpr model::LogIndex kBootstrapIndex{2};
 
 }  // namespace ostraka::replica

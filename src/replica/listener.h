@@ -39,13 +39,13 @@ class Peers {
 };
 
 // Whether a node can do the work of a leader.
-struct Fitness {
+struct LeaderHealth {
   bool slow = false;         // a write of the log took, or takes, longer than Options::log_slow_min
   bool damaged = false;      // the engine holds damaged data
   bool lacks_shard = false;  // the log absorbs a shard whose copy here is not as it must be
-  model::NodeId heir;        // leadership is being handed to it for this; none = it is not
+  model::NodeId transferee;  // leadership is being handed to it for this; none = it is not
   [[nodiscard]] bool fit() const { return !slow && !damaged && !lacks_shard; }
-  friend bool operator==(const Fitness&, const Fitness&) = default;
+  friend bool operator==(const LeaderHealth&, const LeaderHealth&) = default;
 };
 
 // The store that hosts the replica.
@@ -86,10 +86,11 @@ class Host {
   // it has been replaced (Replica::set_damaged, reload_state).
   virtual void on_damaged(model::ShardId shard, const base::Error& error) = 0;
   // For people: whether this node is fit to lead, and why not; whom it hands leadership to.
-  virtual void on_fitness(model::ShardId shard, const Fitness& fitness) = 0;
+  virtual void on_leader_health(model::ShardId shard, const LeaderHealth& leader_health) = 0;
   // The cluster version that a new leader of the shard raises it to before it takes commands; none
   // above that of the shard: it does not.
-  [[nodiscard]] virtual model::ClusterVersion version_due(model::ShardId /*shard*/) const {
+  [[nodiscard]] virtual model::ClusterVersion target_cluster_version(
+      model::ShardId /*shard*/) const {
     return {};
   }
   // Nothing is heard of this node: a sleeping replica is not to wait for it.
@@ -104,7 +105,7 @@ class Appointer {
   Appointer& operator=(const Appointer&) = delete;
   virtual ~Appointer() = default;
   virtual void on_wanted(model::ShardId shard,
-                         std::shared_ptr<const model::Appointment> appointment) = 0;
+                         std::shared_ptr<const model::PrimaryConfig> primary_config) = 0;
 };
 
 // The owner of sessions. Every accepted command ends in on_result or on_refused here, or

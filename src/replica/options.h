@@ -27,8 +27,8 @@ struct Options {
   // Commands wait for company while more than they are on their way through the log, but for no
   // longer than this, and not beyond so many bytes: under load that halves the cost of a command,
   // without load nothing waits. Zero: each turn makes an entry.
-  base::Duration gather_max = base::Duration::milliseconds(1);
-  std::size_t gather_bytes_max = 128U << 10;
+  base::Duration batch_delay_max = base::Duration::milliseconds(1);
+  std::size_t batch_delay_bytes_max = 128U << 10;
   // A script that runs for longer is ended, and has done nothing: writes of the shard wait for it.
   // One that has written has more time, since it may be about to finish what somebody waits for;
   // less than a session may be idle. Shorter: slow scripts fail; longer: one that hangs holds up
@@ -81,12 +81,12 @@ struct Options {
   base::Duration log_slow_min = base::Duration::milliseconds(800);
   // It is fit again when all have been faster for so long. Shorter: a disk that hangs now and then
   // may lead in between; longer: fewer nodes can take over.
-  base::Duration log_quick_for = base::Duration::seconds(10);
+  base::Duration log_recovery_period = base::Duration::seconds(10);
   // A shard that nobody has used for so long sleeps: no message, no timer. Its first use then costs
-  // a round trip more. Where many are awake they sleep sooner (AwakeShards). Shorter: shards that
+  // a round trip more. Where many are awake they sleep sooner (ActiveShards). Shorter: shards that
   // are used now and then wake more often; longer: more of them are awake. None: never. The home
   // shard never sleeps.
-  std::optional<base::Duration> sleep_after = std::nullopt;
+  std::optional<base::Duration> quiesce_after = std::nullopt;
 };
 
 }  // namespace ostraka::replica

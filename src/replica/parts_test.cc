@@ -1,11 +1,11 @@
 // The pure parts: log time, membership targets, frames, the ring.
 #include "base/prng.h"
-#include "replica/clock/suspend_detector.h"
 #include "replica/clock/log_clock.h"
 #include "replica/clock/protocol_clock.h"
-#include "replica/reads/read_index_frame.h"
+#include "replica/clock/suspend_detector.h"
 #include "replica/driver/ring_queue.h"
 #include "replica/membership_target.h"
+#include "replica/reads/read_index_frame.h"
 
 #include <gtest/gtest.h>
 
@@ -31,8 +31,8 @@ TEST(LogClock, FollowsTheWallClockNearTheAnchor) {
 }
 
 // The machine slept for `ms` of wall time.
-TEST(ClockWatch, FindsThatTheMonotonicClockStoodStill) {
-  ClockWatch watch(base::Duration::milliseconds(250));
+TEST(SuspendDetector, FindsThatTheMonotonicClockStoodStill) {
+  SuspendDetector watch(base::Duration::milliseconds(250));
   std::int64_t ms = 0;
   for (; ms < 10'000; ms += 70) {  // it runs slow by one per cent at most
     const ClockSample sample{at(ms - (ms / 110)), wall(ms)};
@@ -48,8 +48,8 @@ TEST(ClockWatch, FindsThatTheMonotonicClockStoodStill) {
   EXPECT_EQ(watch.steady_from(), at(now + 250));
 }
 
-TEST(ClockWatch, AWallClockThatIsPutBackIsNoGap) {
-  ClockWatch watch(base::Duration::milliseconds(250));
+TEST(SuspendDetector, AWallClockThatIsPutBackIsNoGap) {
+  SuspendDetector watch(base::Duration::milliseconds(250));
   watch.note({at(0), wall(kHour)});
   EXPECT_FALSE(watch.shows_gap({at(100), wall(100)}));
 }
@@ -241,9 +241,9 @@ TEST(ReadIndexFrame, RoundTripsAndRefusesDamage) {
   EXPECT_FALSE(decode_read_index_request(request + "x").has_value());
 }
 
-TEST(ReadIndexFrame, AnOfferOfSleepSaysWhereEverybodyStands) {
+TEST(ReadIndexFrame, AQuiesceRequestSaysWhereEverybodyStands) {
   ReadIndexRequest offer;
-  offer.kind = ReadIndexKind::sleep;
+  offer.kind = ReadIndexKind::quiesce;
   offer.ticket = 5;
   offer.term = model::Term(7);
   offer.last = model::LogIndex(9);
@@ -261,7 +261,7 @@ TEST(ReadIndexFrame, AnOfferOfSleepSaysWhereEverybodyStands) {
 
 // Any number of sleeps of any length: it never falls, never runs ahead, and a sleep that outlasts a
 // lease ends it.
-TEST(ProtocolClock, CountsOfASleepALeaseAtMost) {
+TEST(ProtocolClock, CountsOfAQuiescenceALeaseAtMost) {
   constexpr base::Duration kLease = base::Duration::milliseconds(250);
   base::Prng prng(3);
   ProtocolClock clock(kLease);
@@ -269,16 +269,16 @@ TEST(ProtocolClock, CountsOfASleepALeaseAtMost) {
   base::Instant before = clock.at(now);
   for (int i = 0; i < 1000; ++i) {
     const base::Duration step = base::Duration::milliseconds(prng.between(0, 600));
-    const bool sleeps = prng.chance(1, 2);
-    if (sleeps) {
-      clock.fall_asleep(now);
+    const bool quiesce_count = prng.chance(1, 2);
+    if (quiesce_count) {
+      clock.enter_quiescence(now);
       EXPECT_LE(clock.at(now + step / 2), before + step / 2);
     }
     now = now + step;
-    if (sleeps) {
+    if (quiesce_count) {
       EXPECT_EQ(clock.wake(now), step >= kLease);
     }
-    const base::Duration counted = sleeps ? std::min(step, kLease) : step;
+    const base::Duration counted = quiesce_count ? std::min(step, kLease) : step;
     EXPECT_EQ(clock.at(now), before + counted);
     before = clock.at(now);
     EXPECT_EQ(clock.when(before + kLease), now + kLease);

@@ -1,7 +1,7 @@
 // Questions for a commit index or a clock, and their answers, on arbitrary bytes.
 #include "base/assert.h"
-#include "base/testing/round_trip_test.h"
 #include "base/testing/one_of_test.h"
+#include "base/testing/round_trip_test.h"
 #include "replica/reads/read_index_frame.h"
 
 #include <cstddef>

@@ -22,21 +22,21 @@ base::Status Replica::submit_commands(model::SessionId session, model::Serial fi
                                       model::Serial acknowledged,
                                       std::span<const base::ByteView> commands) {
   OSTRAKA_TRY(impl_->check_writable(commands, true));
-  return impl_->intake().add_commands(session, first_serial, acknowledged, commands);
+  return impl_->proposal_queue().add_commands(session, first_serial, acknowledged, commands);
 }
 
 base::Status Replica::register_session(model::SessionId session) {
   OSTRAKA_TRY(impl_->check_writable({}, true));
-  return impl_->intake().add_entry(codec::EntryType::register_session, session, {});
+  return impl_->proposal_queue().add_entry(codec::EntryType::register_session, session, {});
 }
 
-void Replica::expect_command() { impl_->intake().expect_command(); }
+void Replica::expect_command() { impl_->proposal_queue().expect_command(); }
 
-bool Replica::kill_script() { return impl_->intake().kill_script(); }
+bool Replica::kill_script() { return impl_->proposal_queue().kill_script(); }
 
 base::Status Replica::request_state_hash() {
   OSTRAKA_TRY(impl_->check_writable({}, false));
-  return impl_->intake().add_entry(codec::EntryType::state_hash, {}, {});
+  return impl_->proposal_queue().add_entry(codec::EntryType::state_hash, {}, {});
 }
 
 base::Status Replica::request_checksums(std::uint64_t check) {
@@ -46,26 +46,26 @@ base::Status Replica::request_checksums(std::uint64_t check) {
   }
   std::string body;
   base::Writer(body).varint(check);
-  return impl_->intake().add_entry(codec::EntryType::consistency_check, {}, body);
+  return impl_->proposal_queue().add_entry(codec::EntryType::consistency_check, {}, body);
 }
 
 base::Status Replica::raise_cluster_version(model::ClusterVersion version) {
   OSTRAKA_TRY(impl_->check_writable({}, false));
-  return impl_->intake().raise_cluster_version(version);
+  return impl_->proposal_queue().raise_cluster_version(version);
 }
 
 base::Status Replica::split(model::ShardId child, base::ByteView at, model::Epoch epoch) {
   OSTRAKA_TRY(impl_->check_writable({}, false));
   std::string body;
   codec::encode_split({.child = child, .at = std::string(at), .epoch = epoch}, body);
-  return impl_->intake().add_entry(codec::EntryType::split_shard, {}, body);
+  return impl_->proposal_queue().add_entry(codec::EntryType::split_shard, {}, body);
 }
 
 base::Status Replica::merge(const codec::ShardMerge& step) {
   OSTRAKA_TRY(impl_->check_writable({}, true));  // also on a full disk nobody stays frozen
   std::string body;
   codec::encode_merge(step, body);
-  return impl_->intake().add_entry(codec::EntryType::merge_shards, {}, body);
+  return impl_->proposal_queue().add_entry(codec::EntryType::merge_shards, {}, body);
 }
 
 void Replica::read(Read& read) { impl_->read_dispatcher().read(read); }
@@ -91,10 +91,10 @@ void Replica::campaign() { impl_->feed(protocol::Campaign{}); }
 
 void Replica::step_down() { impl_->feed(protocol::StepDown{}); }
 
-void Replica::appoint(const std::shared_ptr<const model::Appointment>& appointment,
-                      Appointer& appointer) {
+void Replica::set_primary_config(const std::shared_ptr<const model::PrimaryConfig>& primary_config,
+                                 Appointer& appointer) {
   impl_->set_appointer(appointer);
-  impl_->feed(protocol::AppointmentKnown{appointment});
+  impl_->feed(protocol::PrimaryConfigKnown{primary_config});
 }
 
 void Replica::on_message(protocol::Message& message, std::span<const base::Buffer> payloads) {
@@ -110,7 +110,7 @@ void Replica::on_read_index_reply(model::NodeId from, base::ByteView body) {
 }
 
 void Replica::on_peer_unreachable(model::NodeId peer) {
-  if (!impl_->asleep()) {  // else the store wakes it, if it has to
+  if (!impl_->quiesced()) {  // else the store wakes it, if it has to
     impl_->feed(protocol::PeerUnreachable{peer});
   }
 }
@@ -152,7 +152,7 @@ bool Replica::is_woken_by(model::NodeId node) const {
 
 void Replica::wake() { impl_->wake({}); }
 
-bool Replica::asleep() const { return impl_->asleep(); }
+bool Replica::quiesced() const { return impl_->quiesced(); }
 
 bool Replica::leads() const { return impl_->leads(); }
 

@@ -24,10 +24,10 @@
 #include "port/log_store.h"
 #include "port/script.h"
 #include "protocol/core/protocol.h"
-#include "replica/quiescence/active_shards.h"
-#include "replica/listener.h"
 #include "replica/clock/node_clocks.h"
+#include "replica/listener.h"
 #include "replica/options.h"
+#include "replica/quiescence/active_shards.h"
 
 #include <cstdint>
 #include <functional>
@@ -59,7 +59,7 @@ class Read {
 
   base::Buffer command;  // encoded, read-only
   ReadKind kind = ReadKind::linearizable;
-  bool heeds_claims = false;  // though it is `stale`: refused where a transaction has staged
+  bool checks_intents = false;  // though it is `stale`: refused where a transaction has staged
   base::Duration max_staleness;
 
   // Called exactly once unless cancelled, possibly from within read(). The results are valid during
@@ -103,11 +103,11 @@ struct Parts {
   base::Budget* proposal_budget = nullptr;
   base::Budget* log_cache_budget = nullptr;
   // It was here before a restart: it wakes when it is told to, or somebody wants it. Only with
-  // Options::sleep_after.
-  bool begins_asleep = false;
+  // Options::quiesce_after.
+  bool starts_quiesced = false;
   // Of all shards of a node; null: this one's own.
   NodeClocks* node_clocks = nullptr;
-  AwakeShards* awake = nullptr;
+  ActiveShards* unquiesced = nullptr;
   // Both or none; without them each read wakes a shard. `peers` is `promises` then.
   NodePromises* promises = nullptr;
   NodeLeases* leases = nullptr;
@@ -131,8 +131,8 @@ struct Status {
   bool leads = false;
   bool lease_valid = false;  // serves linearizable reads without a message now
   bool disk_full = false;
-  bool asleep = false;
-  Fitness fitness;
+  bool quiesced = false;
+  LeaderHealth leader_health;
   std::vector<PeerClock> clocks;  // of the voters that tell theirs
   std::optional<base::Error> stopped;
   std::size_t proposal_bytes = 0;   // accepted, not applied
@@ -148,10 +148,10 @@ struct Counters {
   std::uint64_t messages_sent = 0;
   std::uint64_t messages_dropped = 0;
   std::uint64_t messages_refused = 0;  // received; no correct peer sends them
-  std::uint64_t sleeps = 0;            // times that it fell asleep
+  std::uint64_t quiesce_count = 0;     // times that it fell asleep
   std::uint64_t log_reads = 0;         // entries that were not in the log cache
   std::uint64_t lease_reads = 0;
-  std::uint64_t sleeping_reads = 0;  // of those, by the leases of nodes
+  std::uint64_t quiesced_reads = 0;  // of those, by the leases of nodes
   std::uint64_t barrier_reads = 0;
   std::uint64_t local_reads = 0;    // stale and bounded staleness
   std::uint64_t expiry_reads = 0;   // waited for the log to end a key whose time was just over
@@ -230,7 +230,8 @@ class Replica final {
   void campaign();
   void step_down();
   // Of a shard that is appointed: what the directory says, and whom to ask for changes from now on.
-  void appoint(const std::shared_ptr<const model::Appointment>& appointment, Appointer& appointer);
+  void set_primary_config(const std::shared_ptr<const model::PrimaryConfig>& primary_config,
+                          Appointer& appointer);
 
   // --- From the peers. ---
   // Fills message.configurations from the payloads. One payload per entry.
@@ -269,9 +270,9 @@ class Replica final {
   void set_diverged(bool diverged);
   // Engine back-pressure: refuse proposals with busy while true.
   void set_write_stalled(bool stalled);
-  // A replica that sleeps (Options::sleep_after) hears of lost nodes by the store alone. Whether it
-  // has to wake because `node` is silent now (Host::is_silent), or is there again. No node: because
-  // it sleeps since its start and has not heard who leads.
+  // A replica that sleeps (Options::quiesce_after) hears of lost nodes by the store alone. Whether
+  // it has to wake because `node` is silent now (Host::is_silent), or is there again. No node:
+  // because it sleeps since its start and has not heard who leads.
   [[nodiscard]] bool is_woken_by(model::NodeId node) const;
   // Does nothing when it is awake.
   void wake();
@@ -282,7 +283,7 @@ class Replica final {
   [[nodiscard]] model::LogIndex applied() const;
   // The highest applied here. A version's formats are proposed, written and sent only from then on.
   [[nodiscard]] model::ClusterVersion cluster_version() const;
-  [[nodiscard]] bool asleep() const;
+  [[nodiscard]] bool quiesced() const;
   [[nodiscard]] bool disk_full() const;  // the log, the engine or the file system, nearly or quite
   [[nodiscard]] Status status() const;
   [[nodiscard]] const Counters& counters() const;

@@ -1,7 +1,7 @@
 // Bounds that a replica has together with the other shards of its node.
 #include "base/budget.h"
-#include "replica/testing/driver_world_test.h"
 #include "replica/log/log_cache.h"
+#include "replica/testing/driver_world_test.h"
 
 #include <gtest/gtest.h>
 

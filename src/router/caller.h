@@ -18,25 +18,25 @@
 
 namespace ostraka::router {
 
-class Caller {
+class CallbackClient {
  public:
   using OnResults = std::move_only_function<void(const base::Result<std::string>&)>;
 
-  Caller(port::Executor& executor, Router& router) : executor_(executor), router_(router) {}
-  ~Caller() = default;
-  Caller(const Caller&) = delete;
-  Caller& operator=(const Caller&) = delete;
+  CallbackClient(port::Executor& executor, Router& router) : executor_(executor), router_(router) {}
+  ~CallbackClient() = default;
+  CallbackClient(const CallbackClient&) = delete;
+  CallbackClient& operator=(const CallbackClient&) = delete;
 
   // `on_results` is called once, in a turn of its own.
   void ask(codec::CommandBuilder command, base::Instant deadline, OnResults on_results);
 
  private:
-  class Question;
+  class ShardRequest;
 
   port::Executor& executor_;
   Router& router_;
   std::uint64_t asked_ = 0;
-  std::map<std::uint64_t, std::shared_ptr<Question>> questions_;
+  std::map<std::uint64_t, std::shared_ptr<ShardRequest>> questions_;
 };
 
 }  // namespace ostraka::router

@@ -2,13 +2,13 @@
 
 #include "kv/unfinished.h"
 #include "model/replication_descriptor.h"
-#include "router/sharded/cluster_session.h"
-#include "router/forward/frames.h"
-#include "router/sharded/ordered_session.h"
-#include "router/sharded/shard_routers.h"
 #include "router/blocking/sharded_waits.h"
+#include "router/forward/frames.h"
 #include "router/sharded/async_calls.h"
+#include "router/sharded/cluster_session.h"
+#include "router/sharded/ordered_session.h"
 #include "router/sharded/session_services.h"
+#include "router/sharded/shard_routers.h"
 #include "router/sharded/sharded_context.h"
 #include "router/transaction_layer.h"
 
@@ -22,36 +22,37 @@ class ClusterRouter::Impl {
  public:
   Impl(port::Executor& executor, ShardAccess& shards, peer::Transport& transport_ref,
        const RouterOptions& options, MakeTransactionLayer make_transactions)
-      : home_shard(options.shard),
+      : meta_shard_state(options.shard),
         access(shards),
         transport(transport_ref),
-        home(executor, shards.at(options.shard), transport_ref, options),
+        meta_shard(executor, shards.at(options.shard), transport_ref, options),
         others(executor, shards, transport_ref, options),
-        context(executor, others, home.load(), options),
+        context(executor, others, meta_shard.load(), options),
         waits(context),
-        errands(context, home, waits),
+        async_calls(context, meta_shard, waits),
         transactions(make_transactions(host())),
         services(host(), *transactions) {}
 
   [[nodiscard]] TransactionHost host() {
-    return {.context = context, .home = home, .shards = access, .errands = errands};
+    return {
+        .context = context, .meta_shard = meta_shard, .shards = access, .async_calls = async_calls};
   }
 
   // The router of the shard if there is one. Most of what comes is for the home shard.
   [[nodiscard]] NodeRouter* find(model::ShardId shard) {
-    return shard == home_shard ? &home : others.find(shard);
+    return shard == meta_shard_state ? &meta_shard : others.find(shard);
   }
   bool on_request(model::NodeId from, model::ShardId shard, base::ByteView body);
   void refuse(model::NodeId from, model::ShardId shard, base::ByteView body);
 
-  const model::ShardId home_shard;
+  const model::ShardId meta_shard_state;
   ShardAccess& access;
   peer::Transport& transport;
-  NodeRouter home;
+  NodeRouter meta_shard;
   ShardRouters others;
   ShardedContext context;
   ShardedWaits waits;
-  Errands errands;
+  AsyncCalls async_calls;
   const std::unique_ptr<TransactionLayer> transactions;
   SessionServices services;
   std::set<model::ShardId> led_here;
@@ -63,12 +64,12 @@ class ClusterRouter::Impl {
 bool ClusterRouter::Impl::on_request(model::NodeId from, model::ShardId shard,
                                      base::ByteView body) {
   // So does one whose copy here may be read by others, or be the tail of a chain.
-  const bool is_for_copy = !body.empty() &&
-                           (body.front() == static_cast<char>(RequestKind::bounded_reads) ||
-                            model::descriptor_of(shard).routes_to_followers) &&
-                           others.find(shard) == nullptr && others.is_known(shard);
+  const bool is_for_replica = !body.empty() &&
+                              (body.front() == static_cast<char>(RequestKind::bounded_reads) ||
+                               model::descriptor_of(shard).routes_to_followers) &&
+                              others.find(shard) == nullptr && others.is_known(shard);
   NodeRouter* router =
-      led_here.contains(shard) || is_for_copy ? &others.at(shard) : others.find(shard);
+      led_here.contains(shard) || is_for_replica ? &others.at(shard) : others.find(shard);
   if (router == nullptr) {
     if (others.is_known(shard)) {
       access.at(shard).seek_leader();  // it may have led before it was started again
@@ -81,7 +82,7 @@ bool ClusterRouter::Impl::on_request(model::NodeId from, model::ShardId shard,
 
 // Nothing is remembered: when this is lost, the asker's deadline covers it.
 void ClusterRouter::Impl::refuse(model::NodeId from, model::ShardId shard, base::ByteView body) {
-  if (tells_of_waiters(body)) {
+  if (is_wait_request(body)) {
     std::string reply;
     encode_reply(reply, {.kind = ReplyKind::unknown_shard, .session = {}});
     static_cast<void>(transport.send_frame(from, peer::Channel::bulk,
@@ -130,10 +131,10 @@ bool ClusterRouter::knows_databases() const { return impl_->map_is_trusted; }
 
 void ClusterRouter::set_leaderless(KeyspaceServer& server) { impl_->leaderless = &server; }
 
-NodeRouter& ClusterRouter::home() { return impl_->home; }
+NodeRouter& ClusterRouter::meta_shard() { return impl_->meta_shard; }
 
 std::unique_ptr<Session> ClusterRouter::open_session() {
-  return std::make_unique<ClusterSession>(impl_->home, impl_->services, impl_->leaderless);
+  return std::make_unique<ClusterSession>(impl_->meta_shard, impl_->services, impl_->leaderless);
 }
 
 std::unique_ptr<Session> ClusterRouter::open_ordered_session() {
@@ -147,8 +148,8 @@ std::unique_ptr<Transaction> ClusterRouter::begin_transaction() {
 }
 
 std::unique_ptr<Transaction> ClusterRouter::begin_locking(
-    const std::shared_ptr<Seniority>& seniority) {
-  return has_transactions() ? impl_->transactions->begin_locking(seniority) : nullptr;
+    const std::shared_ptr<TxnPriority>& txn_priority) {
+  return has_transactions() ? impl_->transactions->begin_locking(txn_priority) : nullptr;
 }
 
 std::unique_ptr<Transaction> ClusterRouter::begin_snapshot(std::optional<base::WallTime> at,
@@ -160,7 +161,7 @@ void ClusterRouter::wait(Waiter& waiter) {
   if (model::is_partitioned(waiter.wish.keyspace)) {
     impl_->waits.wait(waiter);
   } else {
-    impl_->home.wait(waiter);
+    impl_->meta_shard.wait(waiter);
   }
 }
 
@@ -168,29 +169,30 @@ void ClusterRouter::leave(Waiter& waiter) {
   if (model::is_partitioned(waiter.wish.keyspace)) {
     impl_->waits.leave(waiter);
   } else {
-    impl_->home.leave(waiter);
+    impl_->meta_shard.leave(waiter);
   }
 }
 
-base::WallTime ClusterRouter::log_time_now() { return impl_->home.log_time_now(); }
+base::WallTime ClusterRouter::log_time_now() { return impl_->meta_shard.log_time_now(); }
 
-bool ClusterRouter::refuse_write() { return impl_->home.refuse_write(); }
+bool ClusterRouter::refuse_write() { return impl_->meta_shard.refuse_write(); }
 
-bool ClusterRouter::ready() const { return impl_->home.ready(); }
+bool ClusterRouter::ready() const { return impl_->meta_shard.ready(); }
 
 std::optional<Database> ClusterRouter::database(std::uint32_t number) const {
-  using model::CutPhase;
+  using model::MigrationPhase;
   const model::KeyspaceRecord* record = map().database(number);
-  const CutPhase phase = record == nullptr ? CutPhase::filling : record->phase;
+  const MigrationPhase phase = record == nullptr ? MigrationPhase::filling : record->phase;
   std::optional<Database> found =
-      phase == CutPhase::filling || phase == CutPhase::taking_over
+      phase == MigrationPhase::filling || phase == MigrationPhase::taking_over
           ? Router::database(number)
           : Database{.keyspace = record->id, .partition = record->partition};
   if (record != nullptr && !model::descriptor_of(record->replication).has_shards) {
     return Database{.keyspace = record->id, .partition = model::Partition::ring};
   }
   if (found.has_value()) {
-    found->is_about_to_move = phase == CutPhase::taking_over || phase == CutPhase::handing_back;
+    found->is_migration_pending =
+        phase == MigrationPhase::taking_over || phase == MigrationPhase::handing_back;
   }
   return found;
 }
@@ -243,7 +245,7 @@ bool ClusterRouter::on_frame(model::NodeId from, peer::FrameType type, model::Sh
   if (type != peer::FrameType::forward_request && type != peer::FrameType::forward_reply) {
     return false;
   }
-  if (type == peer::FrameType::forward_request && shard != impl_->home_shard) {
+  if (type == peer::FrameType::forward_request && shard != impl_->meta_shard_state) {
     return from.is_none() || impl_->on_request(from, shard, body);
   }
   NodeRouter* router = impl_->find(shard);
@@ -251,25 +253,25 @@ bool ClusterRouter::on_frame(model::NodeId from, peer::FrameType type, model::Sh
 }
 
 void ClusterRouter::on_connected(model::NodeId peer) {
-  impl_->home.on_connected(peer);
+  impl_->meta_shard.on_connected(peer);
   impl_->others.for_each([peer](NodeRouter& router) { router.on_connected(peer); });
 }
 
 void ClusterRouter::on_disconnected(model::NodeId peer) {
-  impl_->home.on_disconnected(peer);
+  impl_->meta_shard.on_disconnected(peer);
   impl_->others.for_each([peer](NodeRouter& router) { router.on_disconnected(peer); });
 }
 
 bool ClusterRouter::kill_scripts() { return impl_->transactions->kill_scripts(); }
 
 void ClusterRouter::stop() {
-  impl_->home.stop();
+  impl_->meta_shard.stop();
   impl_->context.stop();
-  impl_->errands.stop();
+  impl_->async_calls.stop();
 }
 
 RouterStatus ClusterRouter::status() const {
-  RouterStatus status = impl_->home.status();
+  RouterStatus status = impl_->meta_shard.status();
   impl_->others.add_to(status);
   const RouterCounters& own = impl_->context.counters;
   status.counters.busy += own.busy;

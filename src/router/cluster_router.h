@@ -60,7 +60,7 @@ class ClusterRouter final : public Router, public replica::SessionListener {
   // For sessions from now on.
   void set_leaderless(KeyspaceServer& server);
   // The router of databases 0 to 15.
-  [[nodiscard]] NodeRouter& home();
+  [[nodiscard]] NodeRouter& meta_shard();
 
   // --- Router ---
   [[nodiscard]] std::unique_ptr<Session> open_session() override;
@@ -68,7 +68,7 @@ class ClusterRouter final : public Router, public replica::SessionListener {
   [[nodiscard]] bool has_transactions() override;
   [[nodiscard]] std::unique_ptr<Transaction> begin_transaction() override;
   [[nodiscard]] std::unique_ptr<Transaction> begin_locking(
-      const std::shared_ptr<Seniority>& seniority) override;
+      const std::shared_ptr<TxnPriority>& txn_priority) override;
   [[nodiscard]] std::unique_ptr<Transaction> begin_snapshot(std::optional<base::WallTime> at,
                                                             base::Duration time_max) override;
   void wait(Waiter& waiter) override;

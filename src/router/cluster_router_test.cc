@@ -48,11 +48,11 @@ TEST_F(ClusterRouterTest, CommandsGoWhereTheirKeysAre) {
   Session& session = open();
   submit(session, set("a"));
   submit(session, set("x"));
-  submit(session, set("h", "v", kHomeKeyspace));
+  submit(session, set("h", "v", kMetaShardKeyspace));
   register_at(1);
   register_at(2);
   register_at(3);
-  EXPECT_EQ(given(1), Commands{set("h", "v", kHomeKeyspace)});
+  EXPECT_EQ(given(1), Commands{set("h", "v", kMetaShardKeyspace)});
   EXPECT_EQ(given(2), Commands{set("a")});
   EXPECT_EQ(given(3), Commands{set("x")});
   EXPECT_EQ(session.in_flight(), 3U);
@@ -194,7 +194,7 @@ TEST_F(ClusterRouterTest, AShardThatIsInTheMapAgainKeepsItsCalls) {
 }
 
 // The copy here was told of its keys later than the map, and nobody knows how much later.
-TEST_F(ClusterRouterTest, AReadThatAnOldCopyReturnsGoesToTheLeader) {
+TEST_F(ClusterRouterTest, AReadThatAStaleReplicaReturnsGoesToTheLeader) {
   shards_[3].answer_reads = false;
   TestCall call;
   call.command = base::Buffer::copy(get("x"));
@@ -217,7 +217,7 @@ TEST_F(ClusterRouterTest, TheBoundsOfTheNodeAreOfAllShardsTogether) {
   submit(open(), set("a"));
   submit(open(), set("x"));
   EXPECT_EQ(submit(open(), set("b")).code, ErrorCode::busy);
-  EXPECT_EQ(submit(open(), set("b", "v", kHomeKeyspace)).code, ErrorCode::busy);
+  EXPECT_EQ(submit(open(), set("b", "v", kMetaShardKeyspace)).code, ErrorCode::busy);
   EXPECT_EQ(router_->status().calls_in_flight, 2U);
   sessions_.clear();
   EXPECT_EQ(router_->status().calls_in_flight, 0U);

@@ -20,7 +20,7 @@
 
 namespace ostraka::router::testing {
 
-inline constexpr model::KeyspaceId kHomeKeyspace{1};
+inline constexpr model::KeyspaceId kMetaShardKeyspace{1};
 inline constexpr model::KeyspaceId kRange{0x1'0000U};  // database 16
 
 class ScriptedShards final : public ShardAccess {
@@ -46,7 +46,7 @@ class NoTransactions final : public TransactionLayer {
   }
   std::unique_ptr<Transaction> begin_transaction() override { return nullptr; }
   std::unique_ptr<Transaction> begin_locking(
-      const std::shared_ptr<Seniority>& /*seniority*/) override {
+      const std::shared_ptr<TxnPriority>& /*seniority*/) override {
     return nullptr;
   }
   std::unique_ptr<Transaction> begin_snapshot(std::optional<base::WallTime> /*at*/,
@@ -59,12 +59,13 @@ class NoTransactions final : public TransactionLayer {
 };
 
 // A shard of kRange and its lower bound.
-struct Cut {
+struct ShardBoundary {
   std::uint64_t shard = 0;
   std::string lower;
 };
 
-[[nodiscard]] inline std::shared_ptr<const ShardMap> map_of(const std::vector<Cut>& cuts) {
+[[nodiscard]] inline std::shared_ptr<const ShardMap> map_of(
+    const std::vector<ShardBoundary>& cuts) {
   model::Directory directory;
   if (!cuts.empty()) {
     model::KeyspaceRecord& keyspace = directory.keyspaces.emplace_back();

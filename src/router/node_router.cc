@@ -2,13 +2,13 @@
 
 #include "base/assert.h"
 #include "codec/txn/transaction.h"
+#include "router/blocking/wait_path.h"
 #include "router/forward/client_session.h"
 #include "router/forward/forward_context.h"
 #include "router/forward/frames.h"
 #include "router/forward/leader_side.h"
 #include "router/forward/read_path.h"
 #include "router/forward/reads_in_log.h"
-#include "router/blocking/wait_path.h"
 #include "router/forward/write_path.h"
 
 #include <algorithm>
@@ -46,7 +46,7 @@ class NodeRouter::Impl final : public Context, public SessionOwner {
 
   WritePath writes;
   ReadPath reads;
-  LeaderSide others;
+  ForwardingServer others;
   WaitPath waits;
   RouterLoad load;
 
@@ -54,7 +54,7 @@ class NodeRouter::Impl final : public Context, public SessionOwner {
   void start(ClientSession& session, Call& call);
   void count_started(ClientSession& session, bool is_read);
   void start_waiting();
-  void turn_away_waiting(ClientSession& session);
+  void reject_waiting(ClientSession& session);
   void start_later(ClientSession& session);
   [[nodiscard]] bool may_start_first(ClientSession& session);
   void cancel_waiting(ClientSession& session, base::ErrorCode code);
@@ -103,13 +103,13 @@ void NodeRouter::Impl::request_flush() {
 base::Status NodeRouter::Impl::submit_commands(model::SessionId session, model::Serial first_serial,
                                                model::Serial acknowledged,
                                                std::span<const base::ByteView> commands) {
-  if (!waits.has_guests()) [[likely]] {
+  if (!waits.has_blocked_clients()) [[likely]] {
     return shard.submit_commands(session, first_serial, acknowledged, commands);
   }
   request_flush();  // ahead of the shard's: what a waiter takes may share the commit
   OSTRAKA_TRY(shard.submit_commands(session, first_serial, acknowledged, commands));
   for (const base::ByteView command : commands) {
-    waits.foresee(command);
+    waits.anticipate_write(command);
   }
   return {};
 }
@@ -209,13 +209,13 @@ void NodeRouter::Impl::finish(ClientSession& session, Call& call,
     reads_in_log_.end(call, results.has_value() ? results->size() : 0);
   }
   if (!session.waiting.empty()) {
-    session.turns_away |=
-        results.has_value() && codec::is_sole_failure(*results, codec::Failure::claimed);
-    if (session.turns_away || session.may_start(*session.waiting.front())) {
+    session.has_pending_retry |=
+        results.has_value() && codec::is_sole_failure(*results, codec::Failure::locked);
+    if (session.has_pending_retry || session.may_start(*session.waiting.front())) {
       start_later(session);
     }
   }
-  if (results.has_value() && codec::is_sole_failure(*results, codec::Failure::gate_closed))
+  if (results.has_value() && codec::is_sole_failure(*results, codec::Failure::fence_closed))
       [[unlikely]] {
     call.complete(base::fail(base::ErrorCode::database_moves));
     return;
@@ -236,13 +236,13 @@ void NodeRouter::Impl::start_waiting() {
     ready_.pop_back();
     // Starting a read may complete it, and the gateway may end the session then.
     starting_ = &session;
-    if (session.turns_away) [[unlikely]] {
-      turn_away_waiting(session);
+    if (session.has_pending_retry) [[unlikely]] {
+      reject_waiting(session);
     }
     while (starting_ != nullptr && !session.waiting.empty() && may_start_first(session)) {
       start(session, session.take_waiting());
-      if (starting_ != nullptr && session.turns_away) [[unlikely]] {
-        turn_away_waiting(session);  // a read here is answered at once
+      if (starting_ != nullptr && session.has_pending_retry) [[unlikely]] {
+        reject_waiting(session);  // a read here is answered at once
       }
     }
     if (starting_ != nullptr) {
@@ -252,17 +252,17 @@ void NodeRouter::Impl::start_waiting() {
   }
 }
 
-void NodeRouter::Impl::turn_away_waiting(ClientSession& session) {
+void NodeRouter::Impl::reject_waiting(ClientSession& session) {
   std::string refusal;
   codec::ResultWriter out(refusal);
-  codec::write_refusal({.is_of_follower = true, .key = {}}, out);
+  codec::write_lock_conflict({.is_pipelined_successor = true, .key = {}}, out);
   while (starting_ != nullptr && !session.waiting.empty()) {
     Call& call = session.take_waiting();
     count_started(session, call.read_only);
     finish(session, call, base::ByteView(refusal));
   }
   if (starting_ != nullptr) {
-    session.turns_away = false;
+    session.has_pending_retry = false;
   }
 }
 
@@ -332,8 +332,8 @@ void NodeRouter::Impl::on_reply_frame(model::NodeId from, base::ByteView body) {
       }
       continue;
     }
-    if (is_turn(record.kind)) {
-      waits.on_turn(record.number, record.count, record.kind == ReplyKind::other_type);
+    if (is_wakeup(record.kind)) {
+      waits.on_wakeup(record.number, record.count, record.kind == ReplyKind::other_type);
       continue;
     }
     if (record.kind == ReplyKind::unknown_shard) {
@@ -470,7 +470,7 @@ bool NodeRouter::on_frame(model::NodeId from, peer::FrameType type, model::Shard
   if (shard != impl_->options.shard || from.is_none()) {
     return true;
   }
-  if (type == peer::FrameType::forward_request && tells_of_waiters(body)) {
+  if (type == peer::FrameType::forward_request && is_wait_request(body)) {
     impl_->waits.on_request(from, body);
   } else if (type == peer::FrameType::forward_request) {
     impl_->others.on_request(from, body);
@@ -498,9 +498,9 @@ void NodeRouter::on_disconnected(model::NodeId peer) {
   }
 }
 
-void NodeRouter::spread_reads(std::optional<base::ChoicePolicy> policy,
-                              std::vector<base::ReplicaWeight> replicas) {
-  impl_->reads.set_spread(policy, std::move(replicas));
+void NodeRouter::set_read_routing(std::optional<base::ChoicePolicy> policy,
+                                  std::vector<base::ReplicaWeight> replicas) {
+  impl_->reads.set_routing(policy, std::move(replicas));
 }
 
 void NodeRouter::read_at(model::NodeId tail) { impl_->reads.set_tail(tail); }

@@ -133,8 +133,8 @@ class NodeRouter final : public Router, public replica::SessionListener {
 
   // Reads that any copy may answer are spread over these nodes; without a policy the copy here
   // answers them, if there is one, and else the leader.
-  void spread_reads(std::optional<base::ChoicePolicy> policy,
-                    std::vector<base::ReplicaWeight> replicas);
+  void set_read_routing(std::optional<base::ChoicePolicy> policy,
+                        std::vector<base::ReplicaWeight> replicas);
   // Of a chain: who gets the linearizable reads. None: the leader.
   void read_at(model::NodeId tail);
 

@@ -14,8 +14,8 @@
 #include "base/time.h"
 #include "model/ids.h"
 #include "model/shard.h"
-#include "router/session_mark.h"
 #include "router/blocking/waiter.h"
+#include "router/session_mark.h"
 
 #include <cstdint>
 #include <functional>
@@ -33,7 +33,7 @@ enum class ConsistencyKind : std::uint8_t {
 };
 
 // How many copies of a leaderless keyspace a read or a write waits for. Numbers are on the wire.
-enum class Copies : std::uint8_t {
+enum class ConsistencyLevel : std::uint8_t {
   usual = 0,
   one = 1,
   quorum = 2,
@@ -45,23 +45,23 @@ enum class Copies : std::uint8_t {
 };
 
 // Those that have answered, of the key that has fared worst.
-struct Reached {
+struct QuorumAcks {
   std::uint8_t owners = 0;
-  std::uint8_t stand_ins = 0;  // counted in place of owners: the quorum was sloppy
-  friend bool operator==(const Reached&, const Reached&) = default;
+  std::uint8_t fallback_replicas = 0;  // counted in place of owners: the quorum was sloppy
+  friend bool operator==(const QuorumAcks&, const QuorumAcks&) = default;
 };
 
 struct Consistency {
   ConsistencyKind kind = ConsistencyKind::linearizable;
-  Copies copies = Copies::usual;
-  bool is_marked = false;  // the router's answer: `mark` has all that the read saw
+  ConsistencyLevel replicas = ConsistencyLevel::usual;
+  bool is_progress_updated = false;  // the router's answer: `mark` has all that the read saw
   base::Duration max_staleness;
   // Who asks: the same number for all connections of one client machine. For keyspaces whose reads
   // are spread by it.
   std::uint64_t source = 0;
   // Of the client's session, if it has one; outlives the call. When the leader has answered in the
   // place of a copy, the router may say so in `kind`.
-  SessionMark* mark = nullptr;
+  SessionProgress* mark = nullptr;
 };
 
 // A call in flight. The gateway owns it and keeps it until complete() was called; no allocation per
@@ -84,7 +84,7 @@ class Call {
   // committed together with it.
   bool is_followed = false;
   bool in_log = false;  // the router's: a read that goes through the log
-  Reached reached;      // set before complete(), of a call on a leaderless keyspace only
+  QuorumAcks reached;   // set before complete(), of a call on a leaderless keyspace only
 
   // Called exactly once, possibly from within submit(). The results are valid during the call only.
   virtual void complete(const base::Result<base::ByteView>& results) = 0;
@@ -93,13 +93,13 @@ class Call {
 // What a number of SELECT stands for.
 struct Database {
   model::KeyspaceId keyspace;
-  model::Partition partition = model::Partition::whole;
-  bool is_about_to_move = false;  // one of 0 to 15: what is begun now may be turned away
+  model::Partition partition = model::Partition::unsharded;
+  bool is_migration_pending = false;  // one of 0 to 15: what is begun now may be turned away
 };
 
 // These exist always, whole unless somebody had them cut; those behind them when somebody made them
 // (ostraka keyspace create).
-inline constexpr std::uint32_t kWholeDatabases = 16;
+inline constexpr std::uint32_t kDefaultDatabases = 16;
 
 // One client connection's order of operations.
 class Session {
@@ -125,7 +125,7 @@ class Transaction : public Session {
 
 // Of one client. A transaction that locks and has lost a conflict leaves its age to the next one,
 // which so is the oldest in the end.
-struct Seniority {
+struct TxnPriority {
   std::optional<std::int64_t> since;
 };
 
@@ -148,7 +148,7 @@ class Router {
   // Calls also fail with invalid_argument: a key of a database that is whole. Null without
   // transactions.
   [[nodiscard]] virtual std::unique_ptr<Transaction> begin_locking(
-      const std::shared_ptr<Seniority>& /*seniority*/) {
+      const std::shared_ptr<TxnPriority>& /*seniority*/) {
     return nullptr;
   }
   // One that reads all keys as they were at the end of the millisecond `at`, or when its first call
@@ -174,7 +174,7 @@ class Router {
   [[nodiscard]] virtual bool ready() const = 0;
   // None when there is no such database, as far as this node knows.
   [[nodiscard]] virtual std::optional<Database> database(std::uint32_t number) const {
-    return number < kWholeDatabases
+    return number < kDefaultDatabases
                ? std::optional(Database{.keyspace = model::KeyspaceId(number + 1)})
                : std::nullopt;
   }

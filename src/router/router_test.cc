@@ -192,11 +192,11 @@ TEST_F(RouterTest, ReadsBetweenWritesGoThroughTheLogWithThem) {
 TEST_F(RouterTest, LargeReadsWaitForTheirTurn) {
   register_node();
   Session& session = open();
-  codec::CommandBuilder walk;
-  walk.add({.code = codec::OpCode::element_all, .keyspace = model::KeyspaceId(1), .key = "a"});
+  codec::CommandBuilder scan;
+  scan.add({.code = codec::OpCode::element_all, .keyspace = model::KeyspaceId(1), .key = "a"});
   submit(session, "w1");
   submit(session, get("a"), /*read_only=*/true);
-  TestCall& large = submit(session, walk.take(), /*read_only=*/true);
+  TestCall& large = submit(session, scan.take(), /*read_only=*/true);
   submit(session, "w2");
   run();
   ASSERT_EQ(shard_.batches.size(), 1U);

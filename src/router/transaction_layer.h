@@ -23,9 +23,9 @@ namespace ostraka::router {
 // it.
 struct TransactionHost {
   ShardedContext& context;
-  NodeRouter& home;
+  NodeRouter& meta_shard;
   ShardAccess& shards;
-  Errands& errands;
+  AsyncCalls& async_calls;
 };
 
 // One client command that runs as a transaction, and is retried until it succeeds or times out.
@@ -56,7 +56,7 @@ class TransactionLayer {
   // Interactive transactions, as described in Router. The router has checked the cluster version.
   [[nodiscard]] virtual std::unique_ptr<Transaction> begin_transaction() = 0;
   [[nodiscard]] virtual std::unique_ptr<Transaction> begin_locking(
-      const std::shared_ptr<Seniority>& seniority) = 0;
+      const std::shared_ptr<TxnPriority>& txn_priority) = 0;
   [[nodiscard]] virtual std::unique_ptr<Transaction> begin_snapshot(
       std::optional<base::WallTime> at, base::Duration time_max) = 0;
 

@@ -119,7 +119,7 @@ base::Status settle_membership(const Flags& flags, Settings& out) {
 }
 
 // How long the way back to the release before stays open.
-base::Result<std::optional<base::Duration>> parse_patience(std::string_view text) {
+base::Result<std::optional<base::Duration>> parse_timeout(std::string_view text) {
   if (text == "never") {
     return std::optional<base::Duration>();
   }
@@ -245,7 +245,7 @@ base::Status settle_amounts(const Flags& flags, Settings& out) {
   }
   OSTRAKA_ASSIGN(out.copy_bytes,
                  mebibytes("snapshot-rate-mb (--copy-mb)", flags.copy_mb, 0, 1 << 14));
-  OSTRAKA_ASSIGN(out.raise_version_after, parse_patience(flags.raise_version_after.value_or("60")));
+  OSTRAKA_ASSIGN(out.raise_version_after, parse_timeout(flags.raise_version_after.value_or("60")));
   if (flags.clock_offset_ms.has_value()) {
     OSTRAKA_ASSIGN(out.clock_offset_max, check_clock_offset(*flags.clock_offset_ms));
   }
@@ -359,7 +359,7 @@ base::Result<Settings> settle(const Flags& flags) {
                .redis_cluster = {},
                .insecure = flags.insecure.value_or(false)};
   OSTRAKA_TRY(settle_membership(flags, out));
-  OSTRAKA_TRY(settle_tls(flags, out));
+  OSTRAKA_TRY(resolve_tls(flags, out));
   for (const auto& [flag, address] : listening(out)) {
     OSTRAKA_TRY(check_address(flag, *address));
   }

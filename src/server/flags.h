@@ -71,11 +71,11 @@ struct TlsSettings {
   std::string cert_file;
   std::string key_file;
   std::string ca_cert_file;
-  tls::Proof of_clients = tls::Proof::none;
+  tls::PeerVerification of_clients = tls::PeerVerification::none;
   TlsMode peers = TlsMode::off;
   TlsMode redis_cluster = TlsMode::off;
 
-  [[nodiscard]] bool is_spoken() const {
+  [[nodiscard]] bool is_enabled() const {
     return !redis.empty() || !http.empty() || peers != TlsMode::off ||
            redis_cluster != TlsMode::off;
   }
@@ -132,7 +132,7 @@ struct Listening {
 // whatever form, hides one in another form.
 [[nodiscard]] Flags merge(const Flags& given, const Flags& otherwise);
 // The part of settle() about TLS; the other addresses are settled.
-[[nodiscard]] base::Status settle_tls(const Flags& flags, Settings& out);
+[[nodiscard]] base::Status resolve_tls(const Flags& flags, Settings& out);
 // Defaults and checks. Errors: invalid_argument with the flag's name and what to do.
 [[nodiscard]] base::Result<Settings> settle(const Flags& flags);
 

@@ -104,7 +104,7 @@ TEST(Flags, TlsIsAskedForByItsAddressesAndNeedsFiles) {
   EXPECT_NE(refusal({.redis = ""}).find("--redis is empty"), std::string::npos);
 }
 
-TEST(Flags, CertificatesAreAskedForWhereAnAuthorityIsGiven) {
+TEST(Flags, CertificatesAreRequiredWhenACaIsGiven) {
   const auto proof = [](std::optional<std::string> authority, std::optional<std::string> asked) {
     const auto settled = settle({.redis_tls = "127.0.0.1:1",
                                  .tls_cert_file = "c",
@@ -113,10 +113,10 @@ TEST(Flags, CertificatesAreAskedForWhereAnAuthorityIsGiven) {
                                  .tls_auth_clients = std::move(asked)});
     return settled.has_value() ? std::optional(settled->tls.of_clients) : std::nullopt;
   };
-  EXPECT_EQ(proof({}, {}), tls::Proof::none);
-  EXPECT_EQ(proof("ca", {}), tls::Proof::required);
-  EXPECT_EQ(proof("ca", "no"), tls::Proof::none);
-  EXPECT_EQ(proof("ca", "optional"), tls::Proof::optional);
+  EXPECT_EQ(proof({}, {}), tls::PeerVerification::none);
+  EXPECT_EQ(proof("ca", {}), tls::PeerVerification::required);
+  EXPECT_EQ(proof("ca", "no"), tls::PeerVerification::none);
+  EXPECT_EQ(proof("ca", "optional"), tls::PeerVerification::optional);
   EXPECT_EQ(proof({}, "yes"), std::nullopt);
   EXPECT_EQ(proof("ca", "maybe"), std::nullopt);
   EXPECT_NE(refusal({.tls_cert_file = "c", .tls_key_file = "k", .peer_tls = "on"})

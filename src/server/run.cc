@@ -8,14 +8,14 @@
 #include "net/reactor.h"
 #include "node/node.h"
 #include "script/lua_interpreter.h"
-#include "server/security/encryption.h"
-#include "server/security/exposure.h"
 #include "server/process/linux_process.h"
 #include "server/process/memory_limit.h"
 #include "server/process/service_manager.h"
 #include "server/process/stderr_log.h"
 #include "server/process/stop_limit.h"
 #include "server/secrets.h"
+#include "server/security/encryption.h"
+#include "server/security/exposure.h"
 
 #include <fmt/format.h>
 
@@ -230,7 +230,7 @@ class Listener final : public node::NodeListener {
 };
 
 // Of bytes that nobody can guess.
-std::string draw_secret(std::size_t bytes) {
+std::string generate_secret(std::size_t bytes) {
   std::string secret;
   while (secret.size() < bytes) {
     const std::uint64_t drawn = random_seed();
@@ -270,7 +270,7 @@ node::Options node_options(const RunOptions& options, Secrets secrets, const Mem
   out.executable = options.executable;
   out.seed = random_seed();
   out.redis.password = std::move(secrets.password);
-  out.redis.draw_secret = draw_secret;
+  out.redis.generate_secret = generate_secret;
   const MemorySizes sizes = memory_sizes(settings, memory);
   out.redis.memory_bytes_max = sizes.client_bytes;
   if (!settings.lease_reads) {
@@ -450,7 +450,7 @@ ExitCode run(const RunOptions& options) {
     stopping = true;
     manager.stopping();
     log.write(node::LogLevel::info, fmt::format("signal {}: stopping", signal));
-    limit_stopping(kStopSeconds);
+    limit_shutdown_time(kStopSeconds);
     node->stop([&reactor] { reactor.stop(); });
   });
   reactor.run();

@@ -43,9 +43,9 @@ base::Status settle_proof(const Flags& flags, TlsSettings& out) {
                     "client certificates",
                     asked));
   }
-  out.of_clients = asked == "no"    ? tls::Proof::none
-                   : asked == "yes" ? tls::Proof::required
-                                    : tls::Proof::optional;
+  out.of_clients = asked == "no"    ? tls::PeerVerification::none
+                   : asked == "yes" ? tls::PeerVerification::required
+                                    : tls::PeerVerification::optional;
   return {};
 }
 
@@ -79,7 +79,7 @@ base::Status settle_redis_cluster(const Flags& flags, Settings& out) {
 
 }  // namespace
 
-base::Status settle_tls(const Flags& flags, Settings& out) {
+base::Status resolve_tls(const Flags& flags, Settings& out) {
   TlsSettings& tls = out.tls;
   tls = {.redis = flags.redis_tls.value_or(""),
          .http = flags.http_tls.value_or(""),
@@ -91,10 +91,10 @@ base::Status settle_tls(const Flags& flags, Settings& out) {
   OSTRAKA_TRY(settle_peers(flags, tls));
   OSTRAKA_TRY(settle_redis_cluster(flags, out));
   const bool has_files = !tls.cert_file.empty() && !tls.key_file.empty();
-  if (tls.is_spoken() && !has_files) {
+  if (tls.is_enabled() && !has_files) {
     return bad("TLS requires --tls-cert-file and --tls-key-file");
   }
-  if (!tls.is_spoken() && (!tls.cert_file.empty() || !tls.key_file.empty())) {
+  if (!tls.is_enabled() && (!tls.cert_file.empty() || !tls.key_file.empty())) {
     return bad("--tls-cert-file has no effect without --redis-tls, --http-tls or --peer-tls");
   }
   return settle_proof(flags, tls);

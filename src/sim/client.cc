@@ -11,7 +11,7 @@ namespace {
 using base::Duration;
 
 // The gateway's own deadline is 5 s; a second more and the call is given up.
-constexpr Duration kPatience = Duration::milliseconds(6000);
+constexpr Duration kTimeout = Duration::milliseconds(6000);
 
 std::string encode(const std::vector<std::string>& command) {
   std::string out = "*" + std::to_string(command.size()) + "\r\n";
@@ -90,7 +90,7 @@ void Client::stop() {
 
 void Client::send(const std::vector<std::string>& command, OnReply on_reply) {
   const std::string bytes = encode(command);
-  Waiting waiting{std::move(on_reply), executor_.now() + kPatience, is_connected()};
+  Waiting waiting{std::move(on_reply), executor_.now() + kTimeout, is_connected()};
   if (waiting_.empty()) {
     deadline_->arm(waiting.deadline);
   }

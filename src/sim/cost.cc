@@ -172,22 +172,22 @@ class Cluster {
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
-  void connect(bool to_home) {
+  void connect(bool to_meta_shard) {
     for (std::size_t i = 0; i < kClients; ++i) {
-      clients_.push_back(client(leader(to_home) + ":6379"));
+      clients_.push_back(client(leader(to_meta_shard) + ":6379"));
     }
     wait();
   }
   // Makes it; from now on the clients are others, at the leader of its shard.
   void use_keyspace() {
     idle_ = std::exchange(clients_, {});
-    Client& admin = *idle_.emplace_back(client(leader(/*of_home=*/true) + ":8379"));
+    Client& admin = *idle_.emplace_back(client(leader(/*of_meta_shard=*/true) + ":8379"));
     wait();
     admin.ask("POST /admin/keyspace/create HTTP/1.1\r\nHost: n\r\nContent-Length: " +
               std::to_string(kKeyspace.size()) + "\r\n\r\n" + std::string(kKeyspace));
     wait(Duration::seconds(3));
     OSTRAKA_ASSERT(admin.answer().starts_with("HTTP/1.1 200"), "the keyspace is made");
-    connect(/*to_home=*/false);
+    connect(/*to_meta_shard=*/false);
     for (const auto& client : clients_) {
       client->ask(kSelect);
     }
@@ -225,11 +225,11 @@ class Cluster {
     return std::make_unique<Client>(scheduler_, fabric_, idle_.size() + clients_.size(), address);
   }
   // Of the home shard, or of the only other one.
-  std::string leader(bool of_home) {
+  std::string leader(bool of_meta_shard) {
     for (const auto& machine : machines_) {
       store::Store& store = *machine->node()->store();
       for (const model::ShardId shard : store.shards()) {
-        if ((shard == model::kHomeShard) == of_home && store.find(shard)->leads()) {
+        if ((shard == model::kMetaShard) == of_meta_shard && store.find(shard)->leads()) {
           return machine->name();
         }
       }
@@ -261,7 +261,7 @@ int main(int argc, char** argv) {
     return 2;
   }
   Cluster cluster;
-  cluster.connect(/*to_home=*/true);
+  cluster.connect(/*to_meta_shard=*/true);
   const char* before_it = "{";
   for (const char* where : {"", "keyspace_"}) {
     if (*where != '\0') {

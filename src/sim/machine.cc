@@ -78,7 +78,7 @@ struct Machine::Process final : node::NodeListener {
   NoProcessInfo info;
   std::unique_ptr<port::Interpreter> interpreter = script::make_lua_interpreter();
   std::unique_ptr<node::Node> node;
-  std::unique_ptr<router::Caller> caller;
+  std::unique_ptr<router::CallbackClient> caller;
 };
 
 Machine::Machine(sim_ports::SimScheduler& scheduler, sim_ports::SimFabric& fabric, std::string name,
@@ -88,7 +88,7 @@ Machine::Machine(sim_ports::SimScheduler& scheduler, sim_ports::SimFabric& fabri
       name_(std::move(name)),
       prng_(seed),
       disk_(std::make_unique<sim_ports::SimDisk>()),
-      rot_(std::make_shared<internal::EngineRot>()) {}
+      rot_(std::make_shared<internal::EngineCorruption>()) {}
 
 Machine::~Machine() = default;
 
@@ -108,7 +108,7 @@ base::Status Machine::start(node::Options options, OnFatal on_fatal, OnStateHash
       .open_engine = [rot = rot_](port::FileSystem& files, port::Executor& executor)
           -> base::Result<std::unique_ptr<port::Engine>> {
         OSTRAKA_ASSIGN(auto engine, engine_memory::open(files, executor, {}));
-        return internal::make_rotten(std::move(engine), rot);
+        return internal::make_corrupting_engine(std::move(engine), rot);
       },
       .process = process_->info,
       .log = process_->log,
@@ -140,18 +140,17 @@ void Machine::wipe() {
   *rot_ = {};
 }
 
-bool Machine::is_spoiled() const { return rot_->spoiled; }
+bool Machine::is_invalidated() const { return rot_->spoiled; }
 
 void Machine::spoil() {
   rot_->spoiled = true;
   rot_->found = is_running();
 }
 
-void Machine::ask(codec::CommandBuilder command, router::Caller::OnResults on_results) {
+void Machine::ask(codec::CommandBuilder command, router::CallbackClient::OnResults on_results) {
   const auto answer = [&scheduler = scheduler_,
-                       waiting =
-                           std::make_shared<router::Caller::OnResults>(std::move(on_results))](
-                          base::Instant at, base::Result<std::string> results) {
+                       waiting = std::make_shared<router::CallbackClient::OnResults>(std::move(
+                           on_results))](base::Instant at, base::Result<std::string> results) {
     scheduler.schedule(at, sim_ports::OwnerId{}, [waiting, kept = std::move(results)] {
       if (*waiting) {
         std::exchange(*waiting, nullptr)(kept);
@@ -166,7 +165,8 @@ void Machine::ask(codec::CommandBuilder command, router::Caller::OnResults on_re
          base::fail(base::ErrorCode::unknown_outcome));
   process_->executor.post([this, answer, asked = std::move(command)]() mutable {
     if (process_->caller == nullptr) {
-      process_->caller = std::make_unique<router::Caller>(process_->executor, *node()->router());
+      process_->caller =
+          std::make_unique<router::CallbackClient>(process_->executor, *node()->router());
     }
     process_->caller->ask(std::move(asked), local_now() + kAskLimit,
                           [this, answer](const base::Result<std::string>& results) {

@@ -17,7 +17,7 @@
 namespace ostraka::sim {
 
 namespace internal {
-struct EngineRot;
+struct EngineCorruption;
 }
 
 enum class CrashKind : std::uint8_t { process, power };
@@ -45,11 +45,11 @@ class Machine {
   // Stored data is damaged from now on, until it is replaced. A running process meets it at once,
   // as by a merge; one that starts later, when it reads.
   void spoil();
-  [[nodiscard]] bool is_spoiled() const;
+  [[nodiscard]] bool is_invalidated() const;
 
   // A command that no gateway has, by the node's router. When the process is not there, or dies,
   // the answer is an error; it comes in an event of the world.
-  void ask(codec::CommandBuilder command, router::Caller::OnResults on_results);
+  void ask(codec::CommandBuilder command, router::CallbackClient::OnResults on_results);
 
   [[nodiscard]] bool is_running() const { return process_ != nullptr; }
   [[nodiscard]] node::Node* node();
@@ -68,7 +68,7 @@ class Machine {
   base::Prng prng_;
   sim_ports::SimClock clock_;
   std::unique_ptr<sim_ports::SimDisk> disk_;
-  std::shared_ptr<internal::EngineRot> rot_;
+  std::shared_ptr<internal::EngineCorruption> rot_;
   std::unique_ptr<Process> process_;
   std::vector<std::string> log_lines_;  // bounded
 };

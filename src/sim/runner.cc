@@ -181,14 +181,14 @@ class Run {
         world_.fail("I-L2: an operation has not ended at the quiet end");
       }
     }
-    if (!world_.violation() && !internal::have_moves_ended(world_)) {
+    if (!world_.violation() && !internal::have_migrations_ended(world_)) {
       world_.fail("I-L2: a database is still on its way at the quiet end");
     }
-    settle_pieces();
+    settle_shards();
     // The leader may have written an entry of its own just now (sessions end).
     for (int look = 0; look < 20 && !world_.is_level(); ++look) {
       world_.run_for(Duration::milliseconds(50));
-      settle_pieces();
+      settle_shards();
     }
     world_.check_quiet_end();
     judge();
@@ -198,12 +198,12 @@ class Run {
   }
 
   // Copies are moved and made good a few at a time.
-  void settle_pieces() {
+  void settle_shards() {
     constexpr Duration kLook = Duration::milliseconds(250);
     constexpr Duration kLimit = Duration::seconds(120);
     const base::Instant limit = world_.now() + kLimit;
-    while (world_.pieces().any() && !world_.violation() && world_.now() < limit &&
-           !world_.pieces().unsettled(/*at_rest=*/true).empty()) {
+    while (world_.shard_inspector().any() && !world_.violation() && world_.now() < limit &&
+           !world_.shard_inspector().unsettled(/*at_rest=*/true).empty()) {
       world_.run_for(kLook);
     }
   }
@@ -282,7 +282,7 @@ class Run {
     if (const std::uint64_t installed = world_.observer().snapshots_installed(); installed != 0) {
       result.marks["snapshot_installed"] = installed;
     }
-    const ShardWatch& shards = world_.pieces().watch();
+    const ShardOwnershipChecker& shards = world_.shard_inspector().watch();
     if (shards.count() > shards.held().size()) {
       result.marks["merged"] = shards.count() - shards.held().size();
     }

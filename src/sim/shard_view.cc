@@ -16,20 +16,20 @@ namespace ostraka::sim {
 namespace {
 
 // The record of an abort stays until its transaction's deadline, which a wrong clock may have set.
-bool has_only_far_aborts(const kv::Unfinished& left, base::Instant now) {
+bool has_only_far_aborts(const kv::UnresolvedTxns& left, base::Instant now) {
   const std::int64_t far_ms = sim_ports::SimClock().wall(now).as_milliseconds() + 600'000;
-  return left.lapsed.empty() && left.staged.empty() && left.committed.empty() &&
+  return left.expired_locks.empty() && left.prepared.empty() && left.committed.empty() &&
          !left.aborted.empty() &&
          std::ranges::all_of(left.aborted, [far_ms](const std::string& encoded) {
-           const auto name = codec::decode_name(encoded);
-           return name.has_value() && name->deadline_ms > far_ms;
+           const auto name = codec::decode_txn_meta(encoded);
+           return name.has_value() && name->expiry_ms > far_ms;
          });
 }
 
 }  // namespace
 
-std::optional<ShardWatch::Copy> Pieces::copy_at(const Observer::Piece& piece,
-                                                const Observer::Clocks& clocks) {
+std::optional<ShardOwnershipChecker::Copy> ShardInspector::replica_at(
+    const Observer::Piece& piece, const Observer::Clocks& clocks) {
   const protocol::Protocol* protocol = world_.observer().protocol(piece.node, piece.shard);
   replica::Replica* copy =
       protocol == nullptr ? nullptr : replica(world_.machine(piece.node), piece.shard);
@@ -40,38 +40,39 @@ std::optional<ShardWatch::Copy> Pieces::copy_at(const Observer::Piece& piece,
   const bool serves =  // one that is being merged answers nobody
       !state.freeze().has_value() && protocol->lease_covers(clocks(piece.node)) &&
       copy->applied() >= protocol->status().commit;
-  return ShardWatch::Copy{piece.node, piece.shard, &*state.bounds(), serves};
+  return ShardOwnershipChecker::Copy{piece.node, piece.shard, &*state.bounds(), serves};
 }
 
-std::optional<std::string> Pieces::look(const Observer::Piece& moved,
-                                        const Observer::Clocks& clocks) {
-  const std::optional<ShardWatch::Copy> copy = copy_at(moved, clocks);
+std::optional<std::string> ShardInspector::look(const Observer::Piece& moved,
+                                                const Observer::Clocks& clocks) {
+  const std::optional<ShardOwnershipChecker::Copy> copy = replica_at(moved, clocks);
   if (!copy.has_value()) {
     return std::nullopt;
   }
   if (model::descriptor_of(moved.shard).has_external_configuration) {
-    mark_appointed(moved, clocks);
+    mark_primary_backup(moved, clocks);
   }
   if (copy->serves && are_voters_fixed_) {
     const protocol::Protocol& protocol = *world_.observer().protocol(moved.node, moved.shard);
     const std::size_t voters = protocol.configuration().voters.size();
-    if (voters != copies_of(copy->bounds->keyspace, voters)) {
+    if (voters != replicas_of(copy->bounds->keyspace, voters)) {
       return "I-G5: shard " + std::to_string(moved.shard.value()) + " has " +
              std::to_string(voters) + " voters";
     }
   }
   return watch_.look(*copy, [this, &clocks](model::ShardId shard, model::NodeId node) {
-    return copy_at({shard, node}, clocks);
+    return replica_at({shard, node}, clocks);
   });
 }
 
-void Pieces::mark_appointed(const Observer::Piece& moved, const Observer::Clocks& clocks) {
+void ShardInspector::mark_primary_backup(const Observer::Piece& moved,
+                                         const Observer::Clocks& clocks) {
   const protocol::Protocol& protocol = *world_.observer().protocol(moved.node, moved.shard);
   const protocol::ProtocolStatus status = protocol.status();
-  if (status.parted_behind.has_value()) {
+  if (status.diverged_after.has_value()) {
     world_.mark("copy_parted");
   }
-  if (status.role == protocol::Role::leader && protocol.deciders().voters.size() == 1) {
+  if (status.role == protocol::Role::leader && protocol.commit_quorum().voters.size() == 1) {
     world_.mark("primary_alone");
   }
   if (protocol.tail_lease_covers(clocks(moved.node))) {
@@ -80,29 +81,29 @@ void Pieces::mark_appointed(const Observer::Piece& moved, const Observer::Clocks
 }
 
 // Voters are exchanged in one step: there are never fewer or more than there shall be.
-std::size_t Pieces::copies_of(model::KeyspaceId keyspace, std::size_t otherwise) {
-  for (const auto& [database, copies] : copies_) {
+std::size_t ShardInspector::replicas_of(model::KeyspaceId keyspace, std::size_t otherwise) {
+  for (const auto& [database, replicas] : replicas_) {
     auto& known = keyspaces_[database];
     known = known ? known : this->keyspace(database);
     if (known == keyspace) {
-      return copies;
+      return replicas;
     }
   }
   return otherwise;
 }
 
-replica::Replica* Pieces::replica(const std::string& node, model::ShardId shard) {
+replica::Replica* ShardInspector::replica(const std::string& node, model::ShardId shard) {
   return replica(world_.machine(node), shard);
 }
 
-replica::Replica* Pieces::replica(Machine& machine, model::ShardId shard) {
+replica::Replica* ShardInspector::replica(Machine& machine, model::ShardId shard) {
   node::Node* process = machine.node();
   store::Store* store = process == nullptr ? nullptr : process->store();
   return store == nullptr ? nullptr : store->find(shard);
 }
 
-std::string Pieces::unsettled(bool at_rest) {
-  for (const auto& [database, copies] : copies_) {
+std::string ShardInspector::unsettled(bool at_rest) {
+  for (const auto& [database, replicas] : replicas_) {
     const std::optional<model::KeyspaceId> id = keyspace(database);
     const std::string gap = id.has_value() ? watch_.gap_in(*id) : "as a whole";
     if (!gap.empty()) {
@@ -110,26 +111,26 @@ std::string Pieces::unsettled(bool at_rest) {
     }
     for (const auto& [shard, bounds] : watch_.held()) {
       const std::string open =
-          bounds.keyspace == *id ? unsettled(shard, copies, at_rest) : std::string();
+          bounds.keyspace == *id ? unsettled(shard, replicas, at_rest) : std::string();
       if (!open.empty()) {
         return "shard " + std::to_string(shard.value()) + " " + interval_text(bounds) + " " + open +
-               picture_of(shard);
+               cluster_info_of(shard);
       }
     }
   }
   return {};
 }
 
-std::string Pieces::unsettled(model::ShardId shard, std::uint32_t copies, bool at_rest) {
+std::string ShardInspector::unsettled(model::ShardId shard, std::uint32_t replicas, bool at_rest) {
   const std::string leading = leader(shard);
   if (leading.empty()) {
     return "has no leader";
   }
   replica::Replica& leader = *replica(leading, shard);
   const model::Configuration& members = leader.protocol().configuration();
-  if (members.is_joint() || !members.learners.empty() || members.voters.size() != copies) {
+  if (members.is_joint() || !members.learners.empty() || members.voters.size() != replicas) {
     return "has " + std::to_string(members.voters.size()) + " voters and " +
-           std::to_string(members.learners.size()) + " learners, not " + std::to_string(copies) +
+           std::to_string(members.learners.size()) + " learners, not " + std::to_string(replicas) +
            " voters";
   }
   const std::uint64_t hash = at_rest ? leader.state_machine().state_hash() : 0;
@@ -155,48 +156,48 @@ std::string Pieces::unsettled(model::ShardId shard, std::uint32_t copies, bool a
   return {};
 }
 
-kv::Unfinished Pieces::unfinished(const std::string& node, model::ShardId shard) {
+kv::UnresolvedTxns ShardInspector::unfinished(const std::string& node, model::ShardId shard) {
   constexpr std::size_t kListedMax = 100;
   const auto end_of_time =
       base::WallTime::from_milliseconds(std::numeric_limits<std::int64_t>::max());
   replica::Replica* copy = replica(node, shard);
-  return copy == nullptr ? kv::Unfinished()
+  return copy == nullptr ? kv::UnresolvedTxns()
                          : copy->state_machine().unfinished(end_of_time, kListedMax);
 }
 
-std::string Pieces::left_by_transactions() {
+std::string ShardInspector::transaction_leftovers() {
   for (const std::string& name : world_.names()) {
     node::Node* node = world_.machine(name).node();
     if (node == nullptr || node->store() == nullptr) {
       continue;
     }
     for (const model::ShardId shard : node->store()->shards()) {
-      if (shard != model::kHomeShard && !watch_.held().contains(shard)) {
+      if (shard != model::kMetaShard && !watch_.held().contains(shard)) {
         continue;  // its neighbour has taken all of it, and the copy is only not deleted yet
       }
-      const kv::Unfinished left = unfinished(name, shard);
-      if (left.is_anything_left && !has_only_far_aborts(left, world_.now())) {
+      const kv::UnresolvedTxns left = unfinished(name, shard);
+      if (left.has_unresolved && !has_only_far_aborts(left, world_.now())) {
         return fmt::format(
             "shard {} on {} has {} that claim keys, {} staged or sealed, and records of {} commits "
             "and {} aborts{}",
-            shard.value(), name, left.lapsed.size(), left.staged.size(), left.committed.size(),
-            left.aborted.size(), picture_of(shard));
+            shard.value(), name, left.expired_locks.size(), left.prepared.size(),
+            left.committed.size(), left.aborted.size(), cluster_info_of(shard));
       }
     }
   }
   return {};
 }
 
-std::string Pieces::picture() {
+std::string ShardInspector::cluster_info() {
   std::string text;
   for (const auto& [shard, bounds] : watch_.held()) {
-    text +=
-        fmt::format("\n  shard {} {}{}", shard.value(), interval_text(bounds), picture_of(shard));
+    text += fmt::format("\n  shard {} {}{}", shard.value(), interval_text(bounds),
+                        cluster_info_of(shard));
   }
   return text;
 }
 
-std::string Pieces::picture_of(model::ShardId shard) {
+std::string ShardInspector::cluster_info_of(model::ShardId shard) {
   std::string text;
   for (const std::string& name : world_.names()) {
     replica::Replica* copy = replica(name, shard);
@@ -208,7 +209,7 @@ std::string Pieces::picture_of(model::ShardId shard) {
             std::to_string(status.term.value()) + ", applied " +
             std::to_string(copy->applied().value()) + " of " +
             std::to_string(status.last_index.value()) + ", log from " +
-            std::to_string(status.first_index.value()) + (copy->asleep() ? ", asleep" : "") +
+            std::to_string(status.first_index.value()) + (copy->quiesced() ? ", asleep" : "") +
             (copy->state_machine().freeze().has_value() ? ", frozen" : "") + ", voters";
     for (const model::Member& voter : copy->protocol().configuration().voters) {
       text += " " + std::to_string(voter.id.value());
@@ -223,7 +224,7 @@ std::string Pieces::picture_of(model::ShardId shard) {
   return text;
 }
 
-std::optional<model::KeyspaceId> Pieces::keyspace(std::uint32_t database) {
+std::optional<model::KeyspaceId> ShardInspector::keyspace(std::uint32_t database) {
   for (const std::string& name : world_.names()) {
     node::Node* node = world_.machine(name).node();
     if (node == nullptr || node->router() == nullptr) {
@@ -236,7 +237,7 @@ std::optional<model::KeyspaceId> Pieces::keyspace(std::uint32_t database) {
   return std::nullopt;
 }
 
-model::ShardId Pieces::shard_at(std::uint32_t database, const std::string& at) {
+model::ShardId ShardInspector::shard_at(std::uint32_t database, const std::string& at) {
   const std::optional<model::KeyspaceId> id = keyspace(database);
   std::uint32_t slot = 0;
   std::from_chars(at.data(), at.data() + at.size(), slot);
@@ -249,7 +250,7 @@ model::ShardId Pieces::shard_at(std::uint32_t database, const std::string& at) {
   return {};
 }
 
-std::vector<model::ShardId> Pieces::shards_of(std::uint32_t database) {
+std::vector<model::ShardId> ShardInspector::shards_of(std::uint32_t database) {
   const std::optional<model::KeyspaceId> id = keyspace(database);
   std::vector<model::ShardId> shards;
   for (const auto& [shard, bounds] : watch_.held()) {
@@ -260,12 +261,12 @@ std::vector<model::ShardId> Pieces::shards_of(std::uint32_t database) {
   return shards;
 }
 
-model::Partition Pieces::partition_of(std::uint32_t database) {
+model::Partition ShardInspector::partition_of(std::uint32_t database) {
   const std::vector<model::ShardId> shards = shards_of(database);
   return shards.empty() ? model::Partition::range : watch_.held().at(shards.front()).partition;
 }
 
-bool Pieces::is_moving(std::uint32_t database) {
+bool ShardInspector::is_moving(std::uint32_t database) {
   return std::ranges::any_of(shards_of(database), [this](model::ShardId shard) {
     const std::string leading = leader(shard);
     if (leading.empty()) {
@@ -276,7 +277,7 @@ bool Pieces::is_moving(std::uint32_t database) {
   });
 }
 
-std::string Pieces::leader(model::ShardId shard) {
+std::string ShardInspector::leader(model::ShardId shard) {
   std::string best;
   model::Term highest;
   for (const std::string& name : world_.names()) {
@@ -289,18 +290,18 @@ std::string Pieces::leader(model::ShardId shard) {
   return best;
 }
 
-std::string Pieces::appointed(std::uint32_t database, std::size_t place) {
+std::string ShardInspector::configured_replica(std::uint32_t database, std::size_t place) {
   const std::vector<model::ShardId> shards = shards_of(database);
-  const model::Appointment* newest = nullptr;
+  const model::PrimaryConfig* newest = nullptr;
   for (const std::string& name : world_.names()) {
     node::Node* node = world_.machine(name).node();
     const model::ShardRecord* record =
         node == nullptr || node->router() == nullptr || shards.empty()
             ? nullptr
             : node->router()->map().shard(shards.front());
-    if (record != nullptr && record->appointment &&
-        (newest == nullptr || record->appointment->serial > newest->serial)) {
-      newest = record->appointment.get();
+    if (record != nullptr && record->primary_config &&
+        (newest == nullptr || record->primary_config->serial > newest->serial)) {
+      newest = record->primary_config.get();
     }
   }
   if (newest == nullptr || place > newest->backups.size()) {

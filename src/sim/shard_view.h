@@ -26,9 +26,9 @@ namespace ostraka::sim {
 class Machine;
 class World;
 
-class Pieces {
+class ShardInspector {
  public:
-  explicit Pieces(World& world) : world_(world) {}
+  explicit ShardInspector(World& world) : world_(world) {}
 
   // After an event in which something happened in this one. The first violation, or nothing.
   [[nodiscard]] std::optional<std::string> look(const Observer::Piece& moved,
@@ -38,11 +38,11 @@ class Pieces {
   [[nodiscard]] std::string unsettled(bool at_rest);
 
   // Of each shard every copy, on a line of its own.
-  [[nodiscard]] std::string picture();
+  [[nodiscard]] std::string cluster_info();
   // All that transactions have in this copy, overdue or not; nothing when there is no such copy.
-  [[nodiscard]] kv::Unfinished unfinished(const std::string& node, model::ShardId shard);
+  [[nodiscard]] kv::UnresolvedTxns unfinished(const std::string& node, model::ShardId shard);
   // What they have left in some replica, of the home shard too; empty: nothing.
-  [[nodiscard]] std::string left_by_transactions();
+  [[nodiscard]] std::string transaction_leftovers();
 
   // By the number that clients select; none while no node knows it.
   [[nodiscard]] std::optional<model::KeyspaceId> keyspace(std::uint32_t database);
@@ -57,35 +57,35 @@ class Pieces {
   [[nodiscard]] std::string leader(model::ShardId shard);
   // Of the database's first shard, by the newest appointment that any node knows: the primary for
   // place 0, then the backups in their order. Empty when there is none.
-  [[nodiscard]] std::string appointed(std::uint32_t database, std::size_t place);
+  [[nodiscard]] std::string configured_replica(std::uint32_t database, std::size_t place);
 
   // How many copies its shards are to have.
-  void expect(std::uint32_t database, std::uint32_t copies) { copies_[database] = copies; }
+  void expect(std::uint32_t database, std::uint32_t replicas) { replicas_[database] = replicas; }
   // An operator changes replication factors and members: the number of voters is no invariant, and
   // expect() has to be told again when the changes are over.
   void allow_voter_changes() {
     are_voters_fixed_ = false;
-    copies_.clear();
+    replicas_.clear();
   }
-  [[nodiscard]] bool any() const { return !copies_.empty(); }
-  [[nodiscard]] const ShardWatch& watch() const { return watch_; }
+  [[nodiscard]] bool any() const { return !replicas_.empty(); }
+  [[nodiscard]] const ShardOwnershipChecker& watch() const { return watch_; }
 
  private:
   [[nodiscard]] replica::Replica* replica(const std::string& node, model::ShardId shard);
   [[nodiscard]] static replica::Replica* replica(Machine& machine, model::ShardId shard);
   // As it is now; nothing when it does not run or holds no keys yet.
-  [[nodiscard]] std::optional<ShardWatch::Copy> copy_at(const Observer::Piece& piece,
-                                                        const Observer::Clocks& clocks);
-  [[nodiscard]] std::string unsettled(model::ShardId shard, std::uint32_t copies, bool at_rest);
-  void mark_appointed(const Observer::Piece& moved, const Observer::Clocks& clocks);
+  [[nodiscard]] std::optional<ShardOwnershipChecker::Copy> replica_at(
+      const Observer::Piece& piece, const Observer::Clocks& clocks);
+  [[nodiscard]] std::string unsettled(model::ShardId shard, std::uint32_t replicas, bool at_rest);
+  void mark_primary_backup(const Observer::Piece& moved, const Observer::Clocks& clocks);
   // Each copy on a line of its own.
-  [[nodiscard]] std::string picture_of(model::ShardId shard);
-  [[nodiscard]] std::size_t copies_of(model::KeyspaceId keyspace, std::size_t otherwise);
+  [[nodiscard]] std::string cluster_info_of(model::ShardId shard);
+  [[nodiscard]] std::size_t replicas_of(model::KeyspaceId keyspace, std::size_t otherwise);
 
   World& world_;
-  ShardWatch watch_;
+  ShardOwnershipChecker watch_;
   bool are_voters_fixed_ = true;
-  std::map<std::uint32_t, std::uint32_t> copies_;  // by database
+  std::map<std::uint32_t, std::uint32_t> replicas_;  // by database
   std::map<std::uint32_t, std::optional<model::KeyspaceId>> keyspaces_;
 };
 

@@ -80,7 +80,7 @@ World::World(WorldOptions options)
   }
 }
 
-Operator& World::operator_desk() {
+Operator& World::admin_operator() {
   if (operator_ == nullptr) {
     operator_ = std::make_unique<Operator>(*this, prng_.next());
   }
@@ -111,20 +111,21 @@ void World::create_keyspaces(const std::vector<KeyspaceSpec>& specs) {
   std::size_t there = 0;
   for (const KeyspaceSpec& spec : specs) {
     const auto replicas = spec.parameters.find("replicas");
-    const std::uint32_t copies = replicas == spec.parameters.end()
-                                     ? 3
-                                     : static_cast<std::uint32_t>(replicas->second[0] - '0');
+    const std::uint32_t replication_factor =
+        replicas == spec.parameters.end() ? 3
+                                          : static_cast<std::uint32_t>(replicas->second[0] - '0');
     if (spec.partition != "ring") {
-      pieces_.expect(spec.database, std::min(copies, options_.nodes + options_.spares));
+      shard_inspector_.expect(spec.database,
+                              std::min(replication_factor, options_.nodes + options_.spares));
     }
-    operator_desk().insist("keyspace/create", definition_of(spec),
-                           [this, &there, name = spec.name](const Operator::Answer& answer) {
-                             ++there;
-                             // The answer to the first try may have been lost.
-                             if (answer.status != 200 && answer.status != 409) {
-                               fail("keyspace " + name + " is refused: " + answer.body);
-                             }
-                           });
+    admin_operator().insist("keyspace/create", definition_of(spec),
+                            [this, &there, name = spec.name](const Operator::Answer& answer) {
+                              ++there;
+                              // The answer to the first try may have been lost.
+                              if (answer.status != 200 && answer.status != 409) {
+                                fail("keyspace " + name + " is refused: " + answer.body);
+                              }
+                            });
   }
   while (!violation_ && there < specs.size()) {
     run_for(Duration::milliseconds(10));
@@ -186,7 +187,7 @@ void World::record(Recording& recording) {
   observer_.record(recording);
 }
 
-void World::tell_fault(const std::string& name, const std::string& text) {
+void World::report_fault(const std::string& name, const std::string& text) {
   if (recording_ != nullptr) {
     recording_->fault(id_of_name(names_, name), text);
   }
@@ -303,7 +304,7 @@ void World::after_events(const std::string& name, std::uint64_t events,
   countdowns_.push_back({.machine = name, .events = events, .then = std::move(then)});
 }
 
-void World::end_doomed() {
+void World::kill_doomed() {
   std::erase_if(doomed_, [this](const std::string& name) {
     const bool dead = machine(name).disk().is_dead();
     if (dead) {
@@ -339,13 +340,13 @@ std::vector<std::string> World::present() const {
   return names;
 }
 
-void World::bring_in(const std::string& name, const std::string& member) {
+void World::add_machine(const std::string& name, const std::string& member) {
   absent_.erase(name);
   joins_through_[name] = member;
   start(name);
 }
 
-void World::take_out(const std::string& name) {
+void World::remove_machine(const std::string& name) {
   crash(name, CrashKind::power);
   absent_.insert(name);
 }
@@ -462,10 +463,10 @@ void World::on_fatal(const std::string& who, const base::Error& reason) {
 void World::ask_for_hashes() {
   constexpr Duration kLook = Duration::milliseconds(50);
   if (const std::string leading = leader(); !leading.empty()) {
-    ask_for_hash(model::kHomeShard, leading);
+    ask_for_hash(model::kMetaShard, leading);
   }
-  for (const auto& [shard, bounds] : pieces_.watch().held()) {
-    if (const std::string leading = pieces_.leader(shard); !leading.empty()) {
+  for (const auto& [shard, bounds] : shard_inspector_.watch().held()) {
+    if (const std::string leading = shard_inspector_.leader(shard); !leading.empty()) {
       ask_for_hash(shard, leading);
     }
   }
@@ -475,9 +476,10 @@ void World::ask_for_hashes() {
 void World::ask_for_hash(model::ShardId shard, const std::string& leading) {
   replica::Replica* replica = machine(leading).node()->store()->find(shard);
   const std::uint64_t applied = replica->applied().value();
-  std::uint64_t& asked_at = asked_at_[shard];
-  if (applied >= asked_at + options_.compare_every && replica->request_state_hash().has_value()) {
-    asked_at = applied;
+  std::uint64_t& requested_at = requested_at_[shard];
+  if (applied >= requested_at + options_.compare_every &&
+      replica->request_state_hash().has_value()) {
+    requested_at = applied;
   }
 }
 
@@ -488,21 +490,21 @@ void World::compare_hash(const std::string& who, model::ShardId shard, model::Lo
     mark("states_compared");
     if (first->second != hash) {
       fail("I-R5: the state of " + who + " at entry " + std::to_string(index.value()) +
-           (shard == model::kHomeShard ? "" : " of shard " + std::to_string(shard.value())) +
+           (shard == model::kMetaShard ? "" : " of shard " + std::to_string(shard.value())) +
            " is not that of another node");
     }
   }
 }
 
 void World::after_step() {
-  end_doomed();
+  kill_doomed();
   if (violation_ || !observer_.take_moved()) {
     return;
   }
   const Observer::Clocks clocks = [this](model::NodeId id) { return machine(id).local_now(); };
   std::optional<std::string> broken = observer_.check(clocks);
-  for (const Observer::Piece& piece : observer_.take_pieces_moved()) {
-    broken = broken ? broken : pieces_.look(piece, clocks);
+  for (const Observer::Piece& piece : observer_.take_shards_changed()) {
+    broken = broken ? broken : shard_inspector_.look(piece, clocks);
   }
   if (broken) {
     fail("invariant: " + *broken);
@@ -555,10 +557,11 @@ void World::check_quiet_end() {
     index = replica->applied();
     hash = mine;
   }
-  if (const std::string unsettled = pieces_.unsettled(/*at_rest=*/true); !unsettled.empty()) {
+  if (const std::string unsettled = shard_inspector_.unsettled(/*at_rest=*/true);
+      !unsettled.empty()) {
     fail("at the quiet end " + unsettled);
   }
-  if (const std::string left = pieces_.left_by_transactions(); !left.empty()) {
+  if (const std::string left = shard_inspector_.transaction_leftovers(); !left.empty()) {
     fail("I-X7: at the quiet end " + left);
   }
 }

@@ -41,7 +41,7 @@ struct WorldOptions {
   const protocol::EngineProbe* engine = nullptr;  // null = Raft
   std::uint32_t nodes = 3;
   std::uint32_t spares = 0;             // nodes behind those, which join as learners
-  std::uint32_t joiners = 0;            // nodes behind the spares, absent until bring_in()
+  std::uint32_t joiners = 0;            // nodes behind the spares, absent until add_machine()
   std::uint32_t max_message_bytes = 0;  // of the protocol; 0 = the product's
   std::uint64_t max_epoch_entries = 0;  // the same
   std::uint64_t seed = 1;
@@ -117,9 +117,9 @@ class World {
   [[nodiscard]] bool is_absent(const std::string& name) const { return absent_.contains(name); }
   [[nodiscard]] std::vector<std::string> present() const;
   // Starts an absent machine, which joins through `member`.
-  void bring_in(const std::string& name, const std::string& member);
+  void add_machine(const std::string& name, const std::string& member);
   // Cuts its power, and makes it absent.
-  void take_out(const std::string& name);
+  void remove_machine(const std::string& name);
   void pause(const std::string& name, base::Duration span);
   // Cuts or heals every link between the two sets.
   void cut(const std::vector<std::string>& a, const std::vector<std::string>& b);
@@ -127,14 +127,14 @@ class World {
   // From its next start on it runs the first release, or today's program again.
   void choose_program(const std::string& name, bool first_release);
   // A fault of the machine that no other event shows, for the record.
-  void tell_fault(const std::string& name, const std::string& text);
+  void report_fault(const std::string& name, const std::string& text);
   // As start_all(), but spares enter one after the other, so that n5 is node 5 to the cluster, too.
   void start_in_order();
   // Makes these keyspaces, and waits until they can be used.
   void create_keyspaces(const std::vector<KeyspaceSpec>& specs);
   // Who asks nodes for splits and the like.
-  [[nodiscard]] Operator& operator_desk();
-  [[nodiscard]] Pieces& pieces() { return pieces_; }
+  [[nodiscard]] Operator& admin_operator();
+  [[nodiscard]] ShardInspector& shard_inspector() { return shard_inspector_; }
   // The running node that leads in the highest term; empty when there is none.
   [[nodiscard]] std::string leader();
   // Ends every fault: heals, restores clocks' rates and disks, upgrades who is of the first
@@ -171,7 +171,7 @@ class World {
   [[nodiscard]] base::PlantedBug bug_of(const std::string& name) const;
   void start_later(const std::string& name);
   [[nodiscard]] std::string owner_name(sim_ports::OwnerId owner);
-  void end_doomed();
+  void kill_doomed();
   void on_fatal(const std::string& machine, const base::Error& reason);
   void ask_for_hashes();
   void ask_for_hash(model::ShardId shard, const std::string& leading);
@@ -184,8 +184,8 @@ class World {
   sim_ports::SimFabric fabric_;
   const protocol::EngineProbe& engine_;
   Observer observer_;
-  Pieces pieces_{*this};
-  OrderWatch orders_{*this};
+  ShardInspector shard_inspector_{*this};
+  StaleCommandChecker orders_{*this};
   std::vector<std::string> names_;
   std::map<std::string, std::unique_ptr<Machine>> machines_;
   std::vector<Machine*> by_id_;  // in the order of names_
@@ -203,7 +203,7 @@ class World {
   std::map<std::string, std::string> refusals_;
   std::map<std::string, std::uint64_t> marks_;
   std::map<std::string, std::uint32_t> workloads_;
-  std::map<model::ShardId, std::uint64_t> asked_at_;  // entries when hashes were asked for last
+  std::map<model::ShardId, std::uint64_t> requested_at_;  // entries when hashes were asked for last
   // Of the state there, as told first.
   std::map<std::pair<model::ShardId, model::LogIndex>, std::uint64_t> hashes_;
   std::optional<std::string> violation_;

@@ -326,8 +326,8 @@ class SimFile final : public port::File {
     return {};
   }
 
-  Status preallocate_at_pace(std::uint64_t bytes, base::Pace& pace) override {
-    disk_.paced_bytes_ += pace.hurries() ? 0 : bytes;
+  Status preallocate_rate_limited(std::uint64_t bytes, base::RateLimit& pace) override {
+    disk_.paced_bytes_ += pace.is_unlimited() ? 0 : bytes;
     return preallocate(bytes);
   }
 

@@ -174,35 +174,35 @@ SimFabric::SimFabric(SimScheduler& scheduler, std::uint64_t seed, SimNetworkOpti
 
 SimFabric::~SimFabric() = default;
 
-void SimFabric::cut_one_way(const std::string& from, const std::string& to) {
-  cuts_.emplace(from, to);
+void SimFabric::partition_one_way(const std::string& from, const std::string& to) {
+  partitions_.emplace(from, to);
 }
 
 void SimFabric::cut(const std::string& a, const std::string& b) {
-  cut_one_way(a, b);
-  cut_one_way(b, a);
+  partition_one_way(a, b);
+  partition_one_way(b, a);
 }
 
 void SimFabric::heal_one_way(const std::string& from, const std::string& to) {
-  cuts_.erase(Link(from, to));
+  partitions_.erase(Link(from, to));
   pump_all();
 }
 
 void SimFabric::heal(const std::string& a, const std::string& b) {
-  cuts_.erase(Link(a, b));
-  cuts_.erase(Link(b, a));
+  partitions_.erase(Link(a, b));
+  partitions_.erase(Link(b, a));
   pump_all();
 }
 
 void SimFabric::heal_all() {
-  cuts_.clear();
+  partitions_.clear();
   rejects_.clear();
   slow_.clear();
   pump_all();
 }
 
-bool SimFabric::is_cut(const std::string& from, const std::string& to) const {
-  return cuts_.contains(Link(from, to));
+bool SimFabric::is_partitioned(const std::string& from, const std::string& to) const {
+  return partitions_.contains(Link(from, to));
 }
 
 void SimFabric::slow(const std::string& from, const std::string& to, base::Duration extra) {
@@ -256,7 +256,7 @@ base::Duration SimFabric::draw_delay(const std::string& from, const std::string&
 void SimFabric::pump(const std::shared_ptr<Connection>& connection, int side) {
   Connection::Side& from = connection->sides[side];
   Connection::Side& to = connection->sides[1 - side];
-  if (is_cut(from.host, to.host)) {
+  if (is_partitioned(from.host, to.host)) {
     return;
   }
   while (!from.unsent.empty()) {
@@ -265,7 +265,7 @@ void SimFabric::pump(const std::shared_ptr<Connection>& connection, int side) {
       return;
     }
     std::size_t count = std::min(from.unsent.size(), options_.window_bytes - outstanding);
-    count = std::min(count, options_.piece_bytes_max);
+    count = std::min(count, options_.chunk_bytes_max);
     if (count > 1 && prng_.chance(1, 8)) {
       count = 1 + prng_.below(count);  // a partial frame
     }
@@ -335,7 +335,7 @@ void SimFabric::close_side(const std::shared_ptr<Connection>& connection, int to
     if (target.network == nullptr || target.peer_closed) {
       return;
     }
-    if (is_cut(connection->sides[1 - to_side].host, target.host)) {
+    if (is_partitioned(connection->sides[1 - to_side].host, target.host)) {
       // Nobody hears of it before the partition heals; look again later.
       scheduler_.schedule(
           scheduler_.now() + base::Duration::milliseconds(20), OwnerId{},
@@ -371,7 +371,7 @@ void SimFabric::pump_all() {
 void SimFabric::connect(SimNetwork& from, const std::string& address, base::Instant deadline,
                         port::Network::OnConnect on_connect) {
   const std::string host = address.substr(0, address.rfind(':'));
-  if (is_cut(from.host_, host) || is_cut(host, from.host_)) {
+  if (is_partitioned(from.host_, host) || is_partitioned(host, from.host_)) {
     // Silence: the caller hears at its deadline.
     from.executor_.run_at(
         from.executor_.to_true(deadline),

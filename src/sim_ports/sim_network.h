@@ -34,7 +34,7 @@ struct SimNetworkOptions {
   base::Duration late_max = base::Duration::milliseconds(200);
   // One delivery in so many has a flipped bit. 0 = never.
   std::uint32_t corrupt_one_in = 0;
-  std::size_t piece_bytes_max = 16U << 10;  // a delivery is cut into pieces of up to this size
+  std::size_t chunk_bytes_max = 16U << 10;  // a delivery is cut into pieces of up to this size
   std::size_t window_bytes = 256U << 10;    // sent and not consumed, per direction
   std::uint64_t bytes_per_ms = 0;           // of each connection and direction; 0 = no limit
 };
@@ -51,12 +51,12 @@ class SimFabric {
   SimFabric& operator=(const SimFabric&) = delete;
 
   // Nothing passes from a to b until healed: connections stall, new ones are not made.
-  void cut_one_way(const std::string& from, const std::string& to);
+  void partition_one_way(const std::string& from, const std::string& to);
   void cut(const std::string& a, const std::string& b);
   void heal_one_way(const std::string& from, const std::string& to);
   void heal(const std::string& a, const std::string& b);
   void heal_all();
-  [[nodiscard]] bool is_cut(const std::string& from, const std::string& to) const;
+  [[nodiscard]] bool is_partitioned(const std::string& from, const std::string& to) const;
   // Resets every connection between the two hosts.
   void reset_connections(const std::string& a, const std::string& b);
   // A firewall answers `from` for `to`: what stands is reset, new connections are refused until
@@ -94,7 +94,7 @@ class SimFabric {
   base::Prng prng_;
   SimNetworkOptions options_;
   std::map<std::string, ListenerEntry> listeners_;
-  std::set<Link> cuts_;
+  std::set<Link> partitions_;
   std::set<Link> rejects_;
   std::map<Link, base::Duration> slow_;
   std::map<Link, base::Duration> latencies_;

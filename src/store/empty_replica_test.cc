@@ -16,7 +16,8 @@ class Newcomer : public ::testing::TestWithParam<const char*> {
     const model::NodeId self(1);
     const model::NodeId candidate(2);
     Store& store = *cluster.machine(self).process->store;
-    EXPECT_TRUE(store.open_piece(kSecondShard, nullptr, {}, {.learns_bounds = true}).has_value());
+    EXPECT_TRUE(
+        store.open_keyspace_shard(kSecondShard, nullptr, {}, {.learns_bounds = true}).has_value());
     cluster.run(base::Duration::seconds(1));
     const std::uint64_t before = cluster.sent(kSecondShard);
 
@@ -37,7 +38,7 @@ class Newcomer : public ::testing::TestWithParam<const char*> {
 };
 
 // Who has missed a split is a voter of the new shard, and has nothing of it.
-TEST_P(Newcomer, VotesWhenItIsTheFirstCopyOfItsNode) {
+TEST_P(Newcomer, VotesWhenItIsTheFirstReplicaOfItsNode) {
   Cluster cluster({.store = {}, .protocol_engine = GetParam()});
   EXPECT_TRUE(answers_a_candidate(cluster));
 }
@@ -48,9 +49,10 @@ TEST_P(Newcomer, DoesNotVoteWhenItIsTheSecond) {
   Cluster cluster({.store = {}, .protocol_engine = GetParam()});
   const model::NodeId self(1);
   Store& store = *cluster.machine(self).process->store;
-  ASSERT_TRUE(store.open_piece(kSecondShard, nullptr, {}, {.learns_bounds = true}).has_value());
-  store.set_deaf(std::vector{kSecondShard});
-  store.delete_piece(kSecondShard);
+  ASSERT_TRUE(
+      store.open_keyspace_shard(kSecondShard, nullptr, {}, {.learns_bounds = true}).has_value());
+  store.set_suspended(std::vector{kSecondShard});
+  store.delete_keyspace_shard(kSecondShard);
   ASSERT_TRUE(cluster.run_until([&store] { return !store.is_deleting(); }));
   cluster.crash_power(self);
   cluster.restart(self);
@@ -63,13 +65,14 @@ TEST_P(Newcomer, IgnoresAHeartbeatThatWasMeantForItsPredecessor) {
   Cluster cluster({.store = {}, .protocol_engine = GetParam()});
   Store& store = *cluster.machine(model::NodeId(1)).process->store;
   const auto open = [&store] {
-    return store.open_piece(kSecondShard, nullptr, {}, {.learns_bounds = true}).has_value();
+    return store.open_keyspace_shard(kSecondShard, nullptr, {}, {.learns_bounds = true})
+        .has_value();
   };
   ASSERT_TRUE(open());
-  store.set_deaf(std::vector{kSecondShard});
-  store.delete_piece(kSecondShard);
+  store.set_suspended(std::vector{kSecondShard});
+  store.delete_keyspace_shard(kSecondShard);
   ASSERT_TRUE(cluster.run_until([&store] { return !store.is_deleting(); }));
-  store.set_deaf(std::vector<model::ShardId>());
+  store.set_suspended(std::vector<model::ShardId>());
   ASSERT_TRUE(open());
 
   peer::ReceivedMessage late{.shard = kSecondShard, .message = {}, .payloads = {}};
@@ -93,8 +96,9 @@ TEST_P(Newcomer, GetsASnapshotOfAShardThatIsFrozen) {
   const auto open = [&](std::uint32_t node, bool founds) {
     return cluster.machine(model::NodeId(node))
         .process->store
-        ->open_piece(kSecondShard, founds ? cluster.initial() : nullptr,
-                     founds ? std::optional(bounds) : std::nullopt, {.learns_bounds = true})
+        ->open_keyspace_shard(kSecondShard, founds ? cluster.initial() : nullptr,
+                              founds ? std::optional(bounds) : std::nullopt,
+                              {.learns_bounds = true})
         .has_value();
   };
   const auto is_frozen = [&](model::NodeId node) {

@@ -59,7 +59,7 @@ port::LogEntry entry_of(std::uint64_t index, const codec::ShardSplit& split) {
   return entry_of(index, codec::EntryType::split_shard, body);
 }
 
-TEST(Founding, NobodyGetsTheFirstEntriesOfAPieceFromItsLog) {
+TEST(Bootstrap, NobodyGetsTheFirstEntriesOfAKeyspaceShardFromItsLog) {
   const model::ShardBounds bounds{.keyspace = model::kPartitionedFirst, .lower = {}, .upper = "m"};
   auto initial = std::make_shared<model::Configuration>();
   initial->voters = {{.id = model::NodeId(1), .incarnation = {}, .name = {}, .peer_address = {}}};
@@ -68,19 +68,19 @@ TEST(Founding, NobodyGetsTheFirstEntriesOfAPieceFromItsLog) {
   auto begun = recover({}, {}, initial, false, bounds);
   ASSERT_TRUE(begun.has_value() && begun->first_write.has_value());
   const port::RecoveredLog log = log_of(*begun->first_write);
-  ASSERT_TRUE(begin_founded(first.state, *begun).has_value());
+  ASSERT_TRUE(bootstrap_shard(first.state, *begun).has_value());
 
   World again;  // after a crash
   ASSERT_TRUE(again.state.load().has_value());
   auto found = recover({}, log, nullptr);
   ASSERT_TRUE(found.has_value());
-  ASSERT_TRUE(begin_founded(again.state, *found).has_value());
+  ASSERT_TRUE(bootstrap_shard(again.state, *found).has_value());
 
   for (const auto& [world, recovery] : {std::pair(&first, &*begun), std::pair(&again, &*found)}) {
     EXPECT_EQ(world->state.bounds(), bounds);
-    EXPECT_EQ(world->state.applied(), kFoundedAt);
-    EXPECT_EQ(recovery->recovered.applied, kFoundedAt);
-    EXPECT_EQ(recovery->recovered.snapshot.index, kFoundedAt);
+    EXPECT_EQ(world->state.applied(), kBootstrapIndex);
+    EXPECT_EQ(recovery->recovered.applied, kBootstrapIndex);
+    EXPECT_EQ(recovery->recovered.snapshot.index, kBootstrapIndex);
     EXPECT_EQ(recovery->recovered.snapshot.configuration->voters, initial->voters);
     EXPECT_TRUE(recovery->recovered.entries.empty());
     EXPECT_TRUE(recovery->unapplied.empty());
@@ -88,7 +88,7 @@ TEST(Founding, NobodyGetsTheFirstEntriesOfAPieceFromItsLog) {
 }
 
 // Its leader may have a snapshot only, which begins behind the split.
-TEST(Founding, WhatWasSplitOffBeginsAgainWithoutTheLeader) {
+TEST(Bootstrap, WhatWasSplitOffBeginsAgainWithoutTheLeader) {
   auto initial = std::make_shared<model::Configuration>();
   initial->voters = {{.id = model::NodeId(1), .incarnation = {}, .name = {}, .peer_address = {}}};
   const auto begun =
@@ -103,7 +103,7 @@ TEST(Founding, WhatWasSplitOffBeginsAgainWithoutTheLeader) {
     World world;
     ASSERT_TRUE(world.state.load().has_value());
     auto found = recover({}, log, nullptr);
-    ASSERT_TRUE(begin_founded(world.state, *found).has_value());
+    ASSERT_TRUE(bootstrap_shard(world.state, *found).has_value());
     const auto children =
         apply_splits(world.state, *found, [has_log](model::ShardId) { return has_log; });
     ASSERT_TRUE(children.has_value());
@@ -116,7 +116,7 @@ TEST(Founding, WhatWasSplitOffBeginsAgainWithoutTheLeader) {
 
 // A merge that came to nothing holds nobody up. One that is to be done again has to wait for the
 // other shard, which is opened later.
-TEST(Founding, WhatWasSplitOffBeginsAgainBehindAMergeThatIsOver) {
+TEST(Bootstrap, WhatWasSplitOffBeginsAgainBehindAMergeThatIsOver) {
   auto initial = std::make_shared<model::Configuration>();
   initial->voters = {{.id = model::NodeId(1), .incarnation = {}, .name = {}, .peer_address = {}}};
   const model::ShardBounds bounds{
@@ -144,7 +144,7 @@ TEST(Founding, WhatWasSplitOffBeginsAgainBehindAMergeThatIsOver) {
     World world;
     ASSERT_TRUE(world.state.load().has_value());
     auto found = recover({}, log, nullptr);
-    ASSERT_TRUE(begin_founded(world.state, *found).has_value());
+    ASSERT_TRUE(bootstrap_shard(world.state, *found).has_value());
     const auto children = apply_splits(world.state, *found, [](model::ShardId) { return true; });
     ASSERT_TRUE(children.has_value()) << children.error().to_string();
     EXPECT_EQ(children->size(), is_due ? 0U : 1U);
@@ -154,12 +154,12 @@ TEST(Founding, WhatWasSplitOffBeginsAgainBehindAMergeThatIsOver) {
   }
 }
 
-TEST(Founding, ANewcomerBeginsWithNothing) {
+TEST(Bootstrap, ANewcomerBeginsWithNothing) {
   World world;
   ASSERT_TRUE(world.state.load().has_value());
   auto begun = recover({}, {}, nullptr);
   ASSERT_TRUE(begun.has_value());
-  ASSERT_TRUE(begin_founded(world.state, *begun).has_value());
+  ASSERT_TRUE(bootstrap_shard(world.state, *begun).has_value());
   EXPECT_TRUE(begun->recovered.snapshot.index.is_none());
   EXPECT_TRUE(world.state.applied().is_none());
 }

@@ -1,7 +1,7 @@
 // What a node with many shards does for all of them: no turn, and no bound, grows with their
 // number.
-#include "store/testing/cluster_world_test.h"
 #include "store/internal/shard_scan.h"
+#include "store/testing/cluster_world_test.h"
 
 #include <gtest/gtest.h>
 
@@ -23,7 +23,7 @@ void put_in_each(Cluster& cluster, std::uint32_t shards, const std::string& key,
   }
 }
 
-TEST(ShardWalk, LeavesTurnsToOthersAndVisitsEverybodyOnce) {
+TEST(ShardScan, LeavesTurnsToOthersAndVisitsEverybodyOnce) {
   sim_ports::SimScheduler scheduler;
   sim_ports::SimClock clock;
   sim_ports::SimExecutor executor(scheduler, clock, 1);
@@ -34,7 +34,7 @@ TEST(ShardWalk, LeavesTurnsToOthersAndVisitsEverybodyOnce) {
   int visited = 0;
   std::vector<int> visited_when_others_ran;
   bool ended = false;
-  ShardWalk<int> walk(
+  ShardScan<int> walk(
       executor, visits,
       [&](model::ShardId, int& count) {
         ++count;

@@ -34,9 +34,9 @@ struct Options {
 
   // What somebody else keeps in the log and in the engine: it is no piece, and is taken along when
   // a damaged engine is replaced. If it is unreadable, the repair waits until it may be dropped.
-  model::ShardId guest_log;
-  std::vector<port::FamilyRange> guest_rows;
-  std::function<bool()> may_drop_guest_rows = [] { return false; };
+  model::ShardId external_log;
+  std::vector<port::FamilyRange> external_rows;
+  std::function<bool()> may_drop_external_rows = [] { return false; };
 
   // A checkpoint is forced when the un-flushed log of a shard exceeds this many bytes, or is older
   // than this. Higher: the engine writes larger pieces, and less often the same key; a restart

@@ -1,8 +1,8 @@
 // Snapshots in pieces, and the answers, on arbitrary bytes: what is accepted,
 // encoded and decoded again, is the same.
 #include "base/assert.h"
-#include "base/testing/round_trip_test.h"
 #include "base/testing/one_of_test.h"
+#include "base/testing/round_trip_test.h"
 #include "store/snapshot/snapshot_frame.h"
 
 #include <cstddef>

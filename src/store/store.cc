@@ -25,28 +25,31 @@ base::Status Store::open_shard(model::ShardId shard,
   return impl_->open_shard(shard, initial, {}, state);
 }
 
-base::Status Store::open_piece(model::ShardId shard,
-                               const std::shared_ptr<const model::Configuration>& initial,
-                               const std::optional<model::ShardBounds>& bounds,
-                               kv::StateMachineOptions state) {
+base::Status Store::open_keyspace_shard(model::ShardId shard,
+                                        const std::shared_ptr<const model::Configuration>& initial,
+                                        const std::optional<model::ShardBounds>& bounds,
+                                        kv::StateMachineOptions state) {
   state.learns_bounds = true;
   return impl_->open_shard(shard, initial, bounds, state);
 }
 
-std::vector<model::ShardId> Store::stored_pieces() { return impl_->stored_pieces(); }
+std::vector<model::ShardId> Store::stored_keyspace_shards() {
+  return impl_->stored_keyspace_shards();
+}
 
 bool Store::has_lost_state(model::ShardId shard) { return impl_->has_lost_state(shard); }
 
-void Store::delete_piece(model::ShardId shard) { impl_->delete_piece(shard); }
+void Store::delete_keyspace_shard(model::ShardId shard) { impl_->delete_keyspace_shard(shard); }
 
-void Store::examine_copy(model::ShardId shard,
-                         std::move_only_function<void(base::Result<CopyState>)> on_examined) {
-  impl_->successions().examine(shard, std::move(on_examined));
+void Store::examine_replica(
+    model::ShardId shard,
+    std::move_only_function<void(base::Result<ReplicaProgress>)> on_examined) {
+  impl_->unsafe_recoveries().examine(shard, std::move(on_examined));
 }
 
 void Store::succeed(model::ShardId shard, model::ShardId successor, const model::Member& alone,
                     std::move_only_function<void(base::Status)> on_done) {
-  impl_->successions().begin(shard, successor, alone, std::move(on_done));
+  impl_->unsafe_recoveries().begin(shard, successor, alone, std::move(on_done));
 }
 
 base::Status Store::quarantine(model::ShardId shard, model::LogIndex checked_at,
@@ -60,9 +63,11 @@ QuarantineStatus Store::quarantine_status() const { return impl_->quarantine_sta
 
 bool Store::is_deleting() const { return impl_->is_deleting(); }
 
-void Store::set_deaf(bool deaf) { impl_->set_deaf(deaf); }
+void Store::set_suspended(bool suspended) { impl_->set_suspended(suspended); }
 
-void Store::set_deaf(std::vector<model::ShardId> sorted) { impl_->set_going(std::move(sorted)); }
+void Store::set_suspended(std::vector<model::ShardId> sorted) {
+  impl_->set_departing(std::move(sorted));
+}
 
 void Store::wake(model::ShardId shard) { impl_->wake_queue().add_wanted(shard); }
 
@@ -74,7 +79,7 @@ const std::vector<model::Member>& Store::members() const { return impl_->members
 
 replica::ClockFence& Store::fence() { return impl_->fence(); }
 
-Standing Store::introduce(const model::Member& node) { return impl_->introduce(node); }
+MemberStanding Store::introduce(const model::Member& node) { return impl_->introduce(node); }
 
 void Store::checkpoint(std::move_only_function<void(base::Status)> on_done) {
   impl_->checkpointer().flush(std::move(on_done));
@@ -88,7 +93,7 @@ void Store::checkpoint_until(base::Instant deadline,
 void Store::stop() { impl_->stop(); }
 
 void Store::on_protocol_message(peer::ReceivedMessage& received) {
-  if (impl_->is_deaf_for(received.shard)) {
+  if (impl_->is_suspended_for(received.shard)) {
     return;
   }
   if (replica::Replica* replica = impl_->find(received.shard);
@@ -114,7 +119,7 @@ void Store::on_node_heard(model::NodeId node) { impl_->silence().on_heard(node);
 
 DiskUse Store::disk_use() const { return impl_->checkpoints().disk_use(); }
 
-bool Store::lacks_room() const { return impl_->checkpoints().lacks_room(); }
+bool Store::is_out_of_space() const { return impl_->checkpoints().is_out_of_space(); }
 
 base::Budget& Store::record_budget() { return impl_->record_budget(); }
 

@@ -83,18 +83,19 @@ class StoreListener {
   virtual void on_damage(const std::optional<base::Error>&) {}
   // Entries of the log are damaged; a checkpoint is made, and the log behind it is dropped.
   virtual void on_log_damage(const base::Error&) {}
-  virtual void on_fitness(model::ShardId, const replica::Fitness&) {}
+  virtual void on_leader_health(model::ShardId, const replica::LeaderHealth&) {}
   // As replica::Host.
-  [[nodiscard]] virtual model::ClusterVersion version_due(model::ShardId /*shard*/) const {
+  [[nodiscard]] virtual model::ClusterVersion target_cluster_version(
+      model::ShardId /*shard*/) const {
     return {};
   }
 };
 
 // What a node is to this one that says who it is.
-enum class Standing : std::uint8_t {
-  member,      // or may be one, by all that is known here
-  other_disk,  // the member of this identifier has another disk history
-  removed,     // it was one: its identifier is given away and nobody has it
+enum class MemberStanding : std::uint8_t {
+  member,             // or may be one, by all that is known here
+  other_incarnation,  // the member of this identifier has another disk history
+  removed,            // it was one: its identifier is given away and nobody has it
 };
 
 struct StoreStatus {
@@ -109,11 +110,11 @@ struct StoreStatus {
   port::EngineStats engine;
   SharedBytes shared;  // in use
   SharedBytes shared_max;
-  replica::FenceStatus clock;
+  replica::ClockFenceStatus clock;
 };
 
 // What a copy has, also when nobody leads its shard.
-struct CopyState {
+struct ReplicaProgress {
   model::Term last_term;  // of the last entry of its log
   model::LogIndex last;
   model::LogIndex applied;
@@ -146,22 +147,21 @@ class Store final {
   // The same for a piece of a keyspace: `bounds` are what the shard holds when it begins here, and
   // come with `initial`. Its configurations name nodes by identifier only; whoever they are,
   // members of the home shard tell.
-  [[nodiscard]] base::Status open_piece(model::ShardId shard,
-                                        const std::shared_ptr<const model::Configuration>& initial,
-                                        const std::optional<model::ShardBounds>& bounds,
-                                        kv::StateMachineOptions state);
+  [[nodiscard]] base::Status open_keyspace_shard(
+      model::ShardId shard, const std::shared_ptr<const model::Configuration>& initial,
+      const std::optional<model::ShardBounds>& bounds, kv::StateMachineOptions state);
   // Pieces that have something on this disk, open or not; one that is being deleted is none.
-  [[nodiscard]] std::vector<model::ShardId> stored_pieces();
+  [[nodiscard]] std::vector<model::ShardId> stored_keyspace_shards();
   // Of a log without state: it is not the remainder of a deletion or a merge, and a consensus group
   // may count on its vote and entries.
   [[nodiscard]] bool has_lost_state(model::ShardId shard);
   // This node's copy of a piece goes, for good: closed at once, then deleted, durably. Only when no
   // configuration that may be in force has this node. After a crash in between it is there again,
   // whole or not, and is to be deleted again.
-  void delete_piece(model::ShardId shard);
+  void delete_keyspace_shard(model::ShardId shard);
   // Errors: not_found.
-  void examine_copy(model::ShardId shard,
-                    std::move_only_function<void(base::Result<CopyState>)> on_examined);
+  void examine_replica(model::ShardId shard,
+                       std::move_only_function<void(base::Result<ReplicaProgress>)> on_examined);
   // The group of this copy lost its majority for good: the copy goes on alone as `successor`, with
   // all that its log holds, and nothing is left of `shard`. Told when the successor is durable.
   // Only when the directory says so: the other copies may come back.
@@ -175,8 +175,9 @@ class Store final {
   [[nodiscard]] bool is_diverged(model::ShardId shard) const;
   [[nodiscard]] QuarantineStatus quarantine_status() const;
   // Deaf pieces take part in nothing. All: those of a node that comes back may have been given up.
-  void set_deaf(bool deaf);
-  void set_deaf(std::vector<model::ShardId> sorted);  // besides: these, which move to other nodes
+  void set_suspended(bool suspended);
+  void set_suspended(
+      std::vector<model::ShardId> sorted);  // besides: these, which move to other nodes
   // Some copy is being deleted: the engine may have its keys yet.
   [[nodiscard]] bool is_deleting() const;
   // Somebody waits for the leader of this shard: its copy here, if it sleeps, wakes before those
@@ -192,7 +193,7 @@ class Store final {
   [[nodiscard]] replica::ClockFence& fence();
   // A node of this cluster says who it is. One that entered while this node was away becomes known.
   // Requires an identifier and an address.
-  [[nodiscard]] Standing introduce(const model::Member& node);
+  [[nodiscard]] MemberStanding introduce(const model::Member& node);
 
   // Flushes now; calls back when the checkpoint is durable.
   void checkpoint(std::move_only_function<void(base::Status)> on_done);
@@ -216,7 +217,7 @@ class Store final {
 
   [[nodiscard]] StoreStatus status() const;
   [[nodiscard]] DiskUse disk_use() const;
-  [[nodiscard]] bool lacks_room() const;        // writes would eat into the reserve of the disk
+  [[nodiscard]] bool is_out_of_space() const;   // writes would eat into the reserve of the disk
   [[nodiscard]] base::Budget& record_budget();  // of SharedBytes::records
   [[nodiscard]] bool is_damaged() const;
 

@@ -90,7 +90,7 @@ base::Status use_key(SSL_CTX& context, const NamedFile& file, const NamedFile& c
   return {};
 }
 
-base::Status use_authorities(SSL_CTX& context, const NamedFile& file) {
+base::Status use_ca_certificates(SSL_CTX& context, const NamedFile& file) {
   OSTRAKA_TRY(check_readable(file));
   X509_STORE* const store = SSL_CTX_get_cert_store(&context);
   STACK_OF(X509_NAME)* const names = SSL_load_client_CA_file(file.path.c_str());
@@ -151,10 +151,10 @@ base::Result<Credentials> Credentials::load(const Files& files) {
     out.names_ = internal::names_of(*SSL_CTX_get0_certificate(&context));
     out.ends_at_ = end_of_chain(context);
   }
-  if (files.authorities.path.empty()) {
+  if (files.ca_certificates.path.empty()) {
     SSL_CTX_set_default_verify_paths(&context);
   } else {
-    OSTRAKA_TRY(use_authorities(context, files.authorities));
+    OSTRAKA_TRY(use_ca_certificates(context, files.ca_certificates));
   }
   return out;
 }

@@ -23,7 +23,7 @@ struct Files {
   NamedFile certificate;  // followed by those between it and its authority
   NamedFile key;
   // Certificates of authorities, and their lists of revoked ones; none: what the system believes.
-  NamedFile authorities;
+  NamedFile ca_certificates;
 };
 
 class Credentials {

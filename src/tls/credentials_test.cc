@@ -16,13 +16,13 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
 // What is said of files that do not do; empty when they do.
-std::string complaint(const Files& files) {
+std::string error_message(const Files& files) {
   const base::Result<Credentials> loaded = Credentials::load(files);
   return loaded.has_value() ? std::string() : loaded.error().context;
 }
 
 TEST(Credentials, TellWhomAndHowLongTheyAreFor) {
-  TestAuthority authority("ca");
+  TestCa authority("ca");
   const base::Result<Credentials> loaded = Credentials::load(
       authority.issue({.alternative_names = "DNS:n1,IP:10.0.0.7,IP:::1", .ends_in_seconds = 600}));
   ASSERT_TRUE(loaded.has_value()) << loaded.error().context;
@@ -36,38 +36,39 @@ TEST(Credentials, TellWhomAndHowLongTheyAreFor) {
 }
 
 TEST(Credentials, NameTheFileThatIsWrong) {
-  TestAuthority authority("ca");
+  TestCa authority("ca");
   const Files good = authority.issue();
-  EXPECT_EQ(complaint(good), "");
+  EXPECT_EQ(error_message(good), "");
   Files wrong = good;
   wrong.certificate.path = "/nowhere/node.crt";
-  EXPECT_THAT(complaint(wrong), HasSubstr("--tls-cert-file /nowhere/node.crt: cannot be read"));
+  EXPECT_THAT(error_message(wrong), HasSubstr("--tls-cert-file /nowhere/node.crt: cannot be read"));
   wrong = good;
   wrong.certificate.path = good.key.path;
-  EXPECT_THAT(complaint(wrong), HasSubstr("holds no certificate"));
+  EXPECT_THAT(error_message(wrong), HasSubstr("holds no certificate"));
   wrong = good;
   wrong.key.path = good.certificate.path;
-  EXPECT_THAT(complaint(wrong),
+  EXPECT_THAT(error_message(wrong),
               AllOf(HasSubstr("--tls-key-file"), HasSubstr("holds no private key")));
   wrong = good;
   wrong.key.path = authority.issue({.name = "other"}).key.path;
-  EXPECT_THAT(complaint(wrong), HasSubstr("is not the key of the certificate in --tls-cert-file"));
+  EXPECT_THAT(error_message(wrong),
+              HasSubstr("is not the key of the certificate in --tls-cert-file"));
   wrong = good;
-  wrong.authorities.path = good.key.path;
-  EXPECT_THAT(complaint(wrong),
+  wrong.ca_certificates.path = good.key.path;
+  EXPECT_THAT(error_message(wrong),
               AllOf(HasSubstr("--tls-ca-cert-file"), HasSubstr("holds no certificate")));
 }
 
 TEST(Credentials, CountOnlyInTheirTime) {
-  TestAuthority authority("ca");
-  EXPECT_THAT(complaint(authority.issue({.ends_in_seconds = -60})),
+  TestCa authority("ca");
+  EXPECT_THAT(error_message(authority.issue({.ends_in_seconds = -60})),
               HasSubstr("the certificate ended on 2"));
-  EXPECT_THAT(complaint(authority.issue({.begins_in_seconds = 600})),
+  EXPECT_THAT(error_message(authority.issue({.begins_in_seconds = 600})),
               HasSubstr("does not count before 2"));
 }
 
 TEST(Credentials, AFileThatIsHalfWrittenIsRefused) {
-  TestAuthority authority("ca");
+  TestCa authority("ca");
   const Files files = authority.issue();
   std::ifstream in(files.certificate.path);
   std::string text{std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
@@ -75,7 +76,7 @@ TEST(Credentials, AFileThatIsHalfWrittenIsRefused) {
   for (const std::size_t kept :
        {std::size_t{0}, std::size_t{40}, text.size() / 2, text.size() - 30}) {
     std::ofstream(files.certificate.path, std::ios::trunc) << text.substr(0, kept);
-    EXPECT_THAT(complaint(files), HasSubstr("--tls-cert-file")) << kept;
+    EXPECT_THAT(error_message(files), HasSubstr("--tls-cert-file")) << kept;
   }
 }
 

@@ -19,9 +19,9 @@ constexpr base::Duration kSilence = base::Duration::milliseconds(600);
 constexpr std::size_t kUndecidedMax = 256;
 
 // The plain network as the one with TLS sees it: callers who speak plainly go elsewhere.
-class SortingNetwork final : public port::Network {
+class SniffingNetwork final : public port::Network {
  public:
-  SortingNetwork(port::Executor& executor, port::Network& plain)
+  SniffingNetwork(port::Executor& executor, port::Network& plain)
       : executor_(executor), plain_(plain) {}
 
   // Where they go, of the listeners that are opened from now on.
@@ -129,7 +129,7 @@ class MixedNetwork final : public port::Network {
 
  private:
   port::Network& plain_;
-  SortingNetwork sorting_;
+  SniffingNetwork sorting_;
   std::unique_ptr<port::Network> secure_;
 };
 

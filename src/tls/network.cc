@@ -76,20 +76,22 @@ class SecureNetwork final : public port::Network {
   }
 
   void connect(const std::string& address, base::Instant deadline, OnConnect on_connect) override {
-    const std::string host(options_.of_called == Proof::required ? port::host_of(address) : "");
-    plain_.connect(address, deadline,
-                   [weak = std::weak_ptr(self_), host, deadline,
-                    call = std::move(on_connect)](auto stream) mutable {
-                     const auto self = weak.lock();
-                     if (self != nullptr && stream.has_value()) {
-                       (*self)->begin(
-                           (*self)->called_, std::move(*stream),
-                           {.is_client = true, .proof = (*self)->options_.of_called, .host = host},
-                           deadline, std::move(call));
-                     } else if (self != nullptr) {
-                       call(std::unexpected(std::move(stream).error()));
-                     }
-                   });
+    const std::string host(
+        options_.verify_servers == PeerVerification::required ? port::host_of(address) : "");
+    plain_.connect(
+        address, deadline,
+        [weak = std::weak_ptr(self_), host, deadline,
+         call = std::move(on_connect)](auto stream) mutable {
+          const auto self = weak.lock();
+          if (self != nullptr && stream.has_value()) {
+            (*self)->begin(
+                (*self)->called_, std::move(*stream),
+                {.is_client = true, .proof = (*self)->options_.verify_servers, .host = host},
+                deadline, std::move(call));
+          } else if (self != nullptr) {
+            call(std::unexpected(std::move(stream).error()));
+          }
+        });
   }
 
  private:
@@ -100,25 +102,25 @@ class SecureNetwork final : public port::Network {
     std::shared_ptr<Connection> connection;
     std::unique_ptr<port::Timer> limit;
   };
-  using Greetings = std::map<std::uint64_t, Greeting>;  // by age
+  using Handshakes = std::map<std::uint64_t, Greeting>;  // by age
   struct Refusals {
     base::Instant logged_at;
     std::uint64_t not_logged = 0;
   };
 
   void accept(std::unique_ptr<port::Stream> stream, std::weak_ptr<OnAccept> user);
-  void begin(Greetings& greetings, std::unique_ptr<port::Stream> stream, Role role,
+  void begin(Handshakes& greetings, std::unique_ptr<port::Stream> stream, Role role,
              base::Instant deadline, OnConnect on_end);
-  static void finish(Greetings& greetings, std::uint64_t id, const base::Status& status);
+  static void finish(Handshakes& greetings, std::uint64_t id, const base::Status& status);
   void log_refusal(const base::Error& reason);
 
   port::Executor& executor_;
   port::Network& plain_;
   const Credentials& credentials_;
   NetworkOptions options_;
-  internal::TurnWork work_;
-  Greetings callers_;
-  Greetings called_;
+  internal::EncryptionBatch work_;
+  Handshakes callers_;
+  Handshakes called_;
   std::uint64_t last_id_ = 0;
   std::map<std::string, Refusals> refusals_;  // by reason, of which there are some dozens
   // Callbacks of the other network hold a weak reference.
@@ -129,7 +131,7 @@ void SecureNetwork::accept(std::unique_ptr<port::Stream> stream, std::weak_ptr<O
   if (callers_.size() >= options_.handshakes_max) {
     callers_.erase(callers_.begin());
   }
-  begin(callers_, std::move(stream), {.is_client = false, .proof = options_.of_callers},
+  begin(callers_, std::move(stream), {.is_client = false, .proof = options_.verify_clients},
         executor_.now() + options_.handshake_limit, [this, user = std::move(user)](auto result) {
           if (!result.has_value()) {
             log_refusal(result.error());
@@ -139,7 +141,7 @@ void SecureNetwork::accept(std::unique_ptr<port::Stream> stream, std::weak_ptr<O
         });
 }
 
-void SecureNetwork::begin(Greetings& greetings, std::unique_ptr<port::Stream> stream, Role role,
+void SecureNetwork::begin(Handshakes& greetings, std::unique_ptr<port::Stream> stream, Role role,
                           base::Instant deadline, OnConnect on_end) {
   const std::uint64_t id = ++last_id_;
   Greeting& greeting = greetings[id];
@@ -153,11 +155,11 @@ void SecureNetwork::begin(Greetings& greetings, std::unique_ptr<port::Stream> st
       std::make_shared<Connection>(work_, credentials_, std::move(role), std::move(stream));
   // The greeting may end, and be forgotten, before this returns.
   const auto connection = greeting.connection;
-  connection->shake_hands(
+  connection->handshake(
       [&greetings, id](const base::Status& status) { finish(greetings, id, status); });
 }
 
-void SecureNetwork::finish(Greetings& greetings, std::uint64_t id, const base::Status& status) {
+void SecureNetwork::finish(Handshakes& greetings, std::uint64_t id, const base::Status& status) {
   auto node = greetings.extract(id);
   if (node.empty()) {
     return;

@@ -23,7 +23,7 @@
 namespace ostraka::tls {
 
 // What the other side has to show.
-enum class Proof : std::uint8_t {
+enum class PeerVerification : std::uint8_t {
   none,
   optional,  // a certificate that is shown is judged
   required,
@@ -31,10 +31,10 @@ enum class Proof : std::uint8_t {
 };
 
 struct NetworkOptions {
-  Proof of_callers = Proof::none;
+  PeerVerification verify_clients = PeerVerification::none;
   // Of who is dialled: `required` wants a certificate for the host that was dialled; `of_node` for
   // any, its user compares Stream::certified_names().
-  Proof of_called = Proof::required;
+  PeerVerification verify_servers = PeerVerification::required;
   unsigned handshake_lane = 62;  // of the executor; nothing else uses it
   // Of callers; beyond, the oldest goes. Lower, or a shorter limit: slow callers are dropped when
   // many come at once. Higher: those that never speak hold more memory and files.

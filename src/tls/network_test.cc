@@ -46,12 +46,12 @@ class SecureHarness final : public port::NetworkHarness {
   }
 
  private:
-  TestAuthority authority_{"ca"};
+  TestCa authority_{"ca"};
   Credentials credentials_ = load(authority_.issue());
   net::Reactor reactor_;
   std::unique_ptr<port::Network> plain_ = net::make_network(reactor_);
   std::unique_ptr<port::Network> server_ =
-      make_network(reactor_, *plain_, credentials_, {.of_callers = Proof::required});
+      make_network(reactor_, *plain_, credentials_, {.verify_clients = PeerVerification::required});
   std::unique_ptr<port::Network> client_ = make_network(reactor_, *plain_, credentials_);
 };
 
@@ -98,8 +98,8 @@ class TlsNetwork : public ::testing::Test {
   }
   bool run_until(const std::function<bool()>& done) { return reactor.run_until(done, kLimit); }
 
-  TestAuthority authority{"ca"};
-  TestAuthority stranger{"stranger"};
+  TestCa authority{"ca"};
+  TestCa stranger{"stranger"};
   Credentials server_credentials = load(authority.issue({.name = "server"}));
   std::vector<std::string> log;
   base::Error failure{};
@@ -111,7 +111,7 @@ class TlsNetwork : public ::testing::Test {
   std::vector<std::unique_ptr<End>> accepted;
 };
 
-TEST_F(TlsNetwork, AServerOfAnotherAuthorityOrHostIsNotBelieved) {
+TEST_F(TlsNetwork, AServerOfAnotherCaOrHostIsNotTrusted) {
   serve({});
   EXPECT_EQ(call(load(stranger.issue())), nullptr);
   EXPECT_EQ(failure.code, base::ErrorCode::unauthenticated);
@@ -119,17 +119,17 @@ TEST_F(TlsNetwork, AServerOfAnotherAuthorityOrHostIsNotBelieved) {
   server_credentials = load(authority.issue({.name = "elsewhere", .alternative_names = "DNS:n9"}));
   EXPECT_EQ(call(load(authority.issue())), nullptr);
   EXPECT_THAT(failure.context, HasSubstr("IP address mismatch"));
-  EXPECT_NE(call(load(authority.issue()), {.of_called = Proof::of_node}), nullptr)
+  EXPECT_NE(call(load(authority.issue()), {.verify_servers = PeerVerification::of_node}), nullptr)
       << "nodes compare names themselves";
 }
 
-TEST_F(TlsNetwork, ACallerHasToShowACertificateOfTheAuthority) {
-  serve({.of_callers = Proof::required});
+TEST_F(TlsNetwork, AClientMustPresentACertificateOfTheCa) {
+  serve({.verify_clients = PeerVerification::required});
   port::ContractCollector got;
   Files nothing;
-  nothing.authorities.path = authority.file();
+  nothing.ca_certificates.path = authority.file();
   Files foreign = stranger.issue();
-  foreign.authorities.path = authority.file();
+  foreign.ca_certificates.path = authority.file();
   for (const Files& files : {nothing, foreign}) {
     // Of TLS 1.3 a client learns it behind its own part of the greeting.
     const auto stream = call(load(files));
@@ -146,20 +146,20 @@ TEST_F(TlsNetwork, ACallerHasToShowACertificateOfTheAuthority) {
 }
 
 TEST_F(TlsNetwork, AStreamTellsWhomThePeersCertificateIsFor) {
-  serve({.of_callers = Proof::optional});
+  serve({.verify_clients = PeerVerification::optional});
   const auto named =
       call(load(authority.issue({.name = "n2", .alternative_names = "DNS:n2,DNS:*.example"})));
   ASSERT_TRUE(run_until([&] { return accepted.size() == 1; }));
   EXPECT_THAT(*accepted[0]->stream->certified_names(), ElementsAre("n2", "*.example"));
   Files nothing;
-  nothing.authorities.path = authority.file();
+  nothing.ca_certificates.path = authority.file();
   const auto nameless = call(load(nothing));
   ASSERT_TRUE(run_until([&] { return accepted.size() == 2; }));
   EXPECT_THAT(*accepted[1]->stream->certified_names(), IsEmpty());
 }
 
 TEST_F(TlsNetwork, WhatOnlyClientsMayShowIsNoNode) {
-  serve({.of_callers = Proof::of_node});
+  serve({.verify_clients = PeerVerification::of_node});
   const auto client = call(load(authority.issue({.name = "app", .purpose = "clientAuth"})));
   ASSERT_TRUE(run_until([&] { return !log.empty(); }));
   EXPECT_THAT(log.front(), HasSubstr("is for clients"));
@@ -206,7 +206,7 @@ TEST_F(TlsNetwork, WhoSaysNothingOrSomethingElseIsShownOut) {
 TEST_F(TlsNetwork, WhoHasSaidEverythingStillHearsTheAnswer) {
   serve({});
   const Credentials credentials = load(authority.issue());
-  Session session(credentials, {.is_client = true, .proof = Proof::required});
+  Session session(credentials, {.is_client = true, .proof = PeerVerification::required});
   std::string heard;
   std::string wire;
   std::unique_ptr<port::Stream> stream;
@@ -243,12 +243,13 @@ TEST_F(TlsNetwork, WhoHasSaidEverythingStillHearsTheAnswer) {
 }
 
 // Nodes of a cluster that moves: each is plain, speaks TLS, or both. Who is called speaks first.
-class MovingCluster : public TlsNetwork {
+class MigratingCluster : public TlsNetwork {
  protected:
   enum class Speaks { plain, tls, both };
 
   port::Network& speaking(Speaks what) {
-    const NetworkOptions options{.of_callers = Proof::of_node, .of_called = Proof::of_node};
+    const NetworkOptions options{.verify_clients = PeerVerification::of_node,
+                                 .verify_servers = PeerVerification::of_node};
     if (what == Speaks::plain) {
       return *plain;
     }
@@ -286,7 +287,7 @@ class MovingCluster : public TlsNetwork {
   }
 };
 
-TEST_F(MovingCluster, WhoSpeaksBothUnderstandsEverybody) {
+TEST_F(MigratingCluster, WhoSpeaksBothUnderstandsEverybody) {
   EXPECT_EQ(talk(Speaks::both, Speaks::both), "tls");
   EXPECT_EQ(talk(Speaks::both, Speaks::tls), "tls");
   EXPECT_EQ(talk(Speaks::tls, Speaks::both), "tls");
@@ -294,7 +295,7 @@ TEST_F(MovingCluster, WhoSpeaksBothUnderstandsEverybody) {
   EXPECT_EQ(talk(Speaks::plain, Speaks::both), "plain");
 }
 
-TEST_F(MovingCluster, WhoSpeaksTlsAloneTakesNothingPlain) {
+TEST_F(MigratingCluster, WhoSpeaksTlsAloneTakesNothingPlain) {
   EXPECT_EQ(talk(Speaks::tls, Speaks::tls), "tls");
   EXPECT_EQ(talk(Speaks::plain, Speaks::tls), "nothing");
 }

@@ -79,14 +79,14 @@ void expect_host(SSL& ssl, const std::string& host) {
   SSL_set_tlsext_host_name(&ssl, host.c_str());
 }
 
-int verify_mode(Proof proof) {
+int verify_mode(PeerVerification proof) {
   switch (proof) {
-    case Proof::none:
+    case PeerVerification::none:
       return SSL_VERIFY_NONE;
-    case Proof::optional:
+    case PeerVerification::optional:
       return SSL_VERIFY_PEER;
-    case Proof::required:
-    case Proof::of_node:
+    case PeerVerification::required:
+    case PeerVerification::of_node:
       return SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
   }
   OSTRAKA_UNREACHABLE("every kind of proof is handled");
@@ -130,7 +130,7 @@ base::Error translate(int reason, const std::string& text) {
 Session::Session(const Credentials& credentials, const Role& role)
     : wire_(std::make_unique<Wire>()),
       ssl_(SSL_new(&credentials.context()), &SSL_free),
-      between_nodes_(role.proof == Proof::of_node) {
+      between_nodes_(role.proof == PeerVerification::of_node) {
   BIO* const bio = BIO_new(wire_method<Wire>());
   OSTRAKA_ASSERT(ssl_ != nullptr && bio != nullptr, "OpenSSL has no memory");
   BIO_set_data(bio, wire_.get());
@@ -153,7 +153,7 @@ base::Status Session::receive(base::ByteView bytes, std::string& plain, std::str
   *wire_ = {.incoming = bytes, .outgoing = &cipher};
   ERR_clear_error();
   if (!established_) {
-    OSTRAKA_TRY(shake_hands());
+    OSTRAKA_TRY(handshake());
   }
   while (established_ && !peer_ended_) {
     const std::size_t held = plain.size();
@@ -177,7 +177,7 @@ base::Status Session::receive(base::ByteView bytes, std::string& plain, std::str
   return {};
 }
 
-base::Status Session::shake_hands() {
+base::Status Session::handshake() {
   const int result = SSL_do_handshake(ssl_.get());
   if (result != 1) {
     return SSL_get_error(ssl_.get(), result) == SSL_ERROR_WANT_READ ? base::Status()
@@ -230,9 +230,8 @@ base::Error Session::failure() const {
   return translate(reason, text);
 }
 
-base::Status shake_hands(Session& session,
-                         const std::function<base::Status(std::string_view)>& send,
-                         const std::function<base::Status(std::string&)>& receive) {
+base::Status handshake(Session& session, const std::function<base::Status(std::string_view)>& send,
+                       const std::function<base::Status(std::string&)>& receive) {
   std::string received;
   std::string early;  // nothing: Redis and HTTP wait for a request
   for (;;) {

@@ -21,7 +21,7 @@ namespace ostraka::tls {
 
 struct Role {
   bool is_client = false;
-  Proof proof = Proof::none;  // what the other side's certificate is worth
+  PeerVerification proof = PeerVerification::none;  // what the other side's certificate is worth
   // Of the server, as dialled: its certificate must be for it. Empty: for anybody.
   std::string host = {};
 };
@@ -50,7 +50,7 @@ class Session {
 
  private:
   struct Wire;  // what OpenSSL reads from and writes to
-  [[nodiscard]] base::Status shake_hands();
+  [[nodiscard]] base::Status handshake();
   [[nodiscard]] base::Error failure() const;
 
   std::unique_ptr<Wire> wire_;
@@ -62,8 +62,8 @@ class Session {
 
 // Both sides get to know each other, for who may block: `send` sends all of it, `receive` appends
 // what comes. Errors: theirs and those of Session::receive().
-[[nodiscard]] base::Status shake_hands(Session& session,
-                                       const std::function<base::Status(std::string_view)>& send,
-                                       const std::function<base::Status(std::string&)>& receive);
+[[nodiscard]] base::Status handshake(Session& session,
+                                     const std::function<base::Status(std::string_view)>& send,
+                                     const std::function<base::Status(std::string&)>& receive);
 
 }  // namespace ostraka::tls

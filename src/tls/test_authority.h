@@ -23,10 +23,10 @@ struct Order {
   long ends_in_seconds = 3600;
 };
 
-class TestAuthority {
+class TestCa {
  public:
   // Its files are named after it, in a folder that goes with the test's machine.
-  explicit TestAuthority(const std::string& name)
+  explicit TestCa(const std::string& name)
       : prefix_(::testing::TempDir() + "ostraka-tls-" +
                 ::testing::UnitTest::GetInstance()->current_test_info()->name() + "-" + name),
         key_(EVP_EC_gen("P-256"), &EVP_PKEY_free) {
@@ -36,13 +36,13 @@ class TestAuthority {
     certificate_ = make({.name = name, .ends_in_seconds = 7200}, *key_, true);
     write_certificate(file(), *certificate_);
   }
-  ~TestAuthority() {
+  ~TestCa() {
     for (const std::string& made : files_) {
       static_cast<void>(std::remove(made.c_str()));
     }
   }
-  TestAuthority(const TestAuthority&) = delete;
-  TestAuthority& operator=(const TestAuthority&) = delete;
+  TestCa(const TestCa&) = delete;
+  TestCa& operator=(const TestCa&) = delete;
 
   [[nodiscard]] std::string file() const { return prefix_ + ".authority"; }
   // Certificate, key, and this authority.
@@ -54,7 +54,7 @@ class TestAuthority {
     EXPECT_EQ(PEM_write_PrivateKey(out.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr), 1);
     return {.certificate = {.flag = "tls-cert-file", .path = stem + ".crt"},
             .key = {.flag = "tls-key-file", .path = stem + ".key"},
-            .authorities = {.flag = "tls-ca-cert-file", .path = file()}};
+            .ca_certificates = {.flag = "tls-ca-cert-file", .path = file()}};
   }
 
  private:
@@ -77,7 +77,7 @@ class TestAuthority {
     X509_add_ext(&certificate, extension, -1);
     X509_EXTENSION_free(extension);
   }
-  [[nodiscard]] Certificate make(const Order& order, EVP_PKEY& key, bool is_authority) {
+  [[nodiscard]] Certificate make(const Order& order, EVP_PKEY& key, bool is_ca) {
     Certificate made(X509_new(), &X509_free);
     X509_set_version(made.get(), X509_VERSION_3);
     ASN1_INTEGER_set(X509_get_serialNumber(made.get()), ++serial_);
@@ -87,9 +87,9 @@ class TestAuthority {
     X509_NAME_add_entry_by_txt(X509_get_subject_name(made.get()), "CN", MBSTRING_ASC, name.c_str(),
                                -1, -1, 0);
     X509_set_issuer_name(made.get(),
-                         X509_get_subject_name(is_authority ? made.get() : certificate_.get()));
+                         X509_get_subject_name(is_ca ? made.get() : certificate_.get()));
     X509_set_pubkey(made.get(), &key);
-    if (is_authority) {
+    if (is_ca) {
       extend(*made, NID_basic_constraints, "critical,CA:TRUE");
     } else if (!order.alternative_names.empty()) {
       extend(*made, NID_subject_alt_name, order.alternative_names);

@@ -1,7 +1,7 @@
 #include "txn/command_run.h"
 
-#include "codec/types/collection.h"
 #include "codec/command/result_value.h"
+#include "codec/types/collection.h"
 #include "txn/buffer/buffered_command.h"
 #include "txn/buffer/txn_buffer.h"
 #include "txn/commit/two_phase_commit.h"
@@ -16,13 +16,13 @@ namespace ostraka::txn {
 namespace {
 
 // Reads make no writer wait, unless they have been overtaken so often.
-constexpr unsigned kReadsUnclaimed = 3;
+constexpr unsigned kReadAttemptsWithoutLocks = 3;
 // With its keys claimed it rarely fails again; what fails on must not do so as fast as it can.
-constexpr unsigned kConflictsUnpaused = 4;
+constexpr unsigned kRetriesWithoutBackoff = 4;
 // About one release. Longer, and it might as well have its place in the queue.
-constexpr base::Duration kStagedPatience = base::Duration::milliseconds(5);
+constexpr base::Duration kIntentWaitMax = base::Duration::milliseconds(5);
 // As long as a command may take.
-constexpr base::Duration kReadPatienceMax = base::Duration::seconds(5);
+constexpr base::Duration kReadLockTimeoutMax = base::Duration::seconds(5);
 
 }  // namespace
 
@@ -33,13 +33,13 @@ CommandRun::CommandRun(Coordinator& coordinator, const router::RoutedCall& route
       read_only_(routed.call->read_only),
       deadline_(routed.call->deadline),
       began_(routed.began),
-      spreads_(routed.spreads),
+      is_cross_shard_script_(routed.is_cross_shard_script),
       done_(std::move(done)) {}
 
 void CommandRun::start() {
   // Who looked for its shard has read all of it.
   operations_ = codec::operations_of(command_.view()).value_or(std::vector<codec::Operation>());
-  coordinator_.errands.soon([self = shared_from_this()] { self->try_again(); });
+  coordinator_.async_calls.soon([self = shared_from_this()] { self->try_again(); });
 }
 
 void CommandRun::abandon() {
@@ -52,11 +52,11 @@ void CommandRun::abandon() {
 void CommandRun::note_named_keys() {
   for (const codec::Operation& operation : operations_) {
     if (operation.code == codec::OpCode::run_script) {
-      for (codec::KeyName& key :
-           codec::decode_key_names(operation.key2).value_or(std::vector<codec::KeyName>())) {
+      for (codec::QualifiedKey& key : codec::decode_qualified_keys(operation.key2)
+                                          .value_or(std::vector<codec::QualifiedKey>())) {
         keys_.insert(std::move(key));
       }
-    } else if (!codec::has_no_key(operation.code) && !codec::is_about_many(operation.code)) {
+    } else if (!codec::has_no_key(operation.code) && !codec::is_range_operation(operation.code)) {
       codec::visit_keys(operation, [this](model::KeyspaceId keyspace, base::ByteView key) {
         keys_.insert({.keyspace = keyspace, .key = std::string(key)});
         return true;
@@ -70,7 +70,7 @@ void CommandRun::try_again() {
   if (!done_) {
     return;
   }
-  if (const auto reason = coordinator_.errands.reason_to_end(deadline_)) {
+  if (const auto reason = coordinator_.async_calls.abort_reason(deadline_)) {
     end(std::unexpected(*reason));
     return;
   }
@@ -83,61 +83,62 @@ void CommandRun::try_again() {
     on_tried(std::unexpected(route.error()));
     return;
   }
-  only_shard_ = route->several || spreads_ ? std::nullopt : std::optional(route->shard);
-  if (!only_shard_.has_value() && conflicts_ < (read_only_ ? kReadsUnclaimed : 1)) {
+  only_shard_ =
+      route->several || is_cross_shard_script_ ? std::nullopt : std::optional(route->shard);
+  if (!only_shard_.has_value() && conflicts_ < (read_only_ ? kReadAttemptsWithoutLocks : 1)) {
     run();
     return;
   }
   note_named_keys();
   if (!since_.has_value()) {
-    since_ = coordinator_.next_rank();
+    since_ = coordinator_.next_priority();
   }
-  Claimant claimant{.since = *since_, .is_passing = only_shard_.has_value()};
+  LockRequester requester{.since = *since_, .is_non_blocking = only_shard_.has_value()};
   if (read_only_) {
-    claimant.waits_until = context.executor.now() + read_patience_;
-    read_patience_ = std::min(read_patience_ * 2, kReadPatienceMax);
+    requester.waits_until = context.executor.now() + read_lock_timeout_;
+    read_lock_timeout_ = std::min(read_lock_timeout_ * 2, kReadLockTimeoutMax);
   }
-  claim_keys(coordinator_, attempt_, keys_, claimant,
-             [self = shared_from_this()](const base::Status& claimed) {
-               if (claimed.has_value()) {
-                 self->run();
-               } else {
-                 self->on_tried(std::unexpected(not_committed(claimed.error())));
-               }
-             });
+  lock_keys(coordinator_, attempt_, keys_, requester,
+            [self = shared_from_this()](const base::Status& locked) {
+              if (locked.has_value()) {
+                self->run();
+              } else {
+                self->on_tried(std::unexpected(not_committed(locked.error())));
+              }
+            });
 }
 
 void CommandRun::run() {
   if (only_shard_.has_value()) {
     run_in_one_shard(*only_shard_);
-  } else if (only_empties(operations_)) {
-    empty_keyspaces(
+  } else if (only_flushes(operations_)) {
+    flush_keyspaces(
         coordinator_, attempt_, operations_,
         [self = shared_from_this()](router::Answer answer) { self->on_tried(std::move(answer)); });
-  } else if (only_fixes_moment(operations_)) {
-    fix_moment(
+  } else if (only_chooses_snapshot_timestamp(operations_)) {
+    choose_snapshot_timestamp(
         coordinator_, attempt_, operations_,
         [self = shared_from_this()](router::Answer answer) { self->on_tried(std::move(answer)); });
   } else if (!read_only_ && std::ranges::all_of(operations_, router::can_be_committed)) {
-    run_in_two_phases();
+    run_distributed_commit();
   } else {
-    run_in_workspace();
+    run_buffered();
   }
 }
 
 // As it is: its claims hold transactions off, and let it pass.
 void CommandRun::run_in_one_shard(model::ShardId shard) {
-  coordinator_.errands.ask(
+  coordinator_.async_calls.ask(
       {.shard = shard, .command = command_, .read_only = read_only_, .deadline = deadline_},
       [self = shared_from_this()](router::Answer answer) {
         const base::ByteView results = answer.has_value() ? base::ByteView(*answer) : "";
-        if (self->coordinator_.errands.has_moved(answer)) {
+        if (self->coordinator_.async_calls.has_moved(answer)) {
           answer = base::fail(base::ErrorCode::stale_epoch);
-        } else if (auto refusal = codec::read_refusal(results)) {  // a script may not name it
+        } else if (auto refusal = codec::read_lock_conflict(results)) {  // a script may not name it
           self->keys_.insert({.keyspace = self->operations_.front().keyspace, .key = refusal->key});
           answer = base::fail(base::ErrorCode::conflict);
         } else if (codec::is_sole_failure(results, codec::Failure::several_shards)) {
-          self->spreads_ = true;
+          self->is_cross_shard_script_ = true;
           answer = base::fail(base::ErrorCode::conflict);
         }
         self->on_tried(std::move(answer));
@@ -145,33 +146,33 @@ void CommandRun::run_in_one_shard(model::ShardId shard) {
 }
 
 // No operation needs what another key holds: the shards can be given them as they are.
-void CommandRun::run_in_two_phases() {
+void CommandRun::run_distributed_commit() {
   auto done = [self = shared_from_this()](base::Result<Committed> outcome) {
     self->on_tried(outcome.has_value() ? router::Answer(std::move(outcome->results))
                                        : std::unexpected(outcome.error()));
   };
   if (conflicts_ == 0) {
-    coordinator_.bundles.commit(attempt_, command_.view(), operations_, std::move(done));
+    coordinator_.batcher.commit(attempt_, command_.view(), operations_, std::move(done));
   } else {
-    commit_in_two_phases(coordinator_, attempt_, operations_, std::move(done));
+    commit_two_phase(coordinator_, attempt_, operations_, std::move(done));
   }
 }
 
-void CommandRun::run_in_workspace() {
-  const auto workspace = std::make_shared<Workspace>(
+void CommandRun::run_buffered() {
+  const auto txn_buffer = std::make_shared<TxnBuffer>(
       coordinator_, attempt_,
-      Workspace::Terms{.patience = kStagedPatience, .may_seal = true, .began = began_});
+      TxnBuffer::Terms{.wait_timeout = kIntentWaitMax, .may_lock_shards = true, .began = began_});
   // Also what has failed is committed, as nothing: its error is that of the workspace.
   execute_in_buffer(
-      workspace, command_, [self = shared_from_this(), workspace](router::Answer answer) {
+      txn_buffer, command_, [self = shared_from_this(), txn_buffer](router::Answer answer) {
         if (answer.has_value() && codec::is_sole_failure(*answer, codec::Failure::script_ended)) {
           self->on_tried(std::move(answer));  // whatever it has read: it has done nothing
           return;
         }
-        workspace->commit(
-            [self, workspace, results = std::move(answer)](const base::Status& status) mutable {
+        txn_buffer->commit(
+            [self, txn_buffer, results = std::move(answer)](const base::Status& status) mutable {
               if (!status.has_value()) {
-                workspace->add_keys_to(self->keys_);
+                txn_buffer->add_keys_to(self->keys_);
                 results = std::unexpected(status.error());
               }
               self->on_tried(std::move(results));
@@ -180,22 +181,23 @@ void CommandRun::run_in_workspace() {
 }
 
 void CommandRun::on_tried(router::Answer answer) {
-  coordinator_.release_claims(*attempt_);
+  coordinator_.release_locks(*attempt_);
   const auto is = [&answer](base::ErrorCode code) {
     return !answer.has_value() && answer.error().code == code;
   };
   auto again = [self = shared_from_this()] { self->try_again(); };
   if (is(base::ErrorCode::stale_epoch)) {
-    coordinator_.errands.after(router::Errands::pause_after_moves(moves_++), std::move(again));
+    coordinator_.async_calls.after(router::AsyncCalls::backoff_after_moves(moves_++),
+                                   std::move(again));
   } else if (!is(base::ErrorCode::conflict)) {
     end(std::move(answer));
   } else {
     ++coordinator_.context.counters.conflicts;
-    if (++conflicts_ <= kConflictsUnpaused) {
-      coordinator_.errands.soon(std::move(again));
+    if (++conflicts_ <= kRetriesWithoutBackoff) {
+      coordinator_.async_calls.soon(std::move(again));
     } else {
-      coordinator_.errands.after(
-          router::Errands::pause_after_moves(conflicts_ - kConflictsUnpaused - 1),
+      coordinator_.async_calls.after(
+          router::AsyncCalls::backoff_after_moves(conflicts_ - kRetriesWithoutBackoff - 1),
           std::move(again));
     }
   }

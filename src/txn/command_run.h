@@ -32,8 +32,8 @@ class CommandRun final : public router::CommandTransaction,
   void try_again();
   void run();
   void run_in_one_shard(model::ShardId shard);
-  void run_in_two_phases();
-  void run_in_workspace();
+  void run_distributed_commit();
+  void run_buffered();
   void on_tried(router::Answer answer);
   void end(router::Answer answer);
   void note_named_keys();
@@ -43,16 +43,16 @@ class CommandRun final : public router::CommandTransaction,
   const bool read_only_;
   const base::Instant deadline_;
   const std::optional<base::Instant> began_;
-  bool spreads_;  // it is a script that has used keys of several shards
+  bool is_cross_shard_script_;  // it is a script that has used keys of several shards
   router::OnAnswer done_;
   std::vector<codec::Operation> operations_;
-  std::shared_ptr<Attempt> attempt_;
+  std::shared_ptr<TxnAttempt> attempt_;
   std::optional<model::ShardId> only_shard_;  // of the attempt
-  std::set<codec::KeyName> keys_;             // known so far, from the first claim on
+  std::set<codec::QualifiedKey> keys_;        // known so far, from the first claim on
   std::optional<std::int64_t> since_;         // its rank in the queues
   // Those in front of a read may only lock its keys, for seconds, and are not in its way: so it
   // tries without its turn. Ever later, since it gives up its place for that.
-  base::Duration read_patience_ = base::Duration::milliseconds(50);
+  base::Duration read_lock_timeout_ = base::Duration::milliseconds(50);
   unsigned conflicts_ = 0;
   unsigned moves_ = 0;
 };

@@ -22,22 +22,22 @@ constexpr base::Duration kForgetAfter = base::Duration::milliseconds(15);
 Coordinator::Coordinator(const router::TransactionHost& host)
     : context(host.context),
       shards(host.shards),
-      errands(host.errands),
-      home_(host.home),
+      async_calls(host.async_calls),
+      meta_shard_(host.meta_shard),
       process_(base::Prng(~host.context.options.seed).next()) {}
 
-std::shared_ptr<Attempt> Coordinator::begin_attempt(base::Instant deadline) {
+std::shared_ptr<TxnAttempt> Coordinator::begin_attempt(base::Instant deadline) {
   std::string id;
   base::Writer writer(id);
   writer.u64(process_);
   writer.u64(++attempts_);
-  return std::make_shared<Attempt>(Attempt{.id = std::move(id), .deadline = deadline});
+  return std::make_shared<TxnAttempt>(TxnAttempt{.id = std::move(id), .deadline = deadline});
 }
 
-std::int64_t Coordinator::next_rank() {
-  constexpr std::int64_t kRanksPerMs = 1000;
-  last_rank_ = std::max(last_rank_ + 1, log_time_ms() * kRanksPerMs);
-  return last_rank_;
+std::int64_t Coordinator::next_priority() {
+  constexpr std::int64_t kPrioritiesPerMs = 1000;
+  last_priority_ = std::max(last_priority_ + 1, log_time_ms() * kPrioritiesPerMs);
+  return last_priority_;
 }
 
 std::int64_t Coordinator::commit_deadline_ms() {
@@ -48,34 +48,36 @@ base::Instant Coordinator::background_deadline() {
   return context.executor.now() + kBackgroundTime;
 }
 
-void Coordinator::release_claims(Attempt& attempt) {
-  if (attempt.sealing.has_value() && !attempt.sealed.empty()) {
-    release(*attempt.sealing, {attempt.sealed.begin(), attempt.sealed.end()}, {});
-    attempt.sealed.clear();
+void Coordinator::release_locks(TxnAttempt& attempt) {
+  if (attempt.shard_lock_name.has_value() && !attempt.shard_locks.empty()) {
+    release(*attempt.shard_lock_name, {attempt.shard_locks.begin(), attempt.shard_locks.end()}, {});
+    attempt.shard_locks.clear();
   }
-  if (!attempt.claimed.empty()) {
-    release(attempt.id, {attempt.claimed.begin(), attempt.claimed.end()}, {});
-    attempt.claimed.clear();
+  if (!attempt.locked.empty()) {
+    release(attempt.id, {attempt.locked.begin(), attempt.locked.end()}, {});
+    attempt.locked.clear();
   }
 }
 
-void Coordinator::release(base::ByteView id, std::vector<codec::KeyName> keys,
+void Coordinator::release(base::ByteView id, std::vector<codec::QualifiedKey> keys,
                           codec::Resolution resolution, std::move_only_function<void(bool)> done) {
   tell(LockScope::keys, resolution, std::string(id), std::move(keys), std::move(done));
 }
 
-void Coordinator::release(const codec::TransactionName& name, std::vector<codec::KeyName> keys,
+void Coordinator::release(const codec::TxnMeta& name, std::vector<codec::QualifiedKey> keys,
                           codec::Resolution resolution, std::move_only_function<void(bool)> done) {
-  if (name.seals) {
-    tell(LockScope::shards, resolution, codec::encode_name(name), std::move(keys), std::move(done));
+  if (name.locks_shards) {
+    tell(LockScope::shards, resolution, codec::encode_txn_meta(name), std::move(keys),
+         std::move(done));
   } else {
     release(name.id, std::move(keys), resolution, std::move(done));
   }
 }
 
 void Coordinator::tell(LockScope scope, codec::Resolution resolution, std::string who,
-                       std::vector<codec::KeyName> keys, std::move_only_function<void(bool)> done) {
-  OSTRAKA_ASSERT(!resolution.commits || resolution.timestamp >= codec::kTimeless,
+                       std::vector<codec::QualifiedKey> keys,
+                       std::move_only_function<void(bool)> done) {
+  OSTRAKA_ASSERT(!resolution.commits || resolution.timestamp >= codec::kUnorderedTimestamp,
                  "a commit has a timestamp");
   OSTRAKA_ASSERT(!resolution.commits || !resolution.only_if_expired,
                  "an expired lease never commits a transaction");
@@ -83,12 +85,12 @@ void Coordinator::tell(LockScope scope, codec::Resolution resolution, std::strin
                  "a release names its transaction");
   struct Kept {
     std::string who;
-    std::vector<codec::KeyName> keys;
+    std::vector<codec::QualifiedKey> keys;
   };
   auto kept = std::make_unique<Kept>(std::move(who), std::move(keys));
-  RoundRequest request{.deadline = background_deadline(), .is_clearing_up = true};
+  RoundRequest request{.deadline = background_deadline(), .is_background_cleanup = true};
   request.operations.reserve(kept->keys.size());
-  for (const codec::KeyName& key : kept->keys) {
+  for (const codec::QualifiedKey& key : kept->keys) {
     if (scope == LockScope::shards) {
       const codec::UnlockShardStep step{.keyspace = key.keyspace,
                                         .position = key.key,
@@ -110,19 +112,19 @@ void Coordinator::tell(LockScope scope, codec::Resolution resolution, std::strin
 }
 
 // Without its record a transaction counts as aborted: it goes only when no key waits for it.
-void Coordinator::finish(const codec::TransactionName& name, std::vector<codec::KeyName> keys,
-                         codec::Moment moment, port::Closure done) {
-  last_moment_ = std::max(last_moment_, moment);
+void Coordinator::finish(const codec::TxnMeta& name, std::vector<codec::QualifiedKey> keys,
+                         codec::Timestamp timestamp, port::Closure done) {
+  last_timestamp_ = std::max(last_timestamp_, timestamp);
   if (planted(base::PlantedBug::router_forgets_early)) {
     forget(name);
     forget_now();
   }
   // With witnesses it has met nobody: hot keys are released at once.
   const codec::Resolution resolution{
-      .commits = true, .may_be_delayed = !name.witnesses.empty(), .timestamp = moment};
+      .commits = true, .may_be_delayed = !name.participant_keys.empty(), .timestamp = timestamp};
   release(name, std::move(keys), resolution,
-          [this, name, then = std::move(done)](bool have_heard) mutable {
-            if (have_heard) {
+          [this, name, then = std::move(done)](bool all_acknowledged) mutable {
+            if (all_acknowledged) {
               forget(name);
             }
             if (then) {
@@ -131,22 +133,22 @@ void Coordinator::finish(const codec::TransactionName& name, std::vector<codec::
           });
 }
 
-void Coordinator::forget(const codec::TransactionName& name) {
+void Coordinator::forget(const codec::TxnMeta& name) {
   if (to_forget_.empty()) {
-    errands.after(kForgetAfter, [this] { forget_now(); });
+    async_calls.after(kForgetAfter, [this] { forget_now(); });
   }
   to_forget_.push_back(name);
 }
 
 void Coordinator::forget_now() {
-  auto names = std::make_unique<std::vector<codec::TransactionName>>(std::exchange(to_forget_, {}));
-  RoundRequest request{.deadline = background_deadline(), .is_clearing_up = true};
-  for (const codec::TransactionName& name : *names) {
-    for (const std::string& anchor : codec::anchors_of(name)) {
-      const codec::ForgetStep step{.keyspace = name.anchor.keyspace,
-                                   .key = anchor,
+  auto names = std::make_unique<std::vector<codec::TxnMeta>>(std::exchange(to_forget_, {}));
+  RoundRequest request{.deadline = background_deadline(), .is_background_cleanup = true};
+  for (const codec::TxnMeta& name : *names) {
+    for (const std::string& primary_key : codec::record_keys_of(name)) {
+      const codec::ForgetStep step{.keyspace = name.primary_key.keyspace,
+                                   .key = primary_key,
                                    .id = name.id,
-                                   .is_parallel_commit = !name.witnesses.empty()};
+                                   .is_parallel_commit = !name.participant_keys.empty()};
       request.operations.push_back(step.encode());
     }
   }

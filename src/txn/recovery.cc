@@ -14,20 +14,21 @@ namespace ostraka::txn {
 namespace {
 
 // A new leader finds all claims overdue: their nodes have so long to reach it first.
-constexpr base::Duration kLookEvery = base::Duration::milliseconds(200);
+constexpr base::Duration kRecoveryInterval = base::Duration::milliseconds(200);
 // Of one shard at one look.
-constexpr std::size_t kClearedMax = 4096;
+constexpr std::size_t kRecoveredMax = 4096;
 
-codec::Resolution committed_at(codec::Moment moment) {
-  OSTRAKA_ASSERT(moment >= codec::kTimeless, "a committed transaction has a timestamp");
-  return {.commits = true, .timestamp = moment};
+codec::Resolution committed_at(codec::Timestamp timestamp) {
+  OSTRAKA_ASSERT(timestamp >= codec::kUnorderedTimestamp,
+                 "a committed transaction has a timestamp");
+  return {.commits = true, .timestamp = timestamp};
 }
 
 // By the answers to `settle`; none: those that are there do not decide it. One record is enough. A
 // record that was dropped with its keyspace has no answer, and counts as an abort.
-std::optional<codec::Resolution> ending_told(const RoundOutcome& outcome) {
+std::optional<codec::Resolution> reported_resolution(const RoundOutcome& outcome) {
   OSTRAKA_ASSERT(!outcome.answers.empty(), "no outcome is decided without asking a shard");
-  StageMoments staged;
+  PrepareTimestamps prepared;
   bool is_in_doubt = !outcome.is_complete();
   for (const std::string& answer : outcome.answers) {
     const bool was_dropped = answer.empty() && outcome.is_complete();
@@ -40,7 +41,7 @@ std::optional<codec::Resolution> ending_told(const RoundOutcome& outcome) {
     }
     switch (reply->status) {
       case codec::TxnStatus::prepared:
-        staged.note({.timestamp = reply->timestamp});
+        prepared.note({.timestamp = reply->timestamp});
         break;
       case codec::TxnStatus::committed:
         return committed_at(reply->timestamp);
@@ -51,96 +52,98 @@ std::optional<codec::Resolution> ending_told(const RoundOutcome& outcome) {
   if (is_in_doubt) {
     return std::nullopt;
   }
-  const std::optional<codec::Moment> moment = staged.of_one_round();
-  return moment.has_value() ? committed_at(*moment) : codec::Resolution();
+  const std::optional<codec::Timestamp> timestamp = prepared.parallel_commit_timestamp();
+  return timestamp.has_value() ? committed_at(*timestamp) : codec::Resolution();
 }
 
 }  // namespace
 
-void Janitor::watch(model::ShardId shard) {
+void TxnRecovery::watch(model::ShardId shard) {
   watched_.insert(shard);
   if (!std::exchange(is_looking_, true)) {
-    coordinator_.errands.after(kLookEvery, [this] { look(); });
+    coordinator_.async_calls.after(kRecoveryInterval, [this] { look(); });
   }
 }
 
-void Janitor::on_leading(model::ShardId shard) {
+void TxnRecovery::on_leading(model::ShardId shard) {
   const kv::StateMachine* const state = coordinator_.shards.at(shard).state();
-  if (state != nullptr && state->unfinished({}, 0).is_anything_left) {
+  if (state != nullptr && state->unfinished({}, 0).has_unresolved) {
     watch(shard);
   }
 }
 
-void Janitor::look() {
+void TxnRecovery::look() {
   is_looking_ = false;
   for (const model::ShardId id : std::exchange(watched_, {})) {
     router::Shard& shard = coordinator_.shards.at(id);
     if (coordinator_.context.stopped() || !shard.leads() || shard.state() == nullptr) {
       continue;
     }
-    kv::Unfinished unfinished = shard.state()->unfinished(shard.log_time_now(), kClearedMax);
-    if (unfinished.is_anything_left) {
+    kv::UnresolvedTxns unfinished = shard.state()->unfinished(shard.log_time_now(), kRecoveredMax);
+    if (unfinished.has_unresolved) {
       watch(id);
-      clear_up(std::move(unfinished));
+      recover_all(std::move(unfinished));
     }
   }
 }
 
-void Janitor::clear_up(kv::Unfinished unfinished) {
-  for (auto& [id, keys] : unfinished.lapsed) {
+void TxnRecovery::recover_all(kv::UnresolvedTxns unfinished) {
+  for (auto& [id, keys] : unfinished.expired_locks) {
     if (Task task{.transaction = id, .kind = TaskKind::expire_locks};
         under_way_.insert(task).second) {
       coordinator_.release(id, std::move(keys), {.only_if_expired = true},
                            [this, task](bool /*heard*/) { under_way_.erase(task); });
     }
   }
-  for (auto& [name, keys] : unfinished.staged) {
+  for (auto& [name, keys] : unfinished.prepared) {
     if (planted(base::PlantedBug::router_cleans_unasked)) {
-      coordinator_.release(codec::decode_name(name).value(), keys, {});
+      coordinator_.release(codec::decode_txn_meta(name).value(), keys, {});
     }
     settle(name, std::move(keys));
   }
   for (auto& [encoded, commit] : unfinished.committed) {
-    const auto name = codec::decode_name(encoded);
+    const auto name = codec::decode_txn_meta(encoded);
     if (Task task{.transaction = encoded, .kind = TaskKind::finish_commit};
         name.has_value() && under_way_.insert(task).second) {
-      coordinator_.finish(*name, std::move(commit.keys), commit.moment,
+      coordinator_.finish(*name, std::move(commit.keys), commit.timestamp,
                           [this, task] { under_way_.erase(task); });
     }
   }
   for (const std::string& encoded : unfinished.aborted) {
-    if (const auto name = codec::decode_name(encoded); name.has_value()) {
+    if (const auto name = codec::decode_txn_meta(encoded); name.has_value()) {
       coordinator_.forget(*name);
     }
   }
 }
 
-void Janitor::settle(const std::string& encoded_name, std::vector<codec::KeyName> keys) {
+void TxnRecovery::settle(const std::string& encoded_txn_meta,
+                         std::vector<codec::QualifiedKey> keys) {
   struct Kept {
     Task task;
-    codec::TransactionName name;
-    std::vector<codec::KeyName> keys;
+    codec::TxnMeta name;
+    std::vector<codec::QualifiedKey> keys;
     std::vector<std::string> asked_names = {};
   };
-  auto name = codec::decode_name(encoded_name);
-  Task task{.transaction = encoded_name, .kind = TaskKind::check_status};
+  auto name = codec::decode_txn_meta(encoded_txn_meta);
+  Task task{.transaction = encoded_txn_meta, .kind = TaskKind::check_status};
   if (!name.has_value() || !under_way_.insert(task).second) {
     return;
   }
   const auto kept = std::make_shared<Kept>(std::move(task), *name, std::move(keys));
-  const std::span<const std::string> anchors = codec::anchors_of(kept->name);
-  kept->asked_names.reserve(anchors.size());  // operations point to them
-  RoundRequest request{.deadline = coordinator_.background_deadline(), .is_clearing_up = true};
-  for (const std::string& anchor : anchors) {
-    name->anchor.key = anchor;
+  const std::span<const std::string> record_keys = codec::record_keys_of(kept->name);
+  kept->asked_names.reserve(record_keys.size());  // operations point to them
+  RoundRequest request{.deadline = coordinator_.background_deadline(),
+                       .is_background_cleanup = true};
+  for (const std::string& primary_key : record_keys) {
+    name->primary_key.key = primary_key;
     const codec::CheckStatusStep step{
-        .keyspace = name->anchor.keyspace,
-        .key = anchor,
-        .name = kept->asked_names.emplace_back(codec::encode_name(*name))};
+        .keyspace = name->primary_key.keyspace,
+        .key = primary_key,
+        .name = kept->asked_names.emplace_back(codec::encode_txn_meta(*name))};
     request.operations.push_back(step.encode());
   }
   run_round(coordinator_, std::move(request), [this, kept](const RoundOutcome& outcome) {
-    const std::optional<codec::Resolution> ending = ending_told(outcome);
+    const std::optional<codec::Resolution> ending = reported_resolution(outcome);
     if (!ending.has_value()) {
       under_way_.erase(kept->task);
       return;

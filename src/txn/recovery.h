@@ -42,9 +42,9 @@
 
 namespace ostraka::txn {
 
-class Janitor {
+class TxnRecovery {
  public:
-  explicit Janitor(Coordinator& coordinator) : coordinator_(coordinator) {}
+  explicit TxnRecovery(Coordinator& coordinator) : coordinator_(coordinator) {}
 
   // The shard is led here, and a transaction has left something in it.
   void watch(model::ShardId shard);
@@ -62,8 +62,8 @@ class Janitor {
   };
 
   void look();
-  void clear_up(kv::Unfinished unfinished);
-  void settle(const std::string& encoded_name, std::vector<codec::KeyName> keys);
+  void recover_all(kv::UnresolvedTxns unfinished);
+  void settle(const std::string& encoded_txn_meta, std::vector<codec::QualifiedKey> keys);
 
   Coordinator& coordinator_;
   std::set<model::ShardId> watched_;

@@ -23,15 +23,16 @@ class CrossShardTransactions final : public router::TransactionLayer {
   }
 
   std::unique_ptr<router::Transaction> begin_transaction() override {
-    return open_transaction(coordinator_);
+    return begin_interactive_transaction(coordinator_);
   }
   std::unique_ptr<router::Transaction> begin_locking(
-      const std::shared_ptr<router::Seniority>& seniority) override {
-    return open_locking(coordinator_, seniority);
+      const std::shared_ptr<router::TxnPriority>& txn_priority) override {
+    return begin_pessimistic_transaction(coordinator_, txn_priority);
   }
   std::unique_ptr<router::Transaction> begin_snapshot(std::optional<base::WallTime> at,
                                                       base::Duration time_max) override {
-    return open_transaction(coordinator_, std::make_shared<Snapshot>(coordinator_, at, time_max));
+    return begin_interactive_transaction(coordinator_,
+                                         std::make_shared<Snapshot>(coordinator_, at, time_max));
   }
 
   void on_leading(model::ShardId shard) override { recovery_.on_leading(shard); }
@@ -40,7 +41,7 @@ class CrossShardTransactions final : public router::TransactionLayer {
 
  private:
   Coordinator coordinator_;
-  Janitor recovery_{coordinator_};
+  TxnRecovery recovery_{coordinator_};
 };
 
 }  // namespace

@@ -130,7 +130,7 @@ TEST(Record, RoundTrip) {
         .type = static_cast<std::uint8_t>(prng.below(16)),
         .tombstone = prng.chance(1, 4),
         .version = prng.chance(1, 2) ? random_version(prng) : Version{},
-        .deadline_ms = prng.chance(1, 2) ? static_cast<std::int64_t>(prng.next()) : 0};
+        .expiry_ms = prng.chance(1, 2) ? static_cast<std::int64_t>(prng.next()) : 0};
     const std::string value = random_user_key(prng);
     std::string raw;
     append_record(raw, header, value);
@@ -151,7 +151,7 @@ TEST(Record, RefusesWhatItDoesNotKnow) {
   EXPECT_EQ(decode_record("").error().code, base::ErrorCode::corruption);
   EXPECT_EQ(decode_record("\x80").error().code, base::ErrorCode::format_unknown);
   std::string raw;
-  append_record(raw, {.version = {.high = 7, .low = 1}, .deadline_ms = 5}, "");
+  append_record(raw, {.version = {.high = 7, .low = 1}, .expiry_ms = 5}, "");
   for (std::size_t size = 0; size < raw.size(); ++size) {
     EXPECT_EQ(decode_record(base::ByteView(raw).substr(0, size)).error().code,
               base::ErrorCode::corruption);

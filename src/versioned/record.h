@@ -20,10 +20,10 @@
 namespace ostraka::versioned {
 
 struct RecordHeader {
-  std::uint8_t type = 0;         // below 16
-  bool tombstone = false;        // the key was deleted at `version`; reserved, never set
-  Version version;               // zero = none
-  std::int64_t deadline_ms = 0;  // zero = none
+  std::uint8_t type = 0;       // below 16
+  bool tombstone = false;      // the key was deleted at `version`; reserved, never set
+  Version version;             // zero = none
+  std::int64_t expiry_ms = 0;  // zero = none
 
   friend bool operator==(const RecordHeader&, const RecordHeader&) = default;
 };
@@ -36,7 +36,7 @@ struct Record {
 namespace record_bits {
 inline constexpr std::uint8_t kType = 0x0f;
 inline constexpr std::uint8_t kTombstone = 0x10;
-inline constexpr std::uint8_t kDeadline = 0x20;
+inline constexpr std::uint8_t kExpiry = 0x20;
 inline constexpr std::uint8_t kVersion = 0x40;
 inline constexpr std::uint8_t kUnknown = 0x80;
 }  // namespace record_bits
@@ -46,14 +46,14 @@ inline void append_record_header(std::string& out, const RecordHeader& header) {
   OSTRAKA_ASSERT(header.type <= record_bits::kType, "record types are below 16");
   unsigned flags = header.type;
   flags |= header.tombstone ? record_bits::kTombstone : 0U;
-  flags |= header.deadline_ms != 0 ? record_bits::kDeadline : 0U;
+  flags |= header.expiry_ms != 0 ? record_bits::kExpiry : 0U;
   flags |= header.version != Version{} ? record_bits::kVersion : 0U;
   out.push_back(static_cast<char>(flags));
   if (header.version != Version{}) {
     append_version(out, header.version);
   }
-  if (header.deadline_ms != 0) {
-    base::Writer(out).i64(header.deadline_ms);
+  if (header.expiry_ms != 0) {
+    base::Writer(out).i64(header.expiry_ms);
   }
 }
 
@@ -78,8 +78,8 @@ inline void append_record(std::string& out, const RecordHeader& header, base::By
       record.header.version = read_version(raw.data());
     }
   }
-  if ((flags & record_bits::kDeadline) != 0) {
-    record.header.deadline_ms = in.i64();
+  if ((flags & record_bits::kExpiry) != 0) {
+    record.header.expiry_ms = in.i64();
   }
   if (!in.ok()) {
     return base::fail(base::ErrorCode::corruption, "record is too short");

@@ -37,7 +37,7 @@ std::string encode(const Identity& identity) {
   w.u32(identity.node.value());
   w.u32(identity.engine == kRaft ? 0 : identity.engine);
   w.u64(identity.incarnation.value());
-  w.u16(identity.begun_with.value());
+  w.u16(identity.bootstrap_version.value());
   out.resize(kChecksummedBytes, '\0');
   w.u64(base::hash64(out));
   OSTRAKA_ASSERT(out.size() == kBytes, "the identity has a fixed layout");
@@ -62,7 +62,7 @@ base::Result<Identity> decode(base::ByteView bytes) {
   identity.node = model::NodeId{in.u32()};
   const std::uint32_t engine = in.u32();
   identity.incarnation = model::Incarnation{in.u64()};
-  identity.begun_with = model::ClusterVersion{in.u16()};
+  identity.bootstrap_version = model::ClusterVersion{in.u16()};
   in.raw(14);
   if (!ours || in.u64() != base::hash64(bytes.substr(0, kChecksummedBytes))) {
     return damaged();
@@ -140,7 +140,7 @@ base::Result<std::optional<DirectoryState>> examine_data_directory(port::FileSys
 
 base::Status begin_identity_change(port::FileSystem& files, const Identity& next) {
   OSTRAKA_TRY(port::replace_file(files, kNextName, encode(next)));
-  return bar_data_directory(files, kBeingChanged);
+  return disable_data_directory(files, kBeingChanged);
 }
 
 base::Status finish_identity_change(port::FileSystem& files) {
@@ -172,7 +172,7 @@ base::Status initialise_data_directory(port::FileSystem& files, const Identity& 
   return port::replace_file(files, kName, encode(identity));
 }
 
-base::Status bar_data_directory(port::FileSystem& files, const std::string& why) {
+base::Status disable_data_directory(port::FileSystem& files, const std::string& why) {
   return port::replace_file(files, kBarName, why.substr(0, kBarBytesMax));
 }
 

@@ -26,7 +26,7 @@ struct Identity {
   std::uint8_t engine = kRaft;  // the replication engine, by its number (protocol/engines)
   // The newest that the program knew which began a cluster with this directory: no older release
   // ever had it. None for a node that joined, and for directories from before this was written.
-  model::ClusterVersion begun_with;
+  model::ClusterVersion bootstrap_version;
   friend bool operator==(const Identity&, const Identity&) = default;
 };
 
@@ -42,7 +42,7 @@ struct Identity {
 
 // Bars a directory whose log lost what it had acknowledged, durably: it is never opened again
 // (log_lost, with `why`). Errors: disk_full, io_error.
-[[nodiscard]] base::Status bar_data_directory(port::FileSystem& files, const std::string& why);
+[[nodiscard]] base::Status disable_data_directory(port::FileSystem& files, const std::string& why);
 
 // A directory whose identity is about to change, or that is barred: nobody else opens these.
 struct DirectoryState {

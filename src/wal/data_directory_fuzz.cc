@@ -35,7 +35,7 @@ void changed(base::ByteView input) {
                                .node = model::NodeId{3},
                                .incarnation = model::Incarnation{9},
                                .engine = wal::kRaft,
-                               .begun_with = {}};
+                               .bootstrap_version = {}};
   OSTRAKA_ASSERT(wal::initialise_data_directory(*files, identity).has_value(), "fresh");
   const std::string valid = disk.contents("IDENTITY").value();
   std::string bytes = valid;

@@ -52,7 +52,7 @@ TEST(DataDirectory, ABarredOneIsNeverOpenedAgain) {
   sim_ports::SimDisk disk;
   auto files = disk.open_process();
   ASSERT_TRUE(initialise_data_directory(*files, kIdentity).has_value());
-  ASSERT_TRUE(bar_data_directory(*files, "entries 3 to 7 are gone").has_value());
+  ASSERT_TRUE(disable_data_directory(*files, "entries 3 to 7 are gone").has_value());
   base::Prng prng(1);
   files.reset();
   disk.crash_power(prng);
@@ -92,7 +92,7 @@ TEST(DataDirectory, KeepsTheEngineAndTheVersionThatItBeganWith) {
   auto files = disk.open_process();
   Identity identity = kIdentity;
   identity.engine = 2;
-  identity.begun_with = model::ClusterVersion{2};
+  identity.bootstrap_version = model::ClusterVersion{2};
   ASSERT_TRUE(initialise_data_directory(*files, identity).has_value());
   EXPECT_EQ(open_data_directory(*files)->value(), identity);
   const std::string good = disk.contents("IDENTITY").value();

@@ -190,7 +190,7 @@ TEST_F(DamagedLog, EveryBatchButTheLastIsRefusedByName) {
 }
 
 // The last batch was never followed by another: its damage cannot be told from a torn write.
-TEST_F(DamagedLog, TheTailIsCutAndStaysCut) {
+TEST_F(DamagedLog, TheTailIsTruncatedAndStaysTruncated) {
   const Batch& last = batches_.back();
   for (std::size_t at = 0; at < last.content; at += 3) {
     if (at >= 104 && at < codec::kBatchHeaderBytes) {
@@ -210,7 +210,7 @@ TEST_F(DamagedLog, TheTailIsCutAndStaysCut) {
   }
 }
 
-TEST_F(DamagedLog, AZeroedLastSectorIsCut) {
+TEST_F(DamagedLog, AZeroedLastSectorIsTruncated) {
   Image image = image_;
   const Batch& last = batches_.back();
   image[last.path].replace(last.offset + last.total - 512, 512, 512, '\0');
@@ -220,7 +220,7 @@ TEST_F(DamagedLog, AZeroedLastSectorIsCut) {
 }
 
 // A file that was cut never yields a prefix of acknowledged records in silence.
-TEST_F(DamagedLog, ACutFileIsRefusedWhereRecordsMayBeMissing) {
+TEST_F(DamagedLog, ATruncatedFileIsRefusedWhereRecordsMayBeMissing) {
   const Batch& last = batches_.back();
   const std::size_t used = last.offset + last.total;
   std::vector<std::size_t> cuts{0, 1, 127, 128, 511};

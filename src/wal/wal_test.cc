@@ -164,7 +164,7 @@ TEST_F(WalTest, CompactionAndReset) {
 TEST_F(WalTest, StartsBehindASnapshotAndKeepsTheSlotsBehindIt) {
   world_.append(kA, World::entries(1, {"1", "2"}));
   world_.append(kA, World::entries(12, {"12", "13"}, 4));
-  world_.start_behind(kA, LogIndex{10}, Term{3});
+  world_.start_after(kA, LogIndex{10}, Term{3});
   world_.append(kA, World::entries(11, {"11"}, 5));
   world_.run();
   EXPECT_EQ(world_.read(kA, 12, 14).size(), 2U);

@@ -176,10 +176,10 @@ class World {
                 hard_state);
   }
   // Keeps what lies behind, gaps and all.
-  void start_behind(model::ShardId shard, model::LogIndex index, model::Term term) {
+  void start_after(model::ShardId shard, model::LogIndex index, model::Term term) {
     LogState state = models_[shard].latest();
     state.compact(index, term);
-    wal_->start_behind(shard, models_[shard].push(std::move(state)), index, term);
+    wal_->start_after(shard, models_[shard].push(std::move(state)), index, term);
   }
   void compact(model::ShardId shard, model::LogIndex index) {
     const LogState& state = models_[shard].latest();

@@ -66,7 +66,7 @@ class BlobGarbageTest : public testing::Test {
   std::unique_ptr<port::Engine> engine_;
 };
 
-TEST_F(BlobGarbageTest, FormerValuesLieBesideTheTablesToo) {
+TEST_F(BlobGarbageTest, OldVersionsLieBesideTheTablesToo) {
   const auto batch = engine_->new_batch();
   batch->put(port::Family::history, "former", value_of(0));
   ASSERT_TRUE(engine_->write(*batch).has_value());
@@ -79,7 +79,7 @@ TEST_F(BlobGarbageTest, TakesNoMoreThanAboutTheData) {
   constexpr int kRounds = 80;
   for (int round = 0; round < kRounds; ++round) {
     load(round);
-    executor_.advance(options_.rest_interval);
+    executor_.advance(options_.idle_interval);
     ASSERT_LE(files(".sst").second, engine_rocksdb::kLevel0FilesSmall) << "round " << round;
   }
   // Written: 80 MiB. Alive: 11. Ignored: 16, and what comes until the next merge.

@@ -80,9 +80,9 @@ TEST_F(DamageTest, MetByAMergeEndsNothingButMerging) {
   }
   damage(".sst");
   reopen();
-  executor_.advance(options_.rest_interval);
+  executor_.advance(options_.idle_interval);
   write("after", "1");
-  executor_.advance(options_.rest_interval);  // at rest it merges at two files
+  executor_.advance(options_.idle_interval);  // at rest it merges at two files
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(10);
   while (engine_->stats().damage.empty() && std::chrono::steady_clock::now() < end) {
     executor_.run();

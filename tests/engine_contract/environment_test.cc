@@ -54,12 +54,12 @@ TEST(EnvironmentTest, TheOutputOfACompactionHasSpaceForAnEmptyTable) {
   const std::string path = folder + "/9.sst";
   const std::atomic<std::uint64_t> left_to_others = 0;
   std::unique_ptr<rocksdb::FSWritableFile> file;
-  engine_rocksdb::set_merging_thread(&left_to_others);
+  engine_rocksdb::set_compaction_thread(&left_to_others);
   EXPECT_TRUE(engine_rocksdb::environment()
                   .GetFileSystem()
                   ->NewWritableFile(path, {}, &file, nullptr)
                   .ok());
-  engine_rocksdb::set_merging_thread(nullptr);
+  engine_rocksdb::set_compaction_thread(nullptr);
 
   struct stat info{};
   EXPECT_EQ(::stat(path.c_str(), &info), 0);

@@ -92,13 +92,13 @@ TEST_F(FlushTest, DoesNotWaitForWhatIsWrittenMeanwhile) {
 // took seconds.
 TEST_F(FlushTest, IsAsFastAsTheDiskWhenWritesAreHeldBack) {
   const auto& engine = static_cast<engine_rocksdb::RocksEngine&>(*engine_);
-  EXPECT_EQ(engine.pace(), engine_rocksdb::kBackgroundPaceMin);
+  EXPECT_EQ(engine.pace(), engine_rocksdb::kBackgroundRateMin);
   for (int i = 0; i < 20 && !engine_->stats().write_stalled; ++i) {
     EXPECT_TRUE(write(std::to_string(i)));
   }
-  EXPECT_EQ(engine.pace(), engine_rocksdb::kBackgroundPaceMax);
-  executor_.advance(options_.rest_interval);
-  EXPECT_EQ(engine.pace(), engine_rocksdb::kBackgroundPaceMax);
+  EXPECT_EQ(engine.pace(), engine_rocksdb::kBackgroundRateMax);
+  executor_.advance(options_.idle_interval);
+  EXPECT_EQ(engine.pace(), engine_rocksdb::kBackgroundRateMax);
   gate_->first_may.set_value();
   gate_->later_may.set_value();
 }

@@ -53,7 +53,7 @@ TEST_F(InfoLogTest, AFullDiskCostsMessagesOnly) {
   EXPECT_EQ(log->GetLogFileSize(), 0U);
 }
 
-TEST_F(InfoLogTest, TheFileIsBoundedAndLongMessagesAreCut) {
+TEST_F(InfoLogTest, TheFileIsBoundedAndLongMessagesAreTruncated) {
   const auto path = folder_ / "LOG";
   const auto log = make_info_log(path);
   const std::string message(std::size_t{3} << 10, 'x');

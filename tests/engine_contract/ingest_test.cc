@@ -93,9 +93,9 @@ TEST_P(EngineIngest, AnExportAtAPaceBooksWhatItReads) {
   }
   ASSERT_TRUE(rig_->engine().write(*batch).has_value());
   const Model then = rig_->contents();
-  base::Pace pace(std::uint64_t{64} << 20);
-  const auto tables = rig_->engine().export_at_pace(*rig_->engine().snapshot(), ranges_of("a"),
-                                                    "snapshots/slow", pace);
+  base::RateLimit pace(std::uint64_t{64} << 20);
+  const auto tables = rig_->engine().export_rate_limited(*rig_->engine().snapshot(), ranges_of("a"),
+                                                         "snapshots/slow", pace);
   ASSERT_TRUE(tables.has_value());
   EXPECT_GE(pace.booked_bytes(), GetParam() == EngineKind::memory ? 0U : 160'000U);
   ASSERT_TRUE(ingest("a", *tables, "1").has_value());

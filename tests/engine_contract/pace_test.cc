@@ -1,6 +1,5 @@
 // Nobody who asks for leave to write waits for ever, whatever the others ask for.
 #include "engine_rocksdb/compaction/rate_limit.h"
-
 #include "engine_rocksdb/internal/db_options.h"
 
 #include <gtest/gtest.h>
@@ -16,12 +15,12 @@
 namespace ostraka::engine_test {
 namespace {
 
-using engine_rocksdb::Pace;
+using engine_rocksdb::RateLimit;
 
 // Flushes and merges that meet at the limiter, while the pace is changed. RocksDB 7.8.3's own
 // limiter leaves one of them behind within seconds.
 TEST(PaceTest, EveryRequestEnds) {
-  const auto pace = std::make_shared<Pace>(engine_rocksdb::kBackgroundPaceMax);
+  const auto pace = std::make_shared<RateLimit>(engine_rocksdb::kBackgroundRateMax);
   std::promise<void> ended;
   std::thread all([&] {
     std::vector<std::thread> threads;
@@ -31,7 +30,7 @@ TEST(PaceTest, EveryRequestEnds) {
         for (int i = 0; i < 20'000; ++i) {
           pace->Request(std::int64_t{64} << 10, priority, nullptr);
           if (i % 1000 == 0) {
-            pace->SetBytesPerSecond(engine_rocksdb::kBackgroundPaceMax - i);
+            pace->SetBytesPerSecond(engine_rocksdb::kBackgroundRateMax - i);
           }
         }
       });
@@ -53,7 +52,7 @@ TEST(PaceTest, EveryRequestEnds) {
 
 TEST(PaceTest, KeepsToItsRate) {
   constexpr std::int64_t kRate = std::int64_t{32} << 20;
-  Pace pace(kRate);
+  RateLimit pace(kRate);
   const auto begin = std::chrono::steady_clock::now();
   for (std::int64_t asked = 0; asked < kRate / 4; asked += pace.GetSingleBurstBytes()) {
     pace.Request(pace.GetSingleBurstBytes(), rocksdb::Env::IO_HIGH, nullptr);
@@ -64,13 +63,13 @@ TEST(PaceTest, KeepsToItsRate) {
 
 // Who holds back writes waits for the flush: it does not end what it began at the old pace.
 TEST(PaceTest, ARaisedRateIsForThoseWhoWait) {
-  Pace pace(1024);
+  RateLimit pace(1024);
   pace.Request(std::int64_t{1} << 20, rocksdb::Env::IO_HIGH, nullptr);
   std::thread waiting([&] { pace.Request(1024, rocksdb::Env::IO_HIGH, nullptr); });
   const auto begin = std::chrono::steady_clock::now();
-  pace.SetBytesPerSecond(engine_rocksdb::kBackgroundPaceMax);
+  pace.SetBytesPerSecond(engine_rocksdb::kBackgroundRateMax);
   waiting.join();
-  EXPECT_LT(std::chrono::steady_clock::now() - begin, Pace::kWaitMax);
+  EXPECT_LT(std::chrono::steady_clock::now() - begin, RateLimit::kWaitMax);
 }
 
 }  // namespace

@@ -98,8 +98,9 @@ class ReadFaultTest : public testing::Test {
   }
 
   static void expect_every_reader_fails(port::Engine& engine, base::ErrorCode code) {
-    for (const bool shows_gaps : {false, true}) {
-      const auto it = engine.iterate({.lower = {}, .upper = {}, .shows_gaps = shows_gaps});
+    for (const bool yields_at_tombstones : {false, true}) {
+      const auto it =
+          engine.iterate({.lower = {}, .upper = {}, .yields_at_tombstones = yields_at_tombstones});
       int keys = 0;
       for (it->seek_first(); it->valid(); it->next()) {
         ++keys;
@@ -156,9 +157,9 @@ TEST_F(ReadFaultTest, PendingWritesDoNotContinueAFailedIteration) {
   const auto engine = open_engine();
   const kv::RowRange range{.lower = "a", .upper = "z"};
   const kv::RowWrites pending = {{"d", {.value = "v", .present = true}}};
-  std::size_t walks = 0;
+  std::size_t scans = 0;
   const auto rows =
-      kv::walk_layer(pending, range, kv::walk_engine(*engine, port::Family::data, range), walks);
+      kv::scan_layer(pending, range, kv::scan_engine(*engine, port::Family::data, range), scans);
   int keys = 0;
   for (; rows->valid(); rows->step()) {
     ++keys;

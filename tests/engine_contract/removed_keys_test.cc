@@ -1,9 +1,9 @@
 // RocksDB keeps a mark for each removed key until it merges its files. What the engine, and the
 // state machine on it, spend on passing such marks: counted by RocksDB, not timed.
-#include "codec/types/collection.h"
-#include "codec/log/entry.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
+#include "codec/log/entry.h"
+#include "codec/types/collection.h"
 #include "engine_rig.h"
 #include "kv/key_count.h"
 #include "kv/state_machine.h"
@@ -42,7 +42,7 @@ class RemovedKeys : public testing::Test {
   std::unique_ptr<EngineRig> rig_ = make_rig(EngineKind::rocksdb_quiet);
 };
 
-TEST_F(RemovedKeys, AWalkWithGapsMeetsEveryKeyAndNoStepIsLong) {
+TEST_F(RemovedKeys, AScanWithGapsMeetsEveryKeyAndNoStepIsLong) {
   std::set<std::string> kept;
   for (const bool removes : {false, true}) {
     const auto batch = rig_->engine().new_batch();
@@ -62,25 +62,25 @@ TEST_F(RemovedKeys, AWalkWithGapsMeetsEveryKeyAndNoStepIsLong) {
     }
     ASSERT_TRUE(rig_->engine().write(*batch).has_value());
   }
-  const auto walk = rig_->engine().iterate(
-      {.family = port::Family::data, .lower = "1", .upper = {}, .shows_gaps = true});
+  const auto iter = rig_->engine().iterate(
+      {.family = port::Family::data, .lower = "1", .upper = {}, .yields_at_tombstones = true});
   std::set<std::string> found;
   std::string last;
   take_passed_marks();
-  for (walk->seek_first(); walk->valid(); walk->next()) {
+  for (iter->seek_first(); iter->valid(); iter->next()) {
     EXPECT_LT(take_passed_marks(), 1100U);
-    ASSERT_GT(walk->key(), last);
-    last = walk->key();
-    ASSERT_NE(walk->is_gap(), kept.contains(last)) << last;
-    if (!walk->is_gap()) {
+    ASSERT_GT(iter->key(), last);
+    last = iter->key();
+    ASSERT_NE(iter->is_gap(), kept.contains(last)) << last;
+    if (!iter->is_gap()) {
       found.insert(last);
     }
   }
-  EXPECT_TRUE(walk->status().has_value());
+  EXPECT_TRUE(iter->status().has_value());
   EXPECT_EQ(found, kept);
 }
 
-TEST_F(RemovedKeys, AWalkBesideARemovedRangeDoesNotGoThroughIt) {
+TEST_F(RemovedKeys, AScanBesideARemovedRangeDoesNotGoThroughIt) {
   const auto batch = rig_->engine().new_batch();
   for (std::uint64_t i = 0; i < 5000; ++i) {
     batch->put(port::Family::history, "m" + numbered(i), "v");
@@ -132,11 +132,10 @@ class RemovedKeysOfShard : public RemovedKeys, public kv::ApplyListener {
     apply(command.take());
   }
   void apply_to_keys(codec::OpCode code, std::uint64_t first, std::uint64_t end,
-                     std::int64_t deadline_ms = 0) {
+                     std::int64_t expiry_ms = 0) {
     codec::CommandBuilder command;
     for (std::uint64_t i = first; i < end; ++i) {
-      command.add(
-          {.code = code, .keyspace = kCache, .deadline_ms = deadline_ms, .key = numbered(i)});
+      command.add({.code = code, .keyspace = kCache, .expiry_ms = expiry_ms, .key = numbered(i)});
     }
     apply(command.take());
   }
@@ -159,7 +158,7 @@ class RemovedKeysOfShard : public RemovedKeys, public kv::ApplyListener {
 };
 
 // Sessions and rate limiters: every use moves the deadline.
-TEST_F(RemovedKeysOfShard, DeadlinesThatWereMovedAreNotPassedAgainAndAgain) {
+TEST_F(RemovedKeysOfShard, ExpiriesThatWereMovedAreNotPassedAgainAndAgain) {
   apply_to_keys(codec::OpCode::set, 0, 1000);
   for (std::int64_t round = 0; round <= 30; ++round) {
     apply_to_keys(codec::OpCode::expire_at, 0, 1000, kStartMs + 1000 + (round * 100));

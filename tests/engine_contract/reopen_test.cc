@@ -185,7 +185,7 @@ TEST_F(ReopenTest, AMergeWithoutRoomWaitsForIt) {
   EXPECT_TRUE(write("after", 1).has_value());
   EXPECT_TRUE(flush().has_value());
   EXPECT_EQ(tables(), before + 1);
-  executor_.advance(options_.merge_retry_interval);
+  executor_.advance(options_.compaction_retry_interval);
   while (tables() > 2 && std::chrono::steady_clock::now() < end) {
     std::this_thread::yield();
   }

@@ -54,10 +54,10 @@ TEST_F(RestingTest, FilesOfALoadAreMergedWhenItHasGone) {
   constexpr std::size_t kMuch = std::size_t{1} << 20;
   for (int i = 0; i < kFlushes; ++i) {
     load(kMuch);
-    executor_.advance(options_.rest_interval);
+    executor_.advance(options_.idle_interval);
   }
   EXPECT_EQ(tables(), kFlushes);
-  executor_.advance(options_.rest_interval);
+  executor_.advance(options_.idle_interval);
   EXPECT_EQ(tables(), 1U);
   std::string value;
   EXPECT_TRUE(engine_->get(port::Family::data, "7", value, nullptr).value_or(false));
@@ -65,7 +65,7 @@ TEST_F(RestingTest, FilesOfALoadAreMergedWhenItHasGone) {
   // The next load waits for eight files again.
   for (int i = 0; i < kFlushes; ++i) {
     load(kMuch);
-    executor_.advance(options_.rest_interval);
+    executor_.advance(options_.idle_interval);
   }
   EXPECT_EQ(tables(), 1U + kFlushes);
 }
@@ -76,10 +76,10 @@ TEST_F(RestingTest, SmallFilesOfALoadWaitForMore) {
   constexpr std::size_t kLarge = std::size_t{1} << 20;  // eight values that lie beside the tables
   for (int i = 0; i < engine_rocksdb::kLevel0FilesSmall - 1; ++i) {
     load(kLarge);
-    executor_.advance(options_.rest_interval);
+    executor_.advance(options_.idle_interval);
   }
   EXPECT_EQ(tables(), engine_rocksdb::kLevel0FilesSmall - 1U);
-  executor_.advance(options_.rest_interval);
+  executor_.advance(options_.idle_interval);
   EXPECT_EQ(tables(), 1U);
 }
 
@@ -95,8 +95,8 @@ TEST_F(RestingTest, ALargeRangeThatWasRemovedIsMergedAwayWithoutAnotherWrite) {
   batch->clear();
   batch->remove_range(port::Family::history, "0", "a");
   ASSERT_TRUE(engine_->write(*batch).has_value());
-  executor_.advance(options_.rest_interval);  // the one with the load
-  executor_.advance(options_.rest_interval);
+  executor_.advance(options_.idle_interval);  // the one with the load
+  executor_.advance(options_.idle_interval);
   EXPECT_EQ(tables(), 0U);
 }
 
@@ -112,7 +112,7 @@ TEST_F(RestingTest, UnderLoadRangesThatAreRemovedInARowAreMergedAwayTogether) {
   const auto pass_under_load = [&](int intervals) {
     for (int i = 0; i < intervals; ++i) {
       write(port::Family::expiry, 'x', 20);
-      executor_.advance(options_.rest_interval);
+      executor_.advance(options_.idle_interval);
     }
   };
   write(port::Family::history, 'a', 200);
@@ -144,13 +144,13 @@ TEST_F(RestingTest, WhatIngestsLeaveStartsNoMerge) {
   }
   load(std::size_t{1} << 10);
   EXPECT_EQ(tables(), 4U * 3U + 1U);
-  executor_.advance(options_.rest_interval);  // at rest they are merged like any others
+  executor_.advance(options_.idle_interval);  // at rest they are merged like any others
   EXPECT_EQ(tables(), 1U);
 }
 
 TEST(BackgroundPaceTest, IsAMultipleOfWhatIsWrittenWithinItsBounds) {
   const auto of = [](std::size_t megabytes) {
-    return engine_rocksdb::background_pace(megabytes << 20, base::Duration::seconds(2)) >> 20;
+    return engine_rocksdb::background_rate(megabytes << 20, base::Duration::seconds(2)) >> 20;
   };
   EXPECT_EQ(of(0), 32);
   EXPECT_EQ(of(10), 32);

@@ -15,7 +15,7 @@ namespace {
 
 constexpr int kSteps = 400;
 
-class EngineWalk : public testing::TestWithParam<EngineKind> {
+class EngineScan : public testing::TestWithParam<EngineKind> {
  protected:
   void SetUp() override { ASSERT_TRUE(rig_->open().has_value()); }
 
@@ -41,24 +41,24 @@ class EngineWalk : public testing::TestWithParam<EngineKind> {
   }
 
   // Turns around now and then.
-  void walk(const FamilyModel& model, const port::EngineSnapshot* snapshot) {
-    const auto walk =
+  void iter(const FamilyModel& model, const port::EngineSnapshot* snapshot) {
+    const auto iter =
         rig_->engine().iterate({.family = port::Family::data, .lower = {}, .upper = {}}, snapshot);
     const std::string from = random_key();
-    walk->seek(from);
+    iter->seek(from);
     auto expected = model.lower_bound(from);
     for (int step = 0; step < kSteps; ++step) {
-      ASSERT_EQ(walk->valid(), expected != model.end());
-      if (!walk->valid()) {
+      ASSERT_EQ(iter->valid(), expected != model.end());
+      if (!iter->valid()) {
         return;
       }
-      ASSERT_EQ(walk->key(), expected->first);
-      ASSERT_EQ(walk->value(), expected->second);
+      ASSERT_EQ(iter->key(), expected->first);
+      ASSERT_EQ(iter->value(), expected->second);
       if (expected != model.begin() && prng_.chance(2, 5)) {
-        walk->prev();
+        iter->prev();
         --expected;
       } else {
-        walk->next();
+        iter->next();
         ++expected;
       }
     }
@@ -83,7 +83,7 @@ class EngineWalk : public testing::TestWithParam<EngineKind> {
   FamilyModel model_;
 };
 
-TEST_P(EngineWalk, GoesBothWaysThroughWhatIsNotFlushed) {
+TEST_P(EngineScan, GoesBothWaysThroughWhatIsNotFlushed) {
   std::vector<std::pair<FamilyModel, std::unique_ptr<port::EngineSnapshot>>> earlier;
   for (int round = 0; round < 6; ++round) {
     write(6'000);
@@ -91,20 +91,20 @@ TEST_P(EngineWalk, GoesBothWaysThroughWhatIsNotFlushed) {
       write(1 + prng_.below(3));
     }
     for (int i = 0; i < 10; ++i) {
-      walk(model_, nullptr);
+      iter(model_, nullptr);
     }
     expect_reads(model_, nullptr);
     earlier.emplace_back(model_, rig_->engine().snapshot());
   }
   for (const auto& [model, snapshot] : earlier) {
-    walk(model, snapshot.get());
+    iter(model, snapshot.get());
     expect_reads(model, snapshot.get());
   }
   ASSERT_TRUE(rig_->flush().has_value());
   EXPECT_EQ(rig_->contents()[0], model_);
 }
 
-INSTANTIATE_TEST_SUITE_P(All, EngineWalk, testing::Values(EngineKind::memory, EngineKind::rocksdb),
+INSTANTIATE_TEST_SUITE_P(All, EngineScan, testing::Values(EngineKind::memory, EngineKind::rocksdb),
                          [](const auto& kind) { return name_of(kind.param); });
 
 }  // namespace

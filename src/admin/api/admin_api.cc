@@ -28,7 +28,7 @@ AdminApi::AdminApi(port::Executor& executor, store::Store& store, cluster::Shard
       history_requests_({executor, store, agent.router(), agent.directory(), requests_}) {}
 
 void AdminApi::handle(const std::string& what, const std::string& body, OnReply on_reply) {
-  if (store_.find(model::kHomeShard)->cluster_version() >= cluster::kKeyspacesVersion) {
+  if (store_.find(model::kMetaShard)->cluster_version() >= cluster::kKeyspacesVersion) {
     history_requests_.handle(what, body, std::move(on_reply));
   } else {
     deferred_.push_back({what, body, std::move(on_reply), executor_.now() + kDeferLimit});

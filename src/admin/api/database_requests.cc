@@ -15,7 +15,7 @@ namespace ostraka::admin {
 namespace {
 
 using Json = nlohmann::ordered_json;
-using model::CutPhase;
+using model::MigrationPhase;
 
 std::unexpected<base::Error> wrong_order(std::string text) {
   return base::fail(base::ErrorCode::invalid_argument, std::move(text));
@@ -23,15 +23,15 @@ std::unexpected<base::Error> wrong_order(std::string text) {
 
 // Of a database that has a record, and is to lie as `wanted` says. The same order again is none.
 base::Status turn_to(const std::string& wanted, model::KeyspaceRecord& record) {
-  const bool wants_home = wanted == "whole";
-  if (!wants_home && wanted != text_of(record.partition)) {
+  const bool wants_meta_shard = wanted == "whole";
+  if (!wants_meta_shard && wanted != text_of(record.partition)) {
     return wrong_order(fmt::format(
         "database {} is cut by {}: make it whole first, then it can be cut in another way",
         record.database, text_of(record.partition)));
   }
-  const bool is_taken_back =
-      codec::decode_progress(record.progress).value_or(codec::MoveProgress()).is_taken_back;
-  if (wants_home == (cluster::goes_home(record.phase) != is_taken_back)) {
+  const bool is_rolled_back =
+      codec::decode_progress(record.progress).value_or(codec::MigrationProgress()).is_rolled_back;
+  if (wants_meta_shard == (cluster::targets_meta_shard(record.phase) != is_rolled_back)) {
     return {};
   }
   if (cluster::is_switching(record.phase)) {
@@ -40,9 +40,9 @@ base::Status turn_to(const std::string& wanted, model::KeyspaceRecord& record) {
                                   "ask again when that is done",
                                   record.database));
   }
-  const bool begins = record.phase == CutPhase::serving;
-  record.phase = begins ? CutPhase::emptying : record.phase;
-  record.progress = codec::encode_progress({.is_taken_back = !begins && !is_taken_back});
+  const bool begins = record.phase == MigrationPhase::serving;
+  record.phase = begins ? MigrationPhase::emptying : record.phase;
+  record.progress = codec::encode_progress({.is_rolled_back = !begins && !is_rolled_back});
   return {};
 }
 
@@ -52,7 +52,7 @@ base::Result<cluster::KeyspaceDefinition> definition_for(Json order, std::uint32
   order["name"] =
       order.contains("new_name") ? order["new_name"] : Json(fmt::format("db{}", database));
   order.erase("new_name");
-  order["database"] = router::kWholeDatabases;
+  order["database"] = router::kDefaultDatabases;
   OSTRAKA_ASSIGN(cluster::KeyspaceDefinition definition,
                  cluster::parse_keyspace(cluster::to_text(order), nodes));
   if (definition.record.replication.kind != model::ReplicationKind::consensus) {
@@ -61,17 +61,17 @@ base::Result<cluster::KeyspaceDefinition> definition_for(Json order, std::uint32
         "keyspace");
   }
   definition.record.database = database;
-  definition.record.phase = CutPhase::filling;
+  definition.record.phase = MigrationPhase::filling;
   definition.record.progress = codec::encode_progress({});
   return definition;
 }
 
 }  // namespace
 
-std::optional<std::uint32_t> first_database_named(const model::Directory& directory,
-                                                  const std::string& name) {
+std::optional<std::uint32_t> default_database_named(const model::Directory& directory,
+                                                    const std::string& name) {
   const auto named = std::ranges::find(directory.keyspaces, name, &model::KeyspaceRecord::name);
-  for (std::uint32_t number = 0; number < router::kWholeDatabases; ++number) {
+  for (std::uint32_t number = 0; number < router::kDefaultDatabases; ++number) {
     if (named == directory.keyspaces.end() ? name == std::to_string(number)
                                            : named->database == number) {
       return number;
@@ -109,13 +109,13 @@ base::Result<std::string> DatabaseRequests::order_place(const std::string& body,
   const auto found =
       std::ranges::find(directory.keyspaces, database, &model::KeyspaceRecord::database);
   if (found == directory.keyspaces.end()) {
-    return partition == "whole" ? cluster::to_text(view_of_whole(database))
-                                : order_cut(body, database, directory, change);
+    return partition == "whole" ? cluster::to_text(view_of_unsharded(database))
+                                : order_resharding(body, database, directory, change);
   }
   model::KeyspaceRecord record = *found;
   OSTRAKA_TRY(turn_to(partition.get<std::string>(), record));
-  if (order.size() > 2 && record.phase != CutPhase::filling &&
-      record.phase != CutPhase::taking_over) {
+  if (order.size() > 2 && record.phase != MigrationPhase::filling &&
+      record.phase != MigrationPhase::taking_over) {
     return wrong_order(fmt::format(
         "database {} is cut already: change the rest without naming 'partition'", database));
   }
@@ -125,12 +125,11 @@ base::Result<std::string> DatabaseRequests::order_place(const std::string& body,
   return cluster::to_text(definition_of(record));
 }
 
-base::Result<std::string> DatabaseRequests::order_cut(const std::string& body,
-                                                      std::uint32_t database,
-                                                      model::Directory& directory,
-                                                      cluster::DirectoryChange& change) const {
-  replica::Replica& home = *parts_.store.find(model::kHomeShard);
-  if (home.cluster_version() < model::kClusterVersionCutting) {
+base::Result<std::string> DatabaseRequests::order_resharding(
+    const std::string& body, std::uint32_t database, model::Directory& directory,
+    cluster::DirectoryChange& change) const {
+  replica::Replica& meta_shard = *parts_.store.find(model::kMetaShard);
+  if (meta_shard.cluster_version() < model::kClusterVersionResharding) {
     return base::fail(base::ErrorCode::unsupported,
                       "databases 0 to 15 are cut from cluster version 3 on: every node must run a "
                       "program that knows it, see --raise-version-after");
@@ -138,9 +137,10 @@ base::Result<std::string> DatabaseRequests::order_cut(const std::string& body,
   OSTRAKA_ASSIGN(cluster::KeyspaceDefinition definition,
                  definition_for(Json::parse(body, nullptr, /*allow_exceptions=*/false), database,
                                 parts_.store.members().size()));
-  OSTRAKA_TRY(context_.fit_to_version(definition.record, /*is_new=*/true));
+  OSTRAKA_TRY(context_.adapt_to_version(definition.record, /*is_new=*/true));
   if (definition.record.history_ms == 0) {
-    definition.record.history_ms = static_cast<std::uint64_t>(home.state_machine().history_ms());
+    definition.record.history_ms =
+        static_cast<std::uint64_t>(meta_shard.state_machine().history_ms());
   }
   const std::string& name = definition.record.name;
   if (std::ranges::find(directory.keyspaces, name, &model::KeyspaceRecord::name) !=
@@ -149,10 +149,10 @@ base::Result<std::string> DatabaseRequests::order_cut(const std::string& body,
         base::ErrorCode::already_exists,
         fmt::format("a keyspace is named '{}' already: give another name with --as", name));
   }
-  OSTRAKA_ASSIGN(
-      const auto founders,
-      parts_.controller.choose_founders(directory, definition.record, definition.cuts.size() + 1));
-  const cluster::NewKeyspace added = cluster::add_keyspace(directory, definition, founders);
+  OSTRAKA_ASSIGN(const auto initial_members,
+                 parts_.controller.choose_initial_members(directory, definition.record,
+                                                          definition.split_points.size() + 1));
+  const cluster::NewKeyspace added = cluster::add_keyspace(directory, definition, initial_members);
   change.put(added.record);
   for (const model::ShardRecord& shard : added.shards) {
     change.put(shard);

@@ -14,8 +14,8 @@
 namespace ostraka::admin {
 
 // Which of databases 0 to 15 is meant: by the name of its keyspace, or by its number.
-[[nodiscard]] std::optional<std::uint32_t> first_database_named(const model::Directory& directory,
-                                                                const std::string& name);
+[[nodiscard]] std::optional<std::uint32_t> default_database_named(const model::Directory& directory,
+                                                                  const std::string& name);
 
 class DatabaseRequests {
  public:
@@ -31,9 +31,10 @@ class DatabaseRequests {
                                                       std::uint32_t database,
                                                       model::Directory& directory,
                                                       cluster::DirectoryChange& change) const;
-  [[nodiscard]] base::Result<std::string> order_cut(const std::string& body, std::uint32_t database,
-                                                    model::Directory& directory,
-                                                    cluster::DirectoryChange& change) const;
+  [[nodiscard]] base::Result<std::string> order_resharding(const std::string& body,
+                                                           std::uint32_t database,
+                                                           model::Directory& directory,
+                                                           cluster::DirectoryChange& change) const;
 
   RequestContext& context_;
   const RequestContext::Parts& parts_;

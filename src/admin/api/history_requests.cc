@@ -17,11 +17,11 @@ using Json = nlohmann::ordered_json;
 constexpr base::Duration kInForceLimit = base::Duration::seconds(3);
 constexpr base::Duration kShowLimit = base::Duration::seconds(1);
 constexpr base::Duration kAskShardAgain = base::Duration::milliseconds(20);
-constexpr model::KeyspaceId kOfHomeShard{1};
+constexpr model::KeyspaceId kOfMetaShard{1};
 
 // Of "0" to "15".
-std::optional<std::uint32_t> whole_database_named(const Json& name) {
-  for (std::uint32_t number = 0; number < router::kWholeDatabases; ++number) {
+std::optional<std::uint32_t> unsharded_database_named(const Json& name) {
+  for (std::uint32_t number = 0; number < router::kDefaultDatabases; ++number) {
     if (name == std::to_string(number)) {
       return number;
     }
@@ -49,12 +49,12 @@ struct HistoryRequests::Survey {
   std::string position = {};
   std::int64_t since_ms = 0;
 
-  [[nodiscard]] std::int64_t policy_ms() const {
+  [[nodiscard]] std::int64_t retention_ms() const {
     return answer.value("history_ms", std::int64_t{0});
   }
   void end(bool is_in_force) {
     answer["history_in_force"] = is_in_force;
-    answer["history_since_ms"] = is_in_force && policy_ms() != 0 ? Json(since_ms) : Json();
+    answer["history_since_ms"] = is_in_force && retention_ms() != 0 ? Json(since_ms) : Json();
     on_reply(cluster::to_text(answer));
   }
 };
@@ -64,7 +64,7 @@ HistoryRequests::HistoryRequests(const Parts& parts)
       caller_(parts.executor, parts.router),
       timer_(parts.executor.make_timer([this] {
         for (const std::shared_ptr<Survey>& survey : std::exchange(pausing_, {})) {
-          go_on(survey);
+          proceed(survey);
         }
       })) {}
 
@@ -84,7 +84,7 @@ void HistoryRequests::handle(const std::string& what, const std::string& body, O
   const bool is_of_history_alone =
       !request.changes() || (request.sets_history() && request.fields.size() == 2);
   if (what == "keyspace/create" || !is_of_history_alone ||
-      !whole_database_named(request.fields["name"]).has_value()) {
+      !unsharded_database_named(request.fields["name"]).has_value()) {
     pass_on(std::move(request));
     return;
   }
@@ -101,7 +101,7 @@ void HistoryRequests::handle(const std::string& what, const std::string& body, O
 // Older members could read neither the record nor the entry.
 base::Status HistoryRequests::check_version(const Request& request) const {
   if (!request.sets_history() ||
-      parts_.store.find(model::kHomeShard)->cluster_version() >= model::kClusterVersionPast) {
+      parts_.store.find(model::kMetaShard)->cluster_version() >= model::kClusterVersionMvcc) {
     return {};
   }
   return base::fail(base::ErrorCode::unsupported,
@@ -111,14 +111,14 @@ base::Status HistoryRequests::check_version(const Request& request) const {
 
 void HistoryRequests::take(Request request, const model::Directory& directory) {
   const Json& name = request.fields["name"];
-  const bool is_cut =
+  const bool is_sharded =
       std::ranges::any_of(directory.keyspaces, [&name](const model::KeyspaceRecord& keyspace) {
         return name == keyspace.name || name == std::to_string(keyspace.database);
       });
-  if (is_cut) {
+  if (is_sharded) {
     pass_on(std::move(request));
   } else {
-    answer_of_home(std::move(request));
+    answer_of_meta_shard(std::move(request));
   }
 }
 
@@ -134,43 +134,43 @@ void HistoryRequests::pass_on(Request request) {
           done(std::move(text));
           return;
         }
-        go_on(std::make_shared<Survey>(
+        proceed(std::make_shared<Survey>(
             Survey{.answer = std::move(answer),
                    .on_reply = std::move(done),
                    .deadline = parts_.executor.now() + (is_named ? kInForceLimit : kShowLimit)}));
       });
 }
 
-void HistoryRequests::answer_of_home(Request request) {
-  const kv::StateMachine& home = parts_.store.find(model::kHomeShard)->state_machine();
-  const base::Result<std::uint64_t> policy_ms = cluster::history_in(
-      request.changes() ? request.body : "{}", static_cast<std::uint64_t>(home.history_ms()));
-  if (!policy_ms.has_value()) {
-    request.on_reply(std::unexpected(policy_ms.error()));
+void HistoryRequests::answer_of_meta_shard(Request request) {
+  const kv::StateMachine& meta_shard = parts_.store.find(model::kMetaShard)->state_machine();
+  const base::Result<std::uint64_t> retention_ms = cluster::parse_history_setting(
+      request.changes() ? request.body : "{}", static_cast<std::uint64_t>(meta_shard.history_ms()));
+  if (!retention_ms.has_value()) {
+    request.on_reply(std::unexpected(retention_ms.error()));
     return;
   }
   const Json& name = request.fields["name"];
   const auto survey = std::make_shared<Survey>(
       Survey{.answer = {{"name", name},
-                        {"database", whole_database_named(name).value_or(0)},
+                        {"database", unsharded_database_named(name).value_or(0)},
                         {"partition", "whole"},
-                        {"history_ms", *policy_ms}},
+                        {"history_ms", *retention_ms}},
              .on_reply = std::move(request.on_reply),
              .deadline = parts_.executor.now() + kInForceLimit,
-             .keyspace = kOfHomeShard});
+             .keyspace = kOfMetaShard});
   if (!request.changes()) {
-    if (*policy_ms == 0) {
+    if (*retention_ms == 0) {
       survey->end(true);  // also where the cluster version knows no such question
     } else {
-      go_on(survey);
+      proceed(survey);
     }
     return;
   }
   codec::CommandBuilder command;
-  command.add({.code = codec::OpCode::keep_past,
-               .keyspace = kOfHomeShard,
-               .flags = codec::kPastPolicy,
-               .number = survey->policy_ms()});
+  command.add({.code = codec::OpCode::retain_history,
+               .keyspace = kOfMetaShard,
+               .flags = codec::kRetainByPolicy,
+               .number = survey->retention_ms()});
   caller_.ask(std::move(command), survey->deadline,
               [this, survey](const base::Result<std::string>& results) {
                 if (results.has_value()) {
@@ -181,7 +181,7 @@ void HistoryRequests::answer_of_home(Request request) {
               });
 }
 
-void HistoryRequests::go_on(const std::shared_ptr<Survey>& survey) {
+void HistoryRequests::proceed(const std::shared_ptr<Survey>& survey) {
   if (survey->keyspace.is_none()) {  // the router hears of a new one a little later
     const auto database = parts_.router.database(survey->answer.value("database", 0U));
     survey->keyspace = database.value_or(router::Database()).keyspace;
@@ -192,7 +192,7 @@ void HistoryRequests::go_on(const std::shared_ptr<Survey>& survey) {
   }
   codec::CommandBuilder command;
   command.add(
-      {.code = codec::OpCode::past_status, .keyspace = survey->keyspace, .key = survey->position});
+      {.code = codec::OpCode::mvcc_status, .keyspace = survey->keyspace, .key = survey->position});
   caller_.ask(
       std::move(command), survey->deadline,
       [this, survey](const base::Result<std::string>& results) { on_status(survey, results); });
@@ -200,15 +200,15 @@ void HistoryRequests::go_on(const std::shared_ptr<Survey>& survey) {
 
 void HistoryRequests::on_status(const std::shared_ptr<Survey>& survey,
                                 const base::Result<std::string>& results) {
-  const std::optional<codec::PastStatus> status =
-      results.has_value() ? codec::read_past_status(*results) : std::nullopt;
-  const bool has_it = status.has_value() && status->policy_ms == survey->policy_ms();
+  const std::optional<codec::MvccStatus> status =
+      results.has_value() ? codec::read_mvcc_status(*results) : std::nullopt;
+  const bool has_it = status.has_value() && status->retention_ms == survey->retention_ms();
   if (has_it) {
     // A shard that is idle still has what its next write will drop.
     const std::int64_t oldest_ms =
-        parts_.router.log_time_now().as_milliseconds() - status->policy_ms;
+        parts_.router.log_time_now().as_milliseconds() - status->retention_ms;
     survey->since_ms =
-        std::max({survey->since_ms, status->since / codec::kMomentsPerMs, oldest_ms});
+        std::max({survey->since_ms, status->since / codec::kTimestampsPerMs, oldest_ms});
     survey->position = status->upper;
   }
   const base::Instant now = parts_.executor.now();
@@ -217,7 +217,7 @@ void HistoryRequests::on_status(const std::shared_ptr<Survey>& survey,
   } else if (now >= survey->deadline) {
     survey->end(false);
   } else if (has_it) {
-    go_on(survey);
+    proceed(survey);
   } else {
     pausing_.push_back(survey);
     if (pausing_.size() == 1) {

@@ -47,13 +47,13 @@ class HistoryRequests {
   [[nodiscard]] base::Status check_version(const Request& request) const;
   void take(Request request, const model::Directory& directory);
   void pass_on(Request request);
-  void answer_of_home(Request request);
+  void answer_of_meta_shard(Request request);
   // Asks one shard after the other, each until it has the policy.
-  void go_on(const std::shared_ptr<Survey>& survey);
+  void proceed(const std::shared_ptr<Survey>& survey);
   void on_status(const std::shared_ptr<Survey>& survey, const base::Result<std::string>& results);
 
   Parts parts_;
-  router::Caller caller_;
+  router::CallbackClient caller_;
   std::vector<std::shared_ptr<Survey>> pausing_;
   std::unique_ptr<port::Timer> timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

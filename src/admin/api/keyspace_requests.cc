@@ -18,12 +18,12 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr base::Duration kLeadersLook = base::Duration::milliseconds(20);
+constexpr base::Duration kLeaderPollInterval = base::Duration::milliseconds(20);
 constexpr base::Duration kLeadersLimit = base::Duration::seconds(5);
 
 const model::KeyspaceRecord* find_keyspace(const model::Directory& directory,
                                            std::string_view name) {
-  const std::optional<std::uint32_t> number = first_database_named(directory, std::string(name));
+  const std::optional<std::uint32_t> number = default_database_named(directory, std::string(name));
   const auto at = std::ranges::find_if(directory.keyspaces, [&](const model::KeyspaceRecord& each) {
     return number.has_value() ? each.database == *number : each.name == name;
   });
@@ -45,7 +45,7 @@ void KeyspaceRequests::create(const std::string& body, cluster::ReadDirectory no
     on_reply(std::unexpected(definition.error()));
     return;
   }
-  if (const base::Status known = context_.fit_to_version(definition->record, /*is_new=*/true);
+  if (const base::Status known = context_.adapt_to_version(definition->record, /*is_new=*/true);
       !known.has_value()) {
     on_reply(std::unexpected(known.error()));
     return;
@@ -63,19 +63,20 @@ void KeyspaceRequests::create(const std::string& body, cluster::ReadDirectory no
     create_on_ring(definition->record, std::move(now), std::move(on_reply));
     return;
   }
-  const auto founders = parts_.controller.choose_founders(now.directory, definition->record,
-                                                          definition->cuts.size() + 1);
-  if (!founders.has_value()) {
-    on_reply(std::unexpected(founders.error()));
+  const auto initial_members = parts_.controller.choose_initial_members(
+      now.directory, definition->record, definition->split_points.size() + 1);
+  if (!initial_members.has_value()) {
+    on_reply(std::unexpected(initial_members.error()));
     return;
   }
   if (const base::Status enough =
-          cluster::check_founders(definition->record, founders->front().size());
+          cluster::check_initial_members(definition->record, initial_members->front().size());
       !enough.has_value()) {
     on_reply(std::unexpected(enough.error()));
     return;
   }
-  const cluster::NewKeyspace added = cluster::add_keyspace(now.directory, *definition, *founders);
+  const cluster::NewKeyspace added =
+      cluster::add_keyspace(now.directory, *definition, *initial_members);
   cluster::DirectoryChange change;
   change.put(added.record);
   Beginning beginning{.shards = {},
@@ -83,7 +84,7 @@ void KeyspaceRequests::create(const std::string& body, cluster::ReadDirectory no
                       .answer = cluster::to_text(Json{{"name", added.record.name},
                                                       {"database", added.record.database},
                                                       {"partition", partition_text(added.record)},
-                                                      {"replicas", founders->front().size()},
+                                                      {"replicas", initial_members->front().size()},
                                                       {"shards", added.shards.size()},
                                                       {"history_ms", added.record.history_ms}}),
                       .on_reply = std::move(on_reply)};
@@ -96,9 +97,9 @@ void KeyspaceRequests::create(const std::string& body, cluster::ReadDirectory no
 
 void KeyspaceRequests::create_on_ring(model::KeyspaceRecord record, cluster::ReadDirectory now,
                                       OnReply on_reply) {
-  const base::Result<std::size_t> copies = parts_.rings.found(record, now.directory);
-  if (!copies.has_value()) {
-    on_reply(std::unexpected(copies.error()));
+  const base::Result<std::size_t> replicas = parts_.rings.found(record, now.directory);
+  if (!replicas.has_value()) {
+    on_reply(std::unexpected(replicas.error()));
     return;
   }
   cluster::DirectoryChange change;
@@ -109,7 +110,7 @@ void KeyspaceRequests::create_on_ring(model::KeyspaceRecord record, cluster::Rea
                    .answer = cluster::to_text(Json{{"name", record.name},
                                                    {"database", record.database},
                                                    {"partition", partition_text(record)},
-                                                   {"replicas", *copies},
+                                                   {"replicas", *replicas},
                                                    {"shards", 0},
                                                    {"history_ms", 0}}),
                    .on_reply = std::move(on_reply),
@@ -150,7 +151,7 @@ void KeyspaceRequests::await_leaders() {
     }
   }
   if (!beginning_.empty()) {
-    timer_->arm(now + kLeadersLook);
+    timer_->arm(now + kLeaderPollInterval);
   }
   for (Beginning& each : done) {
     each.on_reply(std::move(each.answer));
@@ -159,7 +160,7 @@ void KeyspaceRequests::await_leaders() {
 
 void KeyspaceRequests::drop(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
   const std::string name = name_in(body);
-  if (const auto number = first_database_named(now.directory, name); number.has_value()) {
+  if (const auto number = default_database_named(now.directory, name); number.has_value()) {
     on_reply(
         base::fail(base::ErrorCode::invalid_argument,
                    fmt::format("database {0} is always there: FLUSHDB empties it, and 'ostraka "
@@ -193,14 +194,14 @@ void KeyspaceRequests::show(const std::string& body, cluster::ReadDirectory now,
   const std::string name = name_in(body);
   const model::KeyspaceRecord* keyspace = find_keyspace(now.directory, name);
   if (keyspace == nullptr) {
-    const std::optional<std::uint32_t> number = first_database_named(now.directory, name);
+    const std::optional<std::uint32_t> number = default_database_named(now.directory, name);
     on_reply(number.has_value()
-                 ? base::Result<std::string>(cluster::to_text(view_of_whole(*number)))
+                 ? base::Result<std::string>(cluster::to_text(view_of_unsharded(*number)))
                  : no_such("keyspace", name));
     return;
   }
   Json view = view_of(*keyspace, now.directory, parts_.reports.heard(),
-                      parts_.controller.picture_of(now.directory),
+                      parts_.controller.cluster_info_of(now.directory),
                       [this](model::NodeId node) { return context_.name_of(node); });
   parts_.rings.add_to_keyspace(*keyspace, view);
   on_reply(cluster::to_text(view));
@@ -210,7 +211,7 @@ void KeyspaceRequests::show(const std::string& body, cluster::ReadDirectory now,
 void KeyspaceRequests::alter(const std::string& body, cluster::ReadDirectory now,
                              OnReply on_reply) {
   const std::string name = name_in(body);
-  const std::optional<std::uint32_t> number = first_database_named(now.directory, name);
+  const std::optional<std::uint32_t> number = default_database_named(now.directory, name);
   if (number.has_value() &&
       Json::parse(body, nullptr, /*allow_exceptions=*/false).contains("partition")) {
     databases_.place(body, *number, std::move(now), std::move(on_reply));
@@ -233,7 +234,7 @@ void KeyspaceRequests::alter(const std::string& body, cluster::ReadDirectory now
     on_reply(std::unexpected(std::move(altered).error()));
     return;
   }
-  if (const base::Status known = context_.fit_to_version(*altered, /*is_new=*/false);
+  if (const base::Status known = context_.adapt_to_version(*altered, /*is_new=*/false);
       !known.has_value()) {
     on_reply(std::unexpected(known.error()));
     return;
@@ -243,8 +244,8 @@ void KeyspaceRequests::alter(const std::string& body, cluster::ReadDirectory now
   change.put(*keyspace);
   Json answer = definition_of(*keyspace);
   answer["shortcomings"] =
-      shortcomings_of(*keyspace, parts_.controller.picture_of(now.directory),
-                      [this](model::NodeId node) { return context_.name_of(node); });
+      placement_problems_of(*keyspace, parts_.controller.cluster_info_of(now.directory),
+                            [this](model::NodeId node) { return context_.name_of(node); });
   parts_.directory.change(
       now, change,
       [text = cluster::to_text(answer), done = std::move(on_reply)](base::Status status) mutable {
@@ -265,7 +266,7 @@ void KeyspaceRequests::list_keyspaces(const std::string& /*body*/, cluster::Read
         continue;
       }
       ++shards;
-      if (const cluster::HeardShard* heard = parts_.reports.lately(shard.id)) {
+      if (const cluster::ReceivedShardReport* heard = parts_.reports.lately(shard.id)) {
         ++led;
         operations += heard->report.operations;
       }

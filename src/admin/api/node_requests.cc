@@ -83,7 +83,7 @@ void NodeRequests::change_node(const std::string& body, cluster::ReadDirectory n
 void NodeRequests::list_nodes(const std::string& /*body*/, cluster::ReadDirectory now,
                               OnReply on_reply) {
   Json view = view_of_nodes(parts_.store.members(), now.directory,
-                            parts_.controller.picture_of(now.directory), parts_.nodes);
+                            parts_.controller.cluster_info_of(now.directory), parts_.nodes);
   parts_.rings.add_to_nodes(now.directory, view["nodes"]);
   on_reply(cluster::to_text(view));
 }

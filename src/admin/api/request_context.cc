@@ -71,18 +71,18 @@ std::string RequestContext::name_of(model::NodeId node) const {
 }
 
 // Older members could not read the record.
-base::Status RequestContext::fit_to_version(model::KeyspaceRecord& keyspace, bool is_new) const {
-  const replica::Replica* home = parts_.store.find(model::kHomeShard);
-  OSTRAKA_TRY(cluster::check_served(keyspace.replication, home->cluster_version()));
-  OSTRAKA_TRY(cluster::settle_pipeline_order(keyspace, home->cluster_version(), is_new));
+base::Status RequestContext::adapt_to_version(model::KeyspaceRecord& keyspace, bool is_new) const {
+  const replica::Replica* meta_shard = parts_.store.find(model::kMetaShard);
+  OSTRAKA_TRY(cluster::check_served(keyspace.replication, meta_shard->cluster_version()));
+  OSTRAKA_TRY(cluster::resolve_pipeline_order(keyspace, meta_shard->cluster_version(), is_new));
   if (keyspace.commit_wait_ms != 0 &&
-      home->cluster_version() < model::kClusterVersionTransactions) {
+      meta_shard->cluster_version() < model::kClusterVersionTransactions) {
     return base::fail(base::ErrorCode::unsupported,
                       "a commit wait needs cluster version 3: every node must run a program that "
                       "knows it, see --raise-version-after");
   }
-  return keyspace.reads == model::ReadSpread::near ||
-                 home->cluster_version() >= model::kClusterVersionRecovery
+  return keyspace.reads == model::ReadRouting::near ||
+                 meta_shard->cluster_version() >= model::kClusterVersionRecovery
              ? base::Status()
              : base::fail(base::ErrorCode::unsupported,
                           "reads are spread from cluster version 3 on: every node must run a "

@@ -43,11 +43,11 @@ class RequestContext {
     const cluster::ShardReports& reports;
     const cluster::NodeReports& nodes;
     cluster::DirectoryAccess& directory;
-    cluster::Merger& merger;
-    cluster::ShardOrders& orders;
+    cluster::MergeController& merger;
+    cluster::ManualPlacement& orders;
     cluster::Controller& controller;
     cluster::ShardRecovery& recovery;
-    cluster::RingKeeper& rings;
+    cluster::RingController& rings;
   };
 
   explicit RequestContext(const Parts& parts) : parts_(parts) {}
@@ -60,7 +60,7 @@ class RequestContext {
   void write(const cluster::DirectoryChange& change, const cluster::ReadDirectory& now,
              std::string answer, OnReply on_reply);
   // Adapts the record to the cluster version. Error: unsupported, if it needs a newer version.
-  [[nodiscard]] base::Status fit_to_version(model::KeyspaceRecord& keyspace, bool is_new) const;
+  [[nodiscard]] base::Status adapt_to_version(model::KeyspaceRecord& keyspace, bool is_new) const;
   [[nodiscard]] std::string name_of(model::NodeId node) const;
 
  private:

@@ -30,9 +30,9 @@ std::string ShardRequests::doing(model::ShardId shard, const model::Directory& d
     return merge;
   }
   std::string text = parts_.orders.text_of(directory, shard);
-  if (const cluster::HeardShard* heard = parts_.reports.lately(shard);
+  if (const cluster::ReceivedShardReport* heard = parts_.reports.lately(shard);
       heard != nullptr && text.empty()) {
-    for (const cluster::ReportedCopy& copy : heard->report.copies) {
+    for (const cluster::ReportedReplica& copy : heard->report.replicas) {
       if (!copy.votes) {
         text += (text.empty() ? "copied to " : ",") + context_.name_of(copy.node);
       }
@@ -53,13 +53,13 @@ void ShardRequests::list_shards(const std::string& /*body*/, cluster::ReadDirect
     }
     const auto keyspace = std::ranges::find(now.directory.keyspaces, shard.bounds.keyspace,
                                             &model::KeyspaceRecord::id);
-    const cluster::HeardShard* heard = parts_.reports.lately(shard.id);
+    const cluster::ReceivedShardReport* heard = parts_.reports.lately(shard.id);
     const bool is_heard = heard != nullptr;
     const cluster::NodeReport* leader = is_heard ? parts_.nodes.of(heard->leader) : nullptr;
     const bool is_hot = leader != nullptr && leader->hot_keys.contains(shard.id);
-    Json copies = Json::array();
-    for (const model::Holder& holder : shard.holders) {
-      copies.push_back(context_.name_of(holder.node));
+    Json replicas = Json::array();
+    for (const model::ReplicaNode& replica_node : shard.replica_nodes) {
+      replicas.push_back(context_.name_of(replica_node.node));
     }
     list.push_back(
         {{"id", shard.id.value()},
@@ -67,17 +67,17 @@ void ShardRequests::list_shards(const std::string& /*body*/, cluster::ReadDirect
          {"range", cluster::range_text(shard.bounds)},
          {"epoch", shard.bounds.epoch.value()},
          {"leader", is_heard ? Json(context_.name_of(heard->leader)) : Json()},
-         {"copies", std::move(copies)},
+         {"copies", std::move(replicas)},
          {"operations", is_heard ? Json(heard->report.operations) : Json()},
          {"bytes", is_heard ? Json(heard->report.bytes) : Json()},
          {"hot_key", is_hot ? Json(cluster::printable(leader->hot_keys.at(shard.id))) : Json()},
-         {"pinned", cluster::ShardOrders::is_pinned(now.directory, shard.id)},
+         {"pinned", cluster::ManualPlacement::is_pinned(now.directory, shard.id)},
          {"doing", doing(shard.id, now.directory)}});
-    if (std::string failure = cluster::ShardOrders::failure_of(now.directory, shard.id);
+    if (std::string failure = cluster::ManualPlacement::failure_of(now.directory, shard.id);
         !failure.empty()) {
       list.back()["failure"] = std::move(failure);
     }
-    cluster::add_appointment(
+    cluster::add_primary_config(
         shard, [this](model::NodeId node) { return context_.name_of(node); }, list.back());
   }
   on_reply(cluster::to_text(Json{{"shards", std::move(list)}}));
@@ -100,8 +100,8 @@ void ShardRequests::split(const std::string& body, cluster::ReadDirectory now, O
     refuse(base::ErrorCode::not_found, fmt::format("there is no shard {}", id->dump()));
     return;
   }
-  if (parent->appointment) {
-    on_reply(cluster::not_for_appointed(parent->id, "split"));
+  if (parent->primary_config) {
+    on_reply(cluster::unsupported_for_primary_backup(parent->id, "split"));
     return;
   }
   std::string position;
@@ -124,12 +124,12 @@ void ShardRequests::split(const std::string& body, cluster::ReadDirectory now, O
                        cluster::range_text(parent->bounds)));
     return;
   }
-  if (base::Status whole = cluster::check_cut(parent->bounds.partition, position);
+  if (base::Status whole = cluster::check_split_point(parent->bounds.partition, position);
       !whole.has_value()) {
     on_reply(std::unexpected(std::move(whole).error()));
     return;
   }
-  if (base::Status still = cluster::check_gates(now.directory, parent->id, /*merges=*/false);
+  if (base::Status still = cluster::check_fences(now.directory, parent->id, /*merges=*/false);
       !still.has_value()) {
     on_reply(std::unexpected(std::move(still).error()));
     return;
@@ -154,7 +154,7 @@ void ShardRequests::split(const std::string& body, cluster::ReadDirectory now, O
 
 // Older members could not read what the directory keeps of it.
 base::Status ShardRequests::check_orders() const {
-  return parts_.store.find(model::kHomeShard)->cluster_version() >= model::kClusterVersionOrders
+  return parts_.store.find(model::kMetaShard)->cluster_version() >= model::kClusterVersionOrders
              ? base::Status()
              : base::fail(base::ErrorCode::unsupported,
                           "shards are moved and merged by hand from cluster version 3 on: every "
@@ -177,17 +177,18 @@ void ShardRequests::merge(const std::string& body, cluster::ReadDirectory now, O
     return;
   }
   if (!model::descriptor_of(*right).can_split_and_merge) {
-    on_reply(cluster::not_for_appointed(*right, "merged"));
+    on_reply(cluster::unsupported_for_primary_backup(*right, "merged"));
     return;
   }
-  if (base::Status still = cluster::check_gates(now.directory, *right, /*merges=*/true);
+  if (base::Status still = cluster::check_fences(now.directory, *right, /*merges=*/true);
       !still.has_value()) {
     on_reply(std::unexpected(std::move(still).error()));
     return;
   }
   for (const model::ShardId shard :
-       {model::ShardId(cluster::number_in(cluster::parse_flat(body), "shard")), *right}) {
-    if (cluster::ShardOrders::is_pinned(now.directory, shard)) {
+       {model::ShardId(cluster::number_field_or_zero(cluster::parse_flat(body), "shard")),
+        *right}) {
+    if (cluster::ManualPlacement::is_pinned(now.directory, shard)) {
       on_reply(base::fail(
           base::ErrorCode::invalid_argument,
           fmt::format("shard {0} is pinned: 'ostraka shard unpin {0}' first", shard.value())));
@@ -202,10 +203,10 @@ void ShardRequests::merge(const std::string& body, cluster::ReadDirectory now, O
 
 void ShardRequests::move(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
   const base::Status can = check_orders();
-  base::Result<cluster::ShardOrders::Answer> answer =
-      can.has_value()
-          ? parts_.orders.move(body, now.directory, parts_.controller.picture_of(now.directory))
-          : std::unexpected(can.error());
+  base::Result<cluster::ManualPlacement::Answer> answer =
+      can.has_value() ? parts_.orders.move(body, now.directory,
+                                           parts_.controller.cluster_info_of(now.directory))
+                      : std::unexpected(can.error());
   if (!answer.has_value()) {
     on_reply(std::unexpected(std::move(answer).error()));
   } else if (!answer->order.has_value()) {
@@ -219,10 +220,11 @@ void ShardRequests::transfer(const std::string& body, cluster::ReadDirectory now
                              OnReply on_reply) {
   const base::Status can = check_orders();
   const base::Result<cluster::ShardStep> step =
-      can.has_value() ? parts_.orders.transfer(body, parts_.controller.picture_of(now.directory))
-                      : std::unexpected(can.error());
+      can.has_value()
+          ? parts_.orders.transfer(body, parts_.controller.cluster_info_of(now.directory))
+          : std::unexpected(can.error());
   if (!step.has_value() && step.error().code == base::ErrorCode::already_exists &&
-      cluster::flag_in(cluster::parse_flat(body), "pin")) {
+      cluster::bool_field_or_false(cluster::parse_flat(body), "pin")) {
     keep_leader(body, std::move(now), std::move(on_reply));  // pinned as it is
     return;
   }
@@ -253,16 +255,16 @@ void ShardRequests::keep_leader(const std::string& body, cluster::ReadDirectory 
     on_reply(base::fail(base::ErrorCode::not_found, fmt::format("no node is named '{}'", name)));
     return;
   }
-  const bool pin =
-      cluster::flag_in(json, "pin") || cluster::ShardOrders::is_pinned(now.directory, shard);
-  keep(parts_.orders.order_to_lead(shard, leader->id, pin), now,
+  const bool pin = cluster::bool_field_or_false(json, "pin") ||
+                   cluster::ManualPlacement::is_pinned(now.directory, shard);
+  keep(parts_.orders.request_leader_transfer(shard, leader->id, pin), now,
        cluster::to_text(Json{{"shard", shard.value()}, {"leader", name}, {"pin", pin}}),
        std::move(on_reply));
 }
 
 void ShardRequests::unpin(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
   const base::Result<cluster::DirectoryChange> change =
-      cluster::ShardOrders::unpin(body, now.directory);
+      cluster::ManualPlacement::unpin(body, now.directory);
   if (!change.has_value()) {
     on_reply(std::unexpected(change.error()));
     return;
@@ -274,10 +276,10 @@ void ShardRequests::unpin(const std::string& body, cluster::ReadDirectory now, O
 }
 
 void ShardRequests::recover(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
-  const placement::Picture picture = parts_.controller.picture_of(now.directory);
+  const placement::ClusterInfo cluster_info = parts_.controller.cluster_info_of(now.directory);
   parts_.recovery.handle(
-      body, std::move(now), picture,
-      [this](model::NodeId node) { return parts_.controller.silence_of(node); },
+      body, std::move(now), cluster_info,
+      [this](model::NodeId node) { return parts_.controller.silence_duration(node); },
       [this, alive = std::weak_ptr<bool>(alive_),
        done = std::move(on_reply)](base::Result<std::string> answer) mutable {
         if (!alive.expired()) {

@@ -54,7 +54,7 @@ constexpr LeaderlessGauge kLeaderlessGauges[] = {
      }},
     {{"ostraka_leaderless_stray_partitions", "Partitions of other owners that have records here"},
      [](const KeyspaceStatus& each) {
-       return std::optional(static_cast<double>(each.partitions_with_strays));
+       return std::optional(static_cast<double>(each.partitions_with_hints));
      }},
     {{"ostraka_leaderless_ring_changing", "1 while nodes enter or leave the ring"},
      [](const KeyspaceStatus& each) { return std::optional(each.is_changing ? 1.0 : 0.0); }},

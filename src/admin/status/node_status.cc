@@ -22,13 +22,13 @@ const char* disk_text(const replica::Status& status) {
   if (status.stopped.has_value()) {
     return "failed";
   }
-  if (status.fitness.damaged) {
+  if (status.leader_health.damaged) {
     return "damaged";
   }
   if (status.disk_full) {
     return "full";
   }
-  return status.fitness.slow ? "slow" : "ok";
+  return status.leader_health.slow ? "slow" : "ok";
 }
 
 // "differs": from more than half of the others', so that it is probably this node's that is wrong.
@@ -71,9 +71,9 @@ void replica_metrics(const NodeFacts& facts, MetricsText& out) {
         static_cast<double>(status.log_time_ahead.as_milliseconds()) / 1000);
   gauge(out, "ostraka_disk_full", "1 while the log cannot grow", status.disk_full ? 1.0 : 0.0);
   gauge(out, "ostraka_disk_slow", "1 while writes of the log take too long to lead",
-        status.fitness.slow ? 1.0 : 0.0);
+        status.leader_health.slow ? 1.0 : 0.0);
   gauge(out, "ostraka_data_damaged", "1 from finding damaged data until all of it is replaced",
-        status.fitness.damaged ? 1.0 : 0.0);
+        status.leader_health.damaged ? 1.0 : 0.0);
   for (const protocol::PeerStatus& peer : raft.peers) {
     const std::string id = fmt::format("{}", peer.id.value());
     const base::MetricLabel label{"peer", id};
@@ -100,12 +100,12 @@ void shared_gauge(MetricsText& out, std::string_view name, std::string_view help
   }
 }
 
-void copy_metrics(const NodeFacts& facts, MetricsText& out) {
-  gauge(out, "ostraka_shard_copies", "Shards of keyspaces with a copy here", facts.shards.copies);
+void per_replica_metrics(const NodeFacts& facts, MetricsText& out) {
+  gauge(out, "ostraka_shard_copies", "Shards of keyspaces with a copy here", facts.shards.replicas);
   gauge(out, "ostraka_replicas_kept", "Unassigned replicas kept here because they may be the last",
         std::uint64_t{facts.kept.size()});
   gauge(out, "ostraka_shards_led", "Of these, led by this node", facts.shards.led);
-  gauge(out, "ostraka_shards_asleep", "Of these, not used lately", facts.shards.asleep);
+  gauge(out, "ostraka_shards_asleep", "Of these, not used lately", facts.shards.quiesced);
   gauge(out, "ostraka_shards_without_leader", "Shards of the cluster of which no leader is heard",
         facts.shards.without_leader);
   gauge(out, "ostraka_shards_under_replicated", "Shards of the cluster with too few copies",
@@ -137,7 +137,7 @@ void copy_metrics(const NodeFacts& facts, MetricsText& out) {
       out.counter({"ostraka_reads_total", "Reads served by the copies here"}, count, {&label, 1});
     }
     counter(out, "ostraka_sleeping_reads_total",
-            "Of the reads by a lease, those that left their shard asleep", replica->sleeping_reads);
+            "Of the reads by a lease, those that left their shard asleep", replica->quiesced_reads);
     counter(out, "ostraka_expiry_reads_total",
             "Reads that waited for the log to end a key whose time was just over",
             replica->expiry_reads);
@@ -247,7 +247,7 @@ void command_metrics(const gateway::resp::Statistics& redis, MetricsText& out) {
   counter(out, "ostraka_redis_connections_refused_total", "Connections refused at the limit",
           redis.connections_refused);
   counter(out, "ostraka_redis_connections_cut_total", "Connections cut at a limit",
-          redis.connections_cut);
+          redis.connections_dropped);
   counter(out, "ostraka_redis_error_replies_total", "Replies that are errors", redis.error_replies);
   counter(out, "ostraka_redis_bytes_in_total", "Bytes received from clients", redis.bytes_in);
   counter(out, "ostraka_redis_bytes_out_total", "Bytes sent to clients", redis.bytes_out);
@@ -445,7 +445,7 @@ void add_metrics(const NodeFacts& facts, base::MetricsText& out) {
   if (facts.replica.has_value()) {
     replica_metrics(facts, out);
   }
-  copy_metrics(facts, out);
+  per_replica_metrics(facts, out);
   storage_metrics(facts, out);
   router_metrics(facts, out);
   if (facts.redis != nullptr) {

@@ -39,7 +39,7 @@ struct NodeFacts {
   std::string http_tls_address;
   double uptime_seconds = 0;
   std::optional<replica::Status> replica;  // of the home shard
-  std::optional<CopyCounts> counts;        // of all copies that are or were here
+  std::optional<ReplicaCounters> counts;   // of all copies that are or were here
   std::optional<store::StoreStatus> store;
   cluster::ConsistencyFacts consistency;
   std::optional<port::LogStoreStats> log;
@@ -48,16 +48,16 @@ struct NodeFacts {
   gateway::ClientMemory::Status client_memory;
   // Of keyspaces that are cut; without the home shard.
   struct Shards {
-    std::uint64_t copies = 0;
+    std::uint64_t replicas = 0;
     std::uint64_t led = 0;
-    std::uint64_t asleep = 0;
+    std::uint64_t quiesced = 0;
     // Of the whole cluster, as this node hears of it.
     std::uint64_t without_leader = 0;
     std::uint64_t under_replicated = 0;
     std::uint64_t short_of_backups = 0;
     std::uint64_t lost_writes = 0;  // answered here, since the start
   } shards;
-  std::map<model::ShardId, std::string> kept;  // as CopyKeeper::kept()
+  std::map<model::ShardId, std::string> kept;  // as ReplicaManager::kept()
   std::vector<peer::PeerConnectionStatus> peers;
   std::uint64_t free_disk_bytes = 0;
   cluster::ProcessUsage process;

@@ -4,15 +4,15 @@
 
 namespace ostraka::admin {
 
-void CopyCounts::add(replica::Replica& copy) {
+void ReplicaCounters::add(replica::Replica& copy) {
   using replica::Counters;
   static constexpr std::array kCounters{
       &Counters::commands,         &Counters::entries_proposed, &Counters::entries_applied,
       &Counters::appends,          &Counters::messages_sent,    &Counters::messages_dropped,
-      &Counters::messages_refused, &Counters::sleeps,           &Counters::log_reads,
+      &Counters::messages_refused, &Counters::quiesce_count,    &Counters::log_reads,
       &Counters::lease_reads,      &Counters::barrier_reads,    &Counters::local_reads,
       &Counters::expiry_reads,     &Counters::refused,          &Counters::handed_over,
-      &Counters::scripts,          &Counters::scripts_ended,    &Counters::sleeping_reads};
+      &Counters::scripts,          &Counters::scripts_ended,    &Counters::quiesced_reads};
   static_assert(sizeof(Counters) == kCounters.size() * sizeof(std::uint64_t),
                 "a counter of a replica is not added up");
   for (const auto counter : kCounters) {

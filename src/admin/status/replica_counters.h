@@ -10,7 +10,7 @@
 
 namespace ostraka::admin {
 
-struct CopyCounts {
+struct ReplicaCounters {
   replica::Counters replica;
   std::uint64_t resent_bytes = 0;
   std::uint64_t cache_hits = 0;

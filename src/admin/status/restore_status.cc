@@ -9,22 +9,22 @@
 namespace ostraka::admin {
 namespace {
 
-bool has_restore_note(replica::Replica& home) {
+bool has_restore_note(replica::Replica& meta_shard) {
   codec::CommandBuilder command;
   command.add({.code = codec::OpCode::get,
                .keyspace = gateway::resp::kBackupKeyspace,
                .key = gateway::resp::kRestoringKey});
   std::string results;
   codec::ResultValue note;
-  return home.state_machine().read(command.take(), results).has_value() &&
+  return meta_shard.state_machine().read(command.take(), results).has_value() &&
          codec::ResultReader(results).take(note) && note.kind == codec::ValueKind::bytes;
 }
 
 }  // namespace
 
 std::string with_restore_status(store::Store& store, std::string status) {
-  replica::Replica* const home = store.find(model::kHomeShard);
-  if (home == nullptr || !has_restore_note(*home)) {
+  replica::Replica* const meta_shard = store.find(model::kMetaShard);
+  if (meta_shard == nullptr || !has_restore_note(*meta_shard)) {
     return status;
   }
   auto json = nlohmann::ordered_json::parse(status);

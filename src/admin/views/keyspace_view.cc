@@ -25,8 +25,8 @@ namespace ostraka::admin {
 namespace {
 
 using Json = nlohmann::ordered_json;
-using placement::NodePicture;
-using placement::ReplicaPicture;
+using placement::NodeInfo;
+using placement::ReplicaInfo;
 
 // "n2", "n2 and n3"
 std::string joined(const std::vector<std::string>& names) {
@@ -37,15 +37,16 @@ std::string joined(const std::vector<std::string>& names) {
   return text;
 }
 
-Json view_of_move(const model::KeyspaceRecord& keyspace, const codec::MoveProgress& progress) {
+Json view_of_move(const model::KeyspaceRecord& keyspace, const codec::MigrationProgress& progress) {
   const char* step = progress.pass == 0 ? "copying" : "catching up";
-  if (progress.is_taken_back || keyspace.phase == model::CutPhase::serving) {
+  if (progress.is_rolled_back || keyspace.phase == model::MigrationPhase::serving) {
     step = "clearing up";
   } else if (cluster::is_switching(keyspace.phase)) {
     step = "switching";
   }
-  const bool ends_whole = cluster::goes_home(keyspace.phase) != progress.is_taken_back;
-  return {{"to", text_of(ends_whole ? model::Partition::whole : keyspace.partition)},
+  const bool ends_unsharded =
+      cluster::targets_meta_shard(keyspace.phase) != progress.is_rolled_back;
+  return {{"to", text_of(ends_unsharded ? model::Partition::unsharded : keyspace.partition)},
           {"step", step},
           {"keys", progress.keys},
           {"bytes", progress.bytes}};
@@ -64,24 +65,25 @@ std::optional<int> replicas_on_ring(const model::KeyspaceRecord& keyspace) {
 // Links that are down between an appointed leader and its replicas. From a third node both ends
 // look healthy and the replica seems to lag, so its lag is taken out of `shard`. `report` may be
 // null.
-std::vector<std::string> take_broken_links(placement::ShardPicture& shard,
+std::vector<std::string> take_broken_links(placement::ShardInfo& shard,
                                            const model::ShardRecord& record,
                                            const cluster::ShardReport* report,
-                                           const placement::Picture& picture,
+                                           const placement::ClusterInfo& cluster_info,
                                            const NameOfNode& name_of) {
   std::vector<std::string> links;
-  const bool is_judged = record.appointment && report != nullptr && !shard.leader.is_none();
-  for (ReplicaPicture& replica : shard.replicas) {
+  const bool is_judged = record.primary_config && report != nullptr && !shard.leader.is_none();
+  for (ReplicaInfo& replica : shard.replicas) {
     if (!is_judged || replica.node == shard.leader) {
       continue;
     }
-    const auto copy = std::ranges::find(report->copies, replica.node, &cluster::ReportedCopy::node);
-    const auto node = std::ranges::find(picture.nodes, replica.node, &NodePicture::id);
-    if (copy == report->copies.end() || copy->answers || node == picture.nodes.end() ||
+    const auto copy =
+        std::ranges::find(report->replicas, replica.node, &cluster::ReportedReplica::node);
+    const auto node = std::ranges::find(cluster_info.nodes, replica.node, &NodeInfo::id);
+    if (copy == report->replicas.end() || copy->answers || node == cluster_info.nodes.end() ||
         !node->alive) {
       continue;
     }
-    const model::Appointment& now = *record.appointment;
+    const model::PrimaryConfig& now = *record.primary_config;
     const bool blocks = model::has_mode(now.rules, model::BackupMode::protection) &&
                         std::ranges::find(now.backups, replica.node) != now.backups.end();
     links.push_back(fmt::format("{}{} runs, but does not answer {}: check the link",
@@ -96,7 +98,7 @@ std::vector<std::string> take_broken_links(placement::ShardPicture& shard,
 
 const char* text_of(model::Partition partition) {
   switch (partition) {
-    case model::Partition::whole:
+    case model::Partition::unsharded:
       return "whole";
     case model::Partition::range:
       return "range";
@@ -113,7 +115,7 @@ const char* partition_text(const model::KeyspaceRecord& keyspace) {
                                                                 : text_of(keyspace.partition);
 }
 
-Json view_of_whole(std::uint32_t database) {
+Json view_of_unsharded(std::uint32_t database) {
   return {{"name", std::to_string(database)}, {"database", database}, {"partition", "whole"}};
 }
 
@@ -139,17 +141,18 @@ Json definition_of(const model::KeyspaceRecord& keyspace) {
   return definition;
 }
 
-std::vector<std::string> troubles_of(const placement::ShardPicture& shard,
+std::vector<std::string> problems_of(const placement::ShardInfo& shard,
                                      const model::KeyspaceRecord& keyspace,
-                                     const placement::Picture& picture, const NameOfNode& name_of) {
+                                     const placement::ClusterInfo& cluster_info,
+                                     const NameOfNode& name_of) {
   std::vector<std::string> silent;
   std::vector<std::string> behind;
   std::vector<std::string> coming;
   std::size_t voters = 0;
-  for (const ReplicaPicture& replica : shard.replicas) {
-    const auto node = std::ranges::find(picture.nodes, replica.node, &NodePicture::id);
+  for (const ReplicaInfo& replica : shard.replicas) {
+    const auto node = std::ranges::find(cluster_info.nodes, replica.node, &NodeInfo::id);
     voters += replica.voter ? 1 : 0;
-    if (node == picture.nodes.end() || !node->alive) {
+    if (node == cluster_info.nodes.end() || !node->alive) {
       silent.push_back(name_of(replica.node));
     } else if (!replica.voter) {
       coming.push_back(name_of(replica.node));
@@ -181,11 +184,12 @@ std::vector<std::string> troubles_of(const placement::ShardPicture& shard,
   return troubles;
 }
 
-std::vector<std::string> shortcomings_of(const model::KeyspaceRecord& keyspace,
-                                         const placement::Picture& picture,
-                                         const NameOfNode& name_of) {
+std::vector<std::string> placement_problems_of(const model::KeyspaceRecord& keyspace,
+                                               const placement::ClusterInfo& cluster_info,
+                                               const NameOfNode& name_of) {
   std::vector<std::string> texts;
-  for (const placement::Shortcoming& lack : placement::shortcomings(picture, name_of)) {
+  for (const placement::PlacementProblem& lack :
+       placement::placement_problems(cluster_info, name_of)) {
     if (lack.keyspace == keyspace.id) {
       texts.push_back(lack.text);
     }
@@ -194,8 +198,8 @@ std::vector<std::string> shortcomings_of(const model::KeyspaceRecord& keyspace,
 }
 
 Json view_of(const model::KeyspaceRecord& keyspace, const model::Directory& directory,
-             const std::map<model::ShardId, cluster::HeardShard>& heard,
-             const placement::Picture& picture, const NameOfNode& name_of) {
+             const std::map<model::ShardId, cluster::ReceivedShardReport>& heard,
+             const placement::ClusterInfo& cluster_info, const NameOfNode& name_of) {
   Json shards = Json::array();
   std::uint64_t bytes = 0;
   std::uint64_t operations = 0;
@@ -204,52 +208,51 @@ Json view_of(const model::KeyspaceRecord& keyspace, const model::Directory& dire
     if (shard.bounds.keyspace != keyspace.id || shard.expected || shard.merged) {
       continue;
     }
-    const auto seen = std::ranges::find(picture.shards, shard.id, &placement::ShardPicture::id);
+    const auto seen = std::ranges::find(cluster_info.shards, shard.id, &placement::ShardInfo::id);
     const auto known = heard.find(shard.id);
-    const bool is_led = seen != picture.shards.end() && !seen->leader.is_none();
+    const bool is_led = seen != cluster_info.shards.end() && !seen->leader.is_none();
     const cluster::ShardReport* report = known == heard.end() ? nullptr : &known->second.report;
     bytes += report == nullptr ? 0 : report->bytes;
     operations += is_led && report != nullptr ? report->operations : 0;
-    const std::ptrdiff_t voters =
-        seen == picture.shards.end()
-            ? std::ssize(shard.holders)
-            : std::ranges::count_if(seen->replicas, &ReplicaPicture::voter);
+    const std::ptrdiff_t voters = seen == cluster_info.shards.end()
+                                      ? std::ssize(shard.replica_nodes)
+                                      : std::ranges::count_if(seen->replicas, &ReplicaInfo::voter);
     fewest_voters = std::min(fewest_voters, static_cast<int>(voters));
-    Json copies = Json::array();
-    for (const model::Holder& holder : shard.holders) {
-      copies.push_back(name_of(holder.node));
+    Json replicas = Json::array();
+    for (const model::ReplicaNode& replica_node : shard.replica_nodes) {
+      replicas.push_back(name_of(replica_node.node));
     }
     std::vector<std::string> troubles;
-    if (seen != picture.shards.end()) {
-      placement::ShardPicture judged = *seen;
-      troubles = take_broken_links(judged, shard, report, picture, name_of);
-      std::ranges::move(troubles_of(judged, keyspace, picture, name_of),
+    if (seen != cluster_info.shards.end()) {
+      placement::ShardInfo judged = *seen;
+      troubles = take_broken_links(judged, shard, report, cluster_info, name_of);
+      std::ranges::move(problems_of(judged, keyspace, cluster_info, name_of),
                         std::back_inserter(troubles));
     }
     shards.push_back(
         {{"id", shard.id.value()},
          {"range", cluster::range_text(shard.bounds)},
          {"leader", is_led ? Json(name_of(seen->leader)) : Json()},
-         {"copies", std::move(copies)},
+         {"copies", std::move(replicas)},
          {"operations", is_led && report != nullptr ? Json(report->operations) : Json()},
          {"bytes", report == nullptr ? Json() : Json(report->bytes)},
          {"troubles", std::move(troubles)}});
-    cluster::add_appointment(shard, name_of, shards.back());
-    cluster::add_troubles(shard, picture, name_of, shards.back()["troubles"]);
+    cluster::add_primary_config(shard, name_of, shards.back());
+    cluster::add_problems(shard, cluster_info, name_of, shards.back()["troubles"]);
   }
   Json view = definition_of(keyspace);
-  const Promises promises = promises_of(keyspace, fewest_voters);
+  const Guarantees promises = guarantees_of(keyspace, fewest_voters);
   model::KeyspaceRecord as_it_is = keyspace;
   as_it_is.replicas = static_cast<std::uint8_t>(fewest_voters);
   view["promises"] = {{"write", promises.write},
                       {"read", promises.read},
-                      {"session", promise_to_sessions(as_it_is)},
+                      {"session", session_guarantee(as_it_is)},
                       {"loss", promises.loss},
                       {"outage", promises.outage}};
   view["bytes"] = bytes;
   view["operations"] = operations;
   view["shards"] = std::move(shards);
-  view["shortcomings"] = shortcomings_of(keyspace, picture, name_of);
+  view["shortcomings"] = placement_problems_of(keyspace, cluster_info, name_of);
   return view;
 }
 

@@ -18,7 +18,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 struct Holdings {
-  std::size_t copies = 0;
+  std::size_t replicas = 0;
   std::size_t irreplaceable = 0;     // no node is left that could take them
   std::set<model::NodeId> too_full;  // but for their disks these could
   std::size_t leads = 0;
@@ -26,24 +26,24 @@ struct Holdings {
 };
 
 std::map<model::NodeId, Holdings> holdings_of(const model::Directory& directory,
-                                              const placement::Picture& picture) {
+                                              const placement::ClusterInfo& cluster_info) {
   std::map<model::NodeId, Holdings> all;
   for (const model::ShardRecord& shard : directory.shards) {
-    for (const model::Holder& holder : shard.holders) {
-      all[holder.node].copies += shard.expected || shard.merged ? 0 : 1;
+    for (const model::ReplicaNode& replica_node : shard.replica_nodes) {
+      all[replica_node.node].replicas += shard.expected || shard.merged ? 0 : 1;
     }
   }
-  for (const placement::ShardPicture& shard : picture.shards) {
+  for (const placement::ShardInfo& shard : cluster_info.shards) {
     if (shard.leader.is_none()) {
       continue;
     }
     ++all[shard.leader].leads;
     all[shard.leader].operations += shard.reads + shard.writes;
-    const placement::Room room = placement::room_for(shard, 1, picture);
+    const placement::Room room = placement::room_for(shard, 1, cluster_info);
     // An even number votes while one takes the place of another.
     const bool is_changing =
-        std::ranges::count(shard.replicas, true, &placement::ReplicaPicture::voter) % 2 == 0;
-    for (const placement::ReplicaPicture& copy : shard.replicas) {
+        std::ranges::count(shard.replicas, true, &placement::ReplicaInfo::voter) % 2 == 0;
+    for (const placement::ReplicaInfo& copy : shard.replicas) {
       if (copy.voter && !room.is_there && !is_changing) {
         ++all[copy.node].irreplaceable;
         all[copy.node].too_full.insert(room.too_full.begin(), room.too_full.end());
@@ -54,7 +54,7 @@ std::map<model::NodeId, Holdings> holdings_of(const model::Directory& directory,
 }
 
 void add_load(const cluster::NodeReport& report, Json& row) {
-  row["processor_percent"] = report.processor / 10;
+  row["processor_percent"] = report.cpu / 10;
   row["memory_bytes"] = report.memory;
   row["disk_used_bytes"] = report.disk_used;
   row["disk_free_bytes"] = report.disk_free;
@@ -66,17 +66,18 @@ void add_load(const cluster::NodeReport& report, Json& row) {
 }  // namespace
 
 Json view_of_nodes(const std::vector<model::Member>& members, const model::Directory& directory,
-                   const placement::Picture& picture, const cluster::NodeReports& reports) {
-  std::map<model::NodeId, Holdings> holdings = holdings_of(directory, picture);
+                   const placement::ClusterInfo& cluster_info,
+                   const cluster::NodeReports& reports) {
+  std::map<model::NodeId, Holdings> holdings = holdings_of(directory, cluster_info);
   const placement::NodeNames names = [&members](model::NodeId node) {
     return std::ranges::find(members, node, &model::Member::id)->name;
   };
   Json list = Json::array();
   for (std::size_t i = 0; i < members.size(); ++i) {
-    const placement::NodePicture& node = picture.nodes[i];
+    const placement::NodeInfo& node = cluster_info.nodes[i];
     const Holdings& held = holdings[node.id];
     Json row{{"name", members[i].name},
-             {"copies", held.copies},
+             {"copies", held.replicas},
              {"leads", held.leads},
              {"operations", std::llround(held.operations)},
              {"draining", node.draining},
@@ -92,10 +93,11 @@ Json view_of_nodes(const std::vector<model::Member>& members, const model::Direc
     list.push_back(std::move(row));
   }
   Json lacks = Json::array();
-  for (const placement::Shortcoming& lack : placement::shortcomings(picture, names)) {
+  for (const placement::PlacementProblem& lack :
+       placement::placement_problems(cluster_info, names)) {
     lacks.push_back(lack.text);
   }
-  const placement::Overview overview = placement::overview(picture);
+  const placement::Overview overview = placement::overview(cluster_info);
   return {{"nodes", std::move(list)},
           {"shards", overview.shards},
           {"without_leader", overview.without_leader},
@@ -103,9 +105,9 @@ Json view_of_nodes(const std::vector<model::Member>& members, const model::Direc
           {"short_of_backups", cluster::short_of_backups(directory)},
           {"copying", overview.copying},
           {"uneven_percent",
-           {{"copies", std::lround(100 * overview.evenness.copies)},
-            {"leaders", std::lround(100 * overview.evenness.leaders)},
-            {"load", std::lround(100 * overview.evenness.load)}}},
+           {{"copies", std::lround(100 * overview.imbalance.replicas)},
+            {"leaders", std::lround(100 * overview.imbalance.leaders)},
+            {"load", std::lround(100 * overview.imbalance.load)}}},
           {"shortcomings", std::move(lacks)}};
 }
 

@@ -18,7 +18,7 @@ namespace ostraka::admin {
 // The answer to /admin/nodes. The picture has the nodes in the order of `members`.
 [[nodiscard]] nlohmann::ordered_json view_of_nodes(const std::vector<model::Member>& members,
                                                    const model::Directory& directory,
-                                                   const placement::Picture& picture,
+                                                   const placement::ClusterInfo& cluster_info,
                                                    const cluster::NodeReports& reports);
 
 }  // namespace ostraka::admin

@@ -12,54 +12,54 @@ namespace {
 
 constexpr const char* kReturnsLatest =
     "the latest answered write (linearizable); after READONLY what is older, within its bound";
-constexpr const char* kTakeover =
+constexpr const char* kFailover =
     "once its lease has run out and databases 0 to 15, which need a majority of their voters for "
     "it, have recorded the change";
 constexpr const char* kNoHeir = "; the shards that it served alone, until it is back";
 
 // "1 copy", "2 copies"
-std::string copies_in_words(int copies) {
-  return fmt::format("{} {}", copies, copies == 1 ? "copy" : "copies");
+std::string describe_replica_count(int replicas) {
+  return fmt::format("{} {}", replicas, replicas == 1 ? "copy" : "copies");
 }
 
-std::string nothing_lost_with(int copies) {
-  return fmt::format("nothing, while at most {} of a key {} lost", copies_in_words(copies),
-                     copies == 1 ? "is" : "are");
+std::string nothing_lost_with(int replicas) {
+  return fmt::format("nothing, while at most {} of a key {} lost", describe_replica_count(replicas),
+                     replicas == 1 ? "is" : "are");
 }
 
-Promises promises_of_consensus(int copies) {
-  if (copies == 1) {
+Guarantees promises_of_consensus(int replicas) {
+  if (replicas == 1) {
     return {.write = "the only copy has it on disk",
             .read = kReturnsLatest,
             .loss = "all keys of its shards, if its disk is lost",
             .outage = "its shards, until it is back"};
   }
-  const int majority = copies / 2 + 1;
-  return {.write = fmt::format("{} of {} copies have it on disk", majority, copies),
+  const int majority = replicas / 2 + 1;
+  return {.write = fmt::format("{} of {} copies have it on disk", majority, replicas),
           .read = kReturnsLatest,
-          .loss = nothing_lost_with(std::max(copies - majority, 1)),
+          .loss = nothing_lost_with(std::max(replicas - majority, 1)),
           .outage = fmt::format("the shards that it led, for one election time-out; a shard with "
                                 "fewer than {} copies, until they are back",
                                 majority)};
 }
 
-Promises promises_of_backups(int copies, const model::Replication& chosen) {
-  const int backups = copies - 1;
+Guarantees promises_of_backups(int replicas, const model::Replication& chosen) {
+  const int backups = replicas - 1;
   const int waited_for =
       chosen.synchronous == 0 ? backups : std::min<int>(chosen.synchronous, backups);
   const std::string write = fmt::format(
       "the primary and {} have it on disk",
       backups == 1 ? "its backup"
                    : fmt::format("{} of its {} backups, named beforehand,", waited_for, backups));
-  const std::string takeover =
-      fmt::format("the shards whose primary it was: a backup takes over {}", kTakeover);
+  const std::string failover =
+      fmt::format("the shards whose primary it was: a backup takes over {}", kFailover);
   switch (chosen.mode) {
     case model::BackupMode::protection:
       return {.write = write,
               .read = kReturnsLatest,
               .loss = nothing_lost_with(waited_for),
               .outage = fmt::format("{}; a shard with fewer than {}, until it has them again",
-                                    takeover, copies_in_words(waited_for + 1))};
+                                    failover, describe_replica_count(waited_for + 1))};
     case model::BackupMode::availability:
       return {.write = write + "; fewer, down to the primary alone, while backups are away",
               .read = kReturnsLatest,
@@ -67,61 +67,62 @@ Promises promises_of_backups(int copies, const model::Replication& chosen) {
                       "; what a primary answered alone, if its disk is lost before a backup has "
                       "caught up",
               .outage = fmt::format("{}; a primary waits {} ms for backups, then goes on alone{}",
-                                    takeover, chosen.alone_after_ms, kNoHeir)};
+                                    failover, chosen.alone_after_ms, kNoHeir)};
     case model::BackupMode::performance:
       break;
   }
   return {.write = "the primary has it on disk",
           .read = "the latest answered write, but for those that a takeover has lost",
           .loss = "the last writes of its primaries, which no backup had yet",
-          .outage = fmt::format("{}; reads, until a lost backup is left out{}", takeover, kNoHeir)};
+          .outage = fmt::format("{}; reads, until a lost backup is left out{}", failover, kNoHeir)};
 }
 
-Promises promises_of_chain(int copies) {
+Guarantees promises_of_chain(int replicas) {
   return {.write = fmt::format("all {} copies have it on disk, from the head to the tail; fewer, "
                                "down to the head alone, while the chain is closed",
-                               copies),
+                               replicas),
           .read = kReturnsLatest,
-          .loss = nothing_lost_with(copies - 1) +
+          .loss = nothing_lost_with(replicas - 1) +
                   "; what a shorter chain answered, if all its disks are lost before another copy "
                   "has caught up",
           .outage = fmt::format("the shards of which it had a copy: the chain closes {}{}",
-                                kTakeover, kNoHeir)};
+                                kFailover, kNoHeir)};
 }
 
-Promises promises_of_quorums(int copies, const model::Replication& chosen) {
+Guarantees promises_of_quorums(int replicas, const model::Replication& chosen) {
   const int reads = chosen.read_quorum;
   const int writes = chosen.write_quorum;
   const std::string overlap =
-      reads + writes > copies
+      reads + writes > replicas
           ? fmt::format(
                 "every write that was answered before it began, or a later one, since R + W > N "
                 "({} + {} > {}), unless a stand-in took the write or answered the read for a "
                 "copy that was away: then an older value, or none; not linearizable",
-                reads, writes, copies)
+                reads, writes, replicas)
           : fmt::format(
                 "an older value than an answered write, also the client's own, since R + W <= N "
                 "({} + {} <= {}); the copies become alike later",
-                reads, writes, copies);
+                reads, writes, replicas);
   const char* const conflicts =
       chosen.conflicts == model::ConflictRule::siblings
           ? "concurrent writes are all kept, as siblings"
           : "of concurrent writes the one with the latest time stays, and the others are lost";
-  const int spare = copies - (reads > writes ? reads : writes);
-  return {.write = fmt::format("{} of {} {} it on disk", writes, copies_in_words(copies),
+  const int spare = replicas - (reads > writes ? reads : writes);
+  return {.write = fmt::format("{} of {} {} it on disk", writes, describe_replica_count(replicas),
                                writes == 1 ? "has" : "have"),
           .read = fmt::format("{}; {}", overlap, conflicts),
           .loss = writes == 1 ? "the writes that only it had, if its disk is lost"
                               : nothing_lost_with(writes - 1),
-          .outage = spare < 0    ? "all reads or writes already, until there are more nodes"
-                    : spare == 0 ? "reads or writes of its keys, unless another node stands in"
-                                 : fmt::format("nothing, while at most {} of a key {} away",
-                                               copies_in_words(spare), spare == 1 ? "is" : "are")};
+          .outage = spare < 0 ? "all reads or writes already, until there are more nodes"
+                    : spare == 0
+                        ? "reads or writes of its keys, unless another node stands in"
+                        : fmt::format("nothing, while at most {} of a key {} away",
+                                      describe_replica_count(spare), spare == 1 ? "is" : "are")};
 }
 
 }  // namespace
 
-std::string promise_to_sessions(const model::KeyspaceRecord& keyspace) {
+std::string session_guarantee(const model::KeyspaceRecord& keyspace) {
   const model::Replication& chosen = keyspace.replication;
   const std::string promise =
       "its own writes, nothing older than it has seen, and no write of a session without what "
@@ -132,14 +133,14 @@ std::string promise_to_sessions(const model::KeyspaceRecord& keyspace) {
         "{}; for that its reads wait for {} and its writes for {} of {}, without stand-ins, or "
         "fail",
         promise, std::max<int>(majority, chosen.read_quorum),
-        std::max<int>(majority, chosen.write_quorum), copies_in_words(keyspace.replicas));
+        std::max<int>(majority, chosen.write_quorum), describe_replica_count(keyspace.replicas));
   }
   const bool may_lose = chosen.kind == model::ReplicationKind::primary_backup &&
                         chosen.mode == model::BackupMode::performance;
   return promise + ", also after READONLY" + (may_lose ? "; but not what a takeover has lost" : "");
 }
 
-Promises promises_of(const model::KeyspaceRecord& keyspace) {
+Guarantees guarantees_of(const model::KeyspaceRecord& keyspace) {
   switch (keyspace.replication.kind) {
     case model::ReplicationKind::primary_backup:
       return promises_of_backups(keyspace.replicas, keyspace.replication);
@@ -153,15 +154,15 @@ Promises promises_of(const model::KeyspaceRecord& keyspace) {
   return promises_of_consensus(keyspace.replicas);
 }
 
-Promises promises_of(const model::KeyspaceRecord& keyspace, int voters) {
+Guarantees guarantees_of(const model::KeyspaceRecord& keyspace, int voters) {
   if (voters >= keyspace.replicas) {
-    return promises_of(keyspace);
+    return guarantees_of(keyspace);
   }
   model::KeyspaceRecord as_it_is = keyspace;
   as_it_is.replicas = static_cast<std::uint8_t>(voters);
   // A lone copy is the same under every kind with a log.
   const bool has_log = model::descriptor_of(keyspace.replication).has_shards;
-  Promises promises = has_log && voters <= 1 ? promises_of_consensus(1) : promises_of(as_it_is);
+  Guarantees promises = has_log && voters <= 1 ? promises_of_consensus(1) : guarantees_of(as_it_is);
   promises.write += fmt::format(" ({} wanted)", keyspace.replicas);
   return promises;
 }

@@ -9,7 +9,7 @@
 
 namespace ostraka::admin {
 
-struct Promises {
+struct Guarantees {
   std::string write;   // when it is answered
   std::string read;    // what it may return
   std::string loss;    // of answered writes, when a node dies
@@ -17,10 +17,10 @@ struct Promises {
 };
 
 // Of a keyspace that has all of its copies.
-[[nodiscard]] Promises promises_of(const model::KeyspaceRecord& keyspace);
+[[nodiscard]] Guarantees guarantees_of(const model::KeyspaceRecord& keyspace);
 // Of one with a shard that has only so many voters, or a ring that has only so many nodes.
-[[nodiscard]] Promises promises_of(const model::KeyspaceRecord& keyspace, int voters);
+[[nodiscard]] Guarantees guarantees_of(const model::KeyspaceRecord& keyspace, int voters);
 // What a client gets after OSTRAKA.SESSION.
-[[nodiscard]] std::string promise_to_sessions(const model::KeyspaceRecord& keyspace);
+[[nodiscard]] std::string session_guarantee(const model::KeyspaceRecord& keyspace);
 
 }  // namespace ostraka::admin

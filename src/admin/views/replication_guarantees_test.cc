@@ -80,7 +80,7 @@ TEST(ReplicationDefinition, WhatDoesNotGoTogetherIsNamed) {
   EXPECT_THAT(refusal_of_kind("leaderless", R"(,"history_ms":5)"), HasSubstr("'history_ms'"));
 }
 
-TEST(ReplicationDefinition, TheKindStaysAndTheCopiesMustStillFit) {
+TEST(ReplicationDefinition, TheKindStaysAndTheReplicationFactorMustStillFit) {
   const auto refusal = [](const model::KeyspaceRecord& record, const std::string& field) {
     const auto altered = cluster::alter_keyspace(R"({"name":"a",)" + field + "}", record);
     return altered.has_value() ? "taken" : altered.error().context;
@@ -117,9 +117,9 @@ TEST(ReplicationDefinition, TheViewHasTheFieldsOfItsKind) {
   EXPECT_FALSE(fast.contains("sync"));
 }
 
-TEST(ReplicationPromises, FollowFromTheNumbers) {
+TEST(ReplicationGuarantees, FollowFromTheNumbers) {
   const auto of = [](const std::string& kind, const std::string& more) {
-    return promises_of(record_replicated_by(kind, more));
+    return guarantees_of(record_replicated_by(kind, more));
   };
   EXPECT_THAT(of("consensus", R"(,"replicas":5)").write, HasSubstr("3 of 5"));
   EXPECT_THAT(of("consensus", R"(,"replicas":5)").loss, HasSubstr("at most 2 copies"));
@@ -131,9 +131,9 @@ TEST(ReplicationPromises, FollowFromTheNumbers) {
   EXPECT_THAT(of("leaderless", R"(,"write_quorum":1)").loss, HasSubstr("only it had"));
 }
 
-TEST(ReplicationPromises, ToSessionsSayWhatTheyCostAndWhereTheyEnd) {
+TEST(ReplicationGuarantees, ToSessionsSayWhatTheyCostAndWhereTheyEnd) {
   const auto of = [](const std::string& kind, const std::string& more) {
-    return promise_to_sessions(record_replicated_by(kind, more));
+    return session_guarantee(record_replicated_by(kind, more));
   };
   EXPECT_THAT(of("leaderless", R"(,"replicas":5,"read_quorum":1,"write_quorum":4)"),
               HasSubstr("reads wait for 3 and its writes for 4 of 5 copies"));
@@ -141,23 +141,23 @@ TEST(ReplicationPromises, ToSessionsSayWhatTheyCostAndWhereTheyEnd) {
   EXPECT_THAT(of("chain", ""), ::testing::EndsWith("also after READONLY"));
 }
 
-TEST(ReplicationPromises, AreThoseOfTheShardWithTheFewestVoters) {
+TEST(ReplicationGuarantees, AreThoseOfTheShardWithTheFewestVoters) {
   const auto shown = [](const std::string& kind, const std::vector<std::uint32_t>& voters) {
     const model::KeyspaceRecord keyspace = record_replicated_by(kind, R"(,"replicas":3)");
     model::Directory directory;
-    placement::Picture picture;
+    placement::ClusterInfo cluster_info;
     for (const std::uint32_t count : voters) {
       model::ShardRecord& record = directory.shards.emplace_back();
       record.id = model::ShardId(directory.shards.size() + 1);
       record.bounds.keyspace = keyspace.id;
-      placement::ShardPicture& shard = picture.shards.emplace_back();
+      placement::ShardInfo& shard = cluster_info.shards.emplace_back();
       shard.id = record.id;
       for (std::uint32_t node = 1; node <= 3; ++node) {
         shard.replicas.push_back({.node = model::NodeId(node), .voter = node <= count});
       }
     }
     const NameOfNode name_of = [](model::NodeId) { return std::string("n"); };
-    return view_of(keyspace, directory, {}, picture, name_of)["promises"].dump();
+    return view_of(keyspace, directory, {}, cluster_info, name_of)["promises"].dump();
   };
   EXPECT_THAT(shown("consensus", {3, 3}), HasSubstr(R"("2 of 3 copies have it on disk")"));
   EXPECT_THAT(shown("consensus", {3, 1, 3}), HasSubstr("the only copy has it on disk (3 wanted)"));

@@ -30,8 +30,8 @@ struct Block {
 inline constexpr std::size_t kBlockBytesMax = std::size_t{1} << 30;
 
 // Of the checksums in a file, so that it does not pass for one of another name or point.
-[[nodiscard]] constexpr std::uint64_t seed_of(codec::Moment moment, std::uint32_t file) {
-  return static_cast<std::uint64_t>(moment) ^ (std::uint64_t{file} << 32U);
+[[nodiscard]] constexpr std::uint64_t seed_of(codec::Timestamp timestamp, std::uint32_t file) {
+  return static_cast<std::uint64_t>(timestamp) ^ (std::uint64_t{file} << 32U);
 }
 
 void append_row(std::string& rows, const Row& row);

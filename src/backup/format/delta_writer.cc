@@ -22,7 +22,7 @@ base::Status KindWriter::add(base::ByteView key, base::ByteView value) {
     return base::fail(base::ErrorCode::malformed,
                       "the cluster sent a row that is out of order or too large");
   }
-  OSTRAKA_TRY(mark_gone_below(key));
+  OSTRAKA_TRY(write_tombstones_below(key));
   last_key_ = key;
   ++part_.rows;
   bool is_same = false;
@@ -33,7 +33,7 @@ base::Status KindWriter::add(base::ByteView key, base::ByteView value) {
   return is_same ? base::Status() : write({.key = key, .value = value});
 }
 
-base::Status KindWriter::mark_gone_below(base::ByteView key) {
+base::Status KindWriter::write_tombstones_below(base::ByteView key) {
   for (; before_.valid() && (key.empty() || before_.key() < key); before_.next()) {
     OSTRAKA_TRY(write({.key = before_.key(), .value = std::nullopt}));
     OSTRAKA_TRY(writing_.keep_lease());
@@ -47,7 +47,7 @@ base::Status KindWriter::write(const Row& row) {
     OSTRAKA_ASSIGN(auto file, writing_.files.open(rows_path(writing_.point.number, number),
                                                   port::OpenMode::create_new));
     file_ = std::make_unique<RowsWriter>(std::move(file), RowsFile{.number = number, .kind = kind_},
-                                         writing_.point.moment);
+                                         writing_.point.timestamp);
   }
   OSTRAKA_TRY(file_->add(row));
   // Twice: mostly a file ends where the point can go on, and leaves no small one behind it.
@@ -64,7 +64,7 @@ base::Status KindWriter::end_file() {
 }
 
 base::Status KindWriter::finish() {
-  OSTRAKA_TRY(mark_gone_below({}));
+  OSTRAKA_TRY(write_tombstones_below({}));
   return end_file();
 }
 

@@ -42,7 +42,7 @@ class KindWriter {
 
  private:
   // Of an empty key: all that are left.
-  [[nodiscard]] base::Status mark_gone_below(base::ByteView key);
+  [[nodiscard]] base::Status write_tombstones_below(base::ByteView key);
   [[nodiscard]] base::Status write(const Row& row);
 
   Writing& writing_;

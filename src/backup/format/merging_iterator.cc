@@ -33,7 +33,7 @@ void MergedRows::place(base::ByteView key) {
   std::ranges::make_heap(heap_, heap_order());
 }
 
-void MergedRows::pass_key() {
+void MergedRows::skip_key() {
   passed_ = key();
   while (valid() && key() == passed_) {
     std::ranges::pop_heap(heap_, heap_order());
@@ -49,14 +49,14 @@ void MergedRows::pass_key() {
   }
 }
 
-void MergedRows::pass_gone() {
+void MergedRows::skip_tombstones() {
   while (valid()) {
     if (!upper_.empty() && key() >= upper_) {
       heap_.clear();
     } else if (top().value.has_value()) {
       return;
     } else {
-      pass_key();
+      skip_key();
     }
   }
 }
@@ -64,12 +64,12 @@ void MergedRows::pass_gone() {
 void MergedRows::seek(base::ByteView key) {
   passed_ = std::max<base::ByteView>(key, lower_);  // it may lie in a block that is given up
   place(passed_);
-  pass_gone();
+  skip_tombstones();
 }
 
 void MergedRows::next() {
-  pass_key();
-  pass_gone();
+  skip_key();
+  skip_tombstones();
 }
 
 // Rare, so each step looks into all runs anew.

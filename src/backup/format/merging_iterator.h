@@ -41,8 +41,8 @@ class MergedRows final : public port::EngineIterator {
   bool take(base::Status status);
   // Also on rows that are gone.
   void place(base::ByteView key);
-  void pass_key();
-  void pass_gone();
+  void skip_key();
+  void skip_tombstones();
   void seek_below(std::string bound);
 
   std::vector<RunCursor> cursors_;

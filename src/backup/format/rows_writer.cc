@@ -10,8 +10,10 @@ constexpr std::size_t kBlockBytes = std::size_t{64} << 10;
 
 }  // namespace
 
-RowsWriter::RowsWriter(std::unique_ptr<port::File> file, RowsFile named, codec::Moment moment)
-    : file_(std::move(file)), written_(std::move(named)), seed_(seed_of(moment, written_.number)) {
+RowsWriter::RowsWriter(std::unique_ptr<port::File> file, RowsFile named, codec::Timestamp timestamp)
+    : file_(std::move(file)),
+      written_(std::move(named)),
+      seed_(seed_of(timestamp, written_.number)) {
   hasher_.reset(0);
 }
 

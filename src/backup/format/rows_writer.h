@@ -17,7 +17,7 @@ namespace ostraka::backup {
 class RowsWriter {
  public:
   // Into an empty file. `named` has its number and kind.
-  RowsWriter(std::unique_ptr<port::File> file, RowsFile named, codec::Moment moment);
+  RowsWriter(std::unique_ptr<port::File> file, RowsFile named, codec::Timestamp timestamp);
 
   // In rising order.
   [[nodiscard]] base::Status add(const Row& row);

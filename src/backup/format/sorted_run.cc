@@ -33,7 +33,7 @@ std::vector<Run> runs_of(std::span<const Manifest> chain, model::KeyspaceId keys
     if (part == nullptr) {
       break;
     }
-    Run run{.point = point.number, .moment = point.moment};
+    Run run{.point = point.number, .timestamp = point.timestamp};
     std::ranges::copy_if(part->files, std::back_inserter(run.files),
                          [kind](const RowsFile& file) { return file.kind == kind; });
     if (!run.files.empty()) {
@@ -66,7 +66,7 @@ base::Result<std::shared_ptr<const Block>> BlockCache::read(const Run& run, cons
   }
   std::string encoded(bytes, '\0');
   OSTRAKA_TRY((*opened)->read_at(offset, encoded));
-  std::shared_ptr<const Block> block = decode_block(encoded, seed_of(run.moment, file.number));
+  std::shared_ptr<const Block> block = decode_block(encoded, seed_of(run.timestamp, file.number));
   if (block == nullptr) {
     return damage_in(run, file);
   }

@@ -20,7 +20,7 @@ namespace ostraka::backup {
 
 struct Run {
   std::uint32_t point = 0;
-  codec::Moment moment = 0;
+  codec::Timestamp timestamp = 0;
   std::vector<RowsFile> files = {};
 };
 

@@ -1,6 +1,6 @@
+#include "bench/stats/read_staleness.h"
 #include "bench/wire/codec.h"
 #include "bench/workload/command_pattern.h"
-#include "bench/stats/read_staleness.h"
 
 #include <algorithm>
 #include <charconv>
@@ -14,7 +14,7 @@ constexpr std::int64_t kBulkMax = 512LL << 20;  // proto-max-bulk-len
 
 class RedisCodec final : public Codec {
  public:
-  explicit RedisCodec(const LoadOptions& options) : tells_values_(options.measures_age) {
+  explicit RedisCodec(const LoadOptions& options) : returns_values_(options.measures_age) {
     if (!options.user.empty()) {
       greeting_ += "*3\r\n";
       append_bulk(greeting_, "AUTH");
@@ -83,7 +83,7 @@ class RedisCodec final : public Codec {
           (elements_left_ == 0 && !take(is_element ? "*" : rest.substr(0, line), answers))) {
         return SIZE_MAX;
       }
-      if (tells_values_ && rest[0] == '$' && count > 0 && answers.size() > answered) {
+      if (returns_values_ && rest[0] == '$' && count > 0 && answers.size() > answered) {
         answers.back().text =
             rest.substr(line + 2, std::min(static_cast<std::size_t>(count), kStampBytes));
       }
@@ -127,7 +127,7 @@ class RedisCodec final : public Codec {
     return true;
   }
 
-  bool tells_values_;
+  bool returns_values_;
   std::string greeting_;
   std::deque<base::Error> if_refused_;  // of each greeting that has no answer yet
   std::optional<base::Error> refusal_;

@@ -72,7 +72,7 @@ base::Status Connection::connect(const std::string& endpoint, const tls::Credent
   const int on = 1;
   ::setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   if (tls != nullptr) {
-    OSTRAKA_TRY(shake_hands(*tls, endpoint));
+    OSTRAKA_TRY(handshake(*tls, endpoint));
   }
   epoll_event event{};
   event.events = EPOLLIN;
@@ -80,24 +80,24 @@ base::Status Connection::connect(const std::string& endpoint, const tls::Credent
   ::epoll_ctl(poll_.epoll_, EPOLL_CTL_ADD, socket_, &event);
   codec_->greet(out_);
   if (codec_->is_ready()) {
-    ready_told_ = true;
+    ready_reported_ = true;
     user_.on_ready(id_);
   }
   return {};
 }
 
 // Blocks, as connecting does.
-base::Status Connection::shake_hands(const tls::Credentials& credentials,
-                                     const std::string& endpoint) {
+base::Status Connection::handshake(const tls::Credentials& credentials,
+                                   const std::string& endpoint) {
   session_ = std::make_unique<tls::Session>(
       credentials, tls::Role{.is_client = true,
-                             .proof = tls::Proof::required,
+                             .proof = tls::PeerVerification::required,
                              .host = std::string(port::host_of(endpoint))});
   const auto done = [&endpoint](ssize_t count) {
     return count > 0 ? base::Status()
                      : base::fail(base::ErrorCode::connection_refused, "TLS with " + endpoint);
   };
-  return tls::shake_hands(
+  return tls::handshake(
       *session_,
       [this, &done](std::string_view bytes) -> base::Status {
         while (!bytes.empty()) {
@@ -125,7 +125,7 @@ void Connection::flush() {
     out_.clear();
   }
   std::string& wire = session_ != nullptr ? cipher_ : out_;
-  if (socket_ < 0 || wire.empty() || waits_for_room_) {
+  if (socket_ < 0 || wire.empty() || waits_for_writable_) {
     return;
   }
   const ssize_t sent = ::send(socket_, wire.data(), wire.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -135,7 +135,7 @@ void Connection::flush() {
   }
   wire.erase(0, sent < 0 ? 0 : static_cast<std::size_t>(sent));
   if (!wire.empty()) {
-    waits_for_room_ = true;
+    waits_for_writable_ = true;
     epoll_event event{};
     event.events = EPOLLIN | EPOLLOUT;
     event.data.ptr = this;
@@ -147,8 +147,8 @@ void Connection::on_event(std::uint32_t events) {
   if (socket_ < 0) {
     return;
   }
-  if ((events & EPOLLOUT) != 0 && waits_for_room_) {
-    waits_for_room_ = false;
+  if ((events & EPOLLOUT) != 0 && waits_for_writable_) {
+    waits_for_writable_ = false;
     epoll_event event{};
     event.events = EPOLLIN;
     event.data.ptr = this;
@@ -193,8 +193,8 @@ void Connection::read_some() {
   } else {
     in_.erase(0, used);
   }
-  if (!ready_told_ && codec_->is_ready()) {
-    ready_told_ = true;
+  if (!ready_reported_ && codec_->is_ready()) {
+    ready_reported_ = true;
     user_.on_ready(id_);
   }
   for (Answer& answer : answers_) {

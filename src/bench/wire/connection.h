@@ -60,8 +60,8 @@ class Connection {
 
  private:
   friend class Poll;
-  [[nodiscard]] base::Status shake_hands(const tls::Credentials& credentials,
-                                         const std::string& endpoint);
+  [[nodiscard]] base::Status handshake(const tls::Credentials& credentials,
+                                       const std::string& endpoint);
   void on_event(std::uint32_t events);
   void read_some();
   void broken();
@@ -71,8 +71,8 @@ class Connection {
   std::uint32_t id_;
   std::unique_ptr<Codec> codec_;
   int socket_ = -1;
-  bool ready_told_ = false;
-  bool waits_for_room_ = false;
+  bool ready_reported_ = false;
+  bool waits_for_writable_ = false;
   std::string out_;
   std::unique_ptr<tls::Session> session_;  // null: nothing is encrypted
   std::string cipher_;                     // of out_, to be sent

@@ -8,7 +8,7 @@ namespace {
 using OperationsOfKey = std::span<const MicroOperation* const>;
 
 // Follows one committed transaction on one key, and notes the read that looks beyond it.
-Finding follow_reads(OperationsOfKey operations, const Wording& words, Touch& touch) {
+Finding follow_reads(OperationsOfKey operations, const HistoryFormatter& words, Touch& touch) {
   std::vector<std::uint64_t> expected;
   bool is_whole = false;  // else `expected` is only the end of the list
   for (const MicroOperation* operation : operations) {
@@ -60,7 +60,8 @@ void add_touch(Index transaction, OperationsOfKey operations, Accesses& accesses
   accesses.touches.push_back(touch);
 }
 
-Finding add_transaction(const Transaction& transaction, const Wording& words, Accesses& accesses) {
+Finding add_transaction(const Transaction& transaction, const HistoryFormatter& words,
+                        Accesses& accesses) {
   const auto index = static_cast<Index>(accesses.is_committed.size());
   accesses.is_committed.push_back(transaction.outcome == Outcome::ok);
   std::vector<const MicroOperation*> by_key;
@@ -85,7 +86,7 @@ Finding add_transaction(const Transaction& transaction, const Wording& words, Ac
   return std::nullopt;
 }
 
-Finding sort_writes(const Wording& words, Accesses& accesses) {
+Finding sort_writes(const HistoryFormatter& words, Accesses& accesses) {
   for (auto& [name, key] : accesses.keys) {
     if (key.is_list && key.is_register) {
       return undecided(words.key(name) + " is both appended to and written");
@@ -124,7 +125,7 @@ IsolationReport undecided(std::string reason, std::vector<std::size_t> transacti
           .transactions = std::move(transactions)};
 }
 
-Finding index_accesses(std::span<const Transaction> history, const Wording& words,
+Finding index_accesses(std::span<const Transaction> history, const HistoryFormatter& words,
                        Accesses& accesses) {
   accesses.first_touch.push_back(0);
   for (std::size_t i = 0; i < history.size(); ++i) {

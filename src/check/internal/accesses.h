@@ -76,7 +76,7 @@ using Finding = std::optional<IsolationReport>;
 
 // Fills `accesses`. Finds histories that cannot be judged, and reads that contradict what their
 // own transaction did before them.
-[[nodiscard]] Finding index_accesses(std::span<const Transaction> history, const Wording& words,
-                                     Accesses& accesses);
+[[nodiscard]] Finding index_accesses(std::span<const Transaction> history,
+                                     const HistoryFormatter& words, Accesses& accesses);
 
 }  // namespace ostraka::check::internal

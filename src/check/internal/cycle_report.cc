@@ -33,7 +33,8 @@ std::pair<Anomaly, std::string> classify(std::span<const Hop> cycle) {
 
 class Reasons {
  public:
-  Reasons(const Accesses& accesses, const Wording& words) : accesses_(accesses), words_(words) {}
+  Reasons(const Accesses& accesses, const HistoryFormatter& words)
+      : accesses_(accesses), words_(words) {}
 
   [[nodiscard]] std::pair<DependencyKind, std::string> of(const Hop& hop) const {
     const Edge& edge = hop.edge;
@@ -102,13 +103,13 @@ class Reasons {
   }
 
   const Accesses& accesses_;
-  const Wording& words_;
+  const HistoryFormatter& words_;
 };
 
 }  // namespace
 
 IsolationReport report_cycle(std::span<const Hop> cycle, const Accesses& accesses,
-                             const Wording& words) {
+                             const HistoryFormatter& words) {
   OSTRAKA_ASSERT(cycle.size() >= 2, "no transaction depends on itself");
   const Reasons reasons(accesses, words);
   std::vector<std::size_t> named;

@@ -11,6 +11,6 @@
 namespace ostraka::check::internal {
 
 [[nodiscard]] IsolationReport report_cycle(std::span<const Hop> cycle, const Accesses& accesses,
-                                           const Wording& words);
+                                           const HistoryFormatter& words);
 
 }  // namespace ostraka::check::internal

@@ -173,7 +173,7 @@ class CycleFinder::Walk {
   [[nodiscard]] Index follow(Index place, Index index) const {
     const Edge& edge = graph_.edges()[index];
     const Index plain = edge.to * 2;
-    const Index behind_rw = place % 2;
+    const Index after_rw = place % 2;
     switch (edge.link) {
       case Link::ww:
         return plain;
@@ -182,16 +182,16 @@ class CycleFinder::Walk {
       case Link::ww_implied:
         return shape_ >= Shape::rw_apart ? plain : kNoIndex;
       case Link::rw:
-        if (shape_ == Shape::rw_apart && behind_rw == 0) {
+        if (shape_ == Shape::rw_apart && after_rw == 0) {
           return plain + 1;
         }
         return shape_ == Shape::any ? plain : kNoIndex;
       case Link::real_time:
         return with_real_time_ ? plain : kNoIndex;
       case Link::onward:
-        return plain + behind_rw;
+        return plain + after_rw;
       case Link::onward_in_time:
-        return with_real_time_ ? plain + behind_rw : kNoIndex;
+        return with_real_time_ ? plain + after_rw : kNoIndex;
     }
     return kNoIndex;
   }

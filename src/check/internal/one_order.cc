@@ -222,7 +222,7 @@ class OrderSearch {
 
 }  // namespace
 
-Finding find_one_order(const Events& events, Meter& meter) {
+Finding find_total_order(const Events& events, Meter& meter) {
   const Ends ends(events);
   Precedence order(events, ends.count(), meter);
   for (Node node = 0; node < events.all.size(); ++node) {

@@ -7,6 +7,6 @@
 
 namespace ostraka::check::session {
 
-[[nodiscard]] Finding find_one_order(const Events& events, Meter& meter);
+[[nodiscard]] Finding find_total_order(const Events& events, Meter& meter);
 
 }  // namespace ostraka::check::session

@@ -11,7 +11,8 @@ namespace {
 
 class ReadResolver {
  public:
-  ReadResolver(std::span<const Transaction> history, const Wording& words, Accesses& accesses)
+  ReadResolver(std::span<const Transaction> history, const HistoryFormatter& words,
+               Accesses& accesses)
       : history_(history), words_(words), accesses_(accesses) {}
 
   Finding resolve(KeyAccesses& key) {
@@ -195,13 +196,13 @@ class ReadResolver {
   }
 
   std::span<const Transaction> history_;
-  const Wording& words_;
+  const HistoryFormatter& words_;
   Accesses& accesses_;
 };
 
 }  // namespace
 
-Finding resolve_reads(std::span<const Transaction> history, const Wording& words,
+Finding resolve_reads(std::span<const Transaction> history, const HistoryFormatter& words,
                       Accesses& accesses) {
   ReadResolver resolver(history, words, accesses);
   for (auto& [name, key] : accesses.keys) {

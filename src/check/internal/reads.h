@@ -12,7 +12,7 @@ namespace ostraka::check::internal {
 // Completes `accesses`, and finds the anomalies that need no cycle. When there is none: each read
 // found the last write of another, committed transaction to its key, or nothing; the reads of a
 // list are prefixes of its `order`; of those who found the same state at most one wrote the key.
-[[nodiscard]] Finding resolve_reads(std::span<const Transaction> history, const Wording& words,
-                                    Accesses& accesses);
+[[nodiscard]] Finding resolve_reads(std::span<const Transaction> history,
+                                    const HistoryFormatter& words, Accesses& accesses);
 
 }  // namespace ostraka::check::internal

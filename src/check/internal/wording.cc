@@ -15,18 +15,21 @@ std::string spelled(const std::vector<std::string>& names, std::uint64_t number)
 
 }  // namespace
 
-std::string Wording::name(std::size_t transaction) const {
+std::string HistoryFormatter::name(std::size_t transaction) const {
   const std::uint64_t line = history_[transaction].line;
   return "T" + std::to_string(line != 0 ? line : transaction);
 }
 
-std::string Wording::key(std::uint64_t which) const {
+std::string HistoryFormatter::key(std::uint64_t which) const {
   return "key " + spelled(spelling_.keys, which);
 }
 
-std::string Wording::value(std::uint64_t which) const { return spelled(spelling_.values, which); }
+std::string HistoryFormatter::value(std::uint64_t which) const {
+  return spelled(spelling_.values, which);
+}
 
-std::string Wording::state(std::uint64_t of_key, std::span<const std::uint64_t> seen) const {
+std::string HistoryFormatter::state(std::uint64_t of_key,
+                                    std::span<const std::uint64_t> seen) const {
   if (seen.size() <= 1 && is_register(of_key)) {
     return seen.empty() ? "null" : value(seen.front());
   }
@@ -40,18 +43,18 @@ std::string Wording::state(std::uint64_t of_key, std::span<const std::uint64_t> 
   return "[" + text + "]";
 }
 
-std::string Wording::read(std::size_t transaction, std::uint64_t of_key,
-                          std::span<const std::uint64_t> seen) const {
+std::string HistoryFormatter::read(std::size_t transaction, std::uint64_t of_key,
+                                   std::span<const std::uint64_t> seen) const {
   return name(transaction) + " read " + key(of_key) + " as " + state(of_key, seen);
 }
 
-std::string Wording::wrote(std::size_t transaction, std::uint64_t to_key,
-                           std::uint64_t what) const {
+std::string HistoryFormatter::wrote(std::size_t transaction, std::uint64_t to_key,
+                                    std::uint64_t what) const {
   return name(transaction) + (is_register(to_key) ? " wrote " : " appended ") + value(what) +
          " to " + key(to_key);
 }
 
-std::string Wording::whole(std::size_t transaction) const {
+std::string HistoryFormatter::whole(std::size_t transaction) const {
   const Transaction& it = history_[transaction];
   const bool is_ok = it.outcome == Outcome::ok;
   std::string text = name(transaction) + ": process " + std::to_string(it.process) + ", ";
@@ -79,7 +82,7 @@ std::string Wording::whole(std::size_t transaction) const {
   return text;
 }
 
-bool Wording::is_register(std::uint64_t which) const {
+bool HistoryFormatter::is_register(std::uint64_t which) const {
   if (!registers_.has_value()) {
     registers_.emplace();
     for (const Transaction& transaction : history_) {

@@ -13,9 +13,9 @@
 namespace ostraka::check::internal {
 
 // History and spelling must outlive it.
-class Wording {
+class HistoryFormatter {
  public:
-  Wording(std::span<const Transaction> history, const Spelling& spelling)
+  HistoryFormatter(std::span<const Transaction> history, const Spelling& spelling)
       : history_(history), spelling_(spelling) {}
 
   [[nodiscard]] std::string name(std::size_t transaction) const;  // T3

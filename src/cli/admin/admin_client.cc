@@ -32,11 +32,11 @@ class NodeRequest {
     if (!reads) {
       if (const auto alive = get("/health"); !alive.has_value()) {
         may_try_next_ = true;
-        return {.code = kExitUnreachable, .complaint = complaint(alive.error())};
+        return {.code = kExitUnreachable, .error_message = error_message(alive.error())};
       }
     }
     const auto answer =
-        client::http_call(address_, call_, reads ? client::kSilenceMax : kAdminLimit);
+        client::http_call(address_, call_, reads ? client::kResponseTimeout : kAdminLimit);
     if (answer.has_value()) {
       Answer judged = judge(*answer);
       may_try_next_ = reads && judged.code != kExitOk && judged.code != kExitFailed;
@@ -51,9 +51,9 @@ class NodeRequest {
     const std::string quorum = code == base::ErrorCode::deadline_exceeded && call_.path != "/status"
                                    ? lost_quorum()
                                    : std::string();
-    return {
-        .code = may_try_next_ ? kExitUnreachable : kExitUnknown,
-        .complaint = quorum.empty() ? complaint(answer.error()) : "request timed out; " + quorum};
+    return {.code = may_try_next_ ? kExitUnreachable : kExitUnknown,
+            .error_message =
+                quorum.empty() ? error_message(answer.error()) : "request timed out; " + quorum};
   }
 
   // After run(): it failed, and sending it to another node cannot apply a change twice.
@@ -61,27 +61,28 @@ class NodeRequest {
 
  private:
   [[nodiscard]] base::Result<client::HttpAnswer> get(const char* path) const {
-    return client::http_call(address_, {.path = path, .tls = call_.tls}, client::kSilenceMax);
+    return client::http_call(address_, {.path = path, .tls = call_.tls}, client::kResponseTimeout);
   }
 
-  [[nodiscard]] std::string complaint(const base::Error& error) const {
+  [[nodiscard]] std::string error_message(const base::Error& error) const {
     client::EndpointFlag flag = kHttpFlag;
     flag.uses_tls = call_.tls != nullptr;
-    return client::complaint_about(address_, error, flag);
+    return client::error_message_about(address_, error, flag);
   }
 
   [[nodiscard]] Answer judge(const client::HttpAnswer& answer) const {
     Json json = Json::parse(answer.body, nullptr, /*allow_exceptions=*/false);
     if (!json.is_object()) {
-      return {.code = kExitFailed, .complaint = complaint({base::ErrorCode::malformed, {}})};
+      return {.code = kExitFailed,
+              .error_message = error_message({base::ErrorCode::malformed, {}})};
     }
     if (answer.status == 200) {
       return {.code = kExitOk, .json = std::move(json)};
     }
     const std::string error = cell(json, "error");
-    std::string text = answer.status == 401 ? password_complaint(address_, !call_.password.empty(),
-                                                                 "--password-file")
-                                            : cell(json, "text");
+    std::string text = answer.status == 401
+                           ? password_error(address_, !call_.password.empty(), "--password-file")
+                           : cell(json, "text");
     const bool unknown =
         error == "unknown_outcome" || error == "deadline_exceeded" || error == "connection_closed";
     const bool unreachable =
@@ -94,7 +95,7 @@ class NodeRequest {
                     : unknown   ? kExitUnknown
                                 : kExitFailed,
             .json = std::move(json),
-            .complaint = std::move(text)};
+            .error_message = std::move(text)};
   }
 
   // Empty unless the node says that it reaches no majority of the voters.
@@ -152,7 +153,7 @@ std::string_view heading_of(std::string_view field) {
 
 }  // namespace
 
-std::string password_complaint(const std::string& address, bool was_given, const char* flag) {
+std::string password_error(const std::string& address, bool was_given, const char* flag) {
   return fmt::format(
       "{} {}: give the node's --requirepass password with {} (the HTTP port has no ACL users)",
       address, was_given ? "rejected the password" : "requires a password", flag);
@@ -201,18 +202,18 @@ std::string cell(const Json& row, const char* key) {
   return at->is_string() ? at->get<std::string>() : at->dump();
 }
 
-Answer ask_quietly(const AdminEndpoint& endpoint, client::HttpCall call) {
+Answer request_quietly(const AdminEndpoint& endpoint, client::HttpCall call) {
   const auto listed =
       client::parse_endpoints(endpoint.address, client::PortKind::http, "--endpoint");
   if (!listed.has_value()) {
-    return {.code = kExitUsage, .complaint = listed.error().context};
+    return {.code = kExitUsage, .error_message = listed.error().context};
   }
   Answer answer;
   std::string complaints;
   for (const client::ListedEndpoint& each : *listed) {
     const auto credentials = endpoint.tls.load_for(each);
     if (!credentials.has_value()) {
-      return {.code = kExitUsage, .complaint = credentials.error().context};
+      return {.code = kExitUsage, .error_message = credentials.error().context};
     }
     call.tls = credentials->get();
     call.password = each.password.empty() ? endpoint.password : each.password;
@@ -221,16 +222,16 @@ Answer ask_quietly(const AdminEndpoint& endpoint, client::HttpCall call) {
     if (!request.may_try_next()) {
       return answer;
     }
-    complaints += (complaints.empty() ? "" : "; ") + answer.complaint;
+    complaints += (complaints.empty() ? "" : "; ") + answer.error_message;
   }
-  answer.complaint = std::move(complaints);
+  answer.error_message = std::move(complaints);
   return answer;
 }
 
 int ask(const AdminEndpoint& endpoint, client::HttpCall call, Json& out) {
-  Answer answer = ask_quietly(endpoint, std::move(call));
+  Answer answer = request_quietly(endpoint, std::move(call));
   if (answer.code != kExitOk) {
-    complain(answer.complaint);
+    print_error(answer.error_message);
   }
   out = std::move(answer.json);
   return answer.code;

@@ -28,17 +28,17 @@ struct AdminEndpoint {
 struct Answer {
   int code = 0;  // to exit with
   nlohmann::ordered_json json = {};
-  std::string complaint = {};  // when it is an error
+  std::string error_message = {};  // when it is an error
 };
 
-[[nodiscard]] Answer ask_quietly(const AdminEndpoint& endpoint, client::HttpCall call);
+[[nodiscard]] Answer request_quietly(const AdminEndpoint& endpoint, client::HttpCall call);
 // Prints the error and gives its exit code, or fills `out`.
 [[nodiscard]] int ask(const AdminEndpoint& endpoint, client::HttpCall call,
                       nlohmann::ordered_json& out);
 
 // About a reply with status 401; `flag` is the one that gives the password.
-[[nodiscard]] std::string password_complaint(const std::string& address, bool was_given,
-                                             const char* flag);
+[[nodiscard]] std::string password_error(const std::string& address, bool was_given,
+                                         const char* flag);
 
 // Flags may hold any bytes; a body is UTF-8.
 [[nodiscard]] std::string to_body(const nlohmann::ordered_json& body);

@@ -1,8 +1,8 @@
 // status, leader, member: over HTTP to any node.
-#include "cli/commands.h"
 #include "cli/admin/admin_client.h"
 #include "cli/admin/placement_summary.h"
 #include "cli/admin/shard_verify.h"
+#include "cli/commands.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -92,7 +92,7 @@ class StatusCommand final : public Command {
   [[nodiscard]] Json placement_of(const Json& status) const {
     const bool can_ask =
         cell(status, "leader") != "-" && status.value("cluster_version", Json(1)) >= 2;
-    return can_ask ? ask_quietly(endpoint_, {.path = "/admin/nodes"}).json : Json();
+    return can_ask ? request_quietly(endpoint_, {.path = "/admin/nodes"}).json : Json();
   }
 
   AdminEndpoint endpoint_;
@@ -173,7 +173,7 @@ class MemberCommand final : public Command {
       call.path = promote_->parsed() ? "/admin/member/promote" : "/admin/member/remove";
     }
     if (remove_->parsed() && !is_removal_confirmed()) {
-      complain("nothing was changed");
+      print_error("nothing was changed");
       return kExitFailed;
     }
     Json answer;
@@ -191,12 +191,12 @@ class MemberCommand final : public Command {
  private:
   // Only a person at a terminal is asked: scripts for earlier releases remove dead nodes this way.
   [[nodiscard]] bool is_removal_confirmed() const {
-    const Json nodes = ask_quietly(endpoint_, {.path = "/admin/nodes"}).json;
+    const Json nodes = request_quietly(endpoint_, {.path = "/admin/nodes"}).json;
     const std::string risk = risk_of_removal(nodes, name_);
     if (risk.empty()) {
       return true;
     }
-    complain("warning: " + risk);
+    print_error("warning: " + risk);
     if (force_ || ::isatty(STDIN_FILENO) == 0 || ::isatty(STDERR_FILENO) == 0) {
       return true;
     }

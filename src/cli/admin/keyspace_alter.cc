@@ -1,8 +1,8 @@
 #include "cli/admin/keyspace_alter.h"
 
-#include "cli/commands.h"
-#include "cli/admin/resharding.h"
 #include "cli/admin/keyspace_retention.h"
+#include "cli/admin/resharding.h"
+#include "cli/commands.h"
 
 #include <fmt/format.h>
 
@@ -47,7 +47,7 @@ void print_definition(const Json& keyspace) {
   fmt::print("{}: {}, clients use SELECT {}\n", cell(keyspace, "name"), cell(keyspace, "partition"),
              cell(keyspace, "database"));
   if (keyspace.contains("move")) {
-    fmt::print("{}\n", move_text(keyspace));
+    fmt::print("{}\n", migration_text(keyspace));
   }
   if (cell(keyspace, "partition") != "ring") {
     print_history(keyspace);
@@ -57,7 +57,7 @@ void print_definition(const Json& keyspace) {
     return;
   }
   fmt::print("replication: {}\n", replication_cell(keyspace));
-  print_promises(keyspace);
+  print_guarantees(keyspace);
   if (keyspace.contains("loss_window")) {
     print_loss_window(keyspace["loss_window"]);
   }
@@ -253,7 +253,7 @@ int KeyspaceChanges::alter() {
         spread_->empty() ? std::vector<std::string>() : CLI::detail::split(*spread_, ',');
   }
   if (partition_.has_value()) {
-    return move_database(endpoint_, body, !no_wait_);
+    return migrate_database(endpoint_, body, !no_wait_);
   }
   Json answer;
   const int code =

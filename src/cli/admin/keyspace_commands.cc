@@ -1,5 +1,4 @@
 // keyspace, shard: keyspaces that are cut into shards; over HTTP to any node.
-#include "cli/commands.h"
 #include "cli/admin/admin_client.h"
 #include "cli/admin/keyspace_alter.h"
 #include "cli/admin/keyspace_retention.h"
@@ -7,6 +6,7 @@
 #include "cli/admin/shard_moves.h"
 #include "cli/admin/shard_recover.h"
 #include "cli/admin/shard_verify.h"
+#include "cli/commands.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -199,10 +199,10 @@ class KeyspaceCommand final : public Command {
                  cell(answer, "replicas"), database_);
     } else if (code == kExitOk) {
       const std::string shards = cell(answer, "shards");
-      const std::string copies = cell(answer, "replicas");
+      const std::string replicas = cell(answer, "replicas");
       fmt::print("{}: {} {} with {} {}{}; clients use SELECT {}\n", name_, shards,
-                 shards == "1" ? "shard" : "shards", copies, copies == "1" ? "replica" : "replicas",
-                 shards == "1" ? "" : " each", database_);
+                 shards == "1" ? "shard" : "shards", replicas,
+                 replicas == "1" ? "replica" : "replicas", shards == "1" ? "" : " each", database_);
       if (body.contains("history_ms")) {
         print_history(answer);
       }
@@ -217,7 +217,7 @@ class KeyspaceCommand final : public Command {
       std::fflush(stdout);
       std::string typed;
       if (!std::getline(std::cin, typed) || typed != name_) {
-        complain("nothing was changed");
+        print_error("nothing was changed");
         return kExitFailed;
       }
     }
@@ -321,9 +321,10 @@ class ShardCommand final : public Command {
 
  private:
   [[nodiscard]] bool is_asked_for(const Json& shard) const {
-    const Json copies = shard.value("copies", Json::array());
+    const Json replicas = shard.value("copies", Json::array());
     return (keyspace_.empty() || cell(shard, "keyspace") == keyspace_) &&
-           (node_.empty() || std::find(copies.begin(), copies.end(), Json(node_)) != copies.end());
+           (node_.empty() ||
+            std::find(replicas.begin(), replicas.end(), Json(node_)) != replicas.end());
   }
 
   int merge() {

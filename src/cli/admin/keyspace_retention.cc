@@ -1,8 +1,8 @@
 #include "cli/admin/keyspace_retention.h"
 
 #include "cli/admin/admin_client.h"
-#include "codec/txn/mvcc.h"
 #include "codec/time_text.h"
+#include "codec/txn/mvcc.h"
 #include "model/directory.h"
 
 #include <fmt/format.h>
@@ -38,7 +38,7 @@ void declare_history(CLI::App& app, std::optional<std::uint64_t>& history_ms) {
   app.add_option("--history", history_ms,
                  "Retention period of old MVCC versions, for historical reads: 10m, 1h, 7d, or off")
       ->type_name("TIME")
-      ->transform(span_or_off(codec::kPastMsMax, "90s, 10m, 1h or 7d"));
+      ->transform(span_or_off(codec::kRetentionMsMax, "90s, 10m, 1h or 7d"));
 }
 
 void declare_commit_wait(CLI::App& app, std::optional<std::uint64_t>& wait_ms) {
@@ -51,8 +51,9 @@ void declare_commit_wait(CLI::App& app, std::optional<std::uint64_t>& wait_ms) {
 
 std::string history_cell(const nlohmann::ordered_json& keyspace) {
   const std::int64_t ms = ms_in(keyspace, "history_ms").value_or(0);
-  return ms <= 0 || ms > codec::kPastMsMax ? "off"
-                                           : codec::span_text(base::Duration::milliseconds(ms));
+  return ms <= 0 || ms > codec::kRetentionMsMax
+             ? "off"
+             : codec::span_text(base::Duration::milliseconds(ms));
 }
 
 void print_history(const nlohmann::ordered_json& keyspace) {

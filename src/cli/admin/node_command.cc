@@ -1,7 +1,7 @@
 // node: nodes as holders of shards; over HTTP to any node.
-#include "cli/commands.h"
 #include "cli/admin/admin_client.h"
 #include "cli/admin/placement_summary.h"
+#include "cli/commands.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -21,9 +21,9 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr auto kDrainLook = std::chrono::milliseconds(250);
+constexpr auto kDrainPollInterval = std::chrono::milliseconds(250);
 // Without an answer: the cluster may be choosing a leader.
-constexpr auto kDrainPatience = std::chrono::seconds(20);
+constexpr auto kDrainTimeout = std::chrono::seconds(20);
 
 Json in_megabytes(Json nodes) {
   for (Json& node : nodes) {
@@ -156,12 +156,12 @@ class NodeCommand final : public Command {
   bool accepts_risk(const Json& nodes) {
     const std::string risk = risk_of_removal(nodes, name_);
     if (!risk.empty() && !force_) {
-      complain(
+      print_error(
           fmt::format("{0}: restart the node so that it hands off those writes, or discard them "
                       "with 'ostraka node remove {1} --force'",
                       risk, name_));
     } else if (!risk.empty() && !std::exchange(has_warned_, true)) {
-      complain("warning: " + risk);
+      print_error("warning: " + risk);
     }
     return risk.empty() || force_;
   }
@@ -176,7 +176,7 @@ class NodeCommand final : public Command {
     for (const std::string& label : split_labels(labels_)) {
       const std::size_t equals = label.find('=');
       if (equals == 0 || equals == std::string::npos) {
-        complain("'" + label + "' is not LABEL=VALUE");
+        print_error("'" + label + "' is not LABEL=VALUE");
         return kExitUsage;
       }
       body["labels"][label.substr(0, equals)] = label.substr(equals + 1);
@@ -187,33 +187,33 @@ class NodeCommand final : public Command {
 
   int await_drained() {
     for (auto answered = std::chrono::steady_clock::now();;
-         std::this_thread::sleep_for(kDrainLook)) {
-      const Answer answer = ask_quietly(endpoint_, {.path = "/admin/nodes"});
+         std::this_thread::sleep_for(kDrainPollInterval)) {
+      const Answer answer = request_quietly(endpoint_, {.path = "/admin/nodes"});
       const auto now = std::chrono::steady_clock::now();
       if (answer.code == kExitOk) {
         answered = now;
-        if (const std::optional<int> code = tell_progress(answer.json)) {
+        if (const std::optional<int> code = report_progress(answer.json)) {
           return *code;
         }
-      } else if (now - answered > kDrainPatience) {
-        complain(answer.complaint);
+      } else if (now - answered > kDrainTimeout) {
+        print_error(answer.error_message);
         return kExitUnknown;
       }
     }
   }
 
   // The exit code, when there is nothing more to wait for.
-  std::optional<int> tell_progress(const Json& answer) {
+  std::optional<int> report_progress(const Json& answer) {
     const Json nodes = answer.value("nodes", Json::array());
     const auto node = std::find_if(nodes.begin(), nodes.end(), [this](const Json& each) {
       return cell(each, "name") == name_;
     });
     if (node == nodes.end() || node->value("draining", Json()) != true) {
-      complain(name_ + " was removed or undrained in the meantime");
+      print_error(name_ + " was removed or undrained in the meantime");
       return kExitFailed;
     }
-    const std::string copies = cell(*node, "copies");
-    std::string text = fmt::format("replicas left on {}: {}", name_, copies);
+    const std::string replicas = cell(*node, "copies");
+    std::string text = fmt::format("replicas left on {}: {}", name_, replicas);
     if (const std::string unled = cell(answer, "without_leader"); unled != "0") {
       text += fmt::format("; shards that cannot move because they have no leader: {}", unled);
     }
@@ -221,12 +221,12 @@ class NodeCommand final : public Command {
       fmt::print("{}\n", text);
       std::fflush(stdout);
     }
-    if (copies == "0") {
+    if (replicas == "0") {
       // A node that fell silent during the drain was given up, not emptied.
       return !remove_->parsed() || accepts_risk(answer) ? kExitOk : kExitFailed;
     }
-    if (cell(*node, "irreplaceable") == copies) {
-      complain(why_copies_stay(*node));
+    if (cell(*node, "irreplaceable") == replicas) {
+      print_error(why_replicas_stay(*node));
       return kExitFailed;
     }
     return std::nullopt;

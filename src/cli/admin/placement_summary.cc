@@ -36,7 +36,7 @@ std::string placement_summary(const nlohmann::ordered_json& answer) {
   return text + "\n";
 }
 
-std::string why_copies_stay(const nlohmann::ordered_json& node) {
+std::string why_replicas_stay(const nlohmann::ordered_json& node) {
   return fmt::format(
       "no other node can take the replicas of {0}: {1}; run 'ostraka node undrain {0}' to cancel "
       "the drain",

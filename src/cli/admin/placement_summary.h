@@ -11,7 +11,7 @@ namespace ostraka::cli {
 [[nodiscard]] std::string placement_summary(const nlohmann::ordered_json& answer);
 
 // Why the copies of a drained node stay, and what helps. `node`: its row in that answer.
-[[nodiscard]] std::string why_copies_stay(const nlohmann::ordered_json& node);
+[[nodiscard]] std::string why_replicas_stay(const nlohmann::ordered_json& node);
 
 // Which writes the removal of that node may lose; empty when none. `answer`: of /admin/nodes.
 [[nodiscard]] std::string risk_of_removal(const nlohmann::ordered_json& answer,

@@ -14,11 +14,12 @@ TEST(PlacementSummary, CountsWhatIsWrongOrUnderWay) {
             "shards: 9, 3 under-replicated, 2 adding replicas\norders: something\n");
 }
 
-TEST(PlacementSummary, SaysWhyTheCopiesOfADrainedNodeStay) {
+TEST(PlacementSummary, ExplainsWhyReplicasOfADrainedNodeStay) {
   nlohmann::ordered_json node{{"name", "n2"}};
-  EXPECT_TRUE(why_copies_stay(node).contains("of n2: they will move when a new node joins;"));
+  EXPECT_TRUE(why_replicas_stay(node).contains("of n2: they will move when a new node joins;"));
   node["no_room"] = "the disk of n4 is too full";
-  EXPECT_TRUE(why_copies_stay(node).contains("of n2: the disk of n4 is too full; they will move"));
+  EXPECT_TRUE(
+      why_replicas_stay(node).contains("of n2: the disk of n4 is too full; they will move"));
 }
 
 }  // namespace

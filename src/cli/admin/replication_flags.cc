@@ -78,7 +78,7 @@ std::string replication_cell(const nlohmann::ordered_json& keyspace) {
   return text;
 }
 
-void print_promises(const nlohmann::ordered_json& keyspace) {
+void print_guarantees(const nlohmann::ordered_json& keyspace) {
   const auto promises = keyspace.find("promises");
   if (promises == keyspace.end()) {
     return;

@@ -32,6 +32,6 @@ class ReplicationFlags {
 [[nodiscard]] std::string replication_cell(const nlohmann::ordered_json& keyspace);
 
 // Nothing, when the server has told none.
-void print_promises(const nlohmann::ordered_json& keyspace);
+void print_guarantees(const nlohmann::ordered_json& keyspace);
 
 }  // namespace ostraka::cli

@@ -13,17 +13,17 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr std::chrono::milliseconds kMoveLook{100};
+constexpr std::chrono::milliseconds kMovePollInterval{100};
 // Without an answer. An election takes some of them.
-constexpr int kMoveLooksInVain = 300;
+constexpr int kMoveFailedPollsMax = 300;
 
-constexpr const char* kCutChanges =
+constexpr const char* kShardingNotice =
     "Clients keep running and pause briefly at the cutover. After the cutover:\n"
     "  cross-shard commands run as transactions and are slower;\n"
     "  pipelined commands keep their order only if they share a key;\n"
     "  SWAPDB with this database copies its keys, and is rejected if there are many;\n"
     "  `redis-cli --rdb` is rejected (use `ostraka export`).\n";
-constexpr const char* kWholeChanges =
+constexpr const char* kUnshardingNotice =
     "Clients keep running and pause briefly at the cutover. Every node needs space for the whole "
     "database.\n";
 constexpr const char* kSwitchChanges =
@@ -33,7 +33,7 @@ constexpr const char* kSwitchChanges =
     "command.\n";
 
 Answer look_at(const AdminEndpoint& endpoint, const std::string& name) {
-  return ask_quietly(
+  return request_quietly(
       endpoint,
       {.method = "POST", .path = "/admin/keyspace/show", .body = to_body({{"name", name}})});
 }
@@ -42,12 +42,12 @@ int follow_move(const AdminEndpoint& endpoint, Json keyspace, const std::string&
   const std::string number = cell(keyspace, "database");
   std::string shown;
   for (int vain = 0; keyspace.contains("move");) {
-    if (std::string text = move_text(keyspace); text != shown && !endpoint.json) {
+    if (std::string text = migration_text(keyspace); text != shown && !endpoint.json) {
       fmt::print("{}\n", text);
       std::fflush(stdout);
       shown = std::move(text);
     }
-    std::this_thread::sleep_for(kMoveLook);
+    std::this_thread::sleep_for(kMovePollInterval);
     Answer answer = look_at(endpoint, number);
     // Another keyspace may have the number for its name.
     if (answer.code == kExitOk && cell(answer.json, "database") != number) {
@@ -56,15 +56,15 @@ int follow_move(const AdminEndpoint& endpoint, Json keyspace, const std::string&
     vain = answer.code == kExitOk ? 0 : vain + 1;
     if (vain == 0) {
       keyspace = std::move(answer.json);
-    } else if (vain > kMoveLooksInVain || answer.code == kExitFailed) {
-      complain(fmt::format("{}; resharding continues: see 'ostraka keyspace show {}'",
-                           answer.complaint, number));
+    } else if (vain > kMoveFailedPollsMax || answer.code == kExitFailed) {
+      print_error(fmt::format("{}; resharding continues: see 'ostraka keyspace show {}'",
+                              answer.error_message, number));
       return kExitUnknown;
     }
   }
   fmt::print("{}\n", endpoint.json ? keyspace.dump() : database_line(keyspace));
   if (cell(keyspace, "partition") != wanted) {
-    complain("the resharding was cancelled by another request");
+    print_error("the resharding was cancelled by another request");
     return kExitFailed;
   }
   return kExitOk;
@@ -72,7 +72,7 @@ int follow_move(const AdminEndpoint& endpoint, Json keyspace, const std::string&
 
 }  // namespace
 
-std::string move_text(const Json& keyspace) {
+std::string migration_text(const Json& keyspace) {
   const Json move = keyspace.value("move", Json());
   if (!move.is_object()) {
     return {};
@@ -92,7 +92,7 @@ std::string database_line(const Json& keyspace) {
                            cell(keyspace, "name"));
 }
 
-int move_database(const AdminEndpoint& endpoint, const Json& order, bool waits) {
+int migrate_database(const AdminEndpoint& endpoint, const Json& order, bool waits) {
   const std::string wanted = cell(order, "partition");
   Json keyspace;
   const int code =
@@ -103,12 +103,12 @@ int move_database(const AdminEndpoint& endpoint, const Json& order, bool waits) 
   }
   const bool moves = keyspace.contains("move");
   if (moves && !endpoint.json && cell(keyspace["move"], "step") == "copying") {
-    fmt::print("{}{}", wanted == "whole" ? kWholeChanges : kCutChanges, kSwitchChanges);
+    fmt::print("{}{}", wanted == "whole" ? kUnshardingNotice : kShardingNotice, kSwitchChanges);
   }
   if (waits || !moves) {
     return follow_move(endpoint, std::move(keyspace), wanted);
   }
-  fmt::print("{}\n", endpoint.json ? keyspace.dump() : move_text(keyspace));
+  fmt::print("{}\n", endpoint.json ? keyspace.dump() : migration_text(keyspace));
   return kExitOk;
 }
 

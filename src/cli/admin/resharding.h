@@ -11,13 +11,13 @@
 namespace ostraka::cli {
 
 // How far it is, by a keyspace as the server describes it; empty: it does not move.
-[[nodiscard]] std::string move_text(const nlohmann::ordered_json& keyspace);
+[[nodiscard]] std::string migration_text(const nlohmann::ordered_json& keyspace);
 // Where it lies, in a line.
 [[nodiscard]] std::string database_line(const nlohmann::ordered_json& keyspace);
 
 // Gives the order, which has the field `partition`, and follows it to its end if it `waits`.
 // Returns the exit code.
-[[nodiscard]] int move_database(const AdminEndpoint& endpoint, const nlohmann::ordered_json& order,
-                                bool waits);
+[[nodiscard]] int migrate_database(const AdminEndpoint& endpoint,
+                                   const nlohmann::ordered_json& order, bool waits);
 
 }  // namespace ostraka::cli

@@ -18,8 +18,8 @@ using Json = nlohmann::ordered_json;
 
 constexpr auto kLook = std::chrono::milliseconds(250);
 // The cluster may be choosing a leader; whoever leads then takes the order again.
-constexpr int kVainLooksMax = 80;
-constexpr auto kTransferPatience = std::chrono::seconds(5);
+constexpr int kFailedPollsMax = 80;
+constexpr auto kTransferTimeout = std::chrono::seconds(5);
 
 std::string progress_of(const Json& answer) {
   std::string state = cell(answer, "state");
@@ -111,7 +111,7 @@ int ShardMoves::unpin() {
 bool ShardMoves::misses_pin(const Json& answer) const {
   const bool misses = pin_ && cell(answer, "pin") != "yes";
   if (misses) {
-    complain(
+    print_error(
         "the request was accepted, but the shard is not pinned: upgrade the leader of the meta "
         "shard (databases 0 to 15)");
   }
@@ -122,15 +122,15 @@ bool ShardMoves::misses_pin(const Json& answer) const {
 int ShardMoves::transfer() {
   Answer answer;
   bool is_done_anyway = false;
-  const auto until = std::chrono::steady_clock::now() + kTransferPatience;
+  const auto until = std::chrono::steady_clock::now() + kTransferTimeout;
   for (bool is_first = true;; is_first = false) {
     if (!is_first) {
       std::this_thread::sleep_for(kLook);
     }
-    answer =
-        ask_quietly(endpoint_, {.method = "POST",
-                                .path = "/admin/shard/transfer",
-                                .body = to_body({{"shard", shard_}, {"to", to_}, {"pin", pin_}})});
+    answer = request_quietly(endpoint_,
+                             {.method = "POST",
+                              .path = "/admin/shard/transfer",
+                              .body = to_body({{"shard", shard_}, {"to", to_}, {"pin", pin_}})});
     const std::string error = cell(answer.json, "error");
     is_done_anyway = !is_first && error == "already_exists";  // the other one went there as well
     if (answer.code == kExitOk || !passes_with_a_transfer(error) ||
@@ -139,7 +139,7 @@ int ShardMoves::transfer() {
     }
   }
   if (answer.code != kExitOk && !is_done_anyway) {
-    complain(answer.complaint);
+    print_error(answer.error_message);
     return answer.code;
   }
   if (misses_pin(answer.json)) {
@@ -175,16 +175,16 @@ int ShardMoves::follow(Json body) {
   body["begun"] = true;
   std::string shown;
   for (int vain = 0;;) {
-    Answer answer = ask_quietly(
+    Answer answer = request_quietly(
         endpoint_, {.method = "POST", .path = "/admin/shard/move", .body = to_body(body)});
     const std::string state = cell(answer.json, "state");
     const bool may_pass = answer.code == kExitUnreachable || answer.code == kExitUnknown;
-    if (answer.code != kExitOk && (!may_pass || ++vain > kVainLooksMax)) {
-      complain(answer.complaint);
+    if (answer.code != kExitOk && (!may_pass || ++vain > kFailedPollsMax)) {
+      print_error(answer.error_message);
       return may_pass ? kExitUnknown : answer.code;
     }
     if (state == "failed") {
-      complain(fmt::format("shard {} was not moved: {}", shard_, cell(answer.json, "text")));
+      print_error(fmt::format("shard {} was not moved: {}", shard_, cell(answer.json, "text")));
       return kExitFailed;
     }
     if (state == "done") {

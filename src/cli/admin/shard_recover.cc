@@ -19,8 +19,8 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr auto kLeaderLook = std::chrono::milliseconds(250);
-constexpr int kLeaderLooksMax = 120;
+constexpr auto kLeaderPollInterval = std::chrono::milliseconds(250);
+constexpr int kLeaderPollsMax = 120;
 
 std::string time_text(const Json& copy) {
   const std::time_t seconds = copy.value("written_ms", std::int64_t{0}) / 1000;
@@ -48,20 +48,20 @@ std::string missing_text(const Json& shard) {
 bool print_lost(const Json& shard) {
   fmt::print("shard {} ({} {}): unavailable without {}\n", cell(shard, "id"),
              cell(shard, "keyspace"), cell(shard, "range"), missing_text(shard));
-  const Json copies = shard.value("copies", Json::array());
-  if (copies.empty()) {
+  const Json replicas = shard.value("copies", Json::array());
+  if (replicas.empty()) {
     fmt::print(
         "  no replica is left: start one of these nodes (after 'ostraka recover': with 'ostraka "
         "recover --contribute' and --join), or drop the keyspace\n");
     return false;
   }
-  for (std::size_t i = 0; i < copies.size(); ++i) {
+  for (std::size_t i = 0; i < replicas.size(); ++i) {
     fmt::print("  {} replica on {}: last log index {}, known committed index {}; last write {}\n",
-               i == 0 ? "recover from the" : "discard the", cell(copies[i], "node"),
-               cell(copies[i], "last"), cell(copies[i], "applied"), time_text(copies[i]));
+               i == 0 ? "recover from the" : "discard the", cell(replicas[i], "node"),
+               cell(replicas[i], "last"), cell(replicas[i], "applied"), time_text(replicas[i]));
   }
   fmt::print("  Writes that the missing nodes acknowledged without {} will be lost.\n",
-             cell(copies.front(), "node"));
+             cell(replicas.front(), "node"));
   return true;
 }
 
@@ -126,7 +126,7 @@ int ShardRecover::run() {
     std::fflush(stdout);
     std::string typed;
     if (!std::getline(std::cin, typed) || typed != "yes") {
-      complain("nothing was changed");
+      print_error("nothing was changed");
       return kExitFailed;
     }
   }
@@ -143,8 +143,8 @@ int ShardRecover::run() {
 }
 
 int ShardRecover::await_leaders(const Json& begun) {
-  for (int i = 0; i < kLeaderLooksMax; ++i) {
-    const Answer shards = ask_quietly(endpoint_, {.path = "/admin/shards"});
+  for (int i = 0; i < kLeaderPollsMax; ++i) {
+    const Answer shards = request_quietly(endpoint_, {.path = "/admin/shards"});
     const Json rows = shards.json.is_object() ? shards.json.value("shards", Json::array()) : Json();
     const bool served = std::ranges::all_of(begun, [&rows](const Json& each) {
       return std::ranges::any_of(rows, [&each](const Json& row) {
@@ -162,9 +162,9 @@ int ShardRecover::await_leaders(const Json& begun) {
       }
       return kExitOk;
     }
-    std::this_thread::sleep_for(kLeaderLook);
+    std::this_thread::sleep_for(kLeaderPollInterval);
   }
-  complain("some recovered shards are not available yet; see 'ostraka shard list'");
+  print_error("some recovered shards are not available yet; see 'ostraka shard list'");
   return kExitUnknown;
 }
 

@@ -89,7 +89,7 @@ int ShardVerify::list(Epochs& shards) const {
   }
   shards.clear();
   if (keyspace_.empty()) {
-    shards.emplace(model::kHomeShard.value(), 0);
+    shards.emplace(model::kMetaShard.value(), 0);
   }
   for (const Json& row : answer.value("shards", Json::array())) {
     if (keyspace_.empty() || cell(row, "keyspace") == keyspace_) {
@@ -107,12 +107,12 @@ int ShardVerify::list(Epochs& shards) const {
 int ShardVerify::check_selection(const Epochs& shards) const {
   for (const std::uint64_t shard : shards_) {
     if (!shards.contains(shard)) {
-      complain(fmt::format("there is no shard {}; see 'ostraka shard list'", shard));
+      print_error(fmt::format("there is no shard {}; see 'ostraka shard list'", shard));
       return kExitFailed;
     }
   }
   if (shards.empty()) {
-    complain(fmt::format("no keyspace '{}' has shards; see 'ostraka keyspace list'", keyspace_));
+    print_error(fmt::format("no keyspace '{}' has shards; see 'ostraka keyspace list'", keyspace_));
     return kExitFailed;
   }
   return kExitOk;
@@ -122,12 +122,12 @@ Answer ShardVerify::check(std::uint64_t shard) const {
   Json request{{"shard", shard}};
   auto pause = kVerifyFirstPoll;
   for (int failures = 0;; pause = std::min(pause * 2, kVerifyLongestPoll)) {
-    Answer answer = ask_quietly(
+    Answer answer = request_quietly(
         endpoint_, {.method = "POST", .path = "/admin/shard/verify", .body = to_body(request)});
     if (answer.code == kExitFailed && !answer.json.is_object()) {
       // It has listed its shards, so it is a node; an older release answers 404 in plain text.
-      answer.complaint = "the node at " + endpoint_.address +
-                         " runs a release without consistency checks: upgrade every node first";
+      answer.error_message = "the node at " + endpoint_.address +
+                             " runs a release without consistency checks: upgrade every node first";
     }
     if (answer.code == kExitOk && cell(answer.json, "result") == "running") {
       request["check"] = unsigned_in(answer.json, "check");
@@ -166,12 +166,13 @@ int ShardVerify::run() {
         answer = check(shard);
       }
       if (ends_the_run(answer)) {
-        complain(answer.complaint);
+        print_error(answer.error_message);
         return reports_.empty() ? answer.code : conclude(/*covered=*/false);
       }
-      record(answer.code == kExitOk
-                 ? std::move(answer.json)
-                 : Json{{"shard", shard}, {"result", "incomplete"}, {"detail", answer.complaint}});
+      record(
+          answer.code == kExitOk
+              ? std::move(answer.json)
+              : Json{{"shard", shard}, {"result", "incomplete"}, {"detail", answer.error_message}});
       checked[shard] = epoch;
     }
     if (list(wanted) != kExitOk) {
@@ -181,7 +182,7 @@ int ShardVerify::run() {
       return conclude(/*covered=*/true);
     }
   }
-  complain("shards were split or merged during the check, or could not be listed; run it again");
+  print_error("shards were split or merged during the check, or could not be listed; run it again");
   return conclude(/*covered=*/false);
 }
 

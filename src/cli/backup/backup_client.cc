@@ -19,7 +19,7 @@ base::Error error_in(const std::string& reply) {
       at != std::string::npos) {
     return {base::ErrorCode::clocks_differ, reply.substr(at)};
   }
-  if (client::is_passing(reply) || reply.starts_with("TOOSTALE") ||
+  if (client::is_retryable(reply) || reply.starts_with("TOOSTALE") ||
       reply.starts_with("ERR DB index")) {
     return {base::ErrorCode::busy, reply};
   }
@@ -80,10 +80,10 @@ base::Result<client::Reply> BackupClient::call(const std::vector<std::string>& w
 
 base::Status BackupClient::wait(std::chrono::steady_clock::time_point since,
                                 const std::string& problem) {
-  if (std::chrono::steady_clock::now() - since >= options_.patience) {
+  if (std::chrono::steady_clock::now() - since >= options_.wait_timeout) {
     return base::fail(base::ErrorCode::connection_refused,
                       fmt::format("{} was unavailable for {} s: {}", server_.address,
-                                  options_.patience.count(), problem));
+                                  options_.wait_timeout.count(), problem));
   }
   if (progress_.is_due()) {
     progress_.show("waiting for the cluster: " + problem);
@@ -97,14 +97,15 @@ base::Result<std::string> BackupClient::identity() {
   return std::move(reply.text);
 }
 
-base::Result<std::uint64_t> BackupClient::home_history_ms() {
+base::Result<std::uint64_t> BackupClient::meta_shard_history_ms() {
   OSTRAKA_ASSIGN(const client::Reply reply, call({kBackupCommand, "HISTORY"}));
   return static_cast<std::uint64_t>(reply.integer);
 }
 
-base::Result<std::vector<model::KeyspaceRecord>> BackupClient::keyspaces(codec::Moment moment) {
+base::Result<std::vector<model::KeyspaceRecord>> BackupClient::keyspaces(
+    codec::Timestamp timestamp) {
   OSTRAKA_ASSIGN(const client::Reply reply,
-                 call({kBackupCommand, "KEYSPACES", std::to_string(moment)}));
+                 call({kBackupCommand, "KEYSPACES", std::to_string(timestamp)}));
   std::vector<model::KeyspaceRecord> records;
   for (const client::Reply& item : reply.items) {
     OSTRAKA_ASSIGN(records.emplace_back(), backup::decode_keyspace(item.text));
@@ -112,7 +113,7 @@ base::Result<std::vector<model::KeyspaceRecord>> BackupClient::keyspaces(codec::
   return records;
 }
 
-base::Result<std::vector<codec::FixedMoment>> BackupClient::hold(
+base::Result<std::vector<codec::SnapshotTimestamp>> BackupClient::hold(
     std::vector<std::string> words, std::span<const backup::Hold> holds) {
   for (const backup::Hold& each : holds) {
     words.push_back(std::to_string(each.keyspace.value()));
@@ -122,37 +123,38 @@ base::Result<std::vector<codec::FixedMoment>> BackupClient::hold(
   if (reply.items.size() != 2 * holds.size()) {
     return base::fail(base::ErrorCode::malformed, fmt::format("malformed reply to {}", words[1]));
   }
-  std::vector<codec::FixedMoment> fixed;
+  std::vector<codec::SnapshotTimestamp> fixed;
   for (std::size_t i = 0; i < reply.items.size(); i += 2) {
-    fixed.push_back({.moment = reply.items[i].integer, .since = reply.items[i + 1].integer});
+    fixed.push_back({.timestamp = reply.items[i].integer, .since = reply.items[i + 1].integer});
   }
   return fixed;
 }
 
-base::Result<std::vector<codec::FixedMoment>> BackupClient::fix(
+base::Result<std::vector<codec::SnapshotTimestamp>> BackupClient::fix(
     std::span<const backup::Hold> holds) {
   // Until it is renewed, which follows at once. This one cannot be given back.
   constexpr std::int64_t kFixedLeaseMs = 15'000;
-  const char* const question = options_.takes_any_clocks ? "FORCE" : "FIX";
+  const char* const question = options_.allows_clock_skew ? "FORCE" : "FIX";
   return hold({kBackupCommand, question, std::to_string(kFixedLeaseMs)}, holds);
 }
 
-base::Result<std::vector<codec::FixedMoment>> BackupClient::renew(
-    codec::Moment moment, std::span<const backup::Hold> holds) {
-  return hold({kBackupCommand, "RENEW", std::to_string(moment), std::to_string(options_.lease_ms)},
-              holds);
+base::Result<std::vector<codec::SnapshotTimestamp>> BackupClient::renew(
+    codec::Timestamp timestamp, std::span<const backup::Hold> holds) {
+  return hold(
+      {kBackupCommand, "RENEW", std::to_string(timestamp), std::to_string(options_.lease_ms)},
+      holds);
 }
 
-void BackupClient::let_go(codec::Moment moment, std::span<const backup::Hold> holds) {
-  static_cast<void>(hold({kBackupCommand, "RENEW", std::to_string(moment), "0"}, holds));
+void BackupClient::let_go(codec::Timestamp timestamp, std::span<const backup::Hold> holds) {
+  static_cast<void>(hold({kBackupCommand, "RENEW", std::to_string(timestamp), "0"}, holds));
 }
 
-base::Result<std::string> BackupClient::rows(const backup::Part& part, codec::Moment moment,
+base::Result<std::string> BackupClient::rows(const backup::Part& part, codec::Timestamp timestamp,
                                              const backup::Place& place) {
   OSTRAKA_ASSIGN(
       client::Reply reply,
       call({kBackupCommand, "ROWS", std::to_string(part.keyspace.id.value()),
-            std::to_string(moment), std::to_string(part.since), place.position, place.cursor}));
+            std::to_string(timestamp), std::to_string(part.since), place.position, place.cursor}));
   return std::move(reply.text);
 }
 

@@ -20,10 +20,10 @@ namespace ostraka::cli {
 class BackupClient final : public backup::Source {
  public:
   struct Options {
-    std::chrono::seconds patience{60};
+    std::chrono::seconds wait_timeout{60};
     std::int64_t lease_ms = 0;
-    bool takes_any_clocks = false;  // a moment is fixed however far it is ahead of a shard
-    bool skips_absent = false;      // leaderless keyspaces are read from the members that answer
+    bool allows_clock_skew = false;  // a moment is fixed however far it is ahead of a shard
+    bool skips_absent = false;       // leaderless keyspaces are read from the members that answer
   };
   BackupClient(client::RedisServer server, Options options, console::Progress& progress);
 
@@ -37,15 +37,15 @@ class BackupClient final : public backup::Source {
   [[nodiscard]] const client::RedisServer& server() const { return server_; }
 
   [[nodiscard]] base::Result<std::string> identity() override;
-  [[nodiscard]] base::Result<std::uint64_t> home_history_ms() override;
+  [[nodiscard]] base::Result<std::uint64_t> meta_shard_history_ms() override;
   [[nodiscard]] base::Result<std::vector<model::KeyspaceRecord>> keyspaces(
-      codec::Moment moment) override;
-  [[nodiscard]] base::Result<std::vector<codec::FixedMoment>> fix(
+      codec::Timestamp timestamp) override;
+  [[nodiscard]] base::Result<std::vector<codec::SnapshotTimestamp>> fix(
       std::span<const backup::Hold> holds) override;
-  [[nodiscard]] base::Result<std::vector<codec::FixedMoment>> renew(
-      codec::Moment moment, std::span<const backup::Hold> holds) override;
-  void let_go(codec::Moment moment, std::span<const backup::Hold> holds) override;
-  [[nodiscard]] base::Result<std::string> rows(const backup::Part& part, codec::Moment moment,
+  [[nodiscard]] base::Result<std::vector<codec::SnapshotTimestamp>> renew(
+      codec::Timestamp timestamp, std::span<const backup::Hold> holds) override;
+  void let_go(codec::Timestamp timestamp, std::span<const backup::Hold> holds) override;
+  [[nodiscard]] base::Result<std::string> rows(const backup::Part& part, codec::Timestamp timestamp,
                                                const backup::Place& place) override;
   // Errors: also no_quorum, with who is missing.
   [[nodiscard]] base::Result<std::string> gather(const backup::Part& part,
@@ -54,7 +54,7 @@ class BackupClient final : public backup::Source {
  private:
   [[nodiscard]] base::Result<client::Reply> call_once(const std::vector<std::string>& words,
                                                       std::uint32_t database);
-  [[nodiscard]] base::Result<std::vector<codec::FixedMoment>> hold(
+  [[nodiscard]] base::Result<std::vector<codec::SnapshotTimestamp>> hold(
       std::vector<std::string> words, std::span<const backup::Hold> holds);
 
   client::RedisServer server_;

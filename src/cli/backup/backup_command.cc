@@ -1,12 +1,12 @@
 // backup: the whole cluster as of one moment into a folder, and back.
 #include "backup/create.h"
 #include "backup/directory.h"
-#include "cli/commands.h"
 #include "cli/backup/backup_client.h"
 #include "cli/backup/backup_report.h"
+#include "cli/backup/restore.h"
+#include "cli/commands.h"
 #include "cli/flags/password_flags.h"
 #include "cli/flags/redis_flags.h"
-#include "cli/backup/restore.h"
 #include "client/endpoint_list.h"
 #include "codec/time_text.h"
 #include "file/posix_file_system.h"
@@ -36,7 +36,7 @@ class BackupWatcher final : public backup::Watcher {
   std::int64_t now_ms() override { return client::now_ms(); }
   void tell(const std::string& line) override {
     progress_.end();
-    complain(line);
+    print_error(line);
   }
   void pause() override { std::this_thread::sleep_for(std::chrono::milliseconds(500)); }
 
@@ -115,14 +115,14 @@ class BackupCommand final : public Command {
       return code;
     }
     if (std::error_code unused; !std::filesystem::is_directory(path_, unused)) {
-      complain(fmt::format("{} is not a directory", path_));
+      print_error(fmt::format("{} is not a directory", path_));
       return kExitUsage;
     }
     const auto files = file::open_file_system(path_);
     const auto folder =
         files.has_value() ? backup::read_folder(**files) : std::unexpected(files.error());
     if (!folder.has_value()) {
-      complain(folder.error().context);
+      print_error(folder.error().context);
       return kExitFailed;
     }
     if (list_->parsed()) {
@@ -156,7 +156,7 @@ class BackupCommand final : public Command {
                      "Seconds for which an interrupted backup can be resumed (default: 600)")
         ->check(CLI::Range(5, 86'400));
     create_
-        ->add_option("--retry-timeout,--patience", patience_seconds_,
+        ->add_option("--retry-timeout,--patience", timeout_seconds_,
                      "Seconds to keep retrying while the cluster is unavailable (default: 60)")
         ->check(CLI::Range(0, 86'400));
     create_->add_flag(
@@ -209,7 +209,7 @@ class BackupCommand final : public Command {
     if (!http_.empty()) {
       const auto listed = client::parse_endpoints(http_, client::PortKind::http, "--http");
       if (!listed.has_value() || listed->size() > 1) {
-        complain(listed.has_value() ? "--http takes one address" : listed.error().context);
+        print_error(listed.has_value() ? "--http takes one address" : listed.error().context);
         return kExitUsage;
       }
       http_endpoint_ = listed->front();
@@ -222,7 +222,8 @@ class BackupCommand final : public Command {
     }
     const auto time = codec::parse_time(*at_, base::WallTime::from_milliseconds(client::now_ms()));
     if (!time.has_value()) {
-      complain(fmt::format("--at '{}' is not a valid time: expected {}", *at_, codec::kTimeForms));
+      print_error(
+          fmt::format("--at '{}' is not a valid time: expected {}", *at_, codec::kTimeForms));
       return kExitUsage;
     }
     restoring_.wish.at_ms = time->as_milliseconds();
@@ -235,7 +236,7 @@ class BackupCommand final : public Command {
     const auto tls =
         server_.tls().load(http_endpoint_.uses_tls.value_or(server_.server().tls != nullptr));
     if (!tls.has_value()) {
-      complain(tls.error().context);
+      print_error(tls.error().context);
       return kExitUsage;
     }
     http.address = http_endpoint_.address;
@@ -254,9 +255,9 @@ class BackupCommand final : public Command {
   }
 
   [[nodiscard]] BackupClient::Options client_options() const {
-    return {.patience = std::chrono::seconds(patience_seconds_),
+    return {.wait_timeout = std::chrono::seconds(timeout_seconds_),
             .lease_ms = std::int64_t{lease_seconds_} * 1000,
-            .takes_any_clocks = takes_any_clocks_,
+            .allows_clock_skew = takes_any_clocks_,
             .skips_absent = skips_absent_};
   }
 
@@ -266,13 +267,13 @@ class BackupCommand final : public Command {
     }
     const auto files = file::open_file_system(path_);
     if (!files.has_value()) {
-      complain(files.error().context);
+      print_error(files.error().context);
       return kExitUsage;
     }
     if (const base::Status locked = (*files)->lock(); !locked.has_value()) {
-      complain(locked.error().code == base::ErrorCode::busy
-                   ? fmt::format("{} is locked: another backup is writing to it", path_)
-                   : locked.error().context);
+      print_error(locked.error().code == base::ErrorCode::busy
+                      ? fmt::format("{} is locked: another backup is writing to it", path_)
+                      : locked.error().context);
       return kExitFailed;
     }
     creating_.file_bytes = static_cast<std::uint64_t>(file_mb_ * kBytesOfMb);
@@ -285,7 +286,7 @@ class BackupCommand final : public Command {
       for (const backup::Part& part : point->parts) {
         warn_of_absent(part);
       }
-      fmt::print("{}\n", describe_point(*point));
+      fmt::print("{}\n", describe_restore_point(*point));
       return kExitOk;
     }
     return refuse_creation(point.error());
@@ -299,23 +300,25 @@ class BackupCommand final : public Command {
               ? ", or stop them and use --skip-absent to omit the writes that only they store"
           : skips_absent_ ? ""
                           : ", or use --skip-absent now to omit the writes that only they store";
-      complain(error.context +
-               ". Run the same command to resume this backup when those nodes are back or removed" +
-               way_out);
+      print_error(
+          error.context +
+          ". Run the same command to resume this backup when those nodes are back or removed" +
+          way_out);
       return kExitFailed;
     }
     if (error.code == base::ErrorCode::connection_refused) {
-      complain(error.context + "; run the same command against any node to resume this backup");
+      print_error(error.context + "; run the same command against any node to resume this backup");
       return kExitUnreachable;
     }
     if (error.code == base::ErrorCode::clocks_differ) {
-      complain(error.context +
-               "; synchronize the clocks of all nodes. --allow-clock-skew creates the backup "
-               "anyway, but for that length of time later writes are invisible to historical reads "
-               "and point-in-time restores");
+      print_error(
+          error.context +
+          "; synchronize the clocks of all nodes. --allow-clock-skew creates the backup "
+          "anyway, but for that length of time later writes are invisible to historical reads "
+          "and point-in-time restores");
       return kExitFailed;
     }
-    complain(
+    print_error(
         error.code == base::ErrorCode::corruption
             ? error.context +
                   "; use --full to create a backup that does not depend on earlier restore points"
@@ -334,7 +337,7 @@ class BackupCommand final : public Command {
   double rate_mb_ = 8;
   double file_mb_ = 64;
   int lease_seconds_ = 600;
-  int patience_seconds_ = 60;
+  int timeout_seconds_ = 60;
   bool takes_any_clocks_ = false;
   bool skips_absent_ = false;
   bool as_json_ = false;

@@ -1,7 +1,7 @@
 #include "cli/backup/backup_report.h"
 
-#include "cli/commands.h"
 #include "cli/admin/admin_client.h"
+#include "cli/commands.h"
 #include "console/progress.h"
 
 #include <fmt/format.h>
@@ -16,10 +16,10 @@ nlohmann::ordered_json point_as_json(const backup::Folder& folder, const backup:
   using Json = nlohmann::ordered_json;
   Json parts = Json::array();
   for (const backup::Part& part : point.parts) {
-    const bool is_home = part.keyspace.id == backup::kHome;
-    parts.push_back({{"keyspace", is_home ? Json() : Json(part.keyspace.name)},
-                     {"database", is_home ? Json() : Json(part.keyspace.database)},
-                     {"since_ms", part.since / codec::kMomentsPerMs}});
+    const bool is_meta_shard = part.keyspace.id == backup::kMetaShardPart;
+    parts.push_back({{"keyspace", is_meta_shard ? Json() : Json(part.keyspace.name)},
+                     {"database", is_meta_shard ? Json() : Json(part.keyspace.database)},
+                     {"since_ms", part.since / codec::kTimestampsPerMs}});
     if (backup::is_leaderless(part.keyspace)) {
       parts.back()["since_ms"] = nullptr;
       parts.back()["absent"] = part.absent;
@@ -27,8 +27,8 @@ nlohmann::ordered_json point_as_json(const backup::Folder& folder, const backup:
   }
   const auto chain = folder.chain(point.number);
   return {{"point", point.number},
-          {"time", backup::text_of_moment(point.moment)},
-          {"time_ms", point.moment / codec::kMomentsPerMs},
+          {"time", backup::format_timestamp(point.timestamp)},
+          {"time_ms", point.timestamp / codec::kTimestampsPerMs},
           {"stands_on", point.base == 0 ? Json() : Json(point.base)},
           {"bytes", point.bytes()},
           {"parts", std::move(parts)},
@@ -36,20 +36,20 @@ nlohmann::ordered_json point_as_json(const backup::Folder& folder, const backup:
 }
 
 void print_point(const backup::Folder& folder, const backup::Manifest& point) {
-  fmt::print("{}\n", describe_point(point));
+  fmt::print("{}\n", describe_restore_point(point));
   if (const auto chain = folder.chain(point.number); !chain.has_value()) {
     fmt::print("  cannot be restored: {}\n", chain.error().context);
     return;
   }
   for (const backup::Part& part : point.parts) {
     if (!part.absent.empty()) {
-      fmt::print("  {}\n", backup::warning_about(part));
+      fmt::print("  {}\n", backup::partial_read_warning(part));
       continue;
     }
     fmt::print("  {}{}\n", backup::name_of(part.keyspace),
-               part.since == point.moment
+               part.since == point.timestamp
                    ? ""
-                   : fmt::format(": --at {} or later", backup::text_of_moment(part.since)));
+                   : fmt::format(": --at {} or later", backup::format_timestamp(part.since)));
   }
 }
 
@@ -81,16 +81,16 @@ std::string backup_size_text(std::uint64_t bytes) {
   return kb < 1024 ? fmt::format("{:.1f} KB", kb) : fmt::format("{:.1f} MB", kb / 1024);
 }
 
-std::string describe_point(const backup::Manifest& point) {
+std::string describe_restore_point(const backup::Manifest& point) {
   return fmt::format(
-      "point {} at {}: {}, {}", point.number, backup::text_of_moment(point.moment),
+      "point {} at {}: {}, {}", point.number, backup::format_timestamp(point.timestamp),
       point.base == 0 ? "full" : fmt::format("incremental since point {}", point.base),
       backup_size_text(point.bytes()));
 }
 
 void warn_of_absent(const backup::Part& part) {
   if (!part.absent.empty()) {
-    complain("warning: " + backup::warning_about(part));
+    print_error("warning: " + backup::partial_read_warning(part));
   }
 }
 
@@ -121,8 +121,8 @@ int list_backups(const backup::Folder& folder, bool as_json) {
   return kExitOk;
 }
 
-std::vector<std::vector<std::string>> verify_points(port::FileSystem& files,
-                                                    std::span<const backup::Manifest> points) {
+std::vector<std::vector<std::string>> verify_restore_points(
+    port::FileSystem& files, std::span<const backup::Manifest> points) {
   std::uint64_t all = 0;
   for (const backup::Manifest& point : points) {
     all += point.bytes();
@@ -145,8 +145,8 @@ std::vector<std::vector<std::string>> verify_points(port::FileSystem& files,
 int verify_backups(port::FileSystem& files, const backup::Folder& folder, std::uint32_t point) {
   std::set<std::uint32_t> numbers = finished_numbers(folder);
   if (numbers.empty() || (point != 0 && !numbers.contains(point))) {
-    complain(point == 0 ? "the directory has no completed backup"
-                        : fmt::format("restore point {} does not exist", point));
+    print_error(point == 0 ? "the directory has no completed backup"
+                           : fmt::format("restore point {} does not exist", point));
     return point == 0 ? kExitFailed : kExitUsage;
   }
   std::vector<backup::Manifest> points;
@@ -158,7 +158,7 @@ int verify_backups(port::FileSystem& files, const backup::Folder& folder, std::u
       points.push_back(each.second);
     }
   }
-  const auto troubles = verify_points(files, points);
+  const auto troubles = verify_restore_points(files, points);
   std::set<std::uint32_t> broken;
   for (std::size_t i = 0; i < points.size(); ++i) {
     for (const std::string& trouble : troubles[i]) {

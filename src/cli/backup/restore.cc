@@ -2,14 +2,14 @@
 
 #include "backup/part_engine.h"
 #include "base/hash.h"
-#include "cli/commands.h"
 #include "cli/backup/backup_report.h"
 #include "cli/backup/restore_keyspaces.h"
-#include "codec/leaderless/backup_rows.h"
+#include "cli/commands.h"
 #include "codec/cluster/position.h"
+#include "codec/leaderless/backup_rows.h"
 #include "codec/resp/resp_number.h"
-#include "gateway/resp/server_info.h"
 #include "gateway/resp/script/stored_code.h"
+#include "gateway/resp/server_info.h"
 #include "kv/dump.h"
 #include "migrate/load/key_loader.h"
 #include "migrate/load/rejections.h"
@@ -57,25 +57,26 @@ class Restore {
   base::Status choose(const backup::Folder& folder) {
     OSTRAKA_ASSIGN(const std::uint32_t number, backup::choose_point(folder, options_.wish));
     OSTRAKA_ASSIGN(chain_, folder.chain(number));
-    moment_ = backup::moment_of(point(), options_.wish);
-    OSTRAKA_ASSIGN(home_, open(std::nullopt, backup::home_moment_of(point(), options_.wish)));
+    timestamp_ = backup::timestamp_of(point(), options_.wish);
+    OSTRAKA_ASSIGN(home_,
+                   open(std::nullopt, backup::meta_shard_timestamp_of(point(), options_.wish)));
     OSTRAKA_ASSIGN(const model::Directory directory, directory_in(*home_.dump));
     OSTRAKA_ASSIGN(plan_, backup::plan_restore(point(), directory, options_.wish));
-    std::string what = fmt::format("{} {} {}", point().cluster, point().moment, moment_);
-    for (const backup::Restored& restored : plan_) {
+    std::string what = fmt::format("{} {} {}", point().cluster, point().timestamp, timestamp_);
+    for (const backup::RestoredDatabase& restored : plan_) {
       what += fmt::format(" {}", restored.database);
     }
     name_ = fmt::format("{:016x} ", base::hash64(what));
     return {};
   }
 
-  base::Status check_addresses() { return keyspaces_.check(plan_, home_history_ms()); }
+  base::Status check_addresses() { return keyspaces_.check(plan_, meta_shard_history_ms()); }
 
   // Empty, or where this very restore was broken off.
   base::Status check_target() {
     OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
     std::set<std::uint32_t> databases;
-    for (std::uint32_t database = 0; database < backup::kHomeDatabases; ++database) {
+    for (std::uint32_t database = 0; database < backup::kMetaShardDatabases; ++database) {
       databases.insert(database);
     }
     for (const model::KeyspaceRecord& keyspace : there) {
@@ -86,7 +87,7 @@ class Restore {
     const bool goes_on = read_note(note.text);
     for (const std::uint32_t database : databases) {
       if (!options_.wish.is_for_all() &&
-          std::ranges::find(plan_, database, &backup::Restored::database) == plan_.end()) {
+          std::ranges::find(plan_, database, &backup::RestoredDatabase::database) == plan_.end()) {
         continue;
       }
       OSTRAKA_ASSIGN(const bool is_used, has_keys(database));
@@ -108,11 +109,11 @@ class Restore {
   // What is not needed may be damaged.
   base::Status verify() {
     std::set<model::KeyspaceId> needed;
-    for (const backup::Restored& restored : plan_) {
-      needed.insert(restored.keyspace.has_value() ? restored.keyspace->id : backup::kHome);
+    for (const backup::RestoredDatabase& restored : plan_) {
+      needed.insert(restored.keyspace.has_value() ? restored.keyspace->id : backup::kMetaShardPart);
     }
     if (options_.wish.is_for_all()) {
-      needed.insert(backup::kHome);
+      needed.insert(backup::kMetaShardPart);
     }
     std::vector<backup::Manifest> points = chain_;
     for (backup::Manifest& each : points) {
@@ -125,7 +126,7 @@ class Restore {
       }
     }
     std::vector<std::string> all;
-    for (const std::vector<std::string>& troubles : verify_points(files_, points)) {
+    for (const std::vector<std::string>& troubles : verify_restore_points(files_, points)) {
       all.insert(all.end(), troubles.begin(), troubles.end());
     }
     return all.empty()
@@ -135,23 +136,23 @@ class Restore {
 
   base::Status write() {
     if (!with_keys_.empty()) {
-      complain("resuming the interrupted restore");
+      print_error("resuming the interrupted restore");
     }
     // `status` shows the note. This one names no position, so it lets no later run skip a key.
     if (!has_note_) {
       OSTRAKA_TRY(client_.call({kBackupCommand, "RESTORING", "starting"}));
     }
     // All keyspaces first: one that the cluster refuses must not be found after hours of loading.
-    for (const backup::Restored& restored : plan_) {
+    for (const backup::RestoredDatabase& restored : plan_) {
       OSTRAKA_TRY(keyspaces_.make(restored));
     }
-    for (const backup::Restored& restored : plan_) {
+    for (const backup::RestoredDatabase& restored : plan_) {
       OSTRAKA_TRY(load(restored));
     }
     if (options_.wish.is_for_all()) {
       OSTRAKA_TRY(load_code());
     }
-    OSTRAKA_TRY(keyspaces_.set_history_and_waits(plan_, home_history_ms()));
+    OSTRAKA_TRY(keyspaces_.set_history_and_waits(plan_, meta_shard_history_ms()));
     if (refusals_.count() > 0) {
       return base::fail(base::ErrorCode::invalid_argument,
                         fmt::format("the cluster rejected {} writes", refusals_.count()));
@@ -159,7 +160,7 @@ class Restore {
     OSTRAKA_TRY(client_.call({kBackupCommand, "RESTORING", ""}));
     progress_.end();
     fmt::print("restored point {} as of {}: {} keys, already expired: {}, function libraries: {}\n",
-               point().number, backup::text_of_moment(moment_), keys_ - expired_, expired_,
+               point().number, backup::format_timestamp(timestamp_), keys_ - expired_, expired_,
                libraries_);
     return {};
   }
@@ -174,21 +175,22 @@ class Restore {
 
   [[nodiscard]] const backup::Manifest& point() const { return chain_.front(); }
   // Databases that were not chosen may be in use, and share it.
-  [[nodiscard]] std::uint64_t home_history_ms() const {
+  [[nodiscard]] std::uint64_t meta_shard_history_ms() const {
     return options_.wish.is_for_all() ? point().parts.front().keyspace.history_ms : 0;
   }
 
   base::Result<OpenPart> open(const std::optional<model::KeyspaceRecord>& keyspace,
-                              codec::Moment moment) {
+                              codec::Timestamp timestamp) {
     std::optional<model::ShardBounds> all;
     if (keyspace.has_value()) {
       all.emplace();
       all->keyspace = keyspace->id;
       all->partition = keyspace->partition;
     }
-    OpenPart part{.engine = backup::open_part(files_, chain_, all ? all->keyspace : backup::kHome),
-                  .dump = nullptr};
-    OSTRAKA_ASSIGN(part.dump, kv::Dump::of_rows(*part.engine, all, moment));
+    OpenPart part{
+        .engine = backup::open_part(files_, chain_, all ? all->keyspace : backup::kMetaShardPart),
+        .dump = nullptr};
+    OSTRAKA_ASSIGN(part.dump, kv::Dump::of_rows(*part.engine, all, timestamp));
     return part;
   }
 
@@ -232,7 +234,7 @@ class Restore {
     return false;
   }
 
-  base::Status load(const backup::Restored& restored) {
+  base::Status load(const backup::RestoredDatabase& restored) {
     Loading loading{.database = restored.database};
     // Reading the files, and the databases in front of it, may have taken long.
     OSTRAKA_ASSIGN(const bool is_used, has_keys(loading.database));
@@ -276,12 +278,12 @@ class Restore {
     }
   }
 
-  base::Status load_rows(const backup::Restored& restored, Loading& loading) {
+  base::Status load_rows(const backup::RestoredDatabase& restored, Loading& loading) {
     OpenPart own;
     if (restored.keyspace.has_value()) {
-      OSTRAKA_ASSIGN(own, open(restored.keyspace, moment_));
+      OSTRAKA_ASSIGN(own, open(restored.keyspace, timestamp_));
     }
-    migrate::WholeKeys whole(options_.spool, [&](const rdb::Piece& key) -> base::Status {
+    migrate::ValueAssembler whole(options_.spool, [&](const rdb::Piece& key) -> base::Status {
       OSTRAKA_ASSIGN(const bool is_wanted, is_due(loading, key.expires_ms, key.value.size()));
       return is_wanted ? loader_.add(key) : base::Status();
     });
@@ -316,7 +318,7 @@ class Restore {
         key->values.erase(key->values.begin(), key->values.end() - 1);
         ++thinned;
       }
-      const auto expires = key->deadline_ms == 0 ? std::nullopt : std::optional(key->deadline_ms);
+      const auto expires = key->expiry_ms == 0 ? std::nullopt : std::optional(key->expiry_ms);
       OSTRAKA_ASSIGN(const bool is_wanted, is_due(loading, expires, rows->value().size()));
       if (is_wanted) {
         OSTRAKA_TRY(loader_.add(loading.database,
@@ -326,7 +328,7 @@ class Restore {
     }
     if (thinned > 0) {
       progress_.end();
-      complain(
+      print_error(
           fmt::format("warning: database {} does not keep siblings in this cluster; keys reduced "
                       "to the value that GET returned: {}",
                       loading.database, thinned));
@@ -364,9 +366,9 @@ class Restore {
         }
       }};
   std::vector<backup::Manifest> chain_;
-  codec::Moment moment_ = 0;
+  codec::Timestamp timestamp_ = 0;
   OpenPart home_;
-  std::vector<backup::Restored> plan_;
+  std::vector<backup::RestoredDatabase> plan_;
   std::string name_;
   // By an earlier run. A database that has no keys was emptied since.
   Reached done_;
@@ -379,13 +381,13 @@ class Restore {
 
 int refuse_restore(const base::Error& error, int code_of_wrong_input) {
   if (error.code == base::ErrorCode::corruption) {
-    complain(
+    print_error(
         fmt::format("{}; nothing was written. Run 'ostraka backup verify' to find an intact "
                     "restore point, and select it with --point",
                     error.context));
     return kExitFailed;
   }
-  complain(error.context);
+  print_error(error.context);
   if (error.code == base::ErrorCode::connection_refused || error.code == base::ErrorCode::busy) {
     return kExitUnreachable;
   }
@@ -420,8 +422,8 @@ int restore_backup(port::FileSystem& files, const backup::Folder& folder, Backup
     return kExitOk;
   }
   progress.end();
-  complain(fmt::format("{}; the restore is incomplete: run the same command to resume it",
-                       written.error().context));
+  print_error(fmt::format("{}; the restore is incomplete: run the same command to resume it",
+                          written.error().context));
   return written.error().code == base::ErrorCode::connection_refused ? kExitUnreachable
                                                                      : kExitFailed;
 }

@@ -14,7 +14,7 @@
 namespace ostraka::cli {
 
 struct RestoreOptions {
-  backup::Wish wish;
+  backup::RestoreRequest wish;
   RestoreHttp http;
   std::string spool;  // a folder, for large values
 };

@@ -16,7 +16,7 @@ namespace ostraka::cli {
 namespace {
 
 const base::Duration kKeyspaceAnswerMax = base::Duration::seconds(15);
-// By the numbers of model::ReadSpread.
+// By the numbers of model::ReadRouting.
 constexpr std::array<const char*, 8> kReadsNames = {"near",
                                                     "round-robin",
                                                     "weighted",
@@ -28,7 +28,7 @@ constexpr std::array<const char*, 8> kReadsNames = {"near",
 // More come by themselves where the data needs them.
 constexpr std::size_t kRestoredShardsMax = 256;
 
-void add_shard_fields(const backup::Restored& restored, nlohmann::ordered_json& body) {
+void add_shard_fields(const backup::RestoredDatabase& restored, nlohmann::ordered_json& body) {
   const model::KeyspaceRecord& keyspace = *restored.keyspace;
   const bool is_range = keyspace.partition == model::Partition::range;
   body["partition"] = is_range ? "range" : "slots";
@@ -44,7 +44,7 @@ void add_shard_fields(const backup::Restored& restored, nlohmann::ordered_json& 
   }
 }
 
-nlohmann::ordered_json definition_of(const backup::Restored& restored) {
+nlohmann::ordered_json definition_of(const backup::RestoredDatabase& restored) {
   const model::KeyspaceRecord& keyspace = *restored.keyspace;
   nlohmann::ordered_json body{{"name", std::to_string(keyspace.database)},
                               {"replicas", keyspace.replicas},
@@ -56,7 +56,7 @@ nlohmann::ordered_json definition_of(const backup::Restored& restored) {
     model::for_each_field(keyspace.replication,
                           [&body](const char* field, const auto& value) { body[field] = value; });
   }
-  if (keyspace.database >= backup::kHomeDatabases) {
+  if (keyspace.database >= backup::kMetaShardDatabases) {
     body["name"] = keyspace.name;
     body["database"] = keyspace.database;
   } else {
@@ -110,25 +110,26 @@ std::string flags_for_fewer_nodes(const model::KeyspaceRecord& keyspace, std::si
 // `busy`: it may be asked again.
 base::Result<nlohmann::ordered_json> RestoredKeyspaces::ask(const std::string& what,
                                                             const nlohmann::ordered_json& body) {
-  const auto answer = client::http_call(http_.address,
-                                        {.method = body.is_null() ? "GET" : "POST",
-                                         .path = "/admin/" + what,
-                                         .body = body.is_null() ? "" : to_body(body),
-                                         .password = http_.password,
-                                         .tls = http_.tls.get()},
-                                        body.is_null() ? client::kSilenceMax : kKeyspaceAnswerMax);
+  const auto answer =
+      client::http_call(http_.address,
+                        {.method = body.is_null() ? "GET" : "POST",
+                         .path = "/admin/" + what,
+                         .body = body.is_null() ? "" : to_body(body),
+                         .password = http_.password,
+                         .tls = http_.tls.get()},
+                        body.is_null() ? client::kResponseTimeout : kKeyspaceAnswerMax);
   if (!answer.has_value()) {
     return base::fail(base::ErrorCode::busy,
-                      client::complaint_about(http_.address, answer.error(),
-                                              {.example = "127.0.0.1:8379",
-                                               .kind = "HTTP",
-                                               .uses_tls = http_.tls != nullptr,
-                                               .name = "--http"}));
+                      client::error_message_about(http_.address, answer.error(),
+                                                  {.example = "127.0.0.1:8379",
+                                                   .kind = "HTTP",
+                                                   .uses_tls = http_.tls != nullptr,
+                                                   .name = "--http"}));
   }
   if (answer->status == 401) {
-    return base::fail(base::ErrorCode::invalid_argument,
-                      "--http " + password_complaint(http_.address, !http_.password.empty(),
-                                                     "--http-password-file"));
+    return base::fail(
+        base::ErrorCode::invalid_argument,
+        "--http " + password_error(http_.address, !http_.password.empty(), "--http-password-file"));
   }
   auto json = nlohmann::ordered_json::parse(answer->body, nullptr, /*allow_exceptions=*/false);
   if (answer->status == 200 && json.is_object()) {
@@ -156,12 +157,12 @@ base::Result<std::optional<model::KeyspaceRecord>> RestoredKeyspaces::find(std::
   return at == keyspaces.end() ? std::nullopt : std::optional(std::move(*at));
 }
 
-base::Status RestoredKeyspaces::check(std::span<const backup::Restored> plan,
-                                      std::uint64_t home_history_ms) {
+base::Status RestoredKeyspaces::check(std::span<const backup::RestoredDatabase> plan,
+                                      std::uint64_t meta_shard_history_ms) {
   OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
-  bool needs_http = home_history_ms != 0;
+  bool needs_http = meta_shard_history_ms != 0;
   std::vector<model::KeyspaceRecord> missing;
-  for (const backup::Restored& restored : plan) {
+  for (const backup::RestoredDatabase& restored : plan) {
     const auto at = std::ranges::find(there, restored.database, &model::KeyspaceRecord::database);
     const bool is_there = at != there.end();
     const model::KeyspaceRecord was = restored.keyspace.value_or(model::KeyspaceRecord());
@@ -229,8 +230,8 @@ base::Status RestoredKeyspaces::check_node_count(const model::KeyspaceRecord& ke
 
 // Servers of earlier releases reject fields that they do not know. Such a field is left out when
 // its absence means the same to them.
-base::Result<nlohmann::ordered_json> RestoredKeyspaces::order(const std::string& what,
-                                                              const backup::Restored& restored) {
+base::Result<nlohmann::ordered_json> RestoredKeyspaces::order(
+    const std::string& what, const backup::RestoredDatabase& restored) {
   nlohmann::ordered_json body = definition_of(restored);
   auto answer = ask(what, body);
   const auto drop_if_unknown = [&](const char* field) {
@@ -247,20 +248,20 @@ base::Result<nlohmann::ordered_json> RestoredKeyspaces::order(const std::string&
   return answer;
 }
 
-base::Status RestoredKeyspaces::make(const backup::Restored& restored) {
+base::Status RestoredKeyspaces::make(const backup::RestoredDatabase& restored) {
   if (!restored.keyspace.has_value()) {
     return {};
   }
-  const bool is_cut = restored.database < backup::kHomeDatabases;
+  const bool is_sharded = restored.database < backup::kMetaShardDatabases;
   bool is_ordered = false;
   for (const auto since = std::chrono::steady_clock::now();;) {
     OSTRAKA_ASSIGN(const auto there, find(restored.database));
-    if (there.has_value() && backup::has_the_keys(*there)) {
+    if (there.has_value() && backup::is_serving_keys(*there)) {
       return {};
     }
     std::string problem = backup::name_of(*restored.keyspace) + " is not available yet";
     if (!there.has_value() && !is_ordered) {
-      const auto made = order(is_cut ? "keyspace/alter" : "keyspace/create", restored);
+      const auto made = order(is_sharded ? "keyspace/alter" : "keyspace/create", restored);
       if (!made.has_value() && made.error().code != base::ErrorCode::busy) {
         return base::fail(made.error().code,
                           fmt::format("{} cannot be created: {}",
@@ -281,13 +282,13 @@ base::Status RestoredKeyspaces::make(const backup::Restored& restored) {
   }
 }
 
-base::Status RestoredKeyspaces::set_history_and_waits(std::span<const backup::Restored> plan,
-                                                      std::uint64_t home_history_ms) {
+base::Status RestoredKeyspaces::set_history_and_waits(
+    std::span<const backup::RestoredDatabase> plan, std::uint64_t meta_shard_history_ms) {
   OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
-  for (const backup::Restored& restored : plan) {
+  for (const backup::RestoredDatabase& restored : plan) {
     const auto at = std::ranges::find(there, restored.database, &model::KeyspaceRecord::database);
     const bool is_whole = at == there.end();
-    const std::uint64_t wanted = is_whole ? std::exchange(home_history_ms, 0)
+    const std::uint64_t wanted = is_whole ? std::exchange(meta_shard_history_ms, 0)
                                  : restored.keyspace.has_value() && at->history_ms == 0
                                      ? restored.keyspace->history_ms
                                      : 0;

@@ -28,20 +28,21 @@ class RestoredKeyspaces {
   RestoredKeyspaces(BackupClient& client, RestoreHttp http)
       : client_(client), http_(std::move(http)) {}
 
-  // Nothing is changed: whether the rest can be done. `home_history_ms`: 0 leaves it as it is.
-  [[nodiscard]] base::Status check(std::span<const backup::Restored> plan,
-                                   std::uint64_t home_history_ms);
+  // Nothing is changed: whether the rest can be done. `meta_shard_history_ms`: 0 leaves it as it
+  // is.
+  [[nodiscard]] base::Status check(std::span<const backup::RestoredDatabase> plan,
+                                   std::uint64_t meta_shard_history_ms);
   // One that has the number already is taken as it is.
-  [[nodiscard]] base::Status make(const backup::Restored& restored);
+  [[nodiscard]] base::Status make(const backup::RestoredDatabase& restored);
   // Behind the keys, or each of them would leave a former value, and wait.
-  [[nodiscard]] base::Status set_history_and_waits(std::span<const backup::Restored> plan,
-                                                   std::uint64_t home_history_ms);
+  [[nodiscard]] base::Status set_history_and_waits(std::span<const backup::RestoredDatabase> plan,
+                                                   std::uint64_t meta_shard_history_ms);
   // As the cluster has it now.
   [[nodiscard]] base::Result<std::optional<model::KeyspaceRecord>> find(std::uint32_t database);
 
  private:
-  [[nodiscard]] base::Result<nlohmann::ordered_json> order(const std::string& what,
-                                                           const backup::Restored& restored);
+  [[nodiscard]] base::Result<nlohmann::ordered_json> order(
+      const std::string& what, const backup::RestoredDatabase& restored);
   [[nodiscard]] base::Status check_node_count(const model::KeyspaceRecord& keyspace);
   [[nodiscard]] base::Result<nlohmann::ordered_json> ask(const std::string& what,
                                                          const nlohmann::ordered_json& body);

@@ -1,9 +1,9 @@
 #include "cli/data/bench_command.h"
 
 #include "cli/commands.h"
+#include "cli/flags/number_validators.h"
 #include "cli/flags/password_flags.h"
 #include "cli/flags/tls_flags.h"
-#include "cli/flags/number_validators.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -351,12 +351,12 @@ int exit_code_of(base::ErrorCode code) {
 
 int run_bench(BenchArguments arguments) {
   if (const base::Status status = read_bench_arguments(arguments); !status.has_value()) {
-    complain("bench: " + status.error().context);
+    print_error("bench: " + status.error().context);
     return kExitUsage;
   }
   const base::Result<LoadReport> report = bench::run_load(arguments.load);
   if (!report.has_value()) {
-    complain("bench: " + report.error().to_string());
+    print_error("bench: " + report.error().to_string());
     return exit_code_of(report.error().code);
   }
   if (arguments.json) {
@@ -372,7 +372,7 @@ int run_bench(BenchArguments arguments) {
         stderr);
   }
   if (report->operations == 0) {
-    complain("bench: no request was answered; check the addresses");
+    print_error("bench: no request was answered; check the addresses");
   }
   const bool good = report->errors == 0 && report->lost == 0 && report->unchecked == 0;
   return report->operations > 0 && good ? kExitOk : kExitFailed;
@@ -387,16 +387,16 @@ class BenchCommand final : public Command {
     bench::LoadOptions& load = arguments_.load;
     declare_endpoints(*app);
     app->add_option("--clients", load.clients, "Number of client connections")
-        ->check(above_zero())
+        ->check(positive_number())
         ->capture_default_str();
     app->add_option("--pipeline", load.pipeline, "Requests in flight per connection")
-        ->check(above_zero())
+        ->check(positive_number())
         ->capture_default_str();
     app->add_option("--value-size", load.value_bytes, "Value size in bytes")
-        ->check(zero_or_more())
+        ->check(non_negative_number())
         ->capture_default_str();
     app->add_option("--keys", load.keys, "Number of keys")
-        ->check(above_zero())
+        ->check(positive_number())
         ->capture_default_str();
     app->add_option("--read-ratio", load.read_ratio, "Fraction of requests that are reads, 0 to 1")
         ->check(CLI::Range(0.0, 1.0))
@@ -405,10 +405,10 @@ class BenchCommand final : public Command {
                     "Key distribution: uniform, zipfian or sequential")
         ->capture_default_str();
     app->add_option("--duration", load.seconds, "Measurement time in seconds")
-        ->check(above_zero())
+        ->check(positive_number())
         ->capture_default_str();
     app->add_option("--warmup", load.warmup_seconds, "Warm-up time in seconds")
-        ->check(zero_or_more())
+        ->check(non_negative_number())
         ->capture_default_str();
     app->add_option("--rate", arguments_.rate,
                     "Open-loop rate in total operations per second, or a sequence "
@@ -416,10 +416,10 @@ class BenchCommand final : public Command {
     app->add_option(
            "--backlog", load.backlog_seconds,
            "Seconds that a due request may wait before it is dropped and counted as unsent")
-        ->check(zero_or_more())
+        ->check(non_negative_number())
         ->capture_default_str();
     app->add_option("--seed", load.seed, "Random seed for keys and the read/write mix")
-        ->check(zero_or_more())
+        ->check(non_negative_number())
         ->capture_default_str();
     add_user_flag(*app, load.user);
     add_password_flags(*app, load.password);
@@ -447,7 +447,7 @@ class BenchCommand final : public Command {
   int run() override {
     auto credentials = tls_.load();
     if (!credentials.has_value()) {
-      complain("bench: " + credentials.error().context);
+      print_error("bench: " + credentials.error().context);
       return kExitUsage;
     }
     arguments_.load.tls = std::move(*credentials);
@@ -474,7 +474,7 @@ class BenchCommand final : public Command {
     app.add_option("--zookeeper", arguments_.zookeeper,
                    "Benchmark ZooKeeper instead: HOST:PORT[,...]");
     app.add_option("--db", arguments_.load.database, "Database number to SELECT")
-        ->check(zero_or_more())
+        ->check(non_negative_number())
         ->capture_default_str();
     app.add_option("--balance", arguments_.balance,
                    "Connect each client to all endpoints and balance requests with this policy: "

@@ -43,7 +43,7 @@ class ExportCommand final : public Command {
     }
     std::error_code unused;
     if (!forces_ && std::filesystem::exists(path_, unused)) {
-      complain(fmt::format("{} already exists: use --force to overwrite it", path_));
+      print_error(fmt::format("{} already exists: use --force to overwrite it", path_));
       return kExitUsage;
     }
     client::RedisClient client;
@@ -54,7 +54,7 @@ class ExportCommand final : public Command {
     client.set_limit(base::Duration::seconds(30));
     const base::Result<migrate::CopiedKeys> copied = write(client);
     if (!copied.has_value()) {
-      complain(fmt::format("no file was written: {}", copied.error().context));
+      print_error(fmt::format("no file was written: {}", copied.error().context));
       return kExitFailed;
     }
     fmt::print("{}: {} keys, function libraries: {}\n", path_, copied->keys, copied->libraries);

@@ -1,8 +1,8 @@
 // import: the keys of a Redis, from its files or from itself, into a cluster.
 #include "cli/commands.h"
+#include "cli/flags/number_validators.h"
 #include "cli/flags/redis_flags.h"
 #include "cli/flags/tls_flags.h"
-#include "cli/flags/number_validators.h"
 #include "client/redis_server.h"
 #include "console/printable.h"
 #include "console/progress.h"
@@ -47,7 +47,7 @@ class ImportCommand final : public Command {
     source_tls_.declare(*app);
     app->add_option("--db", databases_.only,
                     "Import database 0 of the source into this database or keyspace number")
-        ->check(zero_or_more());
+        ->check(non_negative_number());
     app->add_flag("--replace", replaces_,
                   "Allow non-empty target databases and overwrite keys with the same name");
     app->add_flag(
@@ -83,10 +83,10 @@ class ImportCommand final : public Command {
     if (finishes_) {
       client::RedisClient client;
       const int code = target_.connect(client);
-      return code == kExitOk ? release(held_deadlines(/*of_all_kinds=*/true)) : code;
+      return code == kExitOk ? release(held_expiries(/*of_all_kinds=*/true)) : code;
     }
     if (source_.empty()) {
-      complain("source is required: an RDB file, an append-only file, or redis://HOST:PORT");
+      print_error("source is required: an RDB file, an append-only file, or redis://HOST:PORT");
       return kExitUsage;
     }
     if (const int code = source_.contains("://") ? fetch() : open_files(); code != kExitOk) {
@@ -94,15 +94,15 @@ class ImportCommand final : public Command {
     }
     auto survey = migrate::survey_source(parts_, databases_);
     if (!survey.has_value()) {
-      complain(console::printable(survey.error().context) + "; nothing was written");
+      print_error(console::printable(survey.error().context) + "; nothing was written");
       return kExitUsage;
     }
     survey_ = *std::move(survey);
-    if (const int code = look_at_target(); code != kExitOk) {
+    if (const int code = inspect_target(); code != kExitOk) {
       return code;
     }
     for (const std::string& omission : survey_.omissions) {
-      complain("warning: " + omission);
+      print_error("warning: " + omission);
     }
     const int code = applies_commands() ? load_and_apply() : load(nullptr);
     return code == kExitOk && lacks_some_ ? kExitFailed : code;
@@ -112,7 +112,7 @@ class ImportCommand final : public Command {
   // A later command may renew a key that has expired in the snapshot, so such keys are loaded too.
   [[nodiscard]] bool applies_commands() const { return follows_ || survey_.commands > 0; }
 
-  [[nodiscard]] migrate::HeldDeadlines held_deadlines(bool of_all_kinds) const {
+  [[nodiscard]] migrate::HeldExpiries held_expiries(bool of_all_kinds) const {
     return {.of_keys = of_all_kinds, .of_fields = of_all_kinds, .databases = databases_};
   }
 
@@ -125,14 +125,14 @@ class ImportCommand final : public Command {
   // However it ends, deadlines are released: they are then those that the source had where its
   // commands end, as on a replica that takes over.
   int load_and_apply() {
-    migrate::Following::catch_signals();
-    complain(migrate::how_to_release(databases_));
+    migrate::LiveImport::catch_signals();
+    print_error(migrate::how_to_release(databases_));
     if (const base::Status told = migrate::announce_holding(target_.server(), databases_);
         !told.has_value()) {
-      complain(told.error().context + "; nothing was written");
+      print_error(told.error().context + "; nothing was written");
       return kExitFailed;
     }
-    migrate::HeldDeadlines held = held_deadlines(/*of_all_kinds=*/finds_unfinished_);
+    migrate::HeldExpiries held = held_expiries(/*of_all_kinds=*/finds_unfinished_);
     int code = load(&held);
     std::fflush(stdout);
     if (code == kExitOk) {
@@ -145,7 +145,7 @@ class ImportCommand final : public Command {
     return code == kExitOk ? released : code;
   }
 
-  int follow(migrate::HeldDeadlines& held) {
+  int follow(migrate::HeldExpiries& held) {
     const int code = following_.run(target_.server(), survey_.stream_databases, held);
     return code == kExitOk ? check_slots_stayed() : code;
   }
@@ -153,16 +153,16 @@ class ImportCommand final : public Command {
   [[nodiscard]] int check_slots_stayed() const {
     const base::Status same = migrate::confirm_topology(seed_, topology_);
     if (!same.has_value()) {
-      complain(fmt::format("{}: {}", seed_.address, same.error().context));
+      print_error(fmt::format("{}: {}", seed_.address, same.error().context));
     }
     return same.has_value() ? kExitOk : kExitFailed;
   }
 
-  int release(migrate::HeldDeadlines held) const {
-    const auto released = migrate::release_deadlines(target_.server(), held);
+  int release(migrate::HeldExpiries held) const {
+    const auto released = migrate::release_expiries(target_.server(), held);
     if (!released.has_value()) {
-      complain(fmt::format("{}; keys do not expire until you run {}", released.error().context,
-                           migrate::release_command(databases_)));
+      print_error(fmt::format("{}; keys do not expire until you run {}", released.error().context,
+                              migrate::release_command(databases_)));
       return kExitFailed;
     }
     fmt::print("released: {} TTLs\n", *released);
@@ -190,12 +190,12 @@ class ImportCommand final : public Command {
 
   int open_files() {
     if (follows_) {
-      complain("--follow requires a running Redis: redis://HOST:PORT");
+      print_error("--follow requires a running Redis: redis://HOST:PORT");
       return kExitUsage;
     }
     auto parts = migrate::open_source_files(source_);
     if (!parts.has_value()) {
-      complain(console::printable(parts.error().context));
+      print_error(console::printable(parts.error().context));
       return kExitUsage;
     }
     parts_ = *std::move(parts);
@@ -205,7 +205,7 @@ class ImportCommand final : public Command {
   int fetch() {
     auto server = source_server();
     if (!server.has_value()) {
-      complain(server.error().context);
+      print_error(server.error().context);
       return kExitUsage;
     }
     seed_ = *std::move(server);
@@ -213,7 +213,7 @@ class ImportCommand final : public Command {
       spool_ = folder != nullptr ? folder : "/tmp";
     }
     if (const base::Status fetched = fetch_from_masters(); !fetched.has_value()) {
-      complain(fetched.error().context);
+      print_error(fetched.error().context);
       return fetched.error().code == base::ErrorCode::connection_refused ? kExitUnreachable
                                                                          : kExitFailed;
     }
@@ -228,8 +228,8 @@ class ImportCommand final : public Command {
     }
     topology_ = *std::move(topology);
     if (topology_.servers.size() > 1) {
-      complain(fmt::format("{} belongs to a Redis Cluster: importing its {} masters", seed_.address,
-                           topology_.servers.size()));
+      print_error(fmt::format("{} belongs to a Redis Cluster: importing its {} masters",
+                              seed_.address, topology_.servers.size()));
     }
     OSTRAKA_ASSIGN(
         parts_, migrate::fetch_dumps(topology_.servers, spool_, follows_ ? &following_ : nullptr));
@@ -237,20 +237,21 @@ class ImportCommand final : public Command {
   }
 
   // Databases that are there and, unless --replace, have no key.
-  int look_at_target() {
+  int inspect_target() {
     client::RedisClient client;
     if (const int code = target_.connect(client); code != kExitOk) {
       return code;
     }
     client.set_limit(base::Duration::seconds(8));
     client::Reply reply;
-    if (const int code = ask_in(client, databases_.home(), {"EXISTS", migrate::kPlaceKey}, reply);
+    if (const int code =
+            ask_in(client, databases_.home(), {"EXISTS", migrate::kProgressKey}, reply);
         code != kExitOk) {
       return code;
     }
     finds_unfinished_ = reply.is_error() || reply.integer != 0;  // in doubt, look at all keys
     if (reply.integer != 0) {
-      complain(
+      print_error(
           fmt::format("an earlier import did not finish: {}", migrate::how_to_release(databases_)));
     }
     for (const std::uint64_t database : written_databases()) {
@@ -262,7 +263,7 @@ class ImportCommand final : public Command {
       }
       // INCR or RPUSH would build on a key that is there, and FLUSHDB would delete the others.
       if (reply.kind != client::Reply::Kind::nil && (!replaces_ || survey_.commands > 0)) {
-        complain(fmt::format(
+        print_error(fmt::format(
             "database {} already has keys, such as '{}': {}", database,
             console::printable(reply.text),
             survey_.commands > 0
@@ -286,7 +287,7 @@ class ImportCommand final : public Command {
       answer = client.call(words);
     }
     if (!answer.has_value()) {
-      target_.complain(answer.error());
+      target_.print_error(answer.error());
       return kExitUnreachable;
     }
     reply = *std::move(answer);
@@ -294,11 +295,11 @@ class ImportCommand final : public Command {
   }
 
   static int refuse_database(std::uint64_t database, const client::Reply& error) {
-    complain(fmt::format("database {}: {}; nothing was written", database, error.text));
+    print_error(fmt::format("database {}: {}; nothing was written", database, error.text));
     return kExitFailed;
   }
 
-  int load(migrate::HeldDeadlines* held) {
+  int load(migrate::HeldExpiries* held) {
     console::Progress progress;
     migrate::Refusals refusals(progress);
     migrate::KeyLoader loader(
@@ -320,17 +321,17 @@ class ImportCommand final : public Command {
     status = status.has_value() ? loader.finish() : status;
     progress.end();
     if (!status.has_value()) {
-      complain(fmt::format("failed after sending {} of {} keys: {}; {}", sent_,
-                           survey_.keys - expired_, status.error().context,
-                           survey_.commands > 0 ? "empty the target databases and import again"
-                                                : "import again with --replace"));
+      print_error(fmt::format("failed after sending {} of {} keys: {}; {}", sent_,
+                              survey_.keys - expired_, status.error().context,
+                              survey_.commands > 0 ? "empty the target databases and import again"
+                                                   : "import again with --replace"));
       return kExitFailed;
     }
     fmt::print("imported: {} keys, databases: {}, function libraries: {}, already expired: {}\n",
                sent_, written_databases().size(), survey_.libraries.size(), expired_);
     lacks_some_ = refusals.count() > 0;
     if (lacks_some_) {
-      complain(fmt::format("{} of them were rejected", refusals.count()));
+      print_error(fmt::format("{} of them were rejected", refusals.count()));
     }
     return kExitOk;
   }
@@ -343,7 +344,7 @@ class ImportCommand final : public Command {
       if (!piece.has_value()) {
         return {};
       }
-      if (migrate::Following::is_end_asked_for()) {
+      if (migrate::LiveImport::is_stop_requested()) {
         return base::fail(base::ErrorCode::cancelled, "interrupted");
       }
       if (!applies_commands() && migrate::has_expired(*piece)) {
@@ -369,13 +370,13 @@ class ImportCommand final : public Command {
   bool replaces_ = false;
   bool follows_ = false;
   bool finishes_ = false;
-  bool finds_unfinished_ = false;  // kPlaceKey, of an earlier run
+  bool finds_unfinished_ = false;  // kProgressKey, of an earlier run
   std::string spool_;
   client::RedisServer seed_;  // the source, if it is a server
   migrate::SourceTopology topology_;
   migrate::SourceParts parts_;
   migrate::Survey survey_;
-  migrate::Following following_;
+  migrate::LiveImport following_;
   std::uint64_t sent_ = 0;
   std::uint64_t expired_ = 0;
   bool lacks_some_ = false;

@@ -1,7 +1,7 @@
 // get, put, del, scan: over the Redis protocol to any node.
 #include "cli/commands.h"
-#include "cli/flags/redis_flags.h"
 #include "cli/flags/number_validators.h"
+#include "cli/flags/redis_flags.h"
 #include "client/redis_client.h"
 #include "console/printable.h"
 
@@ -25,7 +25,7 @@ const base::Duration kLimit = base::Duration::seconds(8);
 constexpr const char* kStaleMilliseconds = "3600000";
 
 // "linearizable", "stale", "bounded:500ms", "bounded:2s": the words of READONLY, or none.
-base::Result<std::vector<std::string>> words_of_consistency(const std::string& text) {
+base::Result<std::vector<std::string>> consistency_arguments(const std::string& text) {
   if (text.empty() || text == "linearizable") {
     return std::vector<std::string>{};
   }
@@ -64,7 +64,7 @@ class DataCommand : public Command {
   void declare_common(CLI::App& app) {
     server_.declare(app);
     app.add_option("--db", database_, "Database or keyspace number (default: 0)")
-        ->check(zero_or_more());
+        ->check(non_negative_number());
   }
   void declare_consistency(CLI::App& app) {
     CLI::Option* consistency =
@@ -78,9 +78,9 @@ class DataCommand : public Command {
   // Connects and sets the session up; on failure prints and gives the exit code.
   int open() {
     const auto words =
-        any_ ? std::vector<std::string>{"READONLY", "ANY"} : words_of_consistency(consistency_);
+        any_ ? std::vector<std::string>{"READONLY", "ANY"} : consistency_arguments(consistency_);
     if (!words.has_value()) {
-      complain(words.error().context);
+      print_error(words.error().context);
       return kExitUsage;
     }
     int code = server_.load();
@@ -107,17 +107,17 @@ class DataCommand : public Command {
   int call(const std::vector<std::string_view>& words, bool writes, client::Reply& reply) {
     base::Result<client::Reply> answer = client_.call(words);
     if (!answer.has_value()) {
-      server_.complain(answer.error());
+      server_.print_error(answer.error());
       // What is no Redis server has done nothing.
       const bool unknown = writes && answer.error().code != base::ErrorCode::malformed;
       return unknown ? kExitUnknown : kExitUnreachable;
     }
     if (answer->is_error()) {
       const bool is_absent = answer->text.starts_with("ERR DB index");
-      complain(is_absent ? fmt::format("--db {}: there is no such database; 'ostraka keyspace "
-                                       "list' shows the numbers",
-                                       database_)
-                         : answer->text);
+      print_error(is_absent ? fmt::format("--db {}: there is no such database; 'ostraka keyspace "
+                                          "list' shows the numbers",
+                                          database_)
+                            : answer->text);
       return code_of_reply(answer->text);
     }
     reply = std::move(*answer);
@@ -159,7 +159,7 @@ class GetCommand final : public DataCommand {
       return code;
     }
     if (reply.kind == client::Reply::Kind::nil) {
-      complain("no such key");
+      print_error("no such key");
       return kExitFailed;
     }
     fmt::print("{}\n", reply.text);
@@ -176,7 +176,7 @@ class PutCommand final : public DataCommand {
     CLI::App* app = root.add_subcommand("put", "Write a key");
     app->add_option("KEY", key_, "The key")->required();
     app->add_option("VALUE", value_, "The value")->required();
-    app->add_option("--expire-ms", expire_ms_, "TTL in milliseconds")->check(above_zero());
+    app->add_option("--expire-ms", expire_ms_, "TTL in milliseconds")->check(positive_number());
     declare_common(*app);
     app->footer(std::string(kCodes) +
                 "Example: ostraka put greeting hello --endpoint 127.0.0.1:6401");
@@ -237,7 +237,7 @@ class ScanCommand final : public DataCommand {
   CLI::App* declare(CLI::App& root) override {
     CLI::App* app = root.add_subcommand("scan", "List keys without duplicates");
     app->add_option("PATTERN", pattern_, "Glob pattern (default: *)");
-    app->add_option("--limit", limit_, "Maximum number of keys")->check(above_zero());
+    app->add_option("--limit", limit_, "Maximum number of keys")->check(positive_number());
     app->add_flag("--values", values_, "Also print each value, separated by a tab");
     app->add_flag("--raw", is_raw_, "Do not escape control characters and invalid UTF-8");
     declare_common(*app);
@@ -259,7 +259,7 @@ class ScanCommand final : public DataCommand {
         return code;
       }
       if (page.items.size() != 2) {
-        complain("malformed reply to SCAN");
+        print_error("malformed reply to SCAN");
         return kExitFailed;
       }
       cursor = page.items[0].text;

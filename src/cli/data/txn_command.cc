@@ -76,7 +76,7 @@ bool read_input_line(std::string& line) {
   return has_any && std::ferror(stdin) == 0;
 }
 
-base::Result<std::vector<std::string>> words_of_line(const std::string& line) {
+base::Result<std::vector<std::string>> split_line(const std::string& line) {
   codec::RespRequestParser parser(kLineLimits);
   const std::string request = " " + line + "\n";  // with a '*' in front it would be no line
   if (parser.parse(request) != codec::RespRequestParser::Status::request) {
@@ -133,7 +133,7 @@ class TxnCommand final : public Command {
       }
     }
     if (std::ferror(stdin) != 0) {
-      complain("cannot read the input; nothing was changed");
+      print_error("cannot read the input; nothing was changed");
       return kExitUsage;
     }
     return commit();
@@ -173,9 +173,9 @@ class TxnCommand final : public Command {
   }
 
   Outcome take(const std::string& line, const std::string& place) {
-    const base::Result<std::vector<std::string>> words = words_of_line(line);
+    const base::Result<std::vector<std::string>> words = split_line(line);
     if (!words.has_value()) {
-      complain(place + words.error().context);
+      print_error(place + words.error().context);
       return {.code = kExitUsage};
     }
     if (words->empty()) {
@@ -189,7 +189,7 @@ class TxnCommand final : public Command {
     const bool rolls_back = name == "rollback" || name == "ostraka.rollback" || name == "reset" ||
                             name == "quit" || name == "exit";
     if (name == "hello" || (commits && words->size() > 1)) {
-      complain(place + (commits ? "commit takes no arguments" : "HELLO cannot be used here"));
+      print_error(place + (commits ? "commit takes no arguments" : "HELLO cannot be used here"));
       return {.code = kExitUsage};
     }
     if (commits) {
@@ -212,11 +212,11 @@ class TxnCommand final : public Command {
     base::Result<client::Reply> answer =
         client_.call(std::vector<std::string_view>(words.begin(), words.end()));
     if (!answer.has_value()) {
-      server_.complain(answer.error());
+      server_.print_error(answer.error());
       return {.code = kExitUnreachable, .is_final = true};
     }
     if (answer->is_error()) {
-      complain(place + answer->text);
+      print_error(place + answer->text);
       return {.code = code_of_error(answer->text)};
     }
     reply = *std::move(answer);
@@ -226,11 +226,11 @@ class TxnCommand final : public Command {
   int commit() {
     const base::Result<client::Reply> answer = client_.call({"OSTRAKA.COMMIT"});
     if (!answer.has_value()) {
-      server_.complain(answer.error());
+      server_.print_error(answer.error());
       return kExitUnknown;
     }
     if (answer->is_error()) {
-      complain(answer->text);
+      print_error(answer->text);
       return answer->text.starts_with("UNKNOWN") ? kExitUnknown : code_of_error(answer->text);
     }
     fmt::print("committed\n");

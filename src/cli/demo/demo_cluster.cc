@@ -242,7 +242,7 @@ std::size_t DemoCluster::find_leader() const {
   return nodes_.size();
 }
 
-std::size_t DemoCluster::count_whole() const {
+std::size_t DemoCluster::count_healthy() const {
   const std::size_t leader = find_leader();
   if (leader == nodes_.size()) {
     return 0;
@@ -260,12 +260,12 @@ std::size_t DemoCluster::count_whole() const {
   return whole;
 }
 
-bool DemoCluster::wait_until_whole(int seconds,
-                                   const std::function<void(const std::string&)>& say) const {
+bool DemoCluster::wait_until_healthy(int seconds,
+                                     const std::function<void(const std::string&)>& say) const {
   const auto start = Clock::now();
   auto next_line = start + std::chrono::seconds(2);
   while (Clock::now() < start + std::chrono::seconds(seconds)) {
-    const std::size_t whole = count_whole();
+    const std::size_t whole = count_healthy();
     if (whole == nodes_.size()) {
       return true;
     }

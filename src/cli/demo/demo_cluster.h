@@ -49,13 +49,13 @@ class DemoCluster {
   [[nodiscard]] std::size_t find_leader() const;
   // Waits until every node is reachable, follows one leader and has applied what it committed; says
   // every two seconds how many do.
-  [[nodiscard]] bool wait_until_whole(int seconds,
-                                      const std::function<void(const std::string&)>& say) const;
+  [[nodiscard]] bool wait_until_healthy(int seconds,
+                                        const std::function<void(const std::string&)>& say) const;
 
  private:
   [[nodiscard]] std::string member_list() const;
   // How many nodes are, as the leader sees them.
-  [[nodiscard]] std::size_t count_whole() const;
+  [[nodiscard]] std::size_t count_healthy() const;
 
   [[nodiscard]] DemoNode make_node(std::span<const std::uint16_t> ports) const;
 

@@ -47,20 +47,20 @@ class DemoCommand final : public Command {
 
   int run() override {
     if (protocol::find_engine(engine_) == nullptr) {
-      complain("--engine '" + engine_ + "': expected one of " + protocol::engine_names());
+      print_error("--engine '" + engine_ + "': expected one of " + protocol::engine_names());
       return kExitUsage;
     }
     std::string folder = (std::filesystem::temp_directory_path() / "ostraka-demo.000000").string();
     // mkdtemp wants six times this letter at the end.
     folder.replace(folder.size() - 6, 6, std::string(6, 'X'));
     if (::mkdtemp(folder.data()) == nullptr) {
-      complain("cannot create the temporary directory " + folder);
+      print_error("cannot create the temporary directory " + folder);
       return kExitFailed;
     }
     int code = kExitFailed;
     {
       DemoCluster cluster(own_path(), folder, engine_, static_cast<std::size_t>(nodes_), keep_);
-      code = tell_story(cluster);
+      code = run_demo(cluster);
       if (keep_) {
         print_kept(cluster, folder);
       }
@@ -75,7 +75,7 @@ class DemoCommand final : public Command {
   }
 
  private:
-  int tell_story(DemoCluster& cluster);
+  int run_demo(DemoCluster& cluster);
   bool start_all(DemoCluster& cluster);
   bool load_and_kill(DemoCluster& cluster, BulkLoader& loader, std::size_t& killed);
   int verify(const DemoCluster& cluster, const BulkLoader& loader, const Probe& probe,
@@ -89,20 +89,20 @@ class DemoCommand final : public Command {
 
 bool DemoCommand::start_all(DemoCluster& cluster) {
   if (cluster.nodes().empty()) {
-    complain("no free ports on 127.0.0.1");
+    print_error("no free ports on 127.0.0.1");
     return false;
   }
   for (std::size_t i = 0; i < cluster.nodes().size(); ++i) {
     if (const base::Status started = cluster.start(i); !started.has_value()) {
-      complain(started.error().context);
+      print_error(started.error().context);
       return false;
     }
     const DemoNode& node = cluster.nodes()[i];
     say(fmt::format("  {} started: redis {}, http {}, process {}", node.name, node.redis, node.http,
                     node.process));
   }
-  if (!cluster.wait_until_whole(20, say)) {
-    complain("the nodes did not elect a leader within 20 s");
+  if (!cluster.wait_until_healthy(20, say)) {
+    print_error("the nodes did not elect a leader within 20 s");
     return false;
   }
   say(fmt::format("  leader: {}", cluster.nodes()[cluster.find_leader()].name));
@@ -132,15 +132,15 @@ bool DemoCommand::load_and_kill(DemoCluster& cluster, BulkLoader& loader, std::s
   }
   loading.join();
   if (!loaded) {
-    complain("a batch was not acknowledged within a minute");
+    print_error("a batch was not acknowledged within a minute");
   } else if (killed == cluster.nodes().size()) {
-    complain("loading finished before the leader could be killed");
+    print_error("loading finished before the leader could be killed");
     return false;
   }
   return loaded;
 }
 
-int DemoCommand::tell_story(DemoCluster& cluster) {
+int DemoCommand::run_demo(DemoCluster& cluster) {
   const bool stock = has_redis_cli();
   say(fmt::format("1. Starting {} nodes, replication engine {}", nodes_, engine_));
   if (!start_all(cluster)) {
@@ -164,11 +164,11 @@ int DemoCommand::tell_story(DemoCluster& cluster) {
                   leader < cluster.nodes().size() ? cluster.nodes()[leader].name : "none",
                   cluster.nodes()[killed].name));
   if (const base::Status started = cluster.start(killed); !started.has_value()) {
-    complain(started.error().context);
+    print_error(started.error().context);
     return kExitFailed;
   }
-  if (!cluster.wait_until_whole(60, say)) {
-    complain("the restarted node did not catch up within 60 s");
+  if (!cluster.wait_until_healthy(60, say)) {
+    print_error("the restarted node did not catch up within 60 s");
     return kExitFailed;
   }
   say("4. Reading every acknowledged record on every node");
@@ -176,7 +176,7 @@ int DemoCommand::tell_story(DemoCluster& cluster) {
     return code;
   }
   say("");
-  return tell_of_shards(cluster, say) ? kExitOk : kExitFailed;
+  return run_shard_demo(cluster, say) ? kExitOk : kExitFailed;
 }
 
 int DemoCommand::verify(const DemoCluster& cluster, const BulkLoader& loader, const Probe& probe,

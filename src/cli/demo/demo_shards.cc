@@ -37,11 +37,11 @@ Json rows(const DemoNode& node, const std::string& what) {
 
 void show(const DemoNode& node, const Say& say) {
   for (const Json& row : rows(node, "nodes")) {
-    const auto copies = row.value("copies", std::size_t{0});
-    const auto leads = std::min(row.value("leads", std::size_t{0}), copies);
+    const auto replicas = row.value("copies", std::size_t{0});
+    const auto leads = std::min(row.value("leads", std::size_t{0}), replicas);
     say(fmt::format("  {:<4} {}{:<{}} leader of {}, follower of {}", row.value("name", ""),
-                    std::string(leads, '#'), std::string(copies - leads, '-'), 14 - leads, leads,
-                    copies - leads));
+                    std::string(leads, '#'), std::string(replicas - leads, '-'), 14 - leads, leads,
+                    replicas - leads));
   }
 }
 
@@ -84,17 +84,17 @@ bool is_even(const DemoNode& node, std::size_t nodes) {
          });
 }
 
-bool is_whole_without(const DemoNode& node, const std::string& lost) {
+bool is_healthy_without(const DemoNode& node, const std::string& lost) {
   const Json list = rows(node, "shards");
   return !list.empty() && std::ranges::all_of(list, [&lost](const Json& row) {
-    const Json copies = row.value("copies", Json::array());
-    return copies.size() == 3 && std::ranges::find(copies, Json(lost)) == copies.end();
+    const Json replicas = row.value("copies", Json::array());
+    return replicas.size() == 3 && std::ranges::find(replicas, Json(lost)) == replicas.end();
   });
 }
 
 }  // namespace
 
-bool tell_of_shards(DemoCluster& cluster, const Say& say) {
+bool run_shard_demo(DemoCluster& cluster, const Say& say) {
   const DemoNode first = cluster.nodes().front();
   say("5. Creating a keyspace with 12 shards and 3 replicas each (# leader, - follower)");
   const Json created = ask(first, {.method = "POST",
@@ -124,7 +124,7 @@ bool tell_of_shards(DemoCluster& cluster, const Say& say) {
   say(fmt::format("7. kill -9 {} permanently: after three seconds its shards are re-replicated",
                   name));
   cluster.kill(lost);
-  if (!wait_for([&] { return is_whole_without(first, name); })) {
+  if (!wait_for([&] { return is_healthy_without(first, name); })) {
     say("  the shards were not re-replicated within a minute");
     return false;
   }

@@ -12,7 +12,7 @@
 namespace ostraka::cli {
 
 // False when something did not come about; said why.
-[[nodiscard]] bool tell_of_shards(DemoCluster& cluster,
+[[nodiscard]] bool run_shard_demo(DemoCluster& cluster,
                                   const std::function<void(const std::string&)>& say);
 
 }  // namespace ostraka::cli

@@ -23,8 +23,8 @@ CLI::Validator number_from(bool with_zero, const std::string& wanted) {
 
 }  // namespace
 
-CLI::Validator above_zero() { return number_from(false, "positive number"); }
+CLI::Validator positive_number() { return number_from(false, "positive number"); }
 
-CLI::Validator zero_or_more() { return number_from(true, "non-negative number"); }
+CLI::Validator non_negative_number() { return number_from(true, "non-negative number"); }
 
 }  // namespace ostraka::cli

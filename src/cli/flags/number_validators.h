@@ -6,8 +6,8 @@
 namespace ostraka::cli {
 
 // A finite number above zero.
-[[nodiscard]] CLI::Validator above_zero();
+[[nodiscard]] CLI::Validator positive_number();
 // A finite number, zero or more.
-[[nodiscard]] CLI::Validator zero_or_more();
+[[nodiscard]] CLI::Validator non_negative_number();
 
 }  // namespace ostraka::cli

@@ -12,14 +12,14 @@ namespace ostraka::cli {
 namespace {
 
 std::string complaint_of(const client::RedisServer& server, const base::Error& error) {
-  return client::complaint_about(
+  return client::error_message_about(
       server.address, error,
       {.example = "127.0.0.1:6379", .kind = "Redis", .uses_tls = server.tls != nullptr});
 }
 
 // Connects, and makes sure that a Redis server answers.
 base::Result<client::RedisClient> reach(const client::RedisServer& server) {
-  OSTRAKA_ASSIGN(client::RedisClient client, server.connect(client::kSilenceMax));
+  OSTRAKA_ASSIGN(client::RedisClient client, server.connect(client::kResponseTimeout));
   if (!server.password.empty() || !server.user.empty()) {
     return client;
   }
@@ -49,14 +49,14 @@ void RedisFlags::declare(CLI::App& app) {
 int RedisFlags::load() {
   const auto endpoints = client::parse_endpoints(endpoints_, client::PortKind::redis, "--endpoint");
   if (!endpoints.has_value()) {
-    cli::complain(endpoints.error().context);
+    cli::print_error(endpoints.error().context);
     return kExitUsage;
   }
   candidates_.clear();
   for (const client::ListedEndpoint& endpoint : *endpoints) {
     auto credentials = tls_.load_for(endpoint);
     if (!credentials.has_value()) {
-      cli::complain(credentials.error().context);
+      cli::print_error(credentials.error().context);
       return kExitUsage;
     }
     candidates_.push_back({.address = endpoint.address,
@@ -78,17 +78,17 @@ int RedisFlags::connect(client::RedisClient& client) {
       return kExitOk;
     }
     if (connected.error().code == base::ErrorCode::unauthenticated) {
-      cli::complain(fmt::format("{}: {}", candidate.address, connected.error().context));
+      cli::print_error(fmt::format("{}: {}", candidate.address, connected.error().context));
       return kExitFailed;
     }
     complaints.push_back(complaint_of(candidate, connected.error()));
   }
-  cli::complain(fmt::format("{}", fmt::join(complaints, "; ")));
+  cli::print_error(fmt::format("{}", fmt::join(complaints, "; ")));
   return kExitUnreachable;
 }
 
-void RedisFlags::complain(const base::Error& error) const {
-  cli::complain(complaint_of(server_, error));
+void RedisFlags::print_error(const base::Error& error) const {
+  cli::print_error(complaint_of(server_, error));
 }
 
 }  // namespace ostraka::cli

@@ -26,7 +26,7 @@ class RedisFlags {
   // Requires load(). Tries the endpoints in order until one answers.
   [[nodiscard]] int connect(client::RedisClient& client);
   // About a call that got no answer.
-  void complain(const base::Error& error) const;
+  void print_error(const base::Error& error) const;
 
  private:
   std::string endpoints_ = "127.0.0.1:6379";

@@ -4,7 +4,7 @@ namespace ostraka::cli {
 
 void TlsFlags::declare(CLI::App& app) {
   app.add_flag("--tls", is_on_, "Connect with TLS");
-  app.add_option("--cacert", authorities_,
+  app.add_option("--cacert", ca_certificates_,
                  "CA certificate file for verifying the server (default: the system CAs)");
   CLI::Option* const certificate =
       app.add_option("--cert", certificate_, "Client certificate file");
@@ -21,7 +21,7 @@ base::Result<std::shared_ptr<const tls::Credentials>> TlsFlags::load() const {
 base::Result<std::shared_ptr<const tls::Credentials>> TlsFlags::load_for(
     const client::ListedEndpoint& endpoint) const {
   const bool uses_tls = is_on_ || endpoint.uses_tls.value_or(false);
-  if (!uses_tls && (!authorities_.empty() || !certificate_.empty())) {
+  if (!uses_tls && (!ca_certificates_.empty() || !certificate_.empty())) {
     // Otherwise the password would be sent in the clear while the user believes that it is not.
     return base::fail(base::ErrorCode::invalid_argument,
                       "--cacert and --cert require --tls, or a rediss:// or https:// endpoint");
@@ -33,15 +33,16 @@ base::Result<std::shared_ptr<const tls::Credentials>> TlsFlags::load(bool uses_t
   if (!uses_tls) {
     return nullptr;
   }
-  OSTRAKA_ASSIGN(tls::Credentials loaded,
-                 tls::Credentials::load({.certificate = {.flag = "cert", .path = certificate_},
-                                         .key = {.flag = "key", .path = key_},
-                                         .authorities = {.flag = "cacert", .path = authorities_}}));
+  OSTRAKA_ASSIGN(
+      tls::Credentials loaded,
+      tls::Credentials::load({.certificate = {.flag = "cert", .path = certificate_},
+                              .key = {.flag = "key", .path = key_},
+                              .ca_certificates = {.flag = "cacert", .path = ca_certificates_}}));
   return std::make_shared<const tls::Credentials>(std::move(loaded));
 }
 
 void SourceTlsFlags::declare(CLI::App& app) {
-  app.add_option("--source-cacert", authorities_,
+  app.add_option("--source-cacert", ca_certificates_,
                  "CA certificate file for verifying a rediss:// source (default: as for --tls, "
                  "otherwise the system CAs)");
   CLI::Option* const certificate =
@@ -52,11 +53,11 @@ void SourceTlsFlags::declare(CLI::App& app) {
 }
 
 base::Result<std::shared_ptr<const tls::Credentials>> SourceTlsFlags::load() const {
-  OSTRAKA_ASSIGN(
-      tls::Credentials loaded,
-      tls::Credentials::load({.certificate = {.flag = "source-cert", .path = certificate_},
-                              .key = {.flag = "source-key", .path = key_},
-                              .authorities = {.flag = "source-cacert", .path = authorities_}}));
+  OSTRAKA_ASSIGN(tls::Credentials loaded,
+                 tls::Credentials::load(
+                     {.certificate = {.flag = "source-cert", .path = certificate_},
+                      .key = {.flag = "source-key", .path = key_},
+                      .ca_certificates = {.flag = "source-cacert", .path = ca_certificates_}}));
   return std::make_shared<const tls::Credentials>(std::move(loaded));
 }
 

@@ -26,7 +26,7 @@ class TlsFlags {
 
  private:
   bool is_on_ = false;
-  std::string authorities_;
+  std::string ca_certificates_;
   std::string certificate_;
   std::string key_;
 };
@@ -36,12 +36,12 @@ class SourceTlsFlags {
  public:
   // This object outlives the parsing.
   void declare(CLI::App& app);
-  [[nodiscard]] bool is_given() const { return !authorities_.empty() || !certificate_.empty(); }
+  [[nodiscard]] bool is_given() const { return !ca_certificates_.empty() || !certificate_.empty(); }
   // Errors: as above.
   [[nodiscard]] base::Result<std::shared_ptr<const tls::Credentials>> load() const;
 
  private:
-  std::string authorities_;
+  std::string ca_certificates_;
   std::string certificate_;
   std::string key_;
 };

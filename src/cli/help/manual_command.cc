@@ -119,7 +119,7 @@ int write_file(const std::string& path, const std::string& text) {
       file != nullptr && std::fwrite(text.data(), 1, text.size(), file) == text.size();
   const bool is_closed = file != nullptr && std::fclose(file) == 0;
   if (!is_written || !is_closed) {
-    complain(path + ": " + std::strerror(errno));
+    print_error(path + ": " + std::strerror(errno));
     return kExitFailed;
   }
   return kExitOk;
@@ -146,7 +146,7 @@ class ManualCommand final : public Command {
       app = child->get_name() == command_ ? child : app;
     }
     if (app == nullptr) {
-      complain("manual: unknown command '" + command_ + "'; see 'ostraka --help'");
+      print_error("manual: unknown command '" + command_ + "'; see 'ostraka --help'");
       return kExitUsage;
     }
     fmt::print("{}", table_ ? table_of(*app) : page_of(*app, *root_));

@@ -63,8 +63,8 @@ void print_json(const check::Report& report, const RecordedHistory& history, che
 }  // namespace
 
 int refuse_empty_history(const CheckArguments& arguments) {
-  complain("check: " + arguments.file +
-           ": the history is empty, or all its operations failed: there is nothing to check");
+  print_error("check: " + arguments.file +
+              ": the history is empty, or all its operations failed: there is nothing to check");
   return kExitUsage;
 }
 
@@ -76,21 +76,22 @@ int run_check(const CheckArguments& arguments) {
     return check_session_level(*level, arguments);
   }
   if (arguments.level != "linearizable") {
-    complain("check: --level '" + arguments.level +
-             "' is unknown; known: linearizable, snapshot, serializable, strict-serializable, "
-             "sequential, causal, read-your-writes, monotonic-reads, monotonic-writes, "
-             "writes-follow-reads, eventual");
+    print_error("check: --level '" + arguments.level +
+                "' is unknown; known: linearizable, snapshot, serializable, strict-serializable, "
+                "sequential, causal, read-your-writes, monotonic-reads, monotonic-writes, "
+                "writes-follow-reads, eventual");
     return kExitUsage;
   }
   if (arguments.model != "register" && arguments.model != "kv" && arguments.model != "counter") {
-    complain("check: --model '" + arguments.model + "' is unknown; known: register, kv, counter");
+    print_error("check: --model '" + arguments.model +
+                "' is unknown; known: register, kv, counter");
     return kExitUsage;
   }
   const check::Model model =
       arguments.model == "counter" ? check::Model::counter : check::Model::value;
   const base::Result<RecordedHistory> history = read_history(arguments.file, model);
   if (!history.has_value()) {
-    complain("check: " + arguments.file + ": " + history.error().context);
+    print_error("check: " + arguments.file + ": " + history.error().context);
     return kExitUsage;
   }
   if (history->operations.empty()) {

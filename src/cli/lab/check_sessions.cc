@@ -76,12 +76,12 @@ std::string session_verdict_text(check::SessionLevel level, const check::Session
 
 int check_session_level(check::SessionLevel level, const CheckArguments& arguments) {
   if (arguments.model != "register" && arguments.model != "kv") {
-    complain("check: --level " + arguments.level + " requires --model register or kv");
+    print_error("check: --level " + arguments.level + " requires --model register or kv");
     return kExitUsage;
   }
   const base::Result<RecordedHistory> history = read_history(arguments.file, check::Model::value);
   if (!history.has_value()) {
-    complain("check: " + arguments.file + ": " + history.error().context);
+    print_error("check: " + arguments.file + ": " + history.error().context);
     return kExitUsage;
   }
   if (history->operations.empty()) {
@@ -89,7 +89,7 @@ int check_session_level(check::SessionLevel level, const CheckArguments& argumen
   }
   const auto report = check::check_sessions(level, history->operations);
   if (!report.has_value()) {
-    complain("check: " + arguments.file + ": " + report.error().context);
+    print_error("check: " + arguments.file + ": " + report.error().context);
     return kExitUsage;
   }
   const std::string verdict = arguments.json ? session_verdict_json(level, *report, *history)

@@ -75,14 +75,14 @@ std::optional<check::Isolation> isolation_named(std::string_view level) {
 
 int check_transactions(check::Isolation level, const CheckArguments& arguments) {
   if (arguments.model != CheckArguments{}.model) {
-    complain(
+    print_error(
         "check: --model applies only to --level linearizable; transaction histories determine "
         "which keys are lists and which are registers");
     return kExitUsage;
   }
   const base::Result<RecordedTransactions> history = read_transactions(arguments.file);
   if (!history.has_value()) {
-    complain("check: " + arguments.file + ": " + history.error().context);
+    print_error("check: " + arguments.file + ": " + history.error().context);
     return kExitUsage;
   }
   if (history->transactions.empty()) {

@@ -1,8 +1,8 @@
 // lab: protocols to play with, on a terminal, into files and in a browser.
+#include "cli/flags/number_validators.h"
 #include "cli/lab/commands.h"
 #include "cli/lab/output_files.h"
 #include "cli/laboratory.h"
-#include "cli/flags/number_validators.h"
 #include "gateway/http/server.h"
 #include "lab/core/export.h"
 #include "lab/protocols/all.h"
@@ -119,7 +119,7 @@ int write_run(const lab::Record& record, const RunArguments& arguments) {
 
 int run_one(const RunArguments& arguments) {
   if (arguments.is_animated && !arguments.out.ends_with(".svg")) {
-    complain("--animated: requires --out FILE.svg");
+    print_error("--animated: requires --out FILE.svg");
     return kExitUsage;
   }
   lab::RunRequest request{.protocol = arguments.protocol,
@@ -130,14 +130,14 @@ int run_one(const RunArguments& arguments) {
   for (const std::string& each : arguments.set) {
     const std::size_t equals = each.find('=');
     if (equals == std::string::npos) {
-      complain(fmt::format("--set {}: must be NAME=VALUE", each));
+      print_error(fmt::format("--set {}: must be NAME=VALUE", each));
       return kExitUsage;
     }
     request.set.emplace_back(each.substr(0, equals), each.substr(equals + 1));
   }
   const auto record = catalogue().run(request);
   if (!record.has_value()) {
-    complain("lab: " + record.error().context);
+    print_error("lab: " + record.error().context);
     return kExitUsage;
   }
   if (arguments.out.empty()) {
@@ -151,17 +151,17 @@ int run_one(const RunArguments& arguments) {
 
 int export_site(const std::string& folder, const std::vector<std::string>& choices) {
   if (folder.empty()) {
-    complain("--site: must name a directory");
+    print_error("--site: must name a directory");
     return kExitUsage;
   }
   const auto runs = lab::chosen_runs(catalogue(), choices);
   if (!runs.has_value()) {
-    complain("lab: " + runs.error().context);
+    print_error("lab: " + runs.error().context);
     return kExitUsage;
   }
   const auto files = lab::site_of(catalogue(), *runs);
   if (!files.has_value()) {
-    complain("lab: " + files.error().context);
+    print_error("lab: " + files.error().context);
     return kExitUsage;
   }
   if (const int code = write_site(*files, folder, "--site"); code != kExitOk) {
@@ -178,7 +178,7 @@ int serve(const std::string& address) {
   gateway::http::Server server(reactor, *network, {.limits = {.head_bytes_max = 64U << 10}});
   lab::add_site(server, catalogue());
   if (const base::Status started = server.start(address); !started.has_value()) {
-    complain(fmt::format("--http {}: {}", address, started.error().to_string()));
+    print_error(fmt::format("--http {}: {}", address, started.error().to_string()));
     return kExitFailed;
   }
   reactor.on_signals({SIGINT, SIGTERM}, [&](int) {
@@ -234,7 +234,7 @@ class LabCommand final : public Command {
     }
     const auto entry = catalogue().find(run_.protocol);
     if (!entry.has_value()) {
-      complain("lab: " + entry.error().context);
+      print_error("lab: " + entry.error().context);
       return kExitUsage;
     }
     print_entry(*entry);
@@ -248,7 +248,7 @@ class LabCommand final : public Command {
     run->add_option("--scenario", run_.scenario,
                     "Scenario name (default: the protocol's first scenario)");
     run->add_option("--seed", run_.seed, "Random seed; the same seed gives the same run")
-        ->check(zero_or_more())
+        ->check(non_negative_number())
         ->capture_default_str();
     run->add_option("--set", run_.set, "Set a parameter as NAME=VALUE; may be repeated")
         ->allow_extra_args(false);

@@ -18,7 +18,7 @@ int write_record(const lab::Record& record, const std::string& path, std::string
   const std::string ending = dot == std::string::npos ? "" : path.substr(dot + 1);
   const auto rendered = lab::render_as(record, ending);
   if (!rendered.has_value()) {
-    complain(fmt::format("{} {}: {}", option, path, rendered.error().context));
+    print_error(fmt::format("{} {}: {}", option, path, rendered.error().context));
     return kExitUsage;
   }
   return write_text(rendered->text, path, option);
@@ -30,7 +30,7 @@ int write_text(std::string_view text, const std::string& path, std::string_view 
       file != nullptr && std::fwrite(text.data(), 1, text.size(), file) == text.size();
   const bool is_closed = file != nullptr && std::fclose(file) == 0;
   if (!is_written || !is_closed) {
-    complain(fmt::format("{} {}: {}", option, path, std::strerror(errno)));
+    print_error(fmt::format("{} {}: {}", option, path, std::strerror(errno)));
     return kExitFailed;
   }
   return kExitOk;
@@ -43,7 +43,7 @@ int write_site(std::span<const lab::SiteFile> files, const std::string& folder,
   for (const lab::SiteFile& file : files) {
     const std::string top = file.path.substr(0, file.path.find('/'));
     if (std::filesystem::exists(std::filesystem::symlink_status(root / top, error))) {
-      complain(
+      print_error(
           fmt::format("{} {}: '{}' already exists and is not overwritten; choose another "
                       "directory, or remove index.html, static and data from this directory",
                       option, folder, top));
@@ -54,7 +54,7 @@ int write_site(std::span<const lab::SiteFile> files, const std::string& folder,
     const std::filesystem::path path = root / file.path;
     std::filesystem::create_directories(path.parent_path(), error);
     if (error) {
-      complain(fmt::format("{} {}: {}", option, folder, error.message()));
+      print_error(fmt::format("{} {}: {}", option, folder, error.message()));
       return kExitFailed;
     }
     if (const int code = write_text(file.text, path.string(), option); code != kExitOk) {

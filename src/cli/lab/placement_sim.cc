@@ -32,8 +32,8 @@ double since(Clock::time_point start) {
   return std::chrono::duration<double>(Clock::now() - start).count();
 }
 
-placement::NodePicture make_node(std::uint32_t id, std::uint32_t zones) {
-  placement::NodePicture node{.id = model::NodeId(id)};
+placement::NodeInfo make_node(std::uint32_t id, std::uint32_t zones) {
+  placement::NodeInfo node{.id = model::NodeId(id)};
   if (zones > 0) {
     node.labels["zone"] = "z" + std::to_string(id % zones + 1);
   }
@@ -41,10 +41,10 @@ placement::NodePicture make_node(std::uint32_t id, std::uint32_t zones) {
 }
 
 // Which shard is how busy is drawn by the seed.
-void spread_load(placement::Picture& picture, const PlacementArguments& arguments) {
+void spread_load(placement::ClusterInfo& cluster_info, const PlacementArguments& arguments) {
   std::vector<double> parts;
   double sum = 0;
-  for (std::size_t i = 1; i <= picture.shards.size(); ++i) {
+  for (std::size_t i = 1; i <= cluster_info.shards.size(); ++i) {
     parts.push_back(std::pow(static_cast<double>(i), -arguments.zipf));
     sum += parts.back();
   }
@@ -54,15 +54,15 @@ void spread_load(placement::Picture& picture, const PlacementArguments& argument
   }
   for (std::size_t i = 0; i < parts.size(); ++i) {
     const double load = parts[i] / sum * kLoadOfNode * arguments.nodes;
-    picture.shards[i].reads = load / 2;
-    picture.shards[i].writes = load / 2;
+    cluster_info.shards[i].reads = load / 2;
+    cluster_info.shards[i].writes = load / 2;
   }
 }
 
-placement::Picture make_cluster(const PlacementArguments& arguments) {
-  placement::Picture picture;
+placement::ClusterInfo make_cluster(const PlacementArguments& arguments) {
+  placement::ClusterInfo cluster_info;
   for (std::uint32_t id = 1; id <= arguments.nodes; ++id) {
-    picture.nodes.push_back(make_node(id, arguments.zones));
+    cluster_info.nodes.push_back(make_node(id, arguments.zones));
   }
   model::KeyspaceRecord keyspace{.id = model::kPartitionedFirst,
                                  .name = "data",
@@ -70,23 +70,23 @@ placement::Picture make_cluster(const PlacementArguments& arguments) {
                                  .replicas = static_cast<std::uint8_t>(arguments.replicas),
                                  .spread = {"zone"}};
   keyspace.split_bytes = 2 * kShardBytes;
-  picture.keyspaces.push_back(keyspace);
-  const auto founders = placement::place(picture, keyspace, arguments.shards);
-  picture.shards.resize(arguments.shards);
-  for (std::size_t i = 0; i < founders.size(); ++i) {
-    placement::ShardPicture& shard = picture.shards[i];
+  cluster_info.keyspaces.push_back(keyspace);
+  const auto initial_members = placement::place(cluster_info, keyspace, arguments.shards);
+  cluster_info.shards.resize(arguments.shards);
+  for (std::size_t i = 0; i < initial_members.size(); ++i) {
+    placement::ShardInfo& shard = cluster_info.shards[i];
     shard.id = model::ShardId(i + 2);
     shard.keyspace = keyspace.id;
     shard.configuration = model::LogIndex(1);
-    shard.leader = founders[i].front();
+    shard.leader = initial_members[i].front();
     shard.bytes = kShardBytes;
     shard.split_at = "m";
-    for (const model::NodeId node : founders[i]) {
+    for (const model::NodeId node : initial_members[i]) {
       shard.replicas.push_back({.node = node});
     }
   }
-  spread_load(picture, arguments);
-  return picture;
+  spread_load(cluster_info, arguments);
+  return cluster_info;
 }
 
 struct Phase {
@@ -100,7 +100,7 @@ struct Phase {
 class Controller {
  public:
   // `interval`: simulated seconds between two plans.
-  Controller(placement::Rehearsal& cluster, double interval)
+  Controller(placement::PlacementSimulator& cluster, double interval)
       : cluster_(cluster), interval_(interval) {}
 
   Phase settle(bool only_whole = false) {
@@ -110,19 +110,19 @@ class Controller {
     Clock::time_point told = Clock::now();
     for (std::uint32_t turn = 1; turn <= kTurnsMax; ++turn) {
       if (!is_whole) {
-        is_whole = placement::overview(cluster_.picture()).under_replicated == 0;
+        is_whole = placement::overview(cluster_.cluster_info()).under_replicated == 0;
         phase.whole = is_whole ? phase.rest : phase.whole;
       }
       const bool waits = cluster_.copies_under_way() > 0;
       const Clock::time_point start = Clock::now();
-      const placement::Plan next = placement::plan(cluster_.picture(), {.split = true});
+      const placement::Plan next = placement::plan(cluster_.cluster_info(), {.split = true});
       planning += since(start);
       phase.plan_ms = planning * 1'000 / turn;
       if ((next.steps.empty() && !waits) || (only_whole && is_whole)) {
         phase.is_done = is_whole;
         return phase;
       }
-      cluster_.picture().balancing = next.balancing;
+      cluster_.cluster_info().balancing = next.balancing;
       cluster_.carry_out(next.steps);
       cluster_.advance(interval_);
       phase.rest += interval_;
@@ -137,71 +137,72 @@ class Controller {
   }
 
  private:
-  placement::Rehearsal& cluster_;
+  placement::PlacementSimulator& cluster_;
   const double interval_;
 };
 
-void lose(placement::Rehearsal& cluster, std::size_t index) {
-  cluster.picture().nodes[index].given_up = true;
-  cluster.set_alive(cluster.picture().nodes[index].id, false);
+void lose(placement::PlacementSimulator& cluster, std::size_t index) {
+  cluster.cluster_info().nodes[index].declared_dead = true;
+  cluster.set_alive(cluster.cluster_info().nodes[index].id, false);
 }
 
-std::uint64_t copies_of(const placement::Picture& picture, std::size_t first, std::size_t count) {
-  std::uint64_t copies = 0;
-  for (const placement::ShardPicture& shard : picture.shards) {
-    for (const placement::ReplicaPicture& replica : shard.replicas) {
-      copies += replica.node.value() > first && replica.node.value() <= first + count ? 1 : 0;
+std::uint64_t replicas_of(const placement::ClusterInfo& cluster_info, std::size_t first,
+                          std::size_t count) {
+  std::uint64_t replicas = 0;
+  for (const placement::ShardInfo& shard : cluster_info.shards) {
+    for (const placement::ReplicaInfo& replica : shard.replicas) {
+      replicas += replica.node.value() > first && replica.node.value() <= first + count ? 1 : 0;
     }
   }
-  return copies;
+  return replicas;
 }
 
 // One line of the first table. Whether the cluster is as it should be.
-bool tell(const std::string& what, const Phase& phase, const placement::Rehearsal& cluster,
-          std::uint64_t copies, std::uint64_t least) {
-  const placement::Evenness even = placement::overview(cluster.picture()).evenness;
+bool tell(const std::string& what, const Phase& phase, const placement::PlacementSimulator& cluster,
+          std::uint64_t replicas, std::uint64_t least) {
+  const placement::Imbalance even = placement::overview(cluster.cluster_info()).imbalance;
   std::printf("%-16s %7.0f s %7.0f s %8llu %8llu %8.1f %% %7.1f %% %7.1f %% %8.1f ms\n",
-              what.c_str(), phase.whole, phase.rest, static_cast<unsigned long long>(copies),
-              static_cast<unsigned long long>(least), even.copies * 100, even.leaders * 100,
+              what.c_str(), phase.whole, phase.rest, static_cast<unsigned long long>(replicas),
+              static_cast<unsigned long long>(least), even.replicas * 100, even.leaders * 100,
               even.load * 100, phase.plan_ms);
   std::fflush(stdout);
   if (!cluster.harm().empty()) {
     std::printf("VIOLATION: %s\n", cluster.harm().c_str());
   }
   return phase.is_done && cluster.harm().empty() &&
-         std::max({even.copies, even.leaders, even.load}) <= kEven;
+         std::max({even.replicas, even.leaders, even.load}) <= kEven;
 }
 
-bool tell_story(const PlacementArguments& arguments) {
-  placement::Rehearsal cluster(make_cluster(arguments), kCopySpeed);
+bool run_demo(const PlacementArguments& arguments) {
+  placement::PlacementSimulator cluster(make_cluster(arguments), kCopySpeed);
   const std::uint64_t interval = 1 + arguments.shards / 100'000;
   Controller controller(cluster, static_cast<double>(interval));
   std::printf("%-16s %9s %9s %8s %8s %10s %9s %9s %11s\n", "", "repaired", "stable", "replicas",
               "minimum", "replicas", "leaders", "load", "plan time");
   std::printf("%-16s %9s %9s %8s %8s %30s\n", "", "after", "after", "created", "possible",
               "maximum imbalance");
-  bool good = tell("new cluster", controller.settle(), cluster, cluster.counts().copies, 0);
+  bool good = tell("new cluster", controller.settle(), cluster, cluster.counts().replica_copies, 0);
   if (arguments.add > 0) {
-    const std::uint64_t before = cluster.counts().copies;
+    const std::uint64_t before = cluster.counts().replica_copies;
     for (std::uint32_t i = 1; i <= arguments.add; ++i) {
-      cluster.picture().nodes.push_back(make_node(arguments.nodes + i, arguments.zones));
+      cluster.cluster_info().nodes.push_back(make_node(arguments.nodes + i, arguments.zones));
     }
-    const std::uint64_t all = copies_of(cluster.picture(), 0, arguments.nodes);
+    const std::uint64_t all = replicas_of(cluster.cluster_info(), 0, arguments.nodes);
     const Phase phase = controller.settle();
     good = tell(std::to_string(arguments.add) + " added", phase, cluster,
-                cluster.counts().copies - before,
+                cluster.counts().replica_copies - before,
                 all * arguments.add / (arguments.nodes + arguments.add)) &&
            good;
   }
   if (arguments.lose > 0) {
-    const std::uint64_t before = cluster.counts().copies;
-    const std::uint64_t lost = copies_of(cluster.picture(), 0, arguments.lose);
+    const std::uint64_t before = cluster.counts().replica_copies;
+    const std::uint64_t lost = replicas_of(cluster.cluster_info(), 0, arguments.lose);
     for (std::uint32_t i = 0; i < arguments.lose; ++i) {
       lose(cluster, i);
     }
     const Phase phase = controller.settle();
     good = tell(std::to_string(arguments.lose) + " lost", phase, cluster,
-                cluster.counts().copies - before, lost) &&
+                cluster.counts().replica_copies - before, lost) &&
            good;
   }
   return good;
@@ -209,15 +210,15 @@ bool tell_story(const PlacementArguments& arguments) {
 
 // How long a cluster needs to make one node good that had 300 copies.
 double repair_time(std::uint32_t nodes, std::uint32_t replicas, bool has_spare) {
-  constexpr std::uint32_t kCopiesOfNode = 300;
+  constexpr std::uint32_t kReplicasPerNode = 300;
   PlacementArguments arguments;
   arguments.nodes = nodes;
-  arguments.shards = kCopiesOfNode * nodes / replicas;
+  arguments.shards = kReplicasPerNode * nodes / replicas;
   arguments.replicas = replicas;
   arguments.zipf = 0;
-  placement::Rehearsal cluster(make_cluster(arguments), kCopySpeed);
+  placement::PlacementSimulator cluster(make_cluster(arguments), kCopySpeed);
   if (has_spare) {
-    cluster.picture().nodes.push_back(make_node(nodes + 1, 0));
+    cluster.cluster_info().nodes.push_back(make_node(nodes + 1, 0));
   }
   lose(cluster, 0);
   return Controller(cluster, 1).settle(/*only_whole=*/true).whole;
@@ -267,15 +268,15 @@ void declare_placement(CLI::App& app, PlacementArguments& arguments) {
 
 int run_placement(const PlacementArguments& arguments) {
   if (arguments.replicas % 2 == 0) {
-    complain("sim: --replicas must be 1, 3 or 5");
+    print_error("sim: --replicas must be 1, 3 or 5");
     return kExitUsage;
   }
   if (arguments.lose >= arguments.nodes) {
-    complain("sim: --lose must be less than the number of nodes, " +
-             std::to_string(arguments.nodes));
+    print_error("sim: --lose must be less than the number of nodes, " +
+                std::to_string(arguments.nodes));
     return kExitUsage;
   }
-  const bool good = tell_story(arguments);
+  const bool good = run_demo(arguments);
   if (arguments.replicas > 1) {
     draw_repair(arguments);
   }

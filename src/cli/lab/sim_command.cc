@@ -1,10 +1,10 @@
 #include "cli/lab/sim_command.h"
 
+#include "cli/flags/number_validators.h"
 #include "cli/lab/commands.h"
 #include "cli/lab/output_files.h"
 #include "cli/lab/placement_sim.h"
 #include "cli/laboratory.h"
-#include "cli/flags/number_validators.h"
 #include "protocol/engines/engines.h"
 #include "sim/engines.h"
 #include "sim/faults/planted_bugs.h"
@@ -167,7 +167,7 @@ class Campaign {
     if (!arguments_.bug.empty()) {
       const base::Result<base::PlantedBug> bug = sim::parse_bug(arguments_.bug);
       if (!bug.has_value()) {
-        complain("sim: " + bug.error().context);
+        print_error("sim: " + bug.error().context);
         return kExitUsage;
       }
       options.bug = *bug;
@@ -182,7 +182,7 @@ class Campaign {
     }
     const base::Result<sim::RunResult> result = sim::run_scenario(scenario, options);
     if (!result.has_value()) {
-      complain("sim: " + result.error().context);
+      print_error("sim: " + result.error().context);
       return kExitUsage;
     }
     totals_.simulated += result->simulated_seconds;
@@ -219,7 +219,7 @@ class Campaign {
     for (const sim::BugToCatch& spec : scenario.bugs) {
       const base::Result<base::PlantedBug> bug = sim::parse_bug(spec.name);
       if (!bug.has_value()) {
-        complain("sim: scenario " + scenario.name + ": " + bug.error().context);
+        print_error("sim: scenario " + scenario.name + ": " + bug.error().context);
         return kExitUsage;
       }
       if (engine_ != nullptr && sim::engine_with(*bug) != nullptr &&
@@ -372,17 +372,17 @@ int run_sim(SimArguments arguments) {
     arguments.runs = arguments.seconds > 0 ? 1'000'000 : 1;
   }
   if (!arguments.engine.empty() && sim::engine_named(arguments.engine) == nullptr) {
-    complain("sim: unknown engine '" + arguments.engine +
-             "'; available engines: " + protocol::engine_names());
+    print_error("sim: unknown engine '" + arguments.engine +
+                "'; available engines: " + protocol::engine_names());
     return kExitUsage;
   }
   const base::Result<std::vector<sim::Scenario>> scenarios = load_scenarios(arguments.scenario);
   if (!scenarios.has_value()) {
-    complain("sim: " + scenarios.error().context);
+    print_error("sim: " + scenarios.error().context);
     return kExitUsage;
   }
   if (const std::string wrong = contradiction(arguments); !wrong.empty()) {
-    complain("sim: " + wrong);
+    print_error("sim: " + wrong);
     return kExitUsage;
   }
   if (arguments.list) {
@@ -420,10 +420,10 @@ class SimCommand final : public Command {
                     "Replication engine (" + protocol::engine_names() +
                         "); incompatible scenarios are skipped");
     app->add_option("--seed", arguments_.seed, "First seed")
-        ->check(zero_or_more())
+        ->check(non_negative_number())
         ->capture_default_str();
     app->add_option("--runs", arguments_.runs, "Number of consecutive seeds per scenario")
-        ->check(above_zero())
+        ->check(positive_number())
         ->capture_default_str();
     app->add_option("--jobs", arguments_.jobs, "Number of parallel processes, 1 to 256")
         ->check(CLI::Range(1, 256))
@@ -439,12 +439,12 @@ class SimCommand final : public Command {
         "run, as a laboratory diagram ('ostraka lab serve' opens the .json)");
     app->add_option("--from", arguments_.from,
                     "Start of the recorded window in ms (default: 2000 ms before its end)")
-        ->check(zero_or_more());
+        ->check(non_negative_number());
     app->add_option("--to", arguments_.until, "End of the recorded window in ms")
-        ->check(zero_or_more());
+        ->check(non_negative_number());
     app->add_option("--seconds", arguments_.seconds,
                     "Do not start new runs after this many seconds")
-        ->check(zero_or_more());
+        ->check(non_negative_number());
     app->add_flag("--list", arguments_.list, "List the built-in scenarios");
     app->add_flag("--json", arguments_.json, "Print one JSON object per run");
     declare_placement(*app, placement_);

@@ -171,11 +171,11 @@ class RecoverCommand final : public Command {
           return agrees();
         });
     if (!done.has_value()) {
-      complain(done.error().context);
+      print_error(done.error().context);
       return kExitFailed;
     }
     if (!*done) {
-      complain("nothing was changed");
+      print_error("nothing was changed");
       return kExitFailed;
     }
     if (options_.contribute) {

@@ -95,14 +95,14 @@ class ServerCommand final : public Command {
     if (!config_.empty()) {
       std::ifstream file(config_, std::ios::binary);
       if (!file) {
-        complain("--config " + config_ + ": cannot be read");
+        print_error("--config " + config_ + ": cannot be read");
         return kExitUsage;
       }
       const std::string text{std::istreambuf_iterator<char>(file),
                              std::istreambuf_iterator<char>()};
       const base::Result<server::Flags> from_file = server::parse_config(text, config_);
       if (!from_file.has_value()) {
-        complain(from_file.error().context);
+        print_error(from_file.error().context);
         return kExitUsage;
       }
       flags = server::merge(flags_, *from_file);
@@ -113,7 +113,7 @@ class ServerCommand final : public Command {
     }
     const base::Result<server::Settings> settings = server::settle(flags);
     if (!settings.has_value()) {
-      complain(settings.error().context);
+      print_error(settings.error().context);
       return kExitUsage;
     }
     std::signal(SIGPIPE, SIG_IGN);  // it serves whether anybody reads its messages or not

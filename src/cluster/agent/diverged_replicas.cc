@@ -11,12 +11,12 @@
 namespace ostraka::cluster {
 namespace {
 
-constexpr std::size_t kLostPieceBytes = 256U << 10;  // of the log, in one turn
-constexpr base::Duration kPartedAgain = base::Duration::seconds(1);
+constexpr std::size_t kLostWritesChunkBytes = 256U << 10;  // of the log, in one turn
+constexpr base::Duration kDivergedRetryDelay = base::Duration::seconds(1);
 constexpr const char* kLostFolder = "lost";
 
 // Durable, with its name. An earlier attempt has written the same.
-base::Status write_lost_piece(port::FileSystem& files, const std::string& path,
+base::Status write_lost_chunk(port::FileSystem& files, const std::string& path,
                               std::uint64_t offset, base::ByteView lines) {
   OSTRAKA_ASSIGN(const bool has_folder, files.exists(kLostFolder));
   if (!has_folder) {
@@ -35,7 +35,7 @@ base::Status write_lost_piece(port::FileSystem& files, const std::string& path,
 
 }  // namespace
 
-struct PartedCopies::Work {
+struct DivergedReplicas::Work {
   model::ShardId shard;
   model::LostWrites lost;
   model::LogIndex next;  // to be read
@@ -43,11 +43,11 @@ struct PartedCopies::Work {
   std::uint64_t bytes = 0;  // of the file
 };
 
-PartedCopies::PartedCopies(const Parts& parts, std::function<void()> on_deleted)
+DivergedReplicas::DivergedReplicas(const Parts& parts, std::function<void()> on_deleted)
     : parts_(parts), on_deleted_(std::move(on_deleted)) {}
 
 template <typename Then>
-auto PartedCopies::while_working(Then then) {
+auto DivergedReplicas::while_working(Then then) {
   return [work = std::weak_ptr<Work>(work_), call = std::move(then)](auto&&... result) mutable {
     if (!work.expired()) {
       call(std::forward<decltype(result)>(result)...);
@@ -55,21 +55,21 @@ auto PartedCopies::while_working(Then then) {
   };
 }
 
-void PartedCopies::look_at(const std::vector<model::ShardId>& shards) {
+void DivergedReplicas::look_at(const std::vector<model::ShardId>& shards) {
   if (work_ != nullptr || shards.empty() || parts_.executor.now() < again_at_) {
     return;
   }
   for (const model::ShardId shard : shards) {
     const replica::Replica* copy = parts_.store.find(shard);
-    if (copy == nullptr || !copy->protocol().answers_ahead() || !copy->leader().is_none()) {
+    if (copy == nullptr || !copy->protocol().acks_before_commit() || !copy->leader().is_none()) {
       continue;
     }
     const protocol::ProtocolStatus status = copy->protocol().status();
-    if (!status.parted_behind.has_value() || !has_other_primary(shard)) {
+    if (!status.diverged_after.has_value() || !has_other_primary(shard)) {
       continue;
     }
     // Of what came by a snapshot there is no log here: the node that answered it has one.
-    const model::LogIndex from = std::max(status.parted_behind->next(), status.first_index);
+    const model::LogIndex from = std::max(status.diverged_after->next(), status.first_index);
     work_ = std::make_shared<Work>(
         Work{.shard = shard,
              .lost = {parts_.self, copy->protocol().term_at(status.durable_index), from, 0},
@@ -81,17 +81,17 @@ void PartedCopies::look_at(const std::vector<model::ShardId>& shards) {
 }
 
 // If the new primary is gone as well, the replica here may be the last one.
-bool PartedCopies::has_other_primary(model::ShardId shard) const {
-  const HeardShard* heard = parts_.reports.lately(shard);
+bool DivergedReplicas::has_other_primary(model::ShardId shard) const {
+  const ReceivedShardReport* heard = parts_.reports.lately(shard);
   return heard != nullptr && heard->leader != parts_.self;
 }
 
-void PartedCopies::read_on() {
+void DivergedReplicas::read_on() {
   if (work_->next >= work_->end) {
     report();
     return;
   }
-  parts_.wal.read(work_->shard, work_->next, work_->end, kLostPieceBytes,
+  parts_.wal.read(work_->shard, work_->next, work_->end, kLostWritesChunkBytes,
                   while_working([this](const base::Result<std::vector<port::LogEntry>>& entries) {
                     if (!entries.has_value() || entries->empty()) {
                       give_up(entries.has_value() ? base::Error{base::ErrorCode::not_found, {}}
@@ -100,14 +100,14 @@ void PartedCopies::read_on() {
                     }
                     std::string lines;
                     for (const port::LogEntry& entry : *entries) {
-                      work_->lost.count += append_lost_lines(entry, lines);
+                      work_->lost.count += append_lost_writes(entry, lines);
                     }
                     work_->next = entries->back().meta.index.next();
                     write(std::move(lines));
                   }));
 }
 
-void PartedCopies::write(std::string lines) {
+void DivergedReplicas::write(std::string lines) {
   if (lines.empty()) {
     read_on();
     return;
@@ -117,7 +117,7 @@ void PartedCopies::write(std::string lines) {
   parts_.executor.run_blocking(
       store::Options().blocking_lane,
       [&files = parts_.files, path = file_of(work_->shard, work_->lost), offset,
-       text = std::move(lines), status] { *status = write_lost_piece(files, path, offset, text); },
+       text = std::move(lines), status] { *status = write_lost_chunk(files, path, offset, text); },
       while_working([this, status] {
         if (status->has_value()) {
           read_on();
@@ -127,7 +127,7 @@ void PartedCopies::write(std::string lines) {
       }));
 }
 
-void PartedCopies::report() {
+void DivergedReplicas::report() {
   if (work_->lost.count == 0) {
     finish();
     return;
@@ -154,10 +154,10 @@ void PartedCopies::report() {
   }));
 }
 
-void PartedCopies::finish() {
+void DivergedReplicas::finish() {
   const Work work = *std::exchange(work_, nullptr);
   const replica::Replica* copy = parts_.store.find(work.shard);
-  if (copy == nullptr || !copy->protocol().status().parted_behind.has_value()) {
+  if (copy == nullptr || !copy->protocol().status().diverged_after.has_value()) {
     return;  // moved away meanwhile
   }
   if (!has_other_primary(work.shard)) {
@@ -171,17 +171,17 @@ void PartedCopies::finish() {
                         work.lost.count, work.lost.from.value(), file_of(work.shard, work.lost));
   parts_.log.write(LogLevel::warning,
                    fmt::format("shard {}: {}; the copy is replaced", work.shard.value(), loss));
-  parts_.store.delete_piece(work.shard);
+  parts_.store.delete_keyspace_shard(work.shard);
   on_deleted_();
 }
 
-void PartedCopies::give_up(const base::Error& error) {
+void DivergedReplicas::give_up(const base::Error& error) {
   parts_.log.write(LogLevel::warning,
                    fmt::format("shard {}: writes that a takeover has lost cannot be put aside yet, "
                                "and the copy here waits: {}",
                                work_->shard.value(), error.to_string()));
   work_.reset();
-  again_at_ = parts_.executor.now() + kPartedAgain;
+  again_at_ = parts_.executor.now() + kDivergedRetryDelay;
 }
 
 }  // namespace ostraka::cluster

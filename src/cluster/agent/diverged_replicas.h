@@ -24,7 +24,7 @@
 
 namespace ostraka::cluster {
 
-class PartedCopies {
+class DivergedReplicas {
  public:
   struct Parts {
     port::Executor& executor;
@@ -37,7 +37,7 @@ class PartedCopies {
     const ShardReports& reports;
   };
 
-  PartedCopies(const Parts& parts, std::function<void()> on_deleted);
+  DivergedReplicas(const Parts& parts, std::function<void()> on_deleted);
 
   void look_at(const std::vector<model::ShardId>& shards);
   // Since the start.

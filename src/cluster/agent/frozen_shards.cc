@@ -10,7 +10,7 @@
 namespace ostraka::cluster {
 namespace {
 
-constexpr base::Duration kLookAtFrozen = base::Duration::milliseconds(500);
+constexpr base::Duration kFrozenCheckInterval = base::Duration::milliseconds(500);
 // A merge that is under way takes some hundredths of a second.
 constexpr base::Duration kFrozenMax = base::Duration::milliseconds(1500);
 
@@ -44,7 +44,7 @@ void FrozenShards::stop() {
 
 void FrozenShards::look() {
   const base::Instant now = parts_.executor.now();
-  timer_->arm(now + kLookAtFrozen);
+  timer_->arm(now + kFrozenCheckInterval);
   std::map<model::ShardId, base::Instant> since;
   for (const model::ShardId shard : parts_.store.shards()) {
     replica::Replica& replica = *parts_.store.find(shard);

@@ -20,14 +20,14 @@ class LeaderlessHost final : public leaderless::Host {
     return store_.members();
   }
   [[nodiscard]] model::ClusterVersion cluster_version() const override {
-    const replica::Replica* const home = store_.find(model::kHomeShard);
-    return home == nullptr ? model::kClusterVersionFirst : home->cluster_version();
+    const replica::Replica* const meta_shard = store_.find(model::kMetaShard);
+    return meta_shard == nullptr ? model::kClusterVersionFirst : meta_shard->cluster_version();
   }
   [[nodiscard]] base::WallTime wall() override { return store_.fence().wall(); }
   void checkpoint(std::move_only_function<void(base::Status)> on_done) override {
     store_.checkpoint(std::move(on_done));
   }
-  [[nodiscard]] bool has_room() const override { return !store_.lacks_room(); }
+  [[nodiscard]] bool has_room() const override { return !store_.is_out_of_space(); }
   [[nodiscard]] bool is_damaged() const override { return store_.is_damaged(); }
   [[nodiscard]] base::Budget* record_budget() override { return &store_.record_budget(); }
 

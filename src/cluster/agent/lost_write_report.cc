@@ -1,8 +1,8 @@
 #include "cluster/agent/lost_write_report.h"
 
 #include "cluster/directory/key_text.h"
-#include "codec/log/entry.h"
 #include "codec/command/operation.h"
+#include "codec/log/entry.h"
 #include "codec/txn/transaction.h"
 
 #include <nlohmann/json.hpp>
@@ -19,7 +19,7 @@ nlohmann::ordered_json lost_operations_of(base::ByteView command) {
     if (operation.code == codec::OpCode::touch || operation.code == codec::OpCode::follows) {
       continue;  // the router's own
     }
-    if (codec::is_step(operation.code)) {
+    if (codec::is_txn_step(operation.code)) {
       return nlohmann::ordered_json::array();  // nobody was answered: it waited for the backups
     }
     nlohmann::ordered_json row{{"code", static_cast<unsigned>(operation.code)}};
@@ -32,7 +32,7 @@ nlohmann::ordered_json lost_operations_of(base::ByteView command) {
     for (const auto& [name, number] : {std::pair{"flags", std::int64_t{operation.flags}},
                                        {"number", operation.number},
                                        {"number2", operation.number2},
-                                       {"deadline_ms", operation.deadline_ms}}) {
+                                       {"deadline_ms", operation.expiry_ms}}) {
       if (number != 0) {
         row[name] = number;
       }
@@ -44,7 +44,7 @@ nlohmann::ordered_json lost_operations_of(base::ByteView command) {
 
 }  // namespace
 
-std::uint64_t append_lost_lines(const port::LogEntry& entry, std::string& out) {
+std::uint64_t append_lost_writes(const port::LogEntry& entry, std::string& out) {
   codec::EntryReader reader(entry.payload.view());
   const base::Result<codec::EntryHeader> header = reader.header();
   // Without a session it is the shard's own: keys whose time was over.

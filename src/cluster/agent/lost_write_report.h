@@ -10,6 +10,6 @@
 namespace ostraka::cluster {
 
 // Appends a line for each command of a client in the entry. Returns how many there are.
-[[nodiscard]] std::uint64_t append_lost_lines(const port::LogEntry& entry, std::string& out);
+[[nodiscard]] std::uint64_t append_lost_writes(const port::LogEntry& entry, std::string& out);
 
 }  // namespace ostraka::cluster

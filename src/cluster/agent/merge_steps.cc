@@ -21,13 +21,13 @@ Answer refuse(base::ErrorCode code, std::string text) {
 }
 
 // As it was applied; none while it is being changed, or somebody has no vote yet.
-std::optional<std::vector<model::Holder>> settled_members(replica::Replica& replica) {
+std::optional<std::vector<model::ReplicaNode>> settled_members(replica::Replica& replica) {
   const auto applied = replica.state_machine().configuration();
   const model::Configuration& newest = replica.protocol().configuration();
   if (applied == nullptr || *applied != newest || newest.is_joint() || !newest.learners.empty()) {
     return std::nullopt;
   }
-  std::vector<model::Holder> members;
+  std::vector<model::ReplicaNode> members;
   members.reserve(newest.voters.size());
   for (const model::Member& member : newest.voters) {
     members.push_back({.node = member.id, .incarnation = member.incarnation});
@@ -87,7 +87,7 @@ MergeSteps::Answer MergeSteps::advance(Waiting& waiting) {
     return refuse(base::ErrorCode::not_leader, {});
   }
   // The shard follows the home shard in this, each with its own log.
-  if (replica->cluster_version() < store_.find(model::kHomeShard)->cluster_version() ||
+  if (replica->cluster_version() < store_.find(model::kMetaShard)->cluster_version() ||
       replica->cluster_version() < model::kClusterVersionMerges) {
     return refuse(base::ErrorCode::unsupported, "the shard is not at the cluster's version yet");
   }

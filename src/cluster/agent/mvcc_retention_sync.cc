@@ -14,29 +14,29 @@ namespace {
 constexpr std::size_t kCorrectionsMax = 64;
 constexpr base::Duration kCorrectionLimit = base::Duration::seconds(1);
 // For what no event tells: a merge, or a correction of a former leader that came late.
-constexpr base::Duration kLookAtAllEvery = base::Duration::seconds(5);
+constexpr base::Duration kFullCheckInterval = base::Duration::seconds(5);
 
 }  // namespace
 
-void HistoryKeeper::on_directory(const model::Directory& directory) {
+void RetentionReconciler::on_directory(const model::Directory& directory) {
   std::map<model::KeyspaceId, std::int64_t> wanted_ms;
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
     wanted_ms[keyspace.id] = static_cast<std::int64_t>(keyspace.history_ms);
   }
   if (wanted_ms != wanted_ms_) {
     wanted_ms_ = std::move(wanted_ms);
-    look_at_all_at_ = {};
+    next_full_check_ = {};
   }
 }
 
-void HistoryKeeper::on_role(model::ShardId shard) {
-  if (shard != model::kHomeShard && judge(shard) != Verdict::right) {
+void RetentionReconciler::on_role(model::ShardId shard) {
+  if (shard != model::kMetaShard && judge(shard) != Verdict::right) {
     suspects_.insert(shard);
   }
 }
 
 // What is led elsewhere is right, as far as this node is concerned.
-HistoryKeeper::Verdict HistoryKeeper::judge(model::ShardId shard) const {
+RetentionReconciler::Verdict RetentionReconciler::judge(model::ShardId shard) const {
   replica::Replica* const piece = parts_.store.find(shard);
   if (piece == nullptr || !piece->leads()) {
     return Verdict::right;
@@ -50,14 +50,14 @@ HistoryKeeper::Verdict HistoryKeeper::judge(model::ShardId shard) const {
   if (wanted == wanted_ms_.end() || wanted->second == state.history_ms()) {
     return Verdict::right;
   }
-  return piece->cluster_version() < model::kClusterVersionPast || state.freeze().has_value()
+  return piece->cluster_version() < model::kClusterVersionMvcc || state.freeze().has_value()
              ? Verdict::too_early
              : Verdict::wrong;
 }
 
-void HistoryKeeper::tick() {
-  if (const base::Instant now = parts_.executor.now(); now >= look_at_all_at_) {
-    look_at_all_at_ = now + kLookAtAllEvery;
+void RetentionReconciler::tick() {
+  if (const base::Instant now = parts_.executor.now(); now >= next_full_check_) {
+    next_full_check_ = now + kFullCheckInterval;
     for (const model::ShardId shard : parts_.store.shards()) {
       on_role(shard);
     }
@@ -83,7 +83,7 @@ void HistoryKeeper::tick() {
       });
 }
 
-void HistoryKeeper::correct_some() {
+void RetentionReconciler::correct_some() {
   for (const model::ShardId shard : std::set(suspects_)) {
     if (under_way_.size() < kCorrectionsMax && judge(shard) == Verdict::wrong &&
         under_way_.insert(shard).second) {
@@ -93,13 +93,13 @@ void HistoryKeeper::correct_some() {
 }
 
 // It stays a suspect until it is right, so the answer does not matter.
-void HistoryKeeper::correct(model::ShardId shard) {
+void RetentionReconciler::correct(model::ShardId shard) {
   const model::ShardBounds bounds =
       parts_.store.find(shard)->state_machine().bounds().value_or(model::ShardBounds());
   codec::CommandBuilder command;
-  command.add({.code = codec::OpCode::keep_past,
+  command.add({.code = codec::OpCode::retain_history,
                .keyspace = bounds.keyspace,
-               .flags = codec::kPastPolicy,
+               .flags = codec::kRetainByPolicy,
                .number = wanted_ms_.at(bounds.keyspace),
                .key = bounds.lower});
   caller_.ask(std::move(command), parts_.executor.now() + kCorrectionLimit,

@@ -20,7 +20,7 @@
 
 namespace ostraka::cluster {
 
-class HistoryKeeper {
+class RetentionReconciler {
  public:
   struct Parts {
     port::Executor& executor;
@@ -28,7 +28,7 @@ class HistoryKeeper {
     router::Router& router;
     DirectoryAccess& directory;
   };
-  explicit HistoryKeeper(const Parts& parts)
+  explicit RetentionReconciler(const Parts& parts)
       : parts_(parts), caller_(parts.executor, parts.router) {}
 
   // As this node has it now.
@@ -46,11 +46,11 @@ class HistoryKeeper {
   void correct(model::ShardId shard);
 
   Parts parts_;
-  router::Caller caller_;
+  router::CallbackClient caller_;
   std::map<model::KeyspaceId, std::int64_t> wanted_ms_;
   std::set<model::ShardId> suspects_;
   std::set<model::ShardId> under_way_;
-  base::Instant look_at_all_at_;
+  base::Instant next_full_check_;
   bool is_reading_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -14,67 +14,69 @@ namespace {
 
 // A copy repeats what it wants several times within this. What is older is not recorded: a backup
 // that was cut off would depose its primary in the moment in which it hears it again.
-constexpr base::Duration kWishAge = base::Duration::milliseconds(300);
+constexpr base::Duration kConfigRequestAgeMax = base::Duration::milliseconds(300);
 
 }  // namespace
 
-Appointments::Appointments(const Parts& parts)
-    : parts_(parts), timer_(parts.executor.make_timer([this] { go_on(); })) {}
+PrimaryConfigSync::PrimaryConfigSync(const Parts& parts)
+    : parts_(parts), timer_(parts.executor.make_timer([this] { proceed(); })) {}
 
-void Appointments::stop() {
+void PrimaryConfigSync::stop() {
   timer_->disarm();
   alive_.reset();
 }
 
-void Appointments::on_directory(const model::Directory& directory) {
+void PrimaryConfigSync::on_directory(const model::Directory& directory) {
   std::erase_if(known_,
                 [this](const auto& each) { return parts_.store.find(each.first) == nullptr; });
   for (const model::ShardRecord& shard : directory.shards) {
-    if (shard.appointment && (parts_.store.find(shard.id) != nullptr ||
-                              std::ranges::find(shard.holders, parts_.self, &model::Holder::node) !=
-                                  shard.holders.end())) {
-      learn(shard.id, shard.appointment);
+    if (shard.primary_config &&
+        (parts_.store.find(shard.id) != nullptr ||
+         std::ranges::find(shard.replica_nodes, parts_.self, &model::ReplicaNode::node) !=
+             shard.replica_nodes.end())) {
+      learn(shard.id, shard.primary_config);
     }
   }
 }
 
-void Appointments::learn(model::ShardId shard, const Shared& appointment) {
+void PrimaryConfigSync::learn(model::ShardId shard, const Shared& primary_config) {
   Shared& known = known_[shard];
-  if (known == nullptr || known->serial < appointment->serial) {
-    known = appointment;
+  if (known == nullptr || known->serial < primary_config->serial) {
+    known = primary_config;
   }
 }
 
-void Appointments::tell_copies() {
-  for (const auto& [shard, appointment] : known_) {
+void PrimaryConfigSync::notify_replicas() {
+  for (const auto& [shard, primary_config] : known_) {
     // A salvaged replica must not act on an appointment of the old cluster.
     if (replica::Replica* copy = parts_.store.find(shard);
         copy != nullptr && !store::is_salvaged(copy->state_machine())) {
-      copy->appoint(appointment, *this);
+      copy->set_primary_config(primary_config, *this);
     }
   }
 }
 
-std::vector<model::ShardId> Appointments::shards() const {
+std::vector<model::ShardId> PrimaryConfigSync::shards() const {
   std::vector<model::ShardId> shards;
   shards.reserve(known_.size());
-  for (const auto& [shard, appointment] : known_) {
+  for (const auto& [shard, primary_config] : known_) {
     shards.push_back(shard);
   }
   return shards;
 }
 
-void Appointments::on_wanted(model::ShardId shard,
-                             std::shared_ptr<const model::Appointment> appointment) {
-  wishes_[shard] = {.appointment = std::move(appointment), .at = parts_.executor.now()};
+void PrimaryConfigSync::on_wanted(model::ShardId shard,
+                                  std::shared_ptr<const model::PrimaryConfig> primary_config) {
+  config_requests_[shard] = {.primary_config = std::move(primary_config),
+                             .at = parts_.executor.now()};
   if (!is_asking_ && alive_ != nullptr) {
     timer_->arm(parts_.executor.now());
   }
 }
 
-void Appointments::go_on() {
-  tell_copies();
-  if (is_asking_ || wishes_.empty()) {
+void PrimaryConfigSync::proceed() {
+  notify_replicas();
+  if (is_asking_ || config_requests_.empty()) {
     return;
   }
   is_asking_ = true;
@@ -86,24 +88,24 @@ void Appointments::go_on() {
         if (now.has_value()) {
           record(*now);
         } else {
-          wishes_.clear();
+          config_requests_.clear();
           end_round();
         }
       });
 }
 
-void Appointments::record(const ReadDirectory& now) {
+void PrimaryConfigSync::record(const ReadDirectory& now) {
   on_directory(now.directory);
-  const std::map<model::ShardId, Wish> wishes = std::exchange(wishes_, {});
-  std::map<model::ShardId, Wish> due;
+  const std::map<model::ShardId, ConfigRequest> wishes = std::exchange(config_requests_, {});
+  std::map<model::ShardId, ConfigRequest> due;
   DirectoryChange change;
   for (const model::ShardRecord& shard : now.directory.shards) {
     const auto wish = wishes.find(shard.id);
-    if (wish != wishes.end() && shard.appointment && !is_recovered(now.directory, shard.id) &&
-        wish->second.appointment->serial == shard.appointment->serial + 1 &&
-        parts_.executor.now() - wish->second.at <= kWishAge) {
+    if (wish != wishes.end() && shard.primary_config && !is_recovered(now.directory, shard.id) &&
+        wish->second.primary_config->serial == shard.primary_config->serial + 1 &&
+        parts_.executor.now() - wish->second.at <= kConfigRequestAgeMax) {
       model::ShardRecord next = shard;
-      next.appointment = {wish->second.appointment};
+      next.primary_config = {wish->second.primary_config};
       change.put(next);
       due.insert(*wish);
     }
@@ -120,23 +122,23 @@ void Appointments::record(const ReadDirectory& now) {
                             }
                             if (status.has_value()) {
                               for (const auto& [shard, wish] : asked) {
-                                learn(shard, wish.appointment);
-                                say(shard, *wish.appointment);
+                                learn(shard, wish.primary_config);
+                                say(shard, *wish.primary_config);
                               }
                             } else if (status.error().code == base::ErrorCode::stale_epoch) {
-                              wishes_.merge(asked);  // something else has changed
+                              config_requests_.merge(asked);  // something else has changed
                             }
                             end_round();
                           });
 }
 
 // Copies are told in a turn of their own: the home shard may be in the middle of applying.
-void Appointments::end_round() {
+void PrimaryConfigSync::end_round() {
   is_asking_ = false;
   timer_->arm(parts_.executor.now());
 }
 
-void Appointments::say(model::ShardId shard, const model::Appointment& recorded) const {
+void PrimaryConfigSync::say(model::ShardId shard, const model::PrimaryConfig& recorded) const {
   const std::vector<model::Member>& members = parts_.store.members();
   const auto name_of = [&members](model::NodeId node) {
     const auto at = std::ranges::find(members, node, &model::Member::id);

@@ -20,7 +20,7 @@
 
 namespace ostraka::cluster {
 
-class Appointments final : public replica::Appointer {
+class PrimaryConfigSync final : public replica::Appointer {
  public:
   struct Parts {
     port::Executor& executor;
@@ -30,35 +30,35 @@ class Appointments final : public replica::Appointer {
     model::NodeId self;
   };
 
-  explicit Appointments(const Parts& parts);
+  explicit PrimaryConfigSync(const Parts& parts);
 
   // Of any age.
   void on_directory(const model::Directory& directory);
   // Also those that were opened since.
-  void tell_copies();
+  void notify_replicas();
   // That this node is to hold.
   [[nodiscard]] std::vector<model::ShardId> shards() const;
   void stop();
 
   void on_wanted(model::ShardId shard,
-                 std::shared_ptr<const model::Appointment> appointment) override;
+                 std::shared_ptr<const model::PrimaryConfig> primary_config) override;
 
  private:
-  using Shared = std::shared_ptr<const model::Appointment>;
-  struct Wish {
-    Shared appointment;
+  using Shared = std::shared_ptr<const model::PrimaryConfig>;
+  struct ConfigRequest {
+    Shared primary_config;
     base::Instant at;
   };
 
-  void go_on();
+  void proceed();
   void record(const ReadDirectory& now);
-  void learn(model::ShardId shard, const Shared& appointment);
-  void say(model::ShardId shard, const model::Appointment& recorded) const;
+  void learn(model::ShardId shard, const Shared& primary_config);
+  void say(model::ShardId shard, const model::PrimaryConfig& recorded) const;
   void end_round();
 
   Parts parts_;
   std::map<model::ShardId, Shared> known_;  // the newest
-  std::map<model::ShardId, Wish> wishes_;
+  std::map<model::ShardId, ConfigRequest> config_requests_;
   std::unique_ptr<port::Timer> timer_;
   bool is_asking_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

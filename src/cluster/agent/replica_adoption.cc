@@ -16,9 +16,10 @@ namespace {
 // Bounds the size of one directory change.
 constexpr std::size_t kAdoptedAtOnce = 256;
 
-bool is_current_member(const model::Holder& holder, const std::vector<model::Member>& members) {
-  return std::ranges::any_of(members, [&holder](const model::Member& member) {
-    return member.id == holder.node && member.incarnation == holder.incarnation;
+bool is_current_member(const model::ReplicaNode& replica_node,
+                       const std::vector<model::Member>& members) {
+  return std::ranges::any_of(members, [&replica_node](const model::Member& member) {
+    return member.id == replica_node.node && member.incarnation == replica_node.incarnation;
   });
 }
 
@@ -29,9 +30,10 @@ bool can_adopt(const model::Directory& directory, const SalvagedReplica& replica
   for (const model::ShardRecord& record : directory.shards) {
     const bool overlaps = overlap(record.bounds, replica.bounds);
     const bool is_held =
-        overlaps && std::ranges::any_of(record.holders, [&members](const model::Holder& holder) {
-          return is_current_member(holder, members);
-        });
+        overlaps && std::ranges::any_of(record.replica_nodes,
+                                        [&members](const model::ReplicaNode& replica_node) {
+                                          return is_current_member(replica_node, members);
+                                        });
     if (is_held || (record.id == replica.shard && !overlaps)) {
       return false;
     }
@@ -49,13 +51,13 @@ model::ShardId take_shard_id(model::Directory& directory) {
 // Replaces the records that overlap the replica. What they cover beyond it stays in the directory,
 // without a live holder, so that another node can still contribute it.
 void place_replica(model::Directory& directory, const SalvagedReplica& replica,
-                   const model::Holder& self, std::set<model::ShardId>& changed) {
+                   const model::ReplicaNode& self, std::set<model::ShardId>& changed) {
   const model::ShardBounds& bounds = replica.bounds;
   std::vector<model::ShardRecord> replaced;
   std::vector<model::ShardRecord> added(1);
   for (const model::ShardRecord& record : directory.shards) {
     if (record.id == replica.shard) {
-      added.front().appointment = record.appointment;
+      added.front().primary_config = record.primary_config;
     }
     if (!record.expected && !record.merged && overlap(record.bounds, bounds)) {
       replaced.push_back(record);
@@ -63,7 +65,7 @@ void place_replica(model::Directory& directory, const SalvagedReplica& replica,
   }
   added.front().id = replica.shard;
   added.front().bounds = bounds;
-  added.front().holders = {self};
+  added.front().replica_nodes = {self};
   for (const model::ShardRecord& record : replaced) {
     if (record.bounds.lower < bounds.lower) {
       added.push_back(record);
@@ -95,7 +97,7 @@ void place_replica(model::Directory& directory, const SalvagedReplica& replica,
 
 DirectoryChange adopt_replicas(model::Directory& directory,
                                const std::vector<SalvagedReplica>& replicas,
-                               const model::Holder& self,
+                               const model::ReplicaNode& self,
                                const std::vector<model::Member>& members) {
   DirectoryChange change;
   std::set<model::ShardId> changed;
@@ -105,7 +107,7 @@ DirectoryChange adopt_replicas(model::Directory& directory,
       continue;
     }
     ++adopted;
-    const model::ShardId number = model::without_kind(replica.shard);
+    const model::ShardId number = model::shard_number_of(replica.shard);
     directory.next_shard = std::max(directory.next_shard, model::ShardId(number.value() + 1));
     place_replica(directory, replica, self, changed);
     const std::uint64_t kind = replica.shard.value() - number.value();
@@ -135,11 +137,11 @@ void Adoption::follow(const ReadDirectory& now) {
       salvaged.push_back({.shard = shard, .bounds = *state.bounds()});
     }
   }
-  replica::Replica& home = *parts_.store.find(model::kHomeShard);
+  replica::Replica& meta_shard = *parts_.store.find(model::kMetaShard);
   // A home replica that lags may not know all members, and would take a live shard for a lost one.
-  if (salvaged.empty() || is_writing_ || local_directory_version(home) < now.version ||
+  if (salvaged.empty() || is_writing_ || local_directory_version(meta_shard) < now.version ||
       !is_current_member(parts_.self, parts_.store.members()) ||
-      home.cluster_version() < model::kClusterVersionRecovery) {
+      meta_shard.cluster_version() < model::kClusterVersionRecovery) {
     return;
   }
   ReadDirectory next = now;

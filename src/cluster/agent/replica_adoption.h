@@ -27,7 +27,7 @@ struct SalvagedReplica {
 // include every current member that the directory names.
 [[nodiscard]] DirectoryChange adopt_replicas(model::Directory& directory,
                                              const std::vector<SalvagedReplica>& replicas,
-                                             const model::Holder& self,
+                                             const model::ReplicaNode& self,
                                              const std::vector<model::Member>& members);
 
 class Adoption {
@@ -36,7 +36,7 @@ class Adoption {
     store::Store& store;
     DirectoryAccess& directory;
     Log& log;
-    model::Holder self;
+    model::ReplicaNode self;
   };
 
   explicit Adoption(const Parts& parts) : parts_(parts) {}

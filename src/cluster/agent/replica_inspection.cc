@@ -33,18 +33,18 @@ bool knows_live_leader(const replica::Replica& replica, model::NodeId self) {
 
 }  // namespace
 
-void CopyAnswers::answer(const std::string& body, OnReply on_reply) {
+void RecoveryResponder::answer(const std::string& body, OnReply on_reply) {
   const Json json = Json::parse(body, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object()) {
     on_reply(base::fail(base::ErrorCode::malformed, "question about copies"));
     return;
   }
-  if (const std::uint64_t successor = number_in(json, "successor"); successor != 0) {
-    succeed_here(number_in(json, "shard"), successor, std::move(on_reply));
+  if (const std::uint64_t successor = number_field_or_zero(json, "successor"); successor != 0) {
+    recover_here(number_field_or_zero(json, "shard"), successor, std::move(on_reply));
     return;
   }
   struct Answer {
-    Json copies = Json::array();
+    Json replicas = Json::array();
     std::size_t waiting = 1;
     OnReply on_reply;
   };
@@ -52,13 +52,13 @@ void CopyAnswers::answer(const std::string& body, OnReply on_reply) {
   answer->on_reply = std::move(on_reply);
   const auto count_down = [answer] {
     if (--answer->waiting == 0) {
-      answer->on_reply(to_text(Json{{"copies", std::move(answer->copies)}}));
+      answer->on_reply(to_text(Json{{"copies", std::move(answer->replicas)}}));
     }
   };
-  for (const std::uint64_t id : numbers_in(json, "shards")) {
+  for (const std::uint64_t id : number_list_field(json, "shards")) {
     replica::Replica* replica = store_.find(model::ShardId(id));
     // The range of a salvaged replica may overlap live shards; only Adoption checks that.
-    if (replica == nullptr || id == model::kHomeShard.value() ||
+    if (replica == nullptr || id == model::kMetaShard.value() ||
         store::is_salvaged(replica->state_machine())) {
       continue;
     }
@@ -68,24 +68,25 @@ void CopyAnswers::answer(const std::string& body, OnReply on_reply) {
               {"voters", ids_of(members.voters)},
               {"outgoing", ids_of(members.voters_outgoing)}};
     ++answer->waiting;
-    store_.examine_copy(model::ShardId(id),
-                        [answer, count_down, row = std::move(copy)](
-                            const base::Result<store::CopyState>& state) mutable {
-                          if (state.has_value()) {
-                            row["last_term"] = state->last_term.value();
-                            row["last"] = state->last.value();
-                            row["applied"] = state->applied.value();
-                            row["written"] = static_cast<std::uint64_t>(
-                                std::max<std::int64_t>(state->written.as_milliseconds(), 0));
-                            answer->copies.push_back(std::move(row));
-                          }
-                          count_down();
-                        });
+    store_.examine_replica(model::ShardId(id),
+                           [answer, count_down, row = std::move(copy)](
+                               const base::Result<store::ReplicaProgress>& state) mutable {
+                             if (state.has_value()) {
+                               row["last_term"] = state->last_term.value();
+                               row["last"] = state->last.value();
+                               row["applied"] = state->applied.value();
+                               row["written"] = static_cast<std::uint64_t>(
+                                   std::max<std::int64_t>(state->written.as_milliseconds(), 0));
+                               answer->replicas.push_back(std::move(row));
+                             }
+                             count_down();
+                           });
   }
   count_down();
 }
 
-void CopyAnswers::succeed_here(std::uint64_t shard, std::uint64_t successor, OnReply on_reply) {
+void RecoveryResponder::recover_here(std::uint64_t shard, std::uint64_t successor,
+                                     OnReply on_reply) {
   const replica::Replica* replica = store_.find(model::ShardId(shard));
   if (store_.find(model::ShardId(successor)) != nullptr) {
     on_reply(std::string("{}"));

@@ -14,18 +14,18 @@
 
 namespace ostraka::cluster {
 
-class CopyAnswers {
+class RecoveryResponder {
  public:
   using OnReply = std::move_only_function<void(base::Result<std::string>)>;
 
-  CopyAnswers(store::Store& store, model::NodeId self) : store_(store), self_(self) {}
+  RecoveryResponder(store::Store& store, model::NodeId self) : store_(store), self_(self) {}
 
   // {"shards":[…]} is answered with what there is of them, and {"shard":…,"successor":…} makes the
   // copy go on.
   void answer(const std::string& body, OnReply on_reply);
 
  private:
-  void succeed_here(std::uint64_t shard, std::uint64_t successor, OnReply on_reply);
+  void recover_here(std::uint64_t shard, std::uint64_t successor, OnReply on_reply);
 
   store::Store& store_;
   model::NodeId self_;

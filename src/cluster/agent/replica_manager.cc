@@ -29,10 +29,10 @@ constexpr std::size_t kBegunAtOnce = 32;
 // Of those begun lately so many may be awake, or the next ones wait, but no longer than this: a
 // group sleeps when all its members are there, and thousands of young ones would keep the nodes too
 // busy for that.
-constexpr std::size_t kAwakeMax = 256;
+constexpr std::size_t kUnquiescedMax = 256;
 constexpr model::LogIndex kUsed{8};  // a log that is longer has somebody's commands
-constexpr base::Duration kAwakePause = base::Duration::milliseconds(10);
-constexpr base::Duration kAwakeLimit = base::Duration::milliseconds(400);
+constexpr base::Duration kUnquiescedPause = base::Duration::milliseconds(10);
+constexpr base::Duration kUnquiescedLimit = base::Duration::milliseconds(400);
 // An older directory is read again before more are begun.
 constexpr base::Duration kDirectoryAge = base::Duration::milliseconds(500);
 // As long as routers wait for a shard that is gone from their map.
@@ -42,45 +42,47 @@ constexpr std::size_t kStatelessReportedMax = 256;
 constexpr base::Duration kKeptReportedAfter = base::Duration::seconds(5);
 
 std::shared_ptr<const model::Configuration> founders_of(const model::ShardRecord& record) {
-  auto founders = std::make_shared<model::Configuration>();
-  for (const model::Holder& holder : record.founders) {
-    founders->voters.push_back(
-        {.id = holder.node, .incarnation = holder.incarnation, .name = {}, .peer_address = {}});
+  auto initial_members = std::make_shared<model::Configuration>();
+  for (const model::ReplicaNode& replica_node : record.initial_members) {
+    initial_members->voters.push_back({.id = replica_node.node,
+                                       .incarnation = replica_node.incarnation,
+                                       .name = {},
+                                       .peer_address = {}});
   }
-  std::ranges::sort(founders->voters, {}, &model::Member::id);
-  return founders;
+  std::ranges::sort(initial_members->voters, {}, &model::Member::id);
+  return initial_members;
 }
 
-bool has(const std::vector<model::Holder>& holders, const model::Holder& one) {
-  return std::ranges::find(holders, one) != holders.end();
+bool has(const std::vector<model::ReplicaNode>& replica_nodes, const model::ReplicaNode& one) {
+  return std::ranges::find(replica_nodes, one) != replica_nodes.end();
 }
 
-// PartedCopies deletes such a one, when its writes are put aside. A copy knows it by the time that
-// it is due here: it was told the appointment of the directory that silenced it.
+// DivergedReplicas deletes such a one, when its writes are put aside. A copy knows it by the time
+// that it is due here: it was told the appointment of the directory that silenced it.
 bool holds_lost_writes(const replica::Replica* copy) {
-  return copy != nullptr && copy->protocol().answers_ahead() &&
-         copy->protocol().status().parted_behind.has_value();
+  return copy != nullptr && copy->protocol().acks_before_commit() &&
+         copy->protocol().status().diverged_after.has_value();
 }
 
 }  // namespace
 
-CopyKeeper::CopyKeeper(Parts parts)
+ReplicaManager::ReplicaManager(Parts parts)
     : parts_(std::move(parts)),
       begin_timer_(parts_.executor.make_timer([this] { begin_some(); })),
       campaigns_timer_(parts_.executor.make_timer([this] { campaign(); })) {}
 
-void CopyKeeper::stop() {
+void ReplicaManager::stop() {
   begin_timer_->disarm();
   campaigns_timer_->disarm();
 }
 
-void CopyKeeper::open_stored() {
+void ReplicaManager::open_stored() {
   // One of them may have been given up meanwhile, and a node that comes back with this one may have
   // another: together they would be a group again.
-  const std::vector<model::ShardId> stored = parts_.store.stored_pieces();
+  const std::vector<model::ShardId> stored = parts_.store.stored_keyspace_shards();
   if (!stored.empty()) {
-    deaf_until_ = parts_.executor.now() + kDeafMax;
-    parts_.store.set_deaf(true);
+    ignore_messages_until_ = parts_.executor.now() + kDeafMax;
+    parts_.store.set_suspended(true);
   }
   // A log without a state is either a child whose parent will make its state again, or the rest of
   // a deletion; the directory tells which.
@@ -89,10 +91,11 @@ void CopyKeeper::open_stored() {
   }
 }
 
-bool CopyKeeper::open(model::ShardId shard,
-                      const std::shared_ptr<const model::Configuration>& founders,
-                      const std::optional<model::ShardBounds>& bounds) {
-  const base::Status opened = parts_.store.open_piece(shard, founders, bounds, parts_.state);
+bool ReplicaManager::open(model::ShardId shard,
+                          const std::shared_ptr<const model::Configuration>& initial_members,
+                          const std::optional<model::ShardBounds>& bounds) {
+  const base::Status opened =
+      parts_.store.open_keyspace_shard(shard, initial_members, bounds, parts_.state);
   if (opened.has_value() || opened.error().code == base::ErrorCode::already_exists) {
     return true;
   }
@@ -105,7 +108,7 @@ bool CopyKeeper::open(model::ShardId shard,
   return true;
 }
 
-void CopyKeeper::follow(model::Directory read) {
+void ReplicaManager::follow(model::Directory read) {
   note_closed(read);
   directory_ = std::move(read);
   begun_ = 0;
@@ -116,7 +119,7 @@ void CopyKeeper::follow(model::Directory read) {
   for (const model::ShardId shard : parts_.store.shards()) {
     here.insert(shard);
   }
-  for (const model::ShardId shard : parts_.store.stored_pieces()) {
+  for (const model::ShardId shard : parts_.store.stored_keyspace_shards()) {
     here.insert(shard);
   }
   const std::set<model::ShardId> given = assigned(here);
@@ -124,8 +127,8 @@ void CopyKeeper::follow(model::Directory read) {
   const std::map<model::ShardId, Kept> kept_before = std::exchange(kept_, {});
   for (const model::ShardId shard : here) {
     // What was split off since this directory was read is not in it.
-    const bool is_surplus = shard != model::kHomeShard && !given.contains(shard) &&
-                            model::without_kind(shard) < directory_.next_shard &&
+    const bool is_surplus = shard != model::kMetaShard && !given.contains(shard) &&
+                            model::shard_number_of(shard) < directory_.next_shard &&
                             !planted(base::PlantedBug::node_old_copies_stay);
     if (is_salvaged(shard)) {
       given.contains(shard) ? going_.push_back(shard) : release(shard, kept_before);
@@ -140,11 +143,11 @@ void CopyKeeper::follow(model::Directory read) {
     }
   }
   waits_ = waits_ || !going_.empty();
-  parts_.store.set_deaf(going_);
+  parts_.store.set_suspended(going_);
   listen(base::Instant::never());  // whatever is open now may take part
 }
 
-std::set<model::ShardId> CopyKeeper::assigned(const std::set<model::ShardId>& here) const {
+std::set<model::ShardId> ReplicaManager::assigned(const std::set<model::ShardId>& here) const {
   const model::Directory& directory = directory_;
   std::set<model::ShardId> given;
   const model::ShardRecord* heir = nullptr;
@@ -154,7 +157,7 @@ std::set<model::ShardId> CopyKeeper::assigned(const std::set<model::ShardId>& he
     // left of it would only keep the next copy out, which brings them along.
     const bool is_left_over = record.merged && heir != nullptr &&
                               (!here.contains(heir->id) || has_split_off(*heir, record));
-    if (has(record.holders, parts_.self) && !is_left_over) {
+    if (has(record.replica_nodes, parts_.self) && !is_left_over) {
       given.insert(record.id);
     }
   }
@@ -167,21 +170,22 @@ std::set<model::ShardId> CopyKeeper::assigned(const std::set<model::ShardId>& he
 }
 
 // The left shard was split again at the old bound, and its replica here is past that split.
-bool CopyKeeper::has_split_off(const model::ShardRecord& left,
-                               const model::ShardRecord& merged) const {
+bool ReplicaManager::has_split_off(const model::ShardRecord& left,
+                                   const model::ShardRecord& merged) const {
   replica::Replica* copy = parts_.store.find(left.id);
   return copy != nullptr && !left.bounds.holds(merged.bounds.lower) &&
          copy->state_machine().bounds() == left.bounds && left.bounds.epoch > merged.bounds.epoch;
 }
 
-bool CopyKeeper::is_salvaged(model::ShardId shard) const {
+bool ReplicaManager::is_salvaged(model::ShardId shard) const {
   replica::Replica* copy = parts_.store.find(shard);
   return copy != nullptr && store::is_salvaged(copy->state_machine());
 }
 
-void CopyKeeper::release(model::ShardId shard, const std::map<model::ShardId, Kept>& kept_before) {
+void ReplicaManager::release(model::ShardId shard,
+                             const std::map<model::ShardId, Kept>& kept_before) {
   replica::Replica* copy = parts_.store.find(shard);
-  OSTRAKA_ASSERT(shard != model::kHomeShard, "every member keeps the home shard");
+  OSTRAKA_ASSERT(shard != model::kMetaShard, "every member keeps the home shard");
   SurplusReplica surplus{.shard = shard, .is_open = copy != nullptr};
   if (copy != nullptr) {
     const kv::StateMachine& state = copy->state_machine();
@@ -203,7 +207,7 @@ void CopyKeeper::release(model::ShardId shard, const std::map<model::ShardId, Ke
                      fmt::format("deleting the copy of shard {}: others hold it now, or its "
                                  "keyspace was dropped",
                                  shard.value()));
-    parts_.store.delete_piece(shard);
+    parts_.store.delete_keyspace_shard(shard);
     stateless_.erase(shard);
     return;
   }
@@ -220,7 +224,7 @@ void CopyKeeper::release(model::ShardId shard, const std::map<model::ShardId, Ke
   }
 }
 
-std::map<model::ShardId, std::string> CopyKeeper::kept() const {
+std::map<model::ShardId, std::string> ReplicaManager::kept() const {
   std::map<model::ShardId, std::string> reasons;
   for (const auto& [shard, kept] : kept_) {
     if (kept.is_reported) {
@@ -230,7 +234,7 @@ std::map<model::ShardId, std::string> CopyKeeper::kept() const {
   return reasons;
 }
 
-std::vector<model::ShardId> CopyKeeper::stateless() const {
+std::vector<model::ShardId> ReplicaManager::stateless() const {
   std::vector<model::ShardId> shards;
   for (const model::ShardId shard : stateless_) {
     // A parent's replay may have recreated the state.
@@ -243,11 +247,11 @@ std::vector<model::ShardId> CopyKeeper::stateless() const {
 
 // The shards of a database that is whole again turn everything away. Deleted at once, they would
 // leave what they have taken into their logs without that answer, and its outcome unknown.
-void CopyKeeper::note_closed(const model::Directory& next) {
+void ReplicaManager::note_closed(const model::Directory& next) {
   const base::Instant now = parts_.executor.now();
   std::erase_if(closed_, [now](const auto& each) { return each.second <= now; });
   for (const model::KeyspaceRecord& keyspace : directory_.keyspaces) {
-    if (keyspace.database >= router::kWholeDatabases ||
+    if (keyspace.database >= router::kDefaultDatabases ||
         std::ranges::find(next.keyspaces, keyspace.id, &model::KeyspaceRecord::id) !=
             next.keyspaces.end()) {
       continue;
@@ -262,24 +266,24 @@ void CopyKeeper::note_closed(const model::Directory& next) {
 
 // That may have happened since the directory was read, and the copy may have acknowledged entries.
 // So it falls silent first: a reading that begins after that would name it.
-bool CopyKeeper::may_be_given_again(model::ShardId shard) const {
+bool ReplicaManager::may_be_given_again(model::ShardId shard) const {
   const auto record = std::ranges::find(directory_.shards, shard, &model::ShardRecord::id);
   return record != directory_.shards.end() && !record->merged;
 }
 
-bool CopyKeeper::is_missing(const model::ShardRecord& record) const {
-  return has(record.holders, parts_.self) && !record.expected && !record.merged &&
+bool ReplicaManager::is_missing(const model::ShardRecord& record) const {
+  return has(record.replica_nodes, parts_.self) && !record.expected && !record.merged &&
          !is_recovered(directory_, record.id) && parts_.store.find(record.id) == nullptr;
 }
 
-void CopyKeeper::begin_some() {
+void ReplicaManager::begin_some() {
   const base::Instant now = parts_.executor.now();
   std::erase_if(young_, [this](model::ShardId shard) {
     const replica::Replica* const copy = parts_.store.find(shard);
-    return copy == nullptr || copy->asleep() || copy->applied() > kUsed;
+    return copy == nullptr || copy->quiesced() || copy->applied() > kUsed;
   });
-  if (young_.size() >= kAwakeMax && now - begun_at_ < kAwakeLimit) {
-    begin_timer_->arm(now + kAwakePause);
+  if (young_.size() >= kUnquiescedMax && now - begun_at_ < kUnquiescedLimit) {
+    begin_timer_->arm(now + kUnquiescedPause);
     return;
   }
   begun_at_ = now;
@@ -313,23 +317,24 @@ void CopyKeeper::begin_some() {
   }
 }
 
-void CopyKeeper::listen(base::Instant now) {
-  if (now >= deaf_until_) {
-    deaf_until_ = base::Instant::never();
-    parts_.store.set_deaf(false);
+void ReplicaManager::listen(base::Instant now) {
+  if (now >= ignore_messages_until_) {
+    ignore_messages_until_ = base::Instant::never();
+    parts_.store.set_suspended(false);
   }
 }
 
 // Its keys were merged into another shard, whose copy here has not come so far: it was away, or its
 // log is replayed after a restart. By the directory alone nobody knows that any other copy of the
 // keys is durable yet.
-bool CopyKeeper::is_needed(model::ShardId merged, const model::Directory& directory) const {
+bool ReplicaManager::is_needed(model::ShardId merged, const model::Directory& directory) const {
   replica::Replica* copy = parts_.store.find(merged);
   const std::optional<model::ShardBounds> bounds =
       copy == nullptr ? std::nullopt : copy->state_machine().bounds();
   return std::ranges::any_of(directory.shards, [&](const model::ShardRecord& record) {
     replica::Replica* heir = parts_.store.find(record.id);
-    if (heir == nullptr || record.expected || record.merged || !has(record.holders, parts_.self)) {
+    if (heir == nullptr || record.expected || record.merged ||
+        !has(record.replica_nodes, parts_.self)) {
       return false;
     }
     const std::optional<model::ShardBounds>& held = heir->state_machine().bounds();
@@ -339,13 +344,13 @@ bool CopyKeeper::is_needed(model::ShardId merged, const model::Directory& direct
   });
 }
 
-bool CopyKeeper::is_merged_away(model::ShardId shard) const {
+bool ReplicaManager::is_merged_away(model::ShardId shard) const {
   const auto kept = kept_.find(shard);
   return kept != kept_.end() && kept->second.is_reported && !may_be_given_again(shard) &&
          !is_salvaged(shard);
 }
 
-std::vector<CopyKeeper::Held> CopyKeeper::held_here() const {
+std::vector<ReplicaManager::Held> ReplicaManager::held_here() const {
   std::vector<Held> held;
   for (const model::ShardId shard : parts_.store.shards()) {
     const kv::StateMachine& state = parts_.store.find(shard)->state_machine();
@@ -359,7 +364,8 @@ std::vector<CopyKeeper::Held> CopyKeeper::held_here() const {
 // A copy here still has these keys: of a shard that was split, while this replica lags. What it
 // applies yet would overwrite newer data of the other. One that does not know yet what it holds,
 // after a restart or at its beginning, may be such a copy.
-bool CopyKeeper::is_held(const model::ShardRecord& wanted, const std::vector<Held>& held) const {
+bool ReplicaManager::is_held(const model::ShardRecord& wanted,
+                             const std::vector<Held>& held) const {
   const model::ShardBounds& keys = wanted.bounds;
   // A merged replica is kept until its successor has a majority, and that may need this node. So
   // the successor begins beside it, and the successor's snapshot replaces it.
@@ -382,8 +388,8 @@ bool CopyKeeper::is_held(const model::ShardRecord& wanted, const std::vector<Hel
   });
 }
 
-void CopyKeeper::begin(const model::ShardRecord& record) {
-  const bool founds = has(record.founders, parts_.self);
+void ReplicaManager::begin(const model::ShardRecord& record) {
+  const bool founds = has(record.initial_members, parts_.self);
   const bool whole =
       open(record.id, founds ? founders_of(record) : nullptr,
            founds ? std::optional(record.bounds) : std::optional<model::ShardBounds>());
@@ -399,28 +405,28 @@ void CopyKeeper::begin(const model::ShardRecord& record) {
     return;
   }
   if (!whole) {
-    parts_.store.delete_piece(record.id);  // begun when that is done
+    parts_.store.delete_keyspace_shard(record.id);  // begun when that is done
     return;
   }
-  if (founds && record.founders.front() == parts_.self && !record.appointment) {
+  if (founds && record.initial_members.front() == parts_.self && !record.primary_config) {
     ask_to_lead(record.id);
   }
 }
 
-void CopyKeeper::on_split(model::ShardId shard, model::ShardId child) {
+void ReplicaManager::on_split(model::ShardId shard, model::ShardId child) {
   const replica::Replica* parent = parts_.store.find(shard);
   if (parent != nullptr && parent->leads()) {
     ask_to_lead(child);
   }
 }
 
-void CopyKeeper::ask_to_lead(model::ShardId shard) {
+void ReplicaManager::ask_to_lead(model::ShardId shard) {
   const base::Instant now = parts_.executor.now();
   campaigns_[shard] = {.until = now + kCampaignLimit, .next = now, .pause = kCampaignPause};
   campaigns_timer_->arm(now);
 }
 
-void CopyKeeper::campaign() {
+void ReplicaManager::campaign() {
   const base::Instant now = parts_.executor.now();
   std::erase_if(campaigns_, [this, now](const auto& each) {
     const replica::Replica* replica = parts_.store.find(each.first);

@@ -26,18 +26,18 @@
 
 namespace ostraka::cluster {
 
-class CopyKeeper {
+class ReplicaManager {
  public:
   struct Parts {
     port::Executor& executor;
     store::Store& store;
     RecentReport report_of;
     Log& log;
-    model::Holder self;
+    model::ReplicaNode self;
     kv::StateMachineOptions state;  // of each copy
   };
 
-  explicit CopyKeeper(Parts parts);
+  explicit ReplicaManager(Parts parts);
 
   // Blocks (start-up). A copy that cannot be opened is left closed and named in the log: the others
   // of its shard have the data.
@@ -53,7 +53,7 @@ class CopyKeeper {
   [[nodiscard]] std::vector<model::ShardId> stateless() const;
   // For a while after the start the copies take part in nothing until follow() has come.
   void listen(base::Instant now);
-  [[nodiscard]] bool is_deaf() const { return deaf_until_ != base::Instant::never(); }
+  [[nodiscard]] bool is_deaf() const { return ignore_messages_until_ != base::Instant::never(); }
   // A shard that was split off here: as its parent's leader this node asks to lead it, too.
   void on_split(model::ShardId shard, model::ShardId child);
   void stop();
@@ -90,7 +90,7 @@ class CopyKeeper {
   void begin(const model::ShardRecord& record);
   // False: the disk has a log without state, usually from a deletion that was interrupted.
   [[nodiscard]] bool open(model::ShardId shard,
-                          const std::shared_ptr<const model::Configuration>& founders,
+                          const std::shared_ptr<const model::Configuration>& initial_members,
                           const std::optional<model::ShardBounds>& bounds);
   void ask_to_lead(model::ShardId shard);
   void campaign();
@@ -117,7 +117,7 @@ class CopyKeeper {
   std::set<model::KeyspaceId> listed_;  // of salvaged replicas, as seen in any directory
   std::set<model::ShardId> stateless_;  // until they are deleted
   bool waits_ = false;
-  base::Instant deaf_until_ = base::Instant::never();
+  base::Instant ignore_messages_until_ = base::Instant::never();
 };
 
 }  // namespace ostraka::cluster

@@ -8,13 +8,13 @@ namespace ostraka::cluster {
 namespace {
 
 // Empty when the shard has a leader and a majority of its voters have caught up.
-std::string doubt_about(model::ShardId shard, const HeardShard* heard) {
+std::string doubt_about(model::ShardId shard, const ReceivedShardReport* heard) {
   if (heard == nullptr) {
     return fmt::format("shard {} has no leader", shard.value());
   }
   std::size_t voters = 0;
   std::size_t current = 0;
-  for (const ReportedCopy& copy : heard->report.copies) {
+  for (const ReportedReplica& copy : heard->report.replicas) {
     const bool is_current = copy.node == heard->leader || (copy.is_current && copy.answers);
     voters += copy.votes ? 1 : 0;
     current += copy.votes && is_current ? 1 : 0;
@@ -26,10 +26,10 @@ std::string doubt_about(model::ShardId shard, const HeardShard* heard) {
 
 // A report also lists the members of configurations that are not yet replaced by a committed one.
 std::string doubt_about_own_group(model::ShardId shard, model::NodeId self,
-                                  const HeardShard* heard) {
-  if (heard != nullptr && (heard->leader == self ||
-                           std::ranges::find(heard->report.copies, self, &ReportedCopy::node) !=
-                               heard->report.copies.end())) {
+                                  const ReceivedShardReport* heard) {
+  if (heard != nullptr && (heard->leader == self || std::ranges::find(heard->report.replicas, self,
+                                                                      &ReportedReplica::node) !=
+                                                        heard->report.replicas.end())) {
     return fmt::format("shard {} still counts this node as a member", shard.value());
   }
   return doubt_about(shard, heard);

@@ -23,7 +23,7 @@ struct SurplusReplica {
 };
 
 // The recent report of a shard's leader; null when there is none.
-using RecentReport = std::function<const HeardShard*(model::ShardId)>;
+using RecentReport = std::function<const ReceivedShardReport*(model::ShardId)>;
 
 // Why node `self` must keep the replica, for the operator; empty when it may delete it.
 // `directory`: a linearizable read.

@@ -29,9 +29,9 @@ model::Directory directory_of_two_shards() {
   directory.keyspaces.emplace_back().id = model::kPartitionedFirst;
   directory.next_keyspace = model::KeyspaceId(model::kPartitionedFirst.value() + 1);
   directory.next_shard = model::ShardId(10);
-  const std::vector<model::Holder> holders{{model::NodeId(9), model::Incarnation(9)}};
-  directory.shards = {{model::ShardId(2), keys_between("", "m"), {}, holders},
-                      {model::ShardId(3), keys_between("m", ""), {}, holders}};
+  const std::vector<model::ReplicaNode> replica_nodes{{model::NodeId(9), model::Incarnation(9)}};
+  directory.shards = {{model::ShardId(2), keys_between("", "m"), {}, replica_nodes},
+                      {model::ShardId(3), keys_between("m", ""), {}, replica_nodes}};
   return directory;
 }
 
@@ -39,10 +39,10 @@ class Retention : public ::testing::Test {
  protected:
   // Node 2 leads; of nodes 2 to 4, the first `current` have caught up.
   void report(std::uint64_t shard, std::uint32_t current) {
-    HeardShard& heard = heard_[model::ShardId(shard)] = {};
+    ReceivedShardReport& heard = heard_[model::ShardId(shard)] = {};
     heard.leader = model::NodeId(2);
     for (std::uint32_t i = 0; i < 3; ++i) {
-      heard.report.copies.push_back({model::NodeId(i + 2), true, i < current, true});
+      heard.report.replicas.push_back({model::NodeId(i + 2), true, i < current, true});
     }
   }
   std::string reason() {
@@ -53,7 +53,7 @@ class Retention : public ::testing::Test {
 
   model::Directory directory_ = directory_of_two_shards();
   SurplusReplica replica_{.shard = model::ShardId(2), .bounds = keys_between("", "m")};
-  std::map<model::ShardId, HeardShard> heard_;
+  std::map<model::ShardId, ReceivedShardReport> heard_;
 };
 
 TEST_F(Retention, NeedsAGroupThatHasCaughtUpAndExcludesThisNode) {
@@ -62,7 +62,7 @@ TEST_F(Retention, NeedsAGroupThatHasCaughtUpAndExcludesThisNode) {
   EXPECT_THAT(reason(), HasSubstr("only 1 of the 3"));
   report(2, 2);
   EXPECT_EQ(reason(), "");
-  heard_.begin()->second.report.copies.push_back({.node = kThisNode});
+  heard_.begin()->second.report.replicas.push_back({.node = kThisNode});
   EXPECT_THAT(reason(), HasSubstr("still counts this node"));
 }
 
@@ -107,7 +107,7 @@ class AdoptReplicas : public ::testing::Test {
  protected:
   // The shards afterwards, those of this node with a star; "" when nothing is adopted.
   std::string adopt(std::uint64_t shard, const model::ShardBounds& bounds) {
-    const model::Holder self{kThisNode, model::Incarnation(1)};
+    const model::ReplicaNode self{kThisNode, model::Incarnation(1)};
     const std::vector<model::Member> members{{self.node, self.incarnation, "n1", "n1:7"}};
     model::Directory stored = directory_;
     const DirectoryChange change =
@@ -119,7 +119,7 @@ class AdoptReplicas : public ::testing::Test {
     std::string text;
     for (const model::ShardRecord& record : directory_.shards) {
       text += std::to_string(record.id.value()) + "[" + record.bounds.lower + "," +
-              record.bounds.upper + (record.holders.front() == self ? ")* " : ") ");
+              record.bounds.upper + (record.replica_nodes.front() == self ? ")* " : ") ");
     }
     return change.empty() ? std::string() : text;
   }

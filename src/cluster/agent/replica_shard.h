@@ -29,7 +29,7 @@ class ReplicaShard final : public router::Shard {
   [[nodiscard]] model::NodeId leader() const override {
     const replica::Replica* replica = store_.find(shard_);
     const model::NodeId leader = replica == nullptr ? model::NodeId{} : replica->leader();
-    return leader.is_none() || is_out_of_touch(*replica) ? reports_.leader_of(shard_) : leader;
+    return leader.is_none() || is_disconnected(*replica) ? reports_.leader_of(shard_) : leader;
   }
   [[nodiscard]] base::Status submit_commands(model::SessionId session, model::Serial first_serial,
                                              model::Serial acknowledged,
@@ -38,7 +38,7 @@ class ReplicaShard final : public router::Shard {
     if (replica == nullptr) {
       return base::fail(base::ErrorCode::not_leader);
     }
-    if (shard_ != model::kHomeShard) {
+    if (shard_ != model::kMetaShard) {
       const std::optional<model::ShardBounds>& bounds = replica->state_machine().bounds();
       for (std::size_t i = 0; bounds.has_value() && i < commands.size(); ++i) {
         samples_[shard_].note_write(commands[i], bounds->partition);
@@ -62,7 +62,7 @@ class ReplicaShard final : public router::Shard {
       read.complete(base::fail(base::ErrorCode::not_leader));
       return;
     }
-    if (shard_ != model::kHomeShard) {
+    if (shard_ != model::kMetaShard) {
       sample(*replica, read.command.view());
     }
     replica->read(read);
@@ -85,7 +85,7 @@ class ReplicaShard final : public router::Shard {
  private:
   // A learner that was removed is told nothing more and never asks: until its copy is deleted it
   // names the leader of that time.
-  [[nodiscard]] bool is_out_of_touch(const replica::Replica& replica) const {
+  [[nodiscard]] bool is_disconnected(const replica::Replica& replica) const {
     const auto heard = reports_.heard().find(shard_);
     return heard != reports_.heard().end() && heard->second.leader != replica.leader() &&
            !replica.leads() && heard->second.report.term > replica.protocol().status().term;

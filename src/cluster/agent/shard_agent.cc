@@ -44,20 +44,20 @@ ShardAgent::ShardAgent(const Parts& parts, Listener& listener)
       local_(parts.store),
       directory_(parts.executor, router_, parts.store, local_),
       checkpoints_(parts.executor, parts.store),
-      copies_({.executor = parts.executor,
-               .store = parts.store,
-               .report_of = [this](model::ShardId shard) { return reports_.lately(shard); },
-               .log = log_,
-               .self = parts.self,
-               .state = parts.state}),
+      replicas_({.executor = parts.executor,
+                 .store = parts.store,
+                 .report_of = [this](model::ShardId shard) { return reports_.lately(shard); },
+                 .log = log_,
+                 .self = parts.self,
+                 .state = parts.state}),
       adoption_({parts.store, directory_, log_, parts.self}),
-      appointments_({parts.executor, parts.store, directory_, log_, parts.self.node}),
-      parted_({parts.executor, parts.store, parts.wal, parts.files, directory_, log_,
-               parts.self.node, reports_},
-              [this] { followed_ = 0; }),
+      primary_configs_({parts.executor, parts.store, directory_, log_, parts.self.node}),
+      diverged_({parts.executor, parts.store, parts.wal, parts.files, directory_, log_,
+                 parts.self.node, reports_},
+                [this] { followed_ = 0; }),
       versions_(parts.store),
       histories_({parts.executor, parts.store, router_, directory_}),
-      copy_answers_(parts.store, parts.self.node),
+      recovery_responder_(parts.store, parts.self.node),
       frozen_(
           {.executor = parts.executor,
            .store = parts.store,
@@ -70,8 +70,8 @@ ShardAgent::ShardAgent(const Parts& parts, Listener& listener)
 ShardAgent::~ShardAgent() { alive_.reset(); }
 
 void ShardAgent::attach(Admin& admin) {
-  admin.set_copies([this](const std::string& body, Admin::OnReply on_reply) {
-    copy_answers_.answer(body, std::move(on_reply));
+  admin.set_replica_query_handler([this](const std::string& body, Admin::OnReply on_reply) {
+    recovery_responder_.answer(body, std::move(on_reply));
   });
   admin_ = &admin;
   frozen_.begin(admin);
@@ -112,7 +112,7 @@ void ShardAgent::on_role(model::ShardId shard) {
 }
 
 void ShardAgent::on_split(model::ShardId shard, model::ShardId child) {
-  copies_.on_split(shard, child);
+  replicas_.on_split(shard, child);
   reports_.on_change(shard);
   reports_.on_change(child);
 }
@@ -120,7 +120,7 @@ void ShardAgent::on_split(model::ShardId shard, model::ShardId child) {
 void ShardAgent::hand_over() {
   for (const model::ShardId shard : parts_.store.shards()) {
     replica::Replica& replica = *parts_.store.find(shard);
-    if (shard == model::kHomeShard || !replica.leads()) {
+    if (shard == model::kMetaShard || !replica.leads()) {
       continue;
     }
     const protocol::PeerStatus* heir = nullptr;
@@ -141,54 +141,54 @@ void ShardAgent::stop() {
   timer_->disarm();
   checkpoints_.stop();
   frozen_.stop();
-  copies_.stop();
-  appointments_.stop();
-  parted_.stop();
+  replicas_.stop();
+  primary_configs_.stop();
+  diverged_.stop();
   reports_.stop();
 }
 
 void ShardAgent::refresh_routes() {
-  replica::Replica* home = parts_.store.find(model::kHomeShard);
-  if (home != nullptr && local_directory_version(*home) != routed_) {
+  replica::Replica* meta_shard = parts_.store.find(model::kMetaShard);
+  if (meta_shard != nullptr && local_directory_version(*meta_shard) != routed_) {
     route();
   }
 }
 
 void ShardAgent::look() {
   timer_->arm(parts_.executor.now() + kLook);
-  copies_.listen(parts_.executor.now());
-  replica::Replica* home = parts_.store.find(model::kHomeShard);
-  if (home == nullptr) {
+  replicas_.listen(parts_.executor.now());
+  replica::Replica* meta_shard = parts_.store.find(model::kMetaShard);
+  if (meta_shard == nullptr) {
     return;
   }
   versions_.tick();
-  const std::uint64_t version = local_directory_version(*home);
+  const std::uint64_t version = local_directory_version(*meta_shard);
   if (version != routed_) {
     route();
   }
   histories_.tick();
-  if (!copies_.is_deaf()) {  // else each would think that its primary is gone
-    appointments_.tell_copies();
-    parted_.look_at(appointments_.shards());
+  if (!replicas_.is_deaf()) {  // else each would think that its primary is gone
+    primary_configs_.notify_replicas();
+    diverged_.look_at(primary_configs_.shards());
   }
-  if (home->leads()) {
+  if (meta_shard->leads()) {
     listener_.on_leader_tick(router_.map().directory());
   }
   // A node that is new, was down or is cut off may not have heard of a keyspace. If it called the
   // database unknown, the writes behind a pipelined SELECT would go to the previous database.
-  is_followed_recent_ = is_followed_recent_ && !home->leader().is_none();
+  is_followed_recent_ = is_followed_recent_ && !meta_shard->leader().is_none();
   router_.trust_map(router_.ready() && is_followed_recent_ && routed_ >= followed_);
-  const bool may_begin = home->cluster_version() >= kKeyspacesVersion;
+  const bool may_begin = meta_shard->cluster_version() >= kKeyspacesVersion;
   listener_.on_version_checked(may_begin);
   if (may_begin) {
     announce_self(router_.map().directory());
   }
   if (may_begin && version != 0) {
-    nodes_.tick(copies_.stateless());
+    nodes_.tick(replicas_.stateless());
   }
-  const bool is_due = version != followed_ || copies_.waits() ||
-                      (!is_followed_recent_ && !home->leader().is_none()) ||
-                      (followed_ == 0 && !parts_.store.stored_pieces().empty());
+  const bool is_due = version != followed_ || replicas_.waits() ||
+                      (!is_followed_recent_ && !meta_shard->leader().is_none()) ||
+                      (followed_ == 0 && !parts_.store.stored_keyspace_shards().empty());
   if (is_due && !reading_ && parts_.executor.now() >= read_again_at_) {
     follow();
   }
@@ -229,7 +229,7 @@ void ShardAgent::route() {
   routed_ = read->version;
   checkpoints_.on_directory(*read);
   histories_.on_directory(read->directory);
-  appointments_.on_directory(read->directory);
+  primary_configs_.on_directory(read->directory);
   listener_.on_directory(read->directory);
   reports_.begin();
   reports_.keep_only(read->directory);
@@ -245,7 +245,7 @@ void ShardAgent::route() {
     if (reports_.leader_of(shard.id).is_none()) {
       expected_.insert(shard.id);
     } else {
-      take_apart(*parent, shard);
+      finish_split(*parent, shard);
     }
   }
   router_.set_map(std::make_shared<const router::ShardMap>(std::move(directory)));
@@ -268,9 +268,9 @@ void ShardAgent::follow() {
           });
       const bool is_new = std::exchange(followed_, read->version) != read->version;
       adoption_.follow(*read);
-      appointments_.on_directory(read->directory);
-      copies_.follow(std::move(read->directory));
-      appointments_.tell_copies();
+      primary_configs_.on_directory(read->directory);
+      replicas_.follow(std::move(read->directory));
+      primary_configs_.notify_replicas();
       // This restarts the round of reports. Done twice a second while a replica is kept, it would
       // never let a round over many shards reach its end.
       if (is_new) {

@@ -70,7 +70,7 @@ class ShardAgent {
     peer::Transport& transport;
     ProcessInfo& process;
     Log& log;
-    model::Holder self;
+    model::ReplicaNode self;
     kv::StateMachineOptions state;  // of each copy
     router::RouterOptions router;
     std::string name;                           // of this node
@@ -96,13 +96,13 @@ class ShardAgent {
   [[nodiscard]] leaderless::Service& leaderless() { return leaderless_; }
   [[nodiscard]] NodeReports& node_reports() { return nodes_; }
   [[nodiscard]] DirectoryAccess& directory() { return directory_; }
-  [[nodiscard]] CopyAnswers& replica_inspection() { return copy_answers_; }
+  [[nodiscard]] RecoveryResponder& replica_inspection() { return recovery_responder_; }
   [[nodiscard]] Log& log() { return log_; }
-  [[nodiscard]] std::uint64_t lost_writes() const { return parted_.lost_writes(); }
-  // As CopyKeeper::kept().
-  [[nodiscard]] std::map<model::ShardId, std::string> kept() const { return copies_.kept(); }
+  [[nodiscard]] std::uint64_t lost_writes() const { return diverged_.lost_writes(); }
+  // As ReplicaManager::kept().
+  [[nodiscard]] std::map<model::ShardId, std::string> kept() const { return replicas_.kept(); }
   // Opens what the disk has. Blocks (start-up); the home shard is open.
-  void open_stored() { copies_.open_stored(); }
+  void open_stored() { replicas_.open_stored(); }
   // From then on the agent sends and answers requests through `admin`.
   void attach(Admin& admin);
   // Starts to follow the directory. Requires attach().
@@ -136,7 +136,7 @@ class ShardAgent {
 
   Parts parts_;
   Listener& listener_;
-  GuardedLog log_;  // a step that has to wait is tried several times a second
+  RateLimitedLog log_;  // a step that has to wait is tried several times a second
   LoadSamples samples_;
   ShardReports reports_;
   NodeReports nodes_;
@@ -147,13 +147,13 @@ class ShardAgent {
   LocalDirectory local_;
   DirectoryAccess directory_;
   DirectoryCheckpoints checkpoints_;
-  CopyKeeper copies_;
+  ReplicaManager replicas_;
   Adoption adoption_;
-  Appointments appointments_;
-  PartedCopies parted_;
-  PieceVersions versions_;
-  HistoryKeeper histories_;
-  CopyAnswers copy_answers_;
+  PrimaryConfigSync primary_configs_;
+  DivergedReplicas diverged_;
+  ShardVersionUpgrader versions_;
+  RetentionReconciler histories_;
+  RecoveryResponder recovery_responder_;
   FrozenShards frozen_;
   std::unique_ptr<port::Timer> timer_;
   std::uint64_t routed_ = 0;           // version of the directory that the router has

@@ -27,13 +27,13 @@ const protocol::PeerStatus* find(const protocol::ProtocolStatus& status, model::
 }
 
 // Only learners become voters: a copy without data would count for nothing in a majority.
-Target with_voters(const std::vector<model::Holder>& voters, const model::Configuration& now) {
+Target with_voters(const std::vector<model::ReplicaNode>& voters, const model::Configuration& now) {
   if (now.is_joint()) {
     return base::fail(base::ErrorCode::membership_pending, "the configuration is joint");
   }
   auto target = std::make_shared<model::Configuration>(now);
   target->voters.clear();
-  for (const model::Holder& voter : voters) {
+  for (const model::ReplicaNode& voter : voters) {
     for (const auto* members : {&now.voters, &now.learners}) {
       const auto at = std::ranges::find(*members, voter.node, &model::Member::id);
       if (at != members->end()) {
@@ -52,7 +52,7 @@ Target with_voters(const std::vector<model::Holder>& voters, const model::Config
 
 Target target_of(const ShardStep& step, const model::Configuration& now) {
   OSTRAKA_ASSERT(!step.nodes.empty(), "a membership step names a node");
-  const model::Holder& node = step.nodes.front();
+  const model::ReplicaNode& node = step.nodes.front();
   switch (step.kind) {
     case ShardStepKind::add_learner:
       return replica::with_learner(
@@ -67,7 +67,7 @@ Target target_of(const ShardStep& step, const model::Configuration& now) {
     case ShardStepKind::transfer:
     case ShardStepKind::split:
     case ShardStepKind::merge:
-    case ShardStepKind::confirm_copy:
+    case ShardStepKind::confirm_replica:
       break;
   }
   return base::fail(base::ErrorCode::invalid_argument, "no change of the membership");
@@ -103,7 +103,7 @@ base::Status check_epochs(store::Store& store, const ShardStep& step,
   }
   // Members that have changed and changed back have the fingerprint of before: by it alone, a
   // controller that was paused could undo what the one after it has done.
-  if (step.controller != model::Term() && step.controller < home_term(store)) {
+  if (step.controller != model::Term() && step.controller < meta_shard_term(store)) {
     return base::fail(base::ErrorCode::stale_epoch, "another node controls the cluster by now");
   }
   if (step.configuration != 0 && step.configuration != fingerprint_of(now)) {
@@ -114,15 +114,15 @@ base::Status check_epochs(store::Store& store, const ShardStep& step,
 
 OnDone watched(const store::Store& store, const ShardStep& step, const model::Configuration& now,
                OnDone on_done) {
-  StepWatch* watch = StepWatch::of_this_thread();
+  StepObserver* watch = StepObserver::of_this_thread();
   if (watch == nullptr) {
     return on_done;
   }
-  StepWatch::OnEnd on_end = watch->on_step({.store = &store,
-                                            .shard = step.shard,
-                                            .controller = step.controller,
-                                            .judged_by = step.configuration,
-                                            .members = fingerprint_of(now)});
+  StepObserver::OnEnd on_end = watch->on_step({.store = &store,
+                                               .shard = step.shard,
+                                               .controller = step.controller,
+                                               .judged_by = step.configuration,
+                                               .members = fingerprint_of(now)});
   return [tell = std::move(on_end), done = std::move(on_done)](base::Status status) mutable {
     tell(status);
     done(std::move(status));
@@ -131,9 +131,9 @@ OnDone watched(const store::Store& store, const ShardStep& step, const model::Co
 
 }  // namespace
 
-model::Term home_term(store::Store& store) {
-  const replica::Replica* home = store.find(model::kHomeShard);
-  return home == nullptr ? model::Term() : home->protocol().status().term;
+model::Term meta_shard_term(store::Store& store) {
+  const replica::Replica* meta_shard = store.find(model::kMetaShard);
+  return meta_shard == nullptr ? model::Term() : meta_shard->protocol().status().term;
 }
 
 std::string encode(const ShardStep& step) {
@@ -148,7 +148,7 @@ std::string encode(const ShardStep& step) {
   writer.varint(step.shard.value());
   writer.u64(step.configuration);
   writer.varint(step.nodes.size());
-  for (const model::Holder& node : step.nodes) {
+  for (const model::ReplicaNode& node : step.nodes) {
     writer.varint(node.node.value());
     writer.u64(node.incarnation.value());
   }
@@ -166,7 +166,7 @@ std::string encode(const ShardStep& step) {
     codec::encode_merge(*step.merge, merge);
     writer.bytes(merge);
   }
-  if (step.kind == ShardStepKind::confirm_copy) {
+  if (step.kind == ShardStepKind::confirm_replica) {
     writer.varint(step.applied.value());
   }
   return out;
@@ -208,7 +208,7 @@ base::Result<ShardStep> decode_shard_step(base::ByteView encoded) {
     step.position = in.bytes();
     OSTRAKA_ASSIGN(step.merge, codec::decode_merge(in.bytes()));
   }
-  if (step.kind == ShardStepKind::confirm_copy) {
+  if (step.kind == ShardStepKind::confirm_replica) {
     step.applied = model::LogIndex(in.varint());
   }
   if (!in.finished() || !valid) {
@@ -234,9 +234,9 @@ std::vector<ShardStep> confirmations_for(store::Store& store, const ShardStep& s
   const bool is_applied = state.configuration() != nullptr && *state.configuration() == now;
   const model::LogIndex admitted =
       is_applied ? state.configuration_index() : replica->protocol().status().last_index;
-  for (const model::Holder& voter : step.nodes) {
+  for (const model::ReplicaNode& voter : step.nodes) {
     if (std::ranges::find(now.learners, voter.node, &model::Member::id) != now.learners.end()) {
-      all.push_back({.kind = ShardStepKind::confirm_copy,
+      all.push_back({.kind = ShardStepKind::confirm_replica,
                      .shard = step.shard,
                      .nodes = {voter},
                      .applied = admitted});
@@ -248,7 +248,7 @@ std::vector<ShardStep> confirmations_for(store::Store& store, const ShardStep& s
 void carry_out(store::Store& store, const ShardStep& step,
                std::move_only_function<void(base::Status)> on_done) {
   replica::Replica* replica = store.find(step.shard);
-  if (step.kind == ShardStepKind::confirm_copy) {
+  if (step.kind == ShardStepKind::confirm_replica) {
     on_done(replica != nullptr && replica->applied() >= step.applied
                 ? base::Status()
                 : base::fail(base::ErrorCode::snapshot_required,

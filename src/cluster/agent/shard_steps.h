@@ -23,20 +23,20 @@ namespace ostraka::cluster {
 
 // Numbers are on the wire: never re-used.
 enum class ShardStepKind : std::uint8_t {
-  add_learner = 1,     // the only one of `nodes` begins a copy
-  change_voters = 2,   // `nodes` vote from now on, by joint consensus; other voters leave
-  remove_learner = 3,  // the only one of `nodes`
-  transfer = 4,        // leadership, to the only one of `nodes`
-  split = 5,           // `child` begins at `position`
-  merge = 6,           // as `merge` says: cluster/agent/merge_steps.h
-  confirm_copy = 7,    // the only one of `nodes` has applied the log up to `applied`
+  add_learner = 1,      // the only one of `nodes` begins a copy
+  change_voters = 2,    // `nodes` vote from now on, by joint consensus; other voters leave
+  remove_learner = 3,   // the only one of `nodes`
+  transfer = 4,         // leadership, to the only one of `nodes`
+  split = 5,            // `child` begins at `position`
+  merge = 6,            // as `merge` says: cluster/agent/merge_steps.h
+  confirm_replica = 7,  // the only one of `nodes` has applied the log up to `applied`
 };
 
 struct ShardStep {
   ShardStepKind kind = ShardStepKind::add_learner;
   model::ShardId shard;
   std::uint64_t configuration = 0;  // fingerprint_of() it; 0: whichever it is
-  std::vector<model::Holder> nodes = {};
+  std::vector<model::ReplicaNode> nodes = {};
   model::ShardId child = {};
   std::string position = {};
   // Of the bounds that a split was judged by; 0: whichever.
@@ -49,7 +49,7 @@ struct ShardStep {
 };
 
 // The highest that this node has heard of.
-[[nodiscard]] model::Term home_term(store::Store& store);
+[[nodiscard]] model::Term meta_shard_term(store::Store& store);
 
 [[nodiscard]] std::string encode(const ShardStep& step);
 [[nodiscard]] base::Result<ShardStep> decode_shard_step(base::ByteView encoded);

@@ -12,21 +12,21 @@ constexpr std::size_t kRaisesATick = 32;
 
 }  // namespace
 
-bool PieceVersions::is_behind(model::ShardId shard) const {
+bool ShardVersionUpgrader::is_behind(model::ShardId shard) const {
   const replica::Replica* const piece = store_.find(shard);
-  return piece != nullptr && piece->leads() && piece->cluster_version() < of_home_;
+  return piece != nullptr && piece->leads() && piece->cluster_version() < of_meta_shard_;
 }
 
-void PieceVersions::on_role(model::ShardId shard) {
-  if (shard != model::kHomeShard && is_behind(shard)) {
+void ShardVersionUpgrader::on_role(model::ShardId shard) {
+  if (shard != model::kMetaShard && is_behind(shard)) {
     behind_.insert(shard);
   }
 }
 
-void PieceVersions::tick() {
-  const replica::Replica* const home = store_.find(model::kHomeShard);
-  if (home != nullptr && home->cluster_version() != of_home_) {
-    of_home_ = home->cluster_version();
+void ShardVersionUpgrader::tick() {
+  const replica::Replica* const meta_shard = store_.find(model::kMetaShard);
+  if (meta_shard != nullptr && meta_shard->cluster_version() != of_meta_shard_) {
+    of_meta_shard_ = meta_shard->cluster_version();
     for (const model::ShardId shard : store_.shards()) {
       on_role(shard);
     }
@@ -38,7 +38,7 @@ void PieceVersions::tick() {
       continue;
     }
     // Again with the next tick when it is not applied by then: that does no harm.
-    static_cast<void>(store_.find(*at)->raise_cluster_version(of_home_));
+    static_cast<void>(store_.find(*at)->raise_cluster_version(of_meta_shard_));
     ++raised;
     ++at;
   }

@@ -13,9 +13,9 @@
 
 namespace ostraka::cluster {
 
-class PieceVersions {
+class ShardVersionUpgrader {
  public:
-  explicit PieceVersions(store::Store& store) : store_(store) {}
+  explicit ShardVersionUpgrader(store::Store& store) : store_(store) {}
 
   // This node may lead the shard now.
   void on_role(model::ShardId shard);
@@ -26,7 +26,7 @@ class PieceVersions {
   [[nodiscard]] bool is_behind(model::ShardId shard) const;
 
   store::Store& store_;
-  model::ClusterVersion of_home_;
+  model::ClusterVersion of_meta_shard_;
   std::set<model::ShardId> behind_;  // that this node led when it looked
 };
 

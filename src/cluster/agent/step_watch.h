@@ -24,23 +24,23 @@ struct ArrivedStep {
   std::uint64_t members = 0;    // fingerprint of those that the shard has
 };
 
-class StepWatch {
+class StepObserver {
  public:
   using OnEnd = std::move_only_function<void(const base::Status&)>;
 
-  StepWatch() : before_(std::exchange(there_, this)) {}
-  StepWatch(const StepWatch&) = delete;
-  StepWatch& operator=(const StepWatch&) = delete;
-  virtual ~StepWatch() { there_ = before_; }
+  StepObserver() : before_(std::exchange(there_, this)) {}
+  StepObserver(const StepObserver&) = delete;
+  StepObserver& operator=(const StepObserver&) = delete;
+  virtual ~StepObserver() { there_ = before_; }
 
   // The result is called when the step has ended, unless its node dies before.
   [[nodiscard]] virtual OnEnd on_step(const ArrivedStep& step) = 0;
   // Null: nobody watches.
-  [[nodiscard]] static StepWatch* of_this_thread() { return there_; }
+  [[nodiscard]] static StepObserver* of_this_thread() { return there_; }
 
  private:
-  inline static constinit thread_local StepWatch* there_ = nullptr;
-  StepWatch* before_;
+  inline static constinit thread_local StepObserver* there_ = nullptr;
+  StepObserver* before_;
 };
 
 }  // namespace ostraka::cluster

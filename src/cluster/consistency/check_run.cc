@@ -13,7 +13,7 @@ namespace {
 constexpr base::Duration kFirstCheckPoll = base::Duration::milliseconds(5);
 constexpr base::Duration kLongestCheckPoll = base::Duration::milliseconds(500);
 // For the leader to accept the entry, and for a replica to apply it or to answer again.
-constexpr base::Duration kCheckPatience = base::Duration::seconds(10);
+constexpr base::Duration kCheckTimeout = base::Duration::seconds(10);
 
 }  // namespace
 
@@ -37,7 +37,7 @@ void CheckRun::tick() {
       ask(i);
     }
   } else if (phase_ == Phase::collecting) {
-    verdict_ = judge_checksums(members_, replicas_);
+    verdict_ = compare_checksums(members_, replicas_);
     enter(Phase::announcing);
   } else {
     enter(Phase::done);
@@ -63,7 +63,7 @@ void CheckRun::propose() {
   // A leader that has just woken up, or is under load, accepts the entry a moment later.
   const base::ErrorCode code = proposed.error().code;
   const bool is_transient = code == base::ErrorCode::no_leader || code == base::ErrorCode::busy;
-  if (!is_transient || parts_.executor.now() - phase_since_ >= kCheckPatience) {
+  if (!is_transient || parts_.executor.now() - phase_since_ >= kCheckTimeout) {
     verdict_.text = "the check could not start: " + proposed.error().to_string();
     enter(Phase::done);
   }
@@ -132,7 +132,7 @@ void CheckRun::on_answer(std::size_t replica, const base::Result<std::string>& a
     // a node that is down would add the whole patience to the check of every shard.
     const base::Error& error = status.error();
     const bool may_pass = phase_ == Phase::announcing || error.code == base::ErrorCode::not_found;
-    exchange.finished = !may_pass || now - exchange.heard >= kCheckPatience;
+    exchange.finished = !may_pass || now - exchange.heard >= kCheckTimeout;
     replicas_[replica].problem =
         error.code == base::ErrorCode::not_found ? error.context : error.to_string();
   }

@@ -24,7 +24,7 @@ constexpr std::array kChecksumParts{ChecksumPart{"metadata", &kv::Checksum::meta
                                     ChecksumPart{"keys", &kv::Checksum::keys},
                                     ChecksumPart{"history", &kv::Checksum::history}};
 
-std::size_t holders_of(const ReplicaChecksum& checksum, const CheckedReplicas& replicas) {
+std::size_t replica_nodes_of(const ReplicaChecksum& checksum, const CheckedReplicas& replicas) {
   return static_cast<std::size_t>(std::ranges::count_if(
       replicas, [&checksum](const CheckedReplica& each) { return each.checksum == checksum; }));
 }
@@ -34,7 +34,8 @@ const CheckedReplica* with_commonest_checksum(const CheckedReplicas& replicas) {
   const CheckedReplica* best = nullptr;
   std::size_t best_count = 0;
   for (const CheckedReplica& each : replicas) {
-    const std::size_t count = each.checksum.has_value() ? holders_of(*each.checksum, replicas) : 0;
+    const std::size_t count =
+        each.checksum.has_value() ? replica_nodes_of(*each.checksum, replicas) : 0;
     if (count > best_count) {
       best = &each;
       best_count = count;
@@ -61,7 +62,7 @@ bool is_majority(const ReplicaChecksum& checksum, const model::Configuration& me
                  const CheckedReplicas& replicas) {
   const auto compared = std::ranges::count_if(
       replicas, [&checksum](const CheckedReplica& each) { return is_comparable(each, checksum); });
-  return 2 * holders_of(checksum, replicas) > static_cast<std::size_t>(compared) &&
+  return 2 * replica_nodes_of(checksum, replicas) > static_cast<std::size_t>(compared) &&
          most_voters_have(checksum, members.voters, replicas) &&
          (!members.is_joint() || most_voters_have(checksum, members.voters_outgoing, replicas));
 }
@@ -118,19 +119,19 @@ base::Result<std::optional<ReplicaChecksum>> decode_checksum(base::ByteView text
   if (!json.is_object()) {
     return base::fail(base::ErrorCode::malformed, "checksum of a replica");
   }
-  if (!flag_in(json, "done")) {
+  if (!bool_field_or_false(json, "done")) {
     return std::optional<ReplicaChecksum>();
   }
-  ReplicaChecksum checksum{
-      .version = number_in(json, "version"),
-      .index = model::LogIndex(number_in(json, "index")),
-      .sum = {.key_count = number_in(json, "key_count"), .frozen = flag_in(json, "frozen")}};
+  ReplicaChecksum checksum{.version = number_field_or_zero(json, "version"),
+                           .index = model::LogIndex(number_field_or_zero(json, "index")),
+                           .sum = {.key_count = number_field_or_zero(json, "key_count"),
+                                   .frozen = bool_field_or_false(json, "frozen")}};
   // A missing hash must not read as zero: it would look like a mismatch.
   bool is_whole = checksum.version != 0 && !checksum.index.is_none();
   for (const ChecksumPart& part : kChecksumParts) {
     const auto hash = json.find(part.name);
     is_whole = is_whole && hash != json.end() && hash->is_number_unsigned();
-    checksum.sum.*part.hash = number_in(json, part.name);
+    checksum.sum.*part.hash = number_field_or_zero(json, part.name);
   }
   if (!is_whole) {
     return base::fail(base::ErrorCode::malformed, "checksum of a replica");
@@ -138,7 +139,8 @@ base::Result<std::optional<ReplicaChecksum>> decode_checksum(base::ByteView text
   return std::optional(checksum);
 }
 
-CheckVerdict judge_checksums(const model::Configuration& members, const CheckedReplicas& replicas) {
+CheckVerdict compare_checksums(const model::Configuration& members,
+                               const CheckedReplicas& replicas) {
   CheckVerdict verdict;
   verdict.replicas.assign(replicas.size(), ReplicaVerdict::unchecked);
   const CheckedReplica* const commonest = with_commonest_checksum(replicas);

@@ -51,8 +51,8 @@ struct CheckVerdict {
 
 // A majority is a set of equal checksums that holds more than half of the voters (of both sets in a
 // joint configuration) and outnumbers all replicas that differ from it, learners included.
-[[nodiscard]] CheckVerdict judge_checksums(const model::Configuration& members,
-                                           const std::vector<CheckedReplica>& replicas);
+[[nodiscard]] CheckVerdict compare_checksums(const model::Configuration& members,
+                                             const std::vector<CheckedReplica>& replicas);
 
 [[nodiscard]] const char* outcome_name(CheckOutcome outcome);
 [[nodiscard]] const char* verdict_name(ReplicaVerdict verdict);

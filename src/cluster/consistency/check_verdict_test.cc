@@ -26,7 +26,7 @@ std::string judged(std::string_view voters, std::string_view learners = {}) {
           .sum = {.keys = static_cast<std::uint64_t>(data)}};
     }
   }
-  const CheckVerdict verdict = judge_checksums(members, replicas);
+  const CheckVerdict verdict = compare_checksums(members, replicas);
   std::string text = outcome_name(verdict.outcome);
   for (const ReplicaVerdict each : verdict.replicas) {
     text += " " + std::string(verdict_name(each)).substr(0, 3);

@@ -19,9 +19,9 @@ constexpr std::size_t kKeptChecksMax = 256;
 constexpr base::Duration kFinishedCheckKept = base::Duration::seconds(60);
 // A node that has just started is busy catching up.
 constexpr base::Duration kFirstCheckAfter = base::Duration::seconds(600);
-constexpr std::int64_t kLooksPerInterval = 8;
-constexpr base::Duration kCheckLookMin = base::Duration::milliseconds(100);
-constexpr base::Duration kCheckLookMax = base::Duration::seconds(60);
+constexpr std::int64_t kChecksPerInterval = 8;
+constexpr base::Duration kCheckPollMin = base::Duration::milliseconds(100);
+constexpr base::Duration kCheckPollMax = base::Duration::seconds(60);
 constexpr std::size_t kShardsInStatusMax = 8;
 // Check identifiers pass through JSON, whose readers may hold numbers as doubles.
 constexpr std::uint64_t kCheckIdMask = (std::uint64_t{1} << 53U) - 1;
@@ -51,9 +51,9 @@ std::string string_in(const nlohmann::ordered_json& json, const char* key) {
 
 ConsistencyChecks::ConsistencyChecks(const Parts& parts)
     : parts_(parts),
-      next_look_(parts.options.interval > base::Duration()
-                     ? parts.executor.now() + std::min(parts.options.interval, kFirstCheckAfter)
-                     : base::Instant::never()),
+      next_check_(parts.options.interval > base::Duration()
+                      ? parts.executor.now() + std::min(parts.options.interval, kFirstCheckAfter)
+                      : base::Instant::never()),
       timer_(parts.executor.make_timer([this] { tick(); })) {
   parts_.admin.set_checks([this](AdminOp op, const std::string& body) -> base::Result<std::string> {
     if (stopped_) {
@@ -61,7 +61,7 @@ ConsistencyChecks::ConsistencyChecks(const Parts& parts)
     }
     return op == AdminOp::verify ? coordinate(body) : answer_coordinator(body);
   });
-  timer_->arm(std::min(next_look_, parts_.executor.now() + kCheckLookMax));
+  timer_->arm(std::min(next_check_, parts_.executor.now() + kCheckPollMax));
 }
 
 void ConsistencyChecks::stop() {
@@ -81,21 +81,21 @@ void ConsistencyChecks::forget_closed_shards() {
 
 void ConsistencyChecks::verify(const std::string& body, Admin::OnReply on_reply) {
   const nlohmann::ordered_json request = parse_flat(body);
-  const model::ShardId shard(number_in(request, "shard"));
-  const std::uint64_t coordinator = number_in(request, "coordinator");
+  const model::ShardId shard(number_field_or_zero(request, "shard"));
+  const std::uint64_t coordinator = number_field_or_zero(request, "coordinator");
   if (shard.is_none() || coordinator > kNodeIdMax ||
-      (coordinator == 0) != (number_in(request, "check") == 0)) {
+      (coordinator == 0) != (number_field_or_zero(request, "check") == 0)) {
     on_reply(base::fail(base::ErrorCode::invalid_argument,
                         "'shard' must be the number of a shard; to follow a running check, add "
                         "'check' and 'coordinator' from the first answer"));
     return;
   }
-  const replica::Replica* const home = parts_.store.find(model::kHomeShard);
-  if (home == nullptr) {
+  const replica::Replica* const meta_shard = parts_.store.find(model::kMetaShard);
+  if (meta_shard == nullptr) {
     on_reply(base::fail(base::ErrorCode::no_leader, "the cluster has not formed yet"));
     return;
   }
-  if (home->cluster_version() < model::kClusterVersionVerification) {
+  if (meta_shard->cluster_version() < model::kClusterVersionVerification) {
     on_reply(base::fail(base::ErrorCode::unsupported,
                         "consistency checks need cluster version 4: upgrade every node, and see "
                         "--raise-version-after"));
@@ -118,8 +118,8 @@ void ConsistencyChecks::verify(const std::string& body, Admin::OnReply on_reply)
 
 base::Result<std::string> ConsistencyChecks::coordinate(const std::string& body) {
   const nlohmann::ordered_json request = parse_flat(body);
-  const model::ShardId shard(number_in(request, "shard"));
-  std::uint64_t check = number_in(request, "check");
+  const model::ShardId shard(number_field_or_zero(request, "shard"));
+  std::uint64_t check = number_field_or_zero(request, "check");
   if (check == 0) {
     const replica::Replica* const replica = parts_.store.find(shard);
     if (replica == nullptr || !replica->leads()) {
@@ -168,22 +168,23 @@ std::string ConsistencyChecks::report_of(std::uint64_t check, const CheckRun& ru
 
 base::Result<std::string> ConsistencyChecks::answer_coordinator(const std::string& body) {
   const nlohmann::ordered_json request = parse_flat(body);
-  const model::ShardId shard(number_in(request, "shard"));
+  const model::ShardId shard(number_field_or_zero(request, "shard"));
   if (const std::string verdict = string_in(request, "verdict"); !verdict.empty()) {
-    OSTRAKA_TRY(take_verdict(shard, verdict, model::LogIndex(number_in(request, "index")),
+    OSTRAKA_TRY(take_verdict(shard, verdict,
+                             model::LogIndex(number_field_or_zero(request, "index")),
                              string_in(request, "text")));
     return std::string("{}");
   }
   if (parts_.store.is_diverged(shard)) {
     return base::fail(base::ErrorCode::corruption, "it has diverged and is not rebuilt yet");
   }
-  if (parts_.store.lacks_room()) {
+  if (parts_.store.is_out_of_space()) {
     parts_.checksums.drop_all();  // their snapshots keep compaction from freeing space
     return base::fail(base::ErrorCode::disk_full);
   }
-  OSTRAKA_ASSIGN(
-      const std::optional<ReplicaChecksum> checksum,
-      parts_.checksums.poll(shard, number_in(request, "check"), flag_in(request, "requested")));
+  OSTRAKA_ASSIGN(const std::optional<ReplicaChecksum> checksum,
+                 parts_.checksums.poll(shard, number_field_or_zero(request, "check"),
+                                       bool_field_or_false(request, "requested")));
   return encode_checksum(checksum);
 }
 
@@ -260,10 +261,10 @@ void ConsistencyChecks::tick() {
     return run.done() && (!run.requested() || now - run.done_at() >= kFinishedCheckKept);
   });
   forget_closed_shards();
-  if (now >= next_look_) {
+  if (now >= next_check_) {
     find_due_shards();
-    next_look_ =
-        now + std::clamp(parts_.options.interval / kLooksPerInterval, kCheckLookMin, kCheckLookMax);
+    next_check_ = now + std::clamp(parts_.options.interval / kChecksPerInterval, kCheckPollMin,
+                                   kCheckPollMax);
   }
   while (!due_.empty() && running(/*requested=*/false) == 0) {
     // In rotation: when checks take longer than the interval, high shard numbers must not starve.
@@ -275,12 +276,12 @@ void ConsistencyChecks::tick() {
       start(last_started_, /*requested=*/false);
     }
   }
-  timer_->arm(std::min(next_look_, now + kCheckLookMax));
+  timer_->arm(std::min(next_check_, now + kCheckPollMax));
 }
 
 void ConsistencyChecks::find_due_shards() {
   const base::WallTime to = parts_.executor.wall_now();
-  const base::WallTime from = std::exchange(looked_at_, to);
+  const base::WallTime from = std::exchange(checked_at_, to);
   if (from == base::WallTime()) {
     return;
   }

@@ -71,8 +71,8 @@ class ConsistencyChecks {
   std::uint64_t started_ = 0;
   std::set<model::ShardId> due_;  // waiting for their background check
   model::ShardId last_started_;
-  base::Instant next_look_;
-  base::WallTime looked_at_;                        // none before the first look
+  base::Instant next_check_;
+  base::WallTime checked_at_;                       // none before the first look
   std::map<model::ShardId, std::string> disputed_;  // mismatches without a majority
   std::array<std::uint64_t, 3> outcomes_ = {};      // by CheckOutcome
   bool stopped_ = false;

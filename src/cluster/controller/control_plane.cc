@@ -21,7 +21,7 @@ ControlPlane::ControlPlane(const Parts& parts)
                  .store = parts.store,
                  .reports = parts.agent.reports(),
                  .directory = parts.agent.directory(),
-                 .copies = parts.agent.replica_inspection(),
+                 .replicas = parts.agent.replica_inspection(),
                  .self = parts.self,
                  .dead_after = parts.dead_after}),
       merger_({.executor = parts.executor,
@@ -42,20 +42,21 @@ ControlPlane::ControlPlane(const Parts& parts)
                    .dead_after = parts.dead_after}),
       voters_({parts.executor, parts.store, parts.agent.router(), parts.agent.log(), parts.self,
                parts.dead_after,
-               [this](model::NodeId node) { return controller_.silence_of(node); }}),
+               [this](model::NodeId node) { return controller_.silence_duration(node); }}),
       rings_({parts.executor, parts.store, parts.agent.leaderless(), parts.agent.directory(),
               controller_, parts.agent.log()}),
-      mover_({.executor = parts.executor,
-              .router = parts.agent.router(),
-              .directory = parts.agent.directory(),
-              .log = parts.agent.log()}),
+      migrations_({.executor = parts.executor,
+                   .router = parts.agent.router(),
+                   .directory = parts.agent.directory(),
+                   .log = parts.agent.log()}),
       migration_timer_(parts.executor.make_timer([this] { poll_migrations(); })) {}
 
 void ControlPlane::start_controller(Admin& admin) {
   admin.set_need([this](const model::Member& member, const std::set<model::NodeId>& silent) {
     const model::Directory& now = directory();
-    const std::string need = removal_objection(member, now, controller_.picture_of(now), silent,
-                                               controller_.silence_of(member.id));
+    const std::string need =
+        removal_rejection_reason(member, now, controller_.cluster_info_of(now), silent,
+                                 controller_.silence_duration(member.id));
     return need.empty() && !silent.contains(member.id) ? rings_.need_of(member, now) : need;
   });
   recovery_.begin(admin);
@@ -70,7 +71,7 @@ void ControlPlane::start_voter_management(Admin& admin) {
 
 void ControlPlane::stop() {
   migration_timer_->disarm();
-  mover_.stop();
+  migrations_.stop();
   is_stopped_ = true;
   controller_.stop();
   voters_.stop();
@@ -90,21 +91,21 @@ bool ControlPlane::is_migrating() const {
 }
 
 placement::Overview ControlPlane::overview() const {
-  placement::Picture picture = controller_.picture_of(directory());
-  for (placement::NodePicture& node : picture.nodes) {
+  placement::ClusterInfo cluster_info = controller_.cluster_info_of(directory());
+  for (placement::NodeInfo& node : cluster_info.nodes) {
     node.alive = parts_.agent.reports().is_connected(
         node.id);  // only a controller counts how long one is silent
   }
-  return placement::overview(picture);
+  return placement::overview(cluster_info);
 }
 
 void ControlPlane::poll_migrations() {
   if (is_stopped_) {
     return;
   }
-  replica::Replica* home = parts_.store.find(model::kHomeShard);
+  replica::Replica* meta_shard = parts_.store.find(model::kMetaShard);
   parts_.agent.refresh_routes();
-  mover_.look(home != nullptr && home->leads());
+  migrations_.look(meta_shard != nullptr && meta_shard->leads());
   if (is_migrating()) {
     migration_timer_->arm(parts_.executor.now() + kMigrationPoll);
   }

@@ -48,10 +48,10 @@ class ControlPlane {
   [[nodiscard]] placement::Overview overview() const;
 
   [[nodiscard]] Controller& controller() { return controller_; }
-  [[nodiscard]] Merger& merger() { return merger_; }
-  [[nodiscard]] ShardOrders& orders() { return orders_; }
+  [[nodiscard]] MergeController& merger() { return merger_; }
+  [[nodiscard]] ManualPlacement& orders() { return orders_; }
   [[nodiscard]] ShardRecovery& recovery() { return recovery_; }
-  [[nodiscard]] RingKeeper& rings() { return rings_; }
+  [[nodiscard]] RingController& rings() { return rings_; }
 
  private:
   [[nodiscard]] const model::Directory& directory() const {
@@ -60,13 +60,13 @@ class ControlPlane {
   void poll_migrations();
 
   Parts parts_;
-  ShardOrders orders_;
+  ManualPlacement orders_;
   ShardRecovery recovery_;
-  Merger merger_;
+  MergeController merger_;
   Controller controller_;
-  VoterKeeper voters_;
-  RingKeeper rings_;
-  Mover mover_;
+  VoterController voters_;
+  RingController rings_;
+  MigrationManager migrations_;
   std::unique_ptr<port::Timer> migration_timer_;
   bool is_stopped_ = false;
 };

@@ -49,18 +49,18 @@ void Controller::stop() {
 }
 
 bool Controller::leads() const {
-  const replica::Replica* home = parts_.store.find(model::kHomeShard);
-  return home != nullptr && home->leads();
+  const replica::Replica* meta_shard = parts_.store.find(model::kMetaShard);
+  return meta_shard != nullptr && meta_shard->leads();
 }
 
 void Controller::tick() {
   const base::Instant now = parts_.executor.now();
-  const bool hurries = parts_.orders.any() || recovering_;
-  timer_->arm(now + (hurries ? kOrderInterval : kInterval));
+  const bool is_unlimited = parts_.orders.any() || recovering_;
+  timer_->arm(now + (is_unlimited ? kOrderInterval : kInterval));
   if (!leads()) {
     parts_.orders.forget();
     parts_.recovery.forget();
-    heard_of_.clear();  // a new leader gives everybody the whole time again
+    reported_nodes_.clear();  // a new leader gives everybody the whole time again
     arriving_.clear();
     known_.reset();
     announced_.clear();
@@ -72,11 +72,11 @@ void Controller::tick() {
   }
   note_nodes();
   std::erase_if(changing_, [now](const auto& each) { return each.second <= now; });
-  replica::Replica& home = *parts_.store.find(model::kHomeShard);
-  if (working_ || local_directory_version(home) == 0) {
+  replica::Replica& meta_shard = *parts_.store.find(model::kMetaShard);
+  if (working_ || local_directory_version(meta_shard) == 0) {
     return;
   }
-  if (known_.has_value() && known_->version == local_directory_version(home)) {
+  if (known_.has_value() && known_->version == local_directory_version(meta_shard)) {
     work(*known_);
     return;
   }
@@ -96,20 +96,20 @@ void Controller::tick() {
 void Controller::note_nodes() {
   const base::Instant now = parts_.executor.now();
   for (const model::Member& member : parts_.store.members()) {
-    heard_of_.try_emplace(member.id, now);
+    reported_nodes_.try_emplace(member.id, now);
   }
   for (const peer::PeerConnectionStatus& peer : parts_.transport.status()) {
     if (peer.connected) {
-      heard_of_[peer.id] = now;
+      reported_nodes_[peer.id] = now;
     }
   }
-  heard_of_[parts_.self] = now;
+  reported_nodes_[parts_.self] = now;
 }
 
 void Controller::work(const ReadDirectory& now) {
   DirectoryChange change = corrections(now);
-  placement::Picture picture = picture_of(now.directory);
-  parts_.orders.follow(now.directory, picture, change);
+  placement::ClusterInfo cluster_info = cluster_info_of(now.directory);
+  parts_.orders.follow(now.directory, cluster_info, change);
   if (!change.empty()) {
     // Nothing else in this round: the next one plans by what is right.
     parts_.directory.change(now, change, [](const base::Status&) {});  // else by the next round
@@ -117,15 +117,15 @@ void Controller::work(const ReadDirectory& now) {
   }
   placement::Limits limits;
   // Identifiers from there on mean something else.
-  limits.split = now.directory.next_shard.value() < model::kAppointedFirst.value() / 2;
+  limits.split = now.directory.next_shard.value() < model::kFirstPrimaryBackupShard.value() / 2;
   limits.merge = can_merge();
   if (is_electing()) {
     limits.transfers = 0;
   }
-  parts_.merger.mark(picture);
-  spare_moving(picture);
-  std::vector<placement::Step> steps = stuck_.removals(picture, parts_.executor.now());
-  const placement::Plan plan = placement::plan(picture, limits);
+  parts_.merger.mark(cluster_info);
+  exclude_migrating(cluster_info);
+  std::vector<placement::Step> steps = stuck_.removals(cluster_info, parts_.executor.now());
+  const placement::Plan plan = placement::plan(cluster_info, limits);
   balancing_ = plan.balancing;
   steps.insert(steps.end(), plan.steps.begin(), plan.steps.end());
   carry_out(now, steps);
@@ -135,16 +135,16 @@ void Controller::work(const ReadDirectory& now) {
 // meanwhile may have too many a moment later, and has to give it back.
 bool Controller::is_electing() const {
   return std::ranges::any_of(parts_.store.members(), [this](const model::Member& member) {
-    return !parts_.reports.is_connected(member.id) && silence_of(member.id) < kElections;
+    return !parts_.reports.is_connected(member.id) && silence_duration(member.id) < kElections;
   });
 }
 
 bool Controller::can_merge() const {
-  return parts_.store.find(model::kHomeShard)->cluster_version() >= model::kClusterVersionMerges;
+  return parts_.store.find(model::kMetaShard)->cluster_version() >= model::kClusterVersionMerges;
 }
 
 const ShardReport* Controller::report_of(model::ShardId shard) const {
-  const HeardShard* heard = parts_.reports.lately(shard);
+  const ReceivedShardReport* heard = parts_.reports.lately(shard);
   return heard == nullptr ? nullptr : &heard->report;
 }
 
@@ -169,7 +169,7 @@ DirectoryChange Controller::corrections(const ReadDirectory& now) {
     announced_.erase(shard.id);
     if (const ShardReport* report = report_of(shard.id);
         report != nullptr && !shard.merged && !is_recovered(now.directory, shard.id)) {
-      correct_holders(shard, *report);
+      correct_replica_nodes(shard, *report);
     }
   }
   DirectoryChange change;
@@ -178,26 +178,26 @@ DirectoryChange Controller::corrections(const ReadDirectory& now) {
       change.put(shards[i]);
     }
   }
-  recovering_ = parts_.recovery.go_on(now.directory, change);
+  recovering_ = parts_.recovery.proceed(now.directory, change);
   parts_.merger.clear(now.directory.shards, change);
   return change;
 }
 
 // As the group's configuration has them.
-void Controller::correct_holders(model::ShardRecord& shard, const ShardReport& report) {
+void Controller::correct_replica_nodes(model::ShardRecord& shard, const ShardReport& report) {
   // The group is there: who has nothing of it from now on, perhaps for the second time, comes as a
   // newcomer. As founders such nodes could elect one of them.
-  shard.founders.clear();
-  std::erase_if(shard.holders, [&](const model::Holder& holder) {
+  shard.initial_members.clear();
+  std::erase_if(shard.replica_nodes, [&](const model::ReplicaNode& replica_node) {
     // A primary that was deposed may go on reporting what it knew.
-    return has_left(shard.id, holder.node, report) && !is_member_of(shard, holder.node);
+    return has_left(shard.id, replica_node.node, report) && !is_member_of(shard, replica_node.node);
   });
-  for (const ReportedCopy& copy : report.copies) {
-    const model::Holder holder = holder_of(copy.node);
-    const bool known =
-        std::ranges::find(shard.holders, copy.node, &model::Holder::node) != shard.holders.end();
-    if (!known && !holder.incarnation.is_none()) {
-      shard.holders.push_back(holder);
+  for (const ReportedReplica& copy : report.replicas) {
+    const model::ReplicaNode replica_node = replica_node_of(copy.node);
+    const bool known = std::ranges::find(shard.replica_nodes, copy.node,
+                                         &model::ReplicaNode::node) != shard.replica_nodes.end();
+    if (!known && !replica_node.incarnation.is_none()) {
+      shard.replica_nodes.push_back(replica_node);
     }
   }
 }
@@ -206,7 +206,7 @@ void Controller::correct_holders(model::ShardRecord& shard, const ShardReport& r
 // Struck out too early, it would delete what the group counts on a moment later.
 bool Controller::has_left(model::ShardId shard, model::NodeId node, const ShardReport& report) {
   const std::pair key{shard, node};
-  if (std::ranges::find(report.copies, node, &ReportedCopy::node) != report.copies.end()) {
+  if (std::ranges::find(report.replicas, node, &ReportedReplica::node) != report.replicas.end()) {
     arriving_.erase(key);
     present_.insert(key);
     return false;
@@ -261,13 +261,15 @@ void Controller::carry_out(const ReadDirectory& now, const std::vector<placement
         const auto record =
             std::ranges::find(now.directory.shards, step.shard, &model::ShardRecord::id);
         model::ShardRecord wanted = *record;
-        if (std::ranges::find(wanted.holders, holder_of(step.node)) == wanted.holders.end()) {
-          wanted.holders.push_back(holder_of(step.node));  // else by the controller before this one
+        if (std::ranges::find(wanted.replica_nodes, replica_node_of(step.node)) ==
+            wanted.replica_nodes.end()) {
+          wanted.replica_nodes.push_back(
+              replica_node_of(step.node));  // else by the controller before this one
         }
         change.put(wanted);
         arriving_[{step.shard, step.node}] = parts_.executor.now() + kArrival;
         order.kind = ShardStepKind::add_learner;
-        order.nodes = {holder_of(step.node)};
+        order.nodes = {replica_node_of(step.node)};
         changing_[step.shard] = limit;
         after.emplace_back(std::move(order), placement::to_text(step));
         continue;
@@ -275,16 +277,16 @@ void Controller::carry_out(const ReadDirectory& now, const std::vector<placement
       case placement::StepKind::change_voters:
         order.kind = ShardStepKind::change_voters;
         for (const model::NodeId voter : step.voters) {
-          order.nodes.push_back(holder_of(voter));
+          order.nodes.push_back(replica_node_of(voter));
         }
         break;
       case placement::StepKind::remove_learner:
         order.kind = ShardStepKind::remove_learner;
-        order.nodes = {holder_of(step.node)};
+        order.nodes = {replica_node_of(step.node)};
         break;
       case placement::StepKind::transfer:
         order.kind = ShardStepKind::transfer;
-        order.nodes = {holder_of(step.node)};
+        order.nodes = {replica_node_of(step.node)};
         break;
       case placement::StepKind::split:
         splits.emplace_back(step.shard, step.position);
@@ -347,7 +349,7 @@ void Controller::ask(ShardStep step, std::move_only_function<void(base::Status)>
     return;
   }
   if (can_merge()) {  // older members know no terms in steps
-    step.controller = home_term(parts_.store);
+    step.controller = meta_shard_term(parts_.store);
   }
   changing_[step.shard] = parts_.executor.now() + kStepLimit;
   admin_->ask_step(parts_.reports.leader_of(step.shard), step,
@@ -360,7 +362,7 @@ void Controller::ask(ShardStep step, std::move_only_function<void(base::Status)>
                    });
 }
 
-base::Result<std::vector<std::vector<model::Holder>>> Controller::choose_founders(
+base::Result<std::vector<std::vector<model::ReplicaNode>>> Controller::choose_initial_members(
     const model::Directory& directory, const model::KeyspaceRecord& keyspace,
     std::size_t shards) const {
   std::set<model::NodeId> connected{parts_.self};
@@ -373,48 +375,48 @@ base::Result<std::vector<std::vector<model::Holder>>> Controller::choose_founder
     const auto is_connected = [&connected](model::NodeId node) { return connected.contains(node); };
     return 2 * static_cast<std::size_t>(std::ranges::count_if(nodes, is_connected)) > nodes.size();
   };
-  placement::Picture picture = picture_of(directory);
-  auto placed = placement::place(picture, keyspace, shards);
+  placement::ClusterInfo cluster_info = cluster_info_of(directory);
+  auto placed = placement::place(cluster_info, keyspace, shards);
   // A new controller counts every member as alive for a while, also those that are long dead. One
   // that is not connected is used only if the shards need it and can elect a leader without it.
-  for (placement::NodePicture& node : picture.nodes) {
+  for (placement::NodeInfo& node : cluster_info.nodes) {
     node.alive = node.alive && connected.contains(node.id);
   }
-  if (auto on_connected = placement::place(picture, keyspace, shards);
+  if (auto on_connected = placement::place(cluster_info, keyspace, shards);
       on_connected.front().size() == placed.front().size() ||
       !std::ranges::all_of(placed, can_elect)) {
     placed = std::move(on_connected);
   }
-  std::vector<std::vector<model::Holder>> founders;
+  std::vector<std::vector<model::ReplicaNode>> initial_members;
   for (const std::vector<model::NodeId>& nodes : placed) {
-    std::vector<model::Holder>& holders = founders.emplace_back();
+    std::vector<model::ReplicaNode>& replica_nodes = initial_members.emplace_back();
     for (const model::NodeId node : nodes) {
-      holders.push_back(holder_of(node));
+      replica_nodes.push_back(replica_node_of(node));
     }
-    if (holders.empty()) {
+    if (replica_nodes.empty()) {
       return base::fail(base::ErrorCode::no_quorum, "no node is there to hold the shards");
     }
   }
-  return founders;
+  return initial_members;
 }
 
-base::Duration Controller::silence_of(model::NodeId node) const {
-  const auto heard = heard_of_.find(node);
-  return heard == heard_of_.end() ? base::Duration() : parts_.executor.now() - heard->second;
+base::Duration Controller::silence_duration(model::NodeId node) const {
+  const auto heard = reported_nodes_.find(node);
+  return heard == reported_nodes_.end() ? base::Duration() : parts_.executor.now() - heard->second;
 }
 
-placement::Picture Controller::picture_of(const model::Directory& directory) const {
-  placement::Picture picture;
-  picture.keyspaces = directory.keyspaces;
-  picture.balancing = balancing_;
+placement::ClusterInfo Controller::cluster_info_of(const model::Directory& directory) const {
+  placement::ClusterInfo cluster_info;
+  cluster_info.keyspaces = directory.keyspaces;
+  cluster_info.balancing = balancing_;
   for (const model::Member& member : parts_.store.members()) {
-    placement::NodePicture& node = picture.nodes.emplace_back();
+    placement::NodeInfo& node = cluster_info.nodes.emplace_back();
     node.id = member.id;
-    const base::Duration silence = silence_of(member.id);
+    const base::Duration silence = silence_duration(member.id);
     // Without an incarnation nobody can be told that it is meant.
     node.alive = silence < kSilent && !member.incarnation.is_none();
     node.away = silence >= std::min(kRestart, parts_.dead_after);
-    node.given_up = silence >= parts_.dead_after;
+    node.declared_dead = silence >= parts_.dead_after;
     const auto record = std::ranges::find(directory.nodes, member.id, &model::NodeRecord::id);
     if (record != directory.nodes.end()) {
       node.labels = record->labels;
@@ -423,29 +425,29 @@ placement::Picture Controller::picture_of(const model::Directory& directory) con
     }
     if (const NodeReport* report = parts_.nodes.of(member.id)) {
       // Of one core: nearly all of a node's work is on one thread.
-      node.processor = std::min(static_cast<double>(report->processor) / 1000, 1.0);
+      node.cpu = std::min(static_cast<double>(report->cpu) / 1000, 1.0);
       node.disk_used = report->disk_used;
       node.disk_free = report->disk_free;
     }
   }
   for (const model::ShardRecord& record : directory.shards) {
     if (record.expected) {
-      picture.shards.back().changing = true;  // its parent stands before it
+      cluster_info.shards.back().changing = true;  // its parent stands before it
     } else if (!record.merged) {
-      picture.shards.push_back(picture_of(record));
+      cluster_info.shards.push_back(cluster_info_of(record));
     }
   }
-  return picture;
+  return cluster_info;
 }
 
-placement::ShardPicture Controller::picture_of(const model::ShardRecord& record) const {
-  placement::ShardPicture shard;
+placement::ShardInfo Controller::cluster_info_of(const model::ShardRecord& record) const {
+  placement::ShardInfo shard;
   shard.id = record.id;
   shard.keyspace = record.bounds.keyspace;
   const ShardReport* report = report_of(record.id);
   if (report == nullptr) {
-    for (const model::Holder& holder : record.holders) {
-      shard.replicas.push_back({.node = holder.node});
+    for (const model::ReplicaNode& replica_node : record.replica_nodes) {
+      shard.replicas.push_back({.node = replica_node.node});
     }
     return shard;  // no leader
   }
@@ -457,7 +459,7 @@ placement::ShardPicture Controller::picture_of(const model::ShardRecord& record)
   if (!report->split_at.empty()) {
     shard.split_at = report->split_at;
   }
-  for (const ReportedCopy& copy : report->copies) {
+  for (const ReportedReplica& copy : report->replicas) {
     shard.replicas.push_back({.node = copy.node,
                               .voter = copy.votes,
                               .caught_up = copy.is_current && copy.answers,
@@ -466,7 +468,7 @@ placement::ShardPicture Controller::picture_of(const model::ShardRecord& record)
   return shard;
 }
 
-model::Holder Controller::holder_of(model::NodeId node) const {
+model::ReplicaNode Controller::replica_node_of(model::NodeId node) const {
   const std::vector<model::Member>& members = parts_.store.members();
   const auto at = std::ranges::find(members, node, &model::Member::id);
   return {.node = node,

@@ -44,8 +44,8 @@ class Controller {
     const ShardReports& reports;
     const NodeReports& nodes;
     DirectoryAccess& directory;
-    Merger& merger;
-    ShardOrders& orders;
+    MergeController& merger;
+    ManualPlacement& orders;
     ShardRecovery& recovery;
     Log& log;
     model::NodeId self;
@@ -64,12 +64,12 @@ class Controller {
   // A step that an operator wants.
   void ask(ShardStep step, std::move_only_function<void(base::Status)> on_done);
   // For how long nothing was heard of a node; since this node leads at most.
-  [[nodiscard]] base::Duration silence_of(model::NodeId node) const;
+  [[nodiscard]] base::Duration silence_duration(model::NodeId node) const;
   // For the shards of a new keyspace. Errors: no_quorum (no node is there).
-  [[nodiscard]] base::Result<std::vector<std::vector<model::Holder>>> choose_founders(
+  [[nodiscard]] base::Result<std::vector<std::vector<model::ReplicaNode>>> choose_initial_members(
       const model::Directory& directory, const model::KeyspaceRecord& keyspace,
       std::size_t shards) const;
-  [[nodiscard]] placement::Picture picture_of(const model::Directory& directory) const;
+  [[nodiscard]] placement::ClusterInfo cluster_info_of(const model::Directory& directory) const;
 
  private:
   using Splits = std::vector<std::pair<model::ShardId, std::string>>;
@@ -79,7 +79,7 @@ class Controller {
   void work(const ReadDirectory& now);
   // Where the directory's copy of who holds what is not what the groups say.
   [[nodiscard]] DirectoryChange corrections(const ReadDirectory& now);
-  void correct_holders(model::ShardRecord& shard, const ShardReport& report);
+  void correct_replica_nodes(model::ShardRecord& shard, const ShardReport& report);
   [[nodiscard]] bool has_left(model::ShardId shard, model::NodeId node, const ShardReport& report);
   // `parent`: null when the split cannot be asked for in this round.
   void ask_for_split(const model::ShardRecord& child, const model::ShardRecord* parent);
@@ -91,8 +91,8 @@ class Controller {
   void carry_out(const ReadDirectory& now, const std::vector<placement::Step>& steps);
   void send(const ShardStep& step, const std::string& reason);
   void note_nodes();
-  [[nodiscard]] placement::ShardPicture picture_of(const model::ShardRecord& record) const;
-  [[nodiscard]] model::Holder holder_of(model::NodeId node) const;
+  [[nodiscard]] placement::ShardInfo cluster_info_of(const model::ShardRecord& record) const;
+  [[nodiscard]] model::ReplicaNode replica_node_of(model::NodeId node) const;
 
   Parts parts_;
   Admin* admin_ = nullptr;
@@ -100,7 +100,7 @@ class Controller {
   bool working_ = false;
   std::optional<ReadDirectory> known_;  // as it was read last
   // When each node was last connected, as this leader has seen it.
-  std::map<model::NodeId, base::Instant> heard_of_;
+  std::map<model::NodeId, base::Instant> reported_nodes_;
   // Shards with a step under way, and until when nothing else is tried.
   std::map<model::ShardId, base::Instant> changing_;
   // Shards that are to be split off, and from when on that may be.

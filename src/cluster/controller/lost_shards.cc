@@ -15,32 +15,35 @@ using Json = nlohmann::ordered_json;
 
 std::vector<model::NodeId> nodes_in(const Json& json, const char* key) {
   std::vector<model::NodeId> nodes;
-  for (const std::uint64_t number : numbers_in(json, key)) {
+  for (const std::uint64_t number : number_list_field(json, key)) {
     nodes.emplace_back(static_cast<model::NodeId::rep>(number));
   }
   return nodes;
 }
 
-auto progress_of(const FoundCopy& copy) {
+auto progress_of(const SurvivingReplica& copy) {
   return std::tuple(copy.state.last_term, copy.state.last, copy.state.applied);
 }
 
 // Only who is named takes over, and only with something. Whom the others follow says nothing: they
 // wait for a primary for ever.
 std::optional<LostShard> loss_of_named(LostShard lost) {
-  const model::Appointment& appointment = *lost.shard.appointment;
-  lost.missing = appointment.backups;
-  lost.missing.insert(lost.missing.begin(), appointment.primary);
+  const model::PrimaryConfig& primary_config = *lost.shard.primary_config;
+  lost.missing = primary_config.backups;
+  lost.missing.insert(lost.missing.begin(), primary_config.primary);
   // One that does not count any more may still have far more than those that have answered.
-  for (const model::Holder& holder : lost.shard.holders) {
-    if (!appointment.names(holder.node) &&
-        std::ranges::find(lost.copies, holder.node, &FoundCopy::node) == lost.copies.end()) {
-      lost.missing.push_back(holder.node);
+  for (const model::ReplicaNode& replica_node : lost.shard.replica_nodes) {
+    if (!primary_config.names(replica_node.node) &&
+        std::ranges::find(lost.replicas, replica_node.node, &SurvivingReplica::node) ==
+            lost.replicas.end()) {
+      lost.missing.push_back(replica_node.node);
     }
   }
-  std::erase_if(lost.copies, [](const FoundCopy& copy) { return copy.state.last.is_none(); });
-  if (std::ranges::any_of(lost.copies,
-                          [&](const FoundCopy& copy) { return appointment.names(copy.node); })) {
+  std::erase_if(lost.replicas,
+                [](const SurvivingReplica& copy) { return copy.state.last.is_none(); });
+  if (std::ranges::any_of(lost.replicas, [&](const SurvivingReplica& copy) {
+        return primary_config.names(copy.node);
+      })) {
     return std::nullopt;
   }
   return lost;
@@ -48,43 +51,45 @@ std::optional<LostShard> loss_of_named(LostShard lost) {
 
 }  // namespace
 
-std::vector<std::pair<model::ShardId, FoundCopy>> read_copies(model::NodeId node,
-                                                              const std::string& text) {
-  std::vector<std::pair<model::ShardId, FoundCopy>> found;
+std::vector<std::pair<model::ShardId, SurvivingReplica>> read_replicas(model::NodeId node,
+                                                                       const std::string& text) {
+  std::vector<std::pair<model::ShardId, SurvivingReplica>> found;
   const Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
-  const auto copies = json.is_object() ? json.find("copies") : json.end();
-  if (!json.is_object() || copies == json.end() || !copies->is_array()) {
+  const auto replicas = json.is_object() ? json.find("copies") : json.end();
+  if (!json.is_object() || replicas == json.end() || !replicas->is_array()) {
     return found;
   }
-  for (const Json& copy : *copies) {
+  for (const Json& copy : *replicas) {
     if (!copy.is_object()) {
       continue;
     }
     found.emplace_back(
-        model::ShardId(number_in(copy, "shard")),
-        FoundCopy{.node = node,
-                  .state = {.last_term = model::Term(number_in(copy, "last_term")),
-                            .last = model::LogIndex(number_in(copy, "last")),
-                            .applied = model::LogIndex(number_in(copy, "applied")),
-                            .written = base::WallTime::from_milliseconds(
-                                static_cast<std::int64_t>(number_in(copy, "written")))},
-                  .is_led = flag_in(copy, "led"),
-                  .voters = nodes_in(copy, "voters"),
-                  .outgoing = nodes_in(copy, "outgoing")});
+        model::ShardId(number_field_or_zero(copy, "shard")),
+        SurvivingReplica{
+            .node = node,
+            .state = {.last_term = model::Term(number_field_or_zero(copy, "last_term")),
+                      .last = model::LogIndex(number_field_or_zero(copy, "last")),
+                      .applied = model::LogIndex(number_field_or_zero(copy, "applied")),
+                      .written = base::WallTime::from_milliseconds(
+                          static_cast<std::int64_t>(number_field_or_zero(copy, "written")))},
+            .is_led = bool_field_or_false(copy, "led"),
+            .voters = nodes_in(copy, "voters"),
+            .outgoing = nodes_in(copy, "outgoing")});
   }
   return found;
 }
 
-std::optional<LostShard> find_loss(const model::ShardRecord& shard, std::vector<FoundCopy> copies) {
-  LostShard lost{.shard = shard, .copies = std::move(copies), .missing = {}};
-  std::ranges::sort(lost.copies, std::ranges::greater{}, progress_of);
-  if (shard.appointment) {
+std::optional<LostShard> find_loss(const model::ShardRecord& shard,
+                                   std::vector<SurvivingReplica> replicas) {
+  LostShard lost{.shard = shard, .replicas = std::move(replicas), .missing = {}};
+  std::ranges::sort(lost.replicas, std::ranges::greater{}, progress_of);
+  if (shard.primary_config) {
     return loss_of_named(std::move(lost));
   }
   const auto is_found = [&lost](model::NodeId node) {
-    return std::ranges::find(lost.copies, node, &FoundCopy::node) != lost.copies.end();
+    return std::ranges::find(lost.replicas, node, &SurvivingReplica::node) != lost.replicas.end();
   };
-  bool decides = !lost.copies.empty();
+  bool decides = !lost.replicas.empty();
   std::set<model::NodeId> missing;
   const auto look = [&](const std::vector<model::NodeId>& voters) {
     const auto there = static_cast<std::size_t>(std::ranges::count_if(voters, is_found));
@@ -92,17 +97,17 @@ std::optional<LostShard> find_loss(const model::ShardRecord& shard, std::vector<
     std::ranges::copy_if(voters, std::inserter(missing, missing.end()),
                          [&](model::NodeId node) { return !is_found(node); });
   };
-  if (lost.copies.empty()) {
-    for (const model::Holder& holder : shard.holders) {
-      missing.insert(holder.node);
+  if (lost.replicas.empty()) {
+    for (const model::ReplicaNode& replica_node : shard.replica_nodes) {
+      missing.insert(replica_node.node);
     }
   } else {
-    look(lost.copies.front().voters);
-    if (!lost.copies.front().outgoing.empty()) {
-      look(lost.copies.front().outgoing);
+    look(lost.replicas.front().voters);
+    if (!lost.replicas.front().outgoing.empty()) {
+      look(lost.replicas.front().outgoing);
     }
   }
-  if (decides || std::ranges::any_of(lost.copies, &FoundCopy::is_led)) {
+  if (decides || std::ranges::any_of(lost.replicas, &SurvivingReplica::is_led)) {
     return std::nullopt;
   }
   lost.missing.assign(missing.begin(), missing.end());
@@ -112,12 +117,12 @@ std::optional<LostShard> find_loss(const model::ShardRecord& shard, std::vector<
 nlohmann::ordered_json view_of(const LostShard& lost, const model::Directory& directory,
                                const std::map<model::NodeId, base::Duration>& silence,
                                const std::function<std::string(model::NodeId)>& name_of) {
-  Json copies = Json::array();
-  for (const FoundCopy& copy : lost.copies) {
-    copies.push_back({{"node", name_of(copy.node)},
-                      {"last", copy.state.last.value()},
-                      {"applied", copy.state.applied.value()},
-                      {"written_ms", copy.state.written.as_milliseconds()}});
+  Json replicas = Json::array();
+  for (const SurvivingReplica& copy : lost.replicas) {
+    replicas.push_back({{"node", name_of(copy.node)},
+                        {"last", copy.state.last.value()},
+                        {"applied", copy.state.applied.value()},
+                        {"written_ms", copy.state.written.as_milliseconds()}});
   }
   Json missing = Json::array();
   for (const model::NodeId node : lost.missing) {
@@ -132,7 +137,7 @@ nlohmann::ordered_json view_of(const LostShard& lost, const model::Directory& di
   return {{"id", lost.shard.id.value()},
           {"keyspace", keyspace == directory.keyspaces.end() ? std::string() : keyspace->name},
           {"range", range_text(lost.shard.bounds)},
-          {"copies", std::move(copies)},
+          {"copies", std::move(replicas)},
           {"missing", std::move(missing)}};
 }
 

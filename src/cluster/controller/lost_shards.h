@@ -19,9 +19,9 @@
 namespace ostraka::cluster {
 
 // What one node has of a shard that nobody leads. Between nodes as JSON.
-struct FoundCopy {
+struct SurvivingReplica {
   model::NodeId node;
-  store::CopyState state;
+  store::ReplicaProgress state;
   bool is_led = false;  // as that node knows
   // Whoever has to agree: a majority of each list that is not empty.
   std::vector<model::NodeId> voters;
@@ -30,17 +30,17 @@ struct FoundCopy {
 
 struct LostShard {
   model::ShardRecord shard;
-  std::vector<FoundCopy> copies;  // the most advanced first
+  std::vector<SurvivingReplica> replicas;  // the most advanced first
   std::vector<model::NodeId> missing;
 };
 
-// As CopyAnswers says it (copy_answers.h); what cannot be read is left out.
-[[nodiscard]] std::vector<std::pair<model::ShardId, FoundCopy>> read_copies(
+// As RecoveryResponder says it (copy_answers.h); what cannot be read is left out.
+[[nodiscard]] std::vector<std::pair<model::ShardId, SurvivingReplica>> read_replicas(
     model::NodeId node, const std::string& text);
 
 // Nothing when it has a leader or can get one by itself.
 [[nodiscard]] std::optional<LostShard> find_loss(const model::ShardRecord& shard,
-                                                 std::vector<FoundCopy> copies);
+                                                 std::vector<SurvivingReplica> replicas);
 
 // For the operator. `silence`: since when each node is.
 [[nodiscard]] nlohmann::ordered_json view_of(

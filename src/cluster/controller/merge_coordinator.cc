@@ -22,22 +22,22 @@ constexpr base::Duration kBackoffMax = base::Duration::seconds(30);
 
 }  // namespace
 
-Merger::Merger(const Parts& parts) : parts_(parts) {}
+MergeController::MergeController(const Parts& parts) : parts_(parts) {}
 
-void Merger::stop() {
+void MergeController::stop() {
   alive_.reset();
   forget();
 }
 
-void Merger::forget() {
+void MergeController::forget() {
   merging_.clear();
-  restless_.clear();
+  recently_busy_.clear();
   backoffs_.clear();
   merged_.clear();
 }
 
-base::Result<model::ShardId> Merger::neighbour(const std::string& body,
-                                               const model::Directory& directory) const {
+base::Result<model::ShardId> MergeController::neighbour(const std::string& body,
+                                                        const model::Directory& directory) const {
   const Json json = parse_flat(body);
   const auto id = json.is_object() ? json.find("shard") : json.end();
   if (!json.is_object() || id == json.end() || !id->is_number_unsigned()) {
@@ -73,8 +73,9 @@ base::Result<model::ShardId> Merger::neighbour(const std::string& body,
 }
 
 // Merged all the same, the two would be cut again at once.
-base::Status Merger::check_size(const model::ShardRecord& left, const model::ShardRecord& right,
-                                const model::Directory& directory) const {
+base::Status MergeController::check_size(const model::ShardRecord& left,
+                                         const model::ShardRecord& right,
+                                         const model::Directory& directory) const {
   std::uint64_t bytes = 0;
   std::uint64_t operations = 0;
   for (const model::ShardId shard : {left.id, right.id}) {
@@ -102,33 +103,33 @@ base::Status Merger::check_size(const model::ShardRecord& left, const model::Sha
   return {};
 }
 
-void Merger::mark(placement::Picture& picture) {
+void MergeController::mark(placement::ClusterInfo& cluster_info) {
   const base::Instant now = parts_.executor.now();
   std::set<model::ShardId> there;
-  for (placement::ShardPicture& shard : picture.shards) {
+  for (placement::ShardInfo& shard : cluster_info.shards) {
     there.insert(shard.id);
     // One that is new to this controller has to show first that it stays as it is.
-    const auto [until, is_new] = restless_.try_emplace(shard.id, now + parts_.merge_after);
+    const auto [until, is_new] = recently_busy_.try_emplace(shard.id, now + parts_.merge_after);
     const auto keyspace =
-        std::ranges::find(picture.keyspaces, shard.keyspace, &model::KeyspaceRecord::id);
-    if (keyspace != picture.keyspaces.end() && !placement::is_small(shard, *keyspace)) {
+        std::ranges::find(cluster_info.keyspaces, shard.keyspace, &model::KeyspaceRecord::id);
+    if (keyspace != cluster_info.keyspaces.end() && !placement::is_small(shard, *keyspace)) {
       until->second = now + parts_.merge_after;
     }
-    shard.restless = now < until->second;
+    shard.recently_busy = now < until->second;
     shard.changing = shard.changing || is_merging(shard.id);
   }
   const auto is_gone = [&there](const auto& each) { return !there.contains(each.first); };
-  std::erase_if(restless_, is_gone);
+  std::erase_if(recently_busy_, is_gone);
   std::erase_if(backoffs_, is_gone);
 }
 
-bool Merger::is_merging(model::ShardId shard) const {
+bool MergeController::is_merging(model::ShardId shard) const {
   return std::ranges::any_of(
       merging_, [shard](const auto& each) { return each.first == shard || each.second == shard; });
 }
 
-void Merger::merge(model::ShardId left, model::ShardId right) {
-  OSTRAKA_ASSERT(left != right && left != model::kHomeShard && right != model::kHomeShard,
+void MergeController::merge(model::ShardId left, model::ShardId right) {
+  OSTRAKA_ASSERT(left != right && left != model::kMetaShard && right != model::kMetaShard,
                  "two different shards of a keyspace are merged");
   const auto heard = parts_.reports.heard().find(left);
   const auto backoff = backoffs_.find(right);
@@ -157,7 +158,8 @@ void Merger::merge(model::ShardId left, model::ShardId right) {
 }
 
 // The right one's leader has written the order for the left one.
-void Merger::on_frozen(model::ShardId left, model::ShardId right, const std::string& order) {
+void MergeController::on_frozen(model::ShardId left, model::ShardId right,
+                                const std::string& order) {
   const base::Result<ShardStep> step = decode_shard_step(order);
   if (!step.has_value()) {
     end(left, right, std::unexpected(step.error()));
@@ -173,7 +175,7 @@ void Merger::on_frozen(model::ShardId left, model::ShardId right, const std::str
                    });
 }
 
-void Merger::end(model::ShardId left, model::ShardId right, const base::Status& status) {
+void MergeController::end(model::ShardId left, model::ShardId right, const base::Status& status) {
   merging_.erase(right);
   if (status.has_value()) {
     parts_.log.write(LogLevel::info, fmt::format("shard {}: has the keys of shard {} now",
@@ -189,7 +191,7 @@ void Merger::end(model::ShardId left, model::ShardId right, const base::Status& 
                                left.value(), status.error().to_string()));
 }
 
-std::string Merger::doing(model::ShardId shard) const {
+std::string MergeController::doing(model::ShardId shard) const {
   if (merging_.contains(shard)) {
     return fmt::format("merged into {}", merging_.at(shard).value());
   }
@@ -201,7 +203,8 @@ std::string Merger::doing(model::ShardId shard) const {
   return {};
 }
 
-void Merger::clear(const std::vector<model::ShardRecord>& shards, DirectoryChange& change) {
+void MergeController::clear(const std::vector<model::ShardRecord>& shards,
+                            DirectoryChange& change) {
   const base::Instant now = parts_.executor.now();
   std::set<model::ShardId> there;
   const model::ShardRecord* left = nullptr;
@@ -218,7 +221,7 @@ void Merger::clear(const std::vector<model::ShardRecord>& shards, DirectoryChang
         left == nullptr ? parts_.reports.heard().end() : parts_.reports.heard().find(left->id);
     const bool all_are_there =
         heard != parts_.reports.heard().end() &&
-        std::ranges::all_of(heard->second.report.copies, [](const ReportedCopy& copy) {
+        std::ranges::all_of(heard->second.report.replicas, [](const ReportedReplica& copy) {
           return copy.is_current && copy.answers;
         });
     since = all_are_there ? since : now;

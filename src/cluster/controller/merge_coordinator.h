@@ -24,7 +24,7 @@ namespace ostraka::cluster {
 
 class Admin;
 
-class Merger {
+class MergeController {
  public:
   struct Parts {
     port::Executor& executor;
@@ -34,7 +34,7 @@ class Merger {
     base::Duration merge_after;
   };
 
-  explicit Merger(const Parts& parts);
+  explicit MergeController(const Parts& parts);
 
   void begin(Admin& admin) { admin_ = &admin; }
   void stop();
@@ -46,7 +46,7 @@ class Merger {
   [[nodiscard]] base::Result<model::ShardId> neighbour(const std::string& body,
                                                        const model::Directory& directory) const;
   // Says of each shard whether it may be merged now, and which are being merged.
-  void mark(placement::Picture& picture);
+  void mark(placement::ClusterInfo& cluster_info);
   void merge(model::ShardId left, model::ShardId right);
   // What is being done with a shard, for people; empty: nothing.
   [[nodiscard]] std::string doing(model::ShardId shard) const;
@@ -65,7 +65,7 @@ class Merger {
   Admin* admin_ = nullptr;
   std::map<model::ShardId, model::ShardId> merging_;  // right to left
   // Until when a shard counts as too large or too busy to be merged.
-  std::map<model::ShardId, base::Instant> restless_;
+  std::map<model::ShardId, base::Instant> recently_busy_;
   // Each failed attempt has frozen the right shard, so the next one waits twice as long.
   struct Backoff {
     base::Instant until;

@@ -19,14 +19,14 @@ using leaderless::Candidate;
 using leaderless::Definition;
 using leaderless::Layout;
 
-constexpr base::Duration kRingsLook = base::Duration::milliseconds(200);
+constexpr base::Duration kRingCheckInterval = base::Duration::milliseconds(200);
 
 // None of another kind of keyspace.
 std::optional<Definition> ring_of(const model::KeyspaceRecord& keyspace) {
   if (keyspace.replication.kind != model::ReplicationKind::leaderless) {
     return std::nullopt;
   }
-  base::Result<Definition> definition = leaderless::definition_in(keyspace);
+  base::Result<Definition> definition = leaderless::parse_definition(keyspace);
   return definition.has_value() ? std::optional(*std::move(definition)) : std::nullopt;
 }
 
@@ -75,7 +75,7 @@ std::string with_local_view(std::string answer, const store::Store& store,
   return to_text(view);
 }
 
-void RingKeeper::on_directory(const model::Directory& directory) {
+void RingController::on_directory(const model::Directory& directory) {
   std::vector<Definition> rings = rings_of(directory);
   // A node that starts without a leader knows the directory as of its last checkpoint.
   if (!std::ranges::equal(rings, rings_, {}, &Definition::id, &Definition::id)) {
@@ -85,22 +85,23 @@ void RingKeeper::on_directory(const model::Directory& directory) {
   parts_.service.follow(directory);
 }
 
-std::vector<Candidate> RingKeeper::candidates(const model::Directory& directory) const {
+std::vector<Candidate> RingController::candidates(const model::Directory& directory) const {
   model::Directory nodes_alone;
   nodes_alone.nodes = directory.nodes;
   std::vector<Candidate> members;
-  for (const placement::NodePicture& node : parts_.controller.picture_of(nodes_alone).nodes) {
+  for (const placement::NodeInfo& node : parts_.controller.cluster_info_of(nodes_alone).nodes) {
     members.push_back({.step = {.node = node.id,
                                 .weight = static_cast<std::uint32_t>(std::lround(node.capacity)),
                                 .labels = node.labels},
                        .is_live = parts_.service.is_live(node.id),
                        .is_draining = node.draining,
-                       .is_given_up = node.given_up});
+                       .is_declared_dead = node.declared_dead});
   }
   return members;
 }
 
-std::vector<model::KeyspaceRecord> RingKeeper::next_steps(const model::Directory& directory) const {
+std::vector<model::KeyspaceRecord> RingController::next_steps(
+    const model::Directory& directory) const {
   const std::vector<Candidate> members = candidates(directory);
   std::vector<model::KeyspaceRecord> changed;
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
@@ -117,11 +118,11 @@ std::vector<model::KeyspaceRecord> RingKeeper::next_steps(const model::Directory
   return changed;
 }
 
-void RingKeeper::look(const model::Directory& directory) {
-  if (rings_.empty() || is_working_ || parts_.executor.now() < look_at_) {
+void RingController::look(const model::Directory& directory) {
+  if (rings_.empty() || is_working_ || parts_.executor.now() < check_at_) {
     return;
   }
-  look_at_ = parts_.executor.now() + kRingsLook;
+  check_at_ = parts_.executor.now() + kRingCheckInterval;
   if (next_steps(directory).empty()) {
     return;
   }
@@ -132,7 +133,7 @@ void RingKeeper::look(const model::Directory& directory) {
       return;
     }
     is_working_ = false;
-    if (!now.has_value() || !parts_.store.find(model::kHomeShard)->leads()) {
+    if (!now.has_value() || !parts_.store.find(model::kMetaShard)->leads()) {
       return;
     }
     DirectoryChange change;
@@ -150,8 +151,8 @@ void RingKeeper::look(const model::Directory& directory) {
   });
 }
 
-base::Result<std::size_t> RingKeeper::found(model::KeyspaceRecord& keyspace,
-                                            model::Directory& directory) const {
+base::Result<std::size_t> RingController::found(model::KeyspaceRecord& keyspace,
+                                                model::Directory& directory) const {
   if (rings_of(directory).size() >= leaderless::kKeyspacesMax) {
     return base::fail(
         base::ErrorCode::too_large,
@@ -175,26 +176,26 @@ base::Result<std::size_t> RingKeeper::found(model::KeyspaceRecord& keyspace,
   return std::min<std::size_t>(nodes, keyspace.replicas);
 }
 
-bool RingKeeper::is_known_to_all(model::KeyspaceId keyspace) const {
+bool RingController::is_known_to_all(model::KeyspaceId keyspace) const {
   return std::ranges::all_of(parts_.store.members(), [&](const model::Member& member) {
     return !parts_.service.is_live(member.id) ||
            parts_.service.state_of(keyspace, member.id).value_or(leaderless::NodeState()).is_listed;
   });
 }
 
-bool RingKeeper::may_hold(const Candidate& member, const Definition& keyspace) const {
+bool RingController::may_hold(const Candidate& member, const Definition& keyspace) const {
   const Layout& layout = keyspace.layout;
   const model::NodeId node = member.step.node;
   if (layout.nodes(layout.now).contains(node) || layout.nodes(layout.next).contains(node)) {
     return true;
   }
   const auto state = parts_.service.state_of(keyspace.id, node);
-  return state.has_value() ? state->epoch != layout.epoch || !state->denies_strays
-                           : !member.is_given_up;
+  return state.has_value() ? state->epoch != layout.epoch || !state->denies_hints
+                           : !member.is_declared_dead;
 }
 
-std::string RingKeeper::need_of(const model::Member& member,
-                                const model::Directory& directory) const {
+std::string RingController::need_of(const model::Member& member,
+                                    const model::Directory& directory) const {
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
     const std::optional<Definition> ring = ring_of(keyspace);
     if (ring.has_value() && may_hold({.step = {.node = member.id}}, *ring)) {
@@ -207,8 +208,8 @@ std::string RingKeeper::need_of(const model::Member& member,
   return {};
 }
 
-void RingKeeper::add_to_keyspace(const model::KeyspaceRecord& keyspace,
-                                 nlohmann::ordered_json& view) const {
+void RingController::add_to_keyspace(const model::KeyspaceRecord& keyspace,
+                                     nlohmann::ordered_json& view) const {
   const std::optional<Definition> ring = ring_of(keyspace);
   if (!ring.has_value()) {
     return;
@@ -224,7 +225,7 @@ void RingKeeper::add_to_keyspace(const model::KeyspaceRecord& keyspace,
                      {"weight", next.contains(member.id) ? next.at(member.id).weight : 0},
                      {"gossip", parts_.service.gossip_of(member.id)},
                      {"answers", answers},
-                     {"hands_off", state.has_value() && state->has_strays}});
+                     {"hands_off", state.has_value() && state->has_hints}});
     if (!answers && (now.contains(member.id) || next.contains(member.id))) {
       view["shortcomings"].push_back(
           fmt::format("{} does not answer: its keys have a copy less", member.name));
@@ -245,8 +246,8 @@ void RingKeeper::add_to_keyspace(const model::KeyspaceRecord& keyspace,
 }
 
 // A node's part of a keyspace counts as one copy: it is drained when it has none.
-void RingKeeper::add_to_nodes(const model::Directory& directory,
-                              nlohmann::ordered_json& nodes) const {
+void RingController::add_to_nodes(const model::Directory& directory,
+                                  nlohmann::ordered_json& nodes) const {
   const std::vector<Candidate> members = candidates(directory);
   const auto count = [&nodes](std::size_t index, const char* field) {
     nodes[index][field] = nodes[index].value(field, std::size_t{0}) + 1;
@@ -265,7 +266,8 @@ void RingKeeper::add_to_nodes(const model::Directory& directory,
       }
       count(i, "copies");
       const auto others = std::ranges::count_if(members, [&](const Candidate& other) {
-        return other.step.node != members[i].step.node && !other.is_draining && !other.is_given_up;
+        return other.step.node != members[i].step.node && !other.is_draining &&
+               !other.is_declared_dead;
       });
       if (next.contains(members[i].step.node) && others < ring.layout.next.replicas) {
         count(i, "irreplaceable");

@@ -30,7 +30,7 @@ namespace ostraka::cluster {
 [[nodiscard]] std::string with_local_view(std::string answer, const store::Store& store,
                                           const leaderless::Service& service);
 
-class RingKeeper {
+class RingController {
  public:
   struct Parts {
     port::Executor& executor;
@@ -41,7 +41,7 @@ class RingKeeper {
     Log& log;
   };
 
-  explicit RingKeeper(const Parts& parts) : parts_(parts) {}
+  explicit RingController(const Parts& parts) : parts_(parts) {}
 
   // On every node, before its router has it.
   void on_directory(const model::Directory& directory);
@@ -72,7 +72,7 @@ class RingKeeper {
 
   Parts parts_;
   std::vector<leaderless::Definition> rings_;  // of the directory here
-  base::Instant look_at_;
+  base::Instant check_at_;
   bool is_working_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -13,16 +13,16 @@ namespace ostraka::cluster {
 namespace {
 
 using Json = nlohmann::ordered_json;
-using placement::NodePicture;
-using placement::Picture;
-using placement::ReplicaPicture;
-using placement::ShardPicture;
+using placement::ClusterInfo;
+using placement::NodeInfo;
+using placement::ReplicaInfo;
+using placement::ShardInfo;
 
 constexpr base::Duration kRest = base::Duration::seconds(3600);
 // An order to merge fails after this: the replicas cannot be brought together.
 constexpr base::Duration kMergeLimit = base::Duration::seconds(600);
 // A target that is silent for longer ends the order.
-constexpr base::Duration kOrderPatience = base::Duration::seconds(30);
+constexpr base::Duration kManualMoveTimeout = base::Duration::seconds(30);
 constexpr base::Duration kChange = base::Duration::seconds(5);
 // Added to the time of an order that pins. A program that knows no pins reads a rest that begins in
 // a hundred million years and keeps it, so they need no cluster version.
@@ -38,18 +38,18 @@ model::OrderRecord with_pin(model::OrderRecord order, bool pin) {
 
 Json parse(const std::string& body) { return parse_flat(body); }
 
-const NodePicture* find_node(const Picture& picture, model::NodeId node) {
-  const auto at = std::ranges::find(picture.nodes, node, &NodePicture::id);
-  return at == picture.nodes.end() ? nullptr : &*at;
+const NodeInfo* find_node(const ClusterInfo& cluster_info, model::NodeId node) {
+  const auto at = std::ranges::find(cluster_info.nodes, node, &NodeInfo::id);
+  return at == cluster_info.nodes.end() ? nullptr : &*at;
 }
 
-const ReplicaPicture* find_replica(const ShardPicture& shard, model::NodeId node) {
-  const auto at = std::ranges::find(shard.replicas, node, &ReplicaPicture::node);
+const ReplicaInfo* find_replica(const ShardInfo& shard, model::NodeId node) {
+  const auto at = std::ranges::find(shard.replicas, node, &ReplicaInfo::node);
   return at == shard.replicas.end() ? nullptr : &*at;
 }
 
-bool votes(const ShardPicture& shard, model::NodeId node) {
-  const ReplicaPicture* replica = find_replica(shard, node);
+bool votes(const ShardInfo& shard, model::NodeId node) {
+  const ReplicaInfo* replica = find_replica(shard, node);
   return replica != nullptr && replica->voter;
 }
 
@@ -59,8 +59,8 @@ const model::OrderRecord* find_order(const model::Directory& directory, model::O
 }
 
 // Of a move that is not over, by what is there.
-const char* stage_of(const model::OrderRecord& order, const ShardPicture& shard) {
-  const ReplicaPicture* copy = find_replica(shard, order.to);
+const char* stage_of(const model::OrderRecord& order, const ShardInfo& shard) {
+  const ReplicaInfo* copy = find_replica(shard, order.to);
   return copy == nullptr ? "waiting" : copy->voter || copy->caught_up ? "voting" : "copying";
 }
 
@@ -73,10 +73,10 @@ base::Result<model::ShardId> shard_id_in(const std::string& body) {
   return model::ShardId(id->get<std::uint64_t>());
 }
 
-base::Result<const ShardPicture*> shard_in(const std::string& body, const Picture& picture) {
+base::Result<const ShardInfo*> shard_in(const std::string& body, const ClusterInfo& cluster_info) {
   OSTRAKA_ASSIGN(const model::ShardId id, shard_id_in(body));
-  const auto at = std::ranges::find(picture.shards, id, &ShardPicture::id);
-  if (at == picture.shards.end()) {
+  const auto at = std::ranges::find(cluster_info.shards, id, &ShardInfo::id);
+  if (at == cluster_info.shards.end()) {
     return base::fail(
         base::ErrorCode::not_found,
         fmt::format("there is no shard {}: 'ostraka shard list' shows them", id.value()));
@@ -90,13 +90,14 @@ base::Result<const ShardPicture*> shard_in(const std::string& body, const Pictur
 
 }  // namespace
 
-std::string ShardOrders::name_of(model::NodeId node) const {
+std::string ManualPlacement::name_of(model::NodeId node) const {
   const std::vector<model::Member>& members = store_.members();
   const auto at = std::ranges::find(members, node, &model::Member::id);
   return at == members.end() ? fmt::format("node {}", node.value()) : at->name;
 }
 
-base::Result<model::NodeId> ShardOrders::node_in(const std::string& body, const char* key) const {
+base::Result<model::NodeId> ManualPlacement::node_in(const std::string& body,
+                                                     const char* key) const {
   const Json json = parse(body);
   const auto at = json.find(key);
   if (at == json.end() || !at->is_string()) {
@@ -113,7 +114,7 @@ base::Result<model::NodeId> ShardOrders::node_in(const std::string& body, const 
 }
 
 // "n1, n2 and n3"
-std::string ShardOrders::holders_of(const ShardPicture& shard) const {
+std::string ManualPlacement::replica_nodes_of(const ShardInfo& shard) const {
   std::string names;
   for (std::size_t i = 0; i < shard.replicas.size(); ++i) {
     names += i == 0 ? "" : i + 1 == shard.replicas.size() ? " and " : ", ";
@@ -122,9 +123,10 @@ std::string ShardOrders::holders_of(const ShardPicture& shard) const {
   return names;
 }
 
-base::Status ShardOrders::check_target(model::NodeId node, const Picture& picture) const {
-  const NodePicture* target = find_node(picture, node);
-  if (target == nullptr || !target->alive || target->given_up) {
+base::Status ManualPlacement::check_target(model::NodeId node,
+                                           const ClusterInfo& cluster_info) const {
+  const NodeInfo* target = find_node(cluster_info, node);
+  if (target == nullptr || !target->alive || target->declared_dead) {
     return base::fail(base::ErrorCode::invalid_argument,
                       fmt::format("'{}' does not answer: start it first", name_of(node)));
   }
@@ -139,10 +141,11 @@ base::Status ShardOrders::check_target(model::NodeId node, const Picture& pictur
 }
 
 // While another copy is missing, the shard needs that one first.
-base::Status ShardOrders::check_others(const ShardPicture& shard, const placement::CopyMove& move,
-                                       const Picture& picture) const {
-  for (const ReplicaPicture& replica : shard.replicas) {
-    const NodePicture* node = find_node(picture, replica.node);
+base::Status ManualPlacement::check_others(const ShardInfo& shard,
+                                           const placement::ReplicaMove& move,
+                                           const ClusterInfo& cluster_info) const {
+  for (const ReplicaInfo& replica : shard.replicas) {
+    const NodeInfo* node = find_node(cluster_info, replica.node);
     if (replica.voter && replica.node != move.from && (node == nullptr || !node->alive)) {
       return base::fail(base::ErrorCode::invalid_argument,
                         fmt::format("the copy of shard {} on '{}' does not answer: two would be on "
@@ -153,23 +156,24 @@ base::Status ShardOrders::check_others(const ShardPicture& shard, const placemen
   return {};
 }
 
-base::Status ShardOrders::check_spread(const ShardPicture& shard, const placement::CopyMove& move,
-                                       const Picture& picture) const {
+base::Status ManualPlacement::check_spread(const ShardInfo& shard,
+                                           const placement::ReplicaMove& move,
+                                           const ClusterInfo& cluster_info) const {
   std::vector<std::string> labels{"host"};
   const auto keyspace =
-      std::ranges::find(picture.keyspaces, shard.keyspace, &model::KeyspaceRecord::id);
-  if (keyspace != picture.keyspaces.end()) {
+      std::ranges::find(cluster_info.keyspaces, shard.keyspace, &model::KeyspaceRecord::id);
+  if (keyspace != cluster_info.keyspaces.end()) {
     labels.insert(labels.end(), keyspace->spread.begin(), keyspace->spread.end());
   }
-  const auto value_of = [&picture](model::NodeId id, const std::string& label) {
-    const NodePicture* node = find_node(picture, id);
+  const auto value_of = [&cluster_info](model::NodeId id, const std::string& label) {
+    const NodeInfo* node = find_node(cluster_info, id);
     const auto at = node == nullptr ? std::map<std::string, std::string>::const_iterator{}
                                     : node->labels.find(label);
     return node == nullptr || at == node->labels.end() ? std::string() : at->second;
   };
   for (const std::string& label : labels) {
     const std::string there = value_of(move.to, label);
-    for (const ReplicaPicture& replica : shard.replicas) {
+    for (const ReplicaInfo& replica : shard.replicas) {
       const bool shared = !there.empty() && replica.voter && replica.node != move.from &&
                           value_of(replica.node, label) == there;
       if (shared && value_of(move.from, label) != there) {
@@ -183,13 +187,14 @@ base::Status ShardOrders::check_spread(const ShardPicture& shard, const placemen
   return {};
 }
 
-base::Duration ShardOrders::age_of(const model::OrderRecord& order) const {
-  const base::WallTime now = store_.find(model::kHomeShard)->log_time_now();
+base::Duration ManualPlacement::age_of(const model::OrderRecord& order) const {
+  const base::WallTime now = store_.find(model::kMetaShard)->log_time_now();
   const base::WallTime since = with_pin(order, false).since;
   return base::Duration::milliseconds(now.as_milliseconds() - since.as_milliseconds());
 }
 
-std::string ShardOrders::text_of(const model::OrderRecord& order, const ShardPicture& shard) const {
+std::string ManualPlacement::text_of(const model::OrderRecord& order,
+                                     const ShardInfo& shard) const {
   return to_text(
       Json{{"shard", shard.id.value()},
            {"from", name_of(order.from)},
@@ -203,7 +208,8 @@ std::string ShardOrders::text_of(const model::OrderRecord& order, const ShardPic
            {"pin", pins(order)}});
 }
 
-std::string ShardOrders::text_of(const model::Directory& directory, model::ShardId shard) const {
+std::string ManualPlacement::text_of(const model::Directory& directory,
+                                     model::ShardId shard) const {
   const auto* move = find_order(directory, {.shard = shard, .kind = model::OrderKind::move});
   if (move != nullptr && move->state == model::OrderState::open) {
     return fmt::format("moved from {} to {}", name_of(move->from), name_of(move->to));
@@ -214,7 +220,7 @@ std::string ShardOrders::text_of(const model::Directory& directory, model::Shard
              : "to be merged with the shard before it";
 }
 
-std::string ShardOrders::failure_of(const model::Directory& directory, model::ShardId shard) {
+std::string ManualPlacement::failure_of(const model::Directory& directory, model::ShardId shard) {
   const model::OrderRecord* latest = nullptr;
   for (const model::OrderKind kind : {model::OrderKind::move, model::OrderKind::merge}) {
     const auto* order = find_order(directory, {.shard = shard, .kind = kind});
@@ -230,30 +236,30 @@ std::string ShardOrders::failure_of(const model::Directory& directory, model::Sh
          latest->reason;
 }
 
-model::OrderRecord ShardOrders::ended(model::OrderRecord order, model::OrderState state,
-                                      std::string reason) const {
+model::OrderRecord ManualPlacement::ended(model::OrderRecord order, model::OrderState state,
+                                          std::string reason) const {
   order.state = state;
   order.reason = std::move(reason);
-  order.since = store_.find(model::kHomeShard)->log_time_now();
+  order.since = store_.find(model::kMetaShard)->log_time_now();
   return order;
 }
 
-model::OrderRecord ShardOrders::order_of(model::OrderId id, model::NodeId to) const {
-  return {.id = id, .to = to, .since = store_.find(model::kHomeShard)->log_time_now()};
+model::OrderRecord ManualPlacement::order_of(model::OrderId id, model::NodeId to) const {
+  return {.id = id, .to = to, .since = store_.find(model::kMetaShard)->log_time_now()};
 }
 
-model::OrderRecord ShardOrders::order_to_lead(model::ShardId shard, model::NodeId to,
-                                              bool pin) const {
+model::OrderRecord ManualPlacement::request_leader_transfer(model::ShardId shard, model::NodeId to,
+                                                            bool pin) const {
   return with_pin(order_of({.shard = shard, .kind = model::OrderKind::lead}, to), pin);
 }
 
-bool ShardOrders::is_pinned(const model::Directory& directory, model::ShardId shard) {
+bool ManualPlacement::is_pinned(const model::Directory& directory, model::ShardId shard) {
   const auto* lead = find_order(directory, {.shard = shard, .kind = model::OrderKind::lead});
   return lead != nullptr && pins(*lead);
 }
 
-base::Result<DirectoryChange> ShardOrders::unpin(const std::string& body,
-                                                 const model::Directory& directory) {
+base::Result<DirectoryChange> ManualPlacement::unpin(const std::string& body,
+                                                     const model::Directory& directory) {
   OSTRAKA_ASSIGN(const model::ShardId shard, shard_id_in(body));
   const auto* move = find_order(directory, {.shard = shard, .kind = model::OrderKind::move});
   if (!is_pinned(directory, shard) && (move == nullptr || !pins(*move))) {
@@ -273,15 +279,15 @@ base::Result<DirectoryChange> ShardOrders::unpin(const std::string& body,
   return change;
 }
 
-base::Result<ShardOrders::Answer> ShardOrders::move(const std::string& body,
-                                                    const model::Directory& directory,
-                                                    const Picture& picture) const {
-  OSTRAKA_ASSIGN(const ShardPicture* const shard, shard_in(body, picture));
+base::Result<ManualPlacement::Answer> ManualPlacement::move(const std::string& body,
+                                                            const model::Directory& directory,
+                                                            const ClusterInfo& cluster_info) const {
+  OSTRAKA_ASSIGN(const ShardInfo* const shard, shard_in(body, cluster_info));
   OSTRAKA_ASSIGN(const model::NodeId from, node_in(body, "from"));
   OSTRAKA_ASSIGN(const model::NodeId to, node_in(body, "to"));
   const Json json = parse(body);
-  const bool begun = flag_in(json, "begun");
-  const bool pin = flag_in(json, "pin");
+  const bool begun = bool_field_or_false(json, "begun");
+  const bool pin = bool_field_or_false(json, "pin");
   const model::OrderId id{.shard = shard->id, .kind = model::OrderKind::move};
   const model::OrderRecord* known = find_order(directory, id);
   const bool is_known = known != nullptr && known->from == from && known->to == to;
@@ -306,48 +312,48 @@ base::Result<ShardOrders::Answer> ShardOrders::move(const std::string& body,
                       fmt::format("shard {} is on its way from '{}' to '{}'", shard->id.value(),
                                   name_of(known->from), name_of(known->to)));
   }
-  const placement::CopyMove wanted{.from = from, .to = to};
-  OSTRAKA_TRY(check(*shard, wanted, picture));
-  if (!flag_in(json, "force")) {
-    OSTRAKA_TRY(check_spread(*shard, wanted, picture));
+  const placement::ReplicaMove wanted{.from = from, .to = to};
+  OSTRAKA_TRY(check(*shard, wanted, cluster_info));
+  if (!bool_field_or_false(json, "force")) {
+    OSTRAKA_TRY(check_spread(*shard, wanted, cluster_info));
   }
   return Answer{.text = text_of(order, *shard), .order = order};
 }
 
-base::Status ShardOrders::check(const ShardPicture& shard, const placement::CopyMove& move,
-                                const Picture& picture) const {
+base::Status ManualPlacement::check(const ShardInfo& shard, const placement::ReplicaMove& move,
+                                    const ClusterInfo& cluster_info) const {
   if (!votes(shard, move.from)) {
     return base::fail(base::ErrorCode::not_found,
                       fmt::format("'{}' has no copy of shard {}: {} have", name_of(move.from),
-                                  shard.id.value(), holders_of(shard)));
+                                  shard.id.value(), replica_nodes_of(shard)));
   }
   if (votes(shard, move.to)) {
     return base::fail(
         base::ErrorCode::already_exists,
         fmt::format("'{}' has a copy of shard {} already", name_of(move.to), shard.id.value()));
   }
-  OSTRAKA_TRY(check_target(move.to, picture));
-  return check_others(shard, move, picture);
+  OSTRAKA_TRY(check_target(move.to, cluster_info));
+  return check_others(shard, move, cluster_info);
 }
 
-base::Result<ShardStep> ShardOrders::transfer(const std::string& body,
-                                              const Picture& picture) const {
-  OSTRAKA_ASSIGN(const ShardPicture* const shard, shard_in(body, picture));
+base::Result<ShardStep> ManualPlacement::transfer(const std::string& body,
+                                                  const ClusterInfo& cluster_info) const {
+  OSTRAKA_ASSIGN(const ShardInfo* const shard, shard_in(body, cluster_info));
   OSTRAKA_ASSIGN(const model::NodeId to, node_in(body, "to"));
   const std::uint64_t id = shard->id.value();
   if (shard->leader == to) {
     return base::fail(base::ErrorCode::already_exists,
                       fmt::format("'{}' leads shard {} already", name_of(to), id));
   }
-  const ReplicaPicture* replica = find_replica(*shard, to);
+  const ReplicaInfo* replica = find_replica(*shard, to);
   if (replica == nullptr) {
     return base::fail(
         base::ErrorCode::not_found,
         fmt::format("'{0}' has no copy of shard {1}: {2} have; 'ostraka shard move {1} "
                     "--from NODE --to {0}' gives it one",
-                    name_of(to), id, holders_of(*shard)));
+                    name_of(to), id, replica_nodes_of(*shard)));
   }
-  OSTRAKA_TRY(check_target(to, picture));
+  OSTRAKA_TRY(check_target(to, cluster_info));
   if (!replica->voter || !replica->caught_up) {
     return base::fail(base::ErrorCode::busy,
                       fmt::format("the copy of shard {} on '{}' has not caught up: ask again when "
@@ -368,14 +374,14 @@ base::Result<ShardStep> ShardOrders::transfer(const std::string& body,
 }
 
 // As the directory is to have it: as it was while it goes on.
-model::OrderRecord ShardOrders::judge(const model::OrderRecord& order, ShardPicture& shard,
-                                      const Picture& picture) {
+model::OrderRecord ManualPlacement::judge(const model::OrderRecord& order, ShardInfo& shard,
+                                          const ClusterInfo& cluster_info) {
   const base::Instant now = executor_.now();
   const auto fail = [&order, this](std::string reason) {
     return ended(order, model::OrderState::failed, std::move(reason));
   };
   Watch& watch = watched_.try_emplace(order.id.shard, Watch{.answered = now}).first->second;
-  const NodePicture* target = find_node(picture, order.to);
+  const NodeInfo* target = find_node(cluster_info, order.to);
   watch.answered = target != nullptr && target->alive ? now : watch.answered;
   if (shard.leader.is_none() || shard.changing) {
     return order;  // the next look tells more
@@ -397,19 +403,20 @@ model::OrderRecord ShardOrders::judge(const model::OrderRecord& order, ShardPict
     return fail(
         fmt::format("'{}' gave its copy up meanwhile, to another node", name_of(order.from)));
   }
-  if (target == nullptr || target->given_up || target->draining ||
-      now - watch.answered > kOrderPatience) {
+  if (target == nullptr || target->declared_dead || target->draining ||
+      now - watch.answered > kManualMoveTimeout) {
     return fail(
         fmt::format("'{}' {}", name_of(order.to),
                     target != nullptr && target->draining ? "is drained" : "does not answer"));
   }
   shard.ordered = {.from = order.from, .to = order.to};
-  shard.copies_rest = true;
+  shard.replicas_in_cooldown = true;
   return order;
 }
 
-bool ShardOrders::follow_move(const model::OrderRecord& order, const model::Directory& directory,
-                              const model::OrderRecord& now, DirectoryChange& change) {
+bool ManualPlacement::follow_move(const model::OrderRecord& order,
+                                  const model::Directory& directory, const model::OrderRecord& now,
+                                  DirectoryChange& change) {
   if (now == order) {
     return false;
   }
@@ -418,31 +425,31 @@ bool ShardOrders::follow_move(const model::OrderRecord& order, const model::Dire
   const bool pin =
       now.state == model::OrderState::done && pins(order) && !is_pinned(directory, order.id.shard);
   if (pin) {
-    change.put(order_to_lead(order.id.shard, {}, true));
+    change.put(request_leader_transfer(order.id.shard, {}, true));
   }
   return pin;
 }
 
-void ShardOrders::follow(const model::Directory& directory, Picture& picture,
-                         DirectoryChange& change) {
+void ManualPlacement::follow(const model::Directory& directory, ClusterInfo& cluster_info,
+                             DirectoryChange& change) {
   any_ = false;
   if (directory.orders.empty()) {
     watched_.clear();
     return;
   }
-  std::map<model::ShardId, ShardPicture*> shards;
-  for (ShardPicture& shard : picture.shards) {
+  std::map<model::ShardId, ShardInfo*> shards;
+  for (ShardInfo& shard : cluster_info.shards) {
     shards.emplace(shard.id, &shard);
   }
   // The shard before it, with which it would be merged, counts as well.
-  const auto meets_a_pin = [&](const ShardPicture* shard) {
+  const auto meets_a_pin = [&](const ShardInfo* shard) {
     return is_pinned(directory, shard->id) ||
-           (shard != picture.shards.data() && is_pinned(directory, (shard - 1)->id));
+           (shard != cluster_info.shards.data() && is_pinned(directory, (shard - 1)->id));
   };
   model::ShardId just_pinned;
   for (const model::OrderRecord& order : directory.orders) {
     const auto at = shards.find(order.id.shard);
-    ShardPicture* shard = at == shards.end() ? nullptr : at->second;
+    ShardInfo* shard = at == shards.end() ? nullptr : at->second;
     const bool merges =
         order.id.kind == model::OrderKind::merge && order.state == model::OrderState::open;
     if (shard == nullptr) {
@@ -453,13 +460,13 @@ void ShardOrders::follow(const model::Directory& directory, Picture& picture,
       continue;  // its old order to lead must not take the pin with it when it ends
     }
     if (order.id.kind == model::OrderKind::move && order.state == model::OrderState::open) {
-      if (follow_move(order, directory, judge(order, *shard, picture), change)) {
+      if (follow_move(order, directory, judge(order, *shard, cluster_info), change)) {
         just_pinned = shard->id;
       }
       any_ = true;
     } else if (pins(order)) {
-      shard->copies_rest = true;
-      shard->leader_rests = true;
+      shard->replicas_in_cooldown = true;
+      shard->leader_in_cooldown = true;
       shard->pinned_leader = order.to;
     } else if (merges && meets_a_pin(shard)) {
       change.put(ended(order, model::OrderState::failed, "one of the two shards was pinned"));
@@ -473,14 +480,14 @@ void ShardOrders::follow(const model::Directory& directory, Picture& picture,
     } else if (age_of(order) > kRest) {
       change.remove(order.id);
     } else if (order.id.kind == model::OrderKind::lead) {
-      shard->leader_rests = shard->leader == order.to;
+      shard->leader_in_cooldown = shard->leader == order.to;
     } else if (order.id.kind == model::OrderKind::move && order.state == model::OrderState::done) {
-      shard->copies_rest = true;
+      shard->replicas_in_cooldown = true;
     }
   }
 }
 
-void ShardOrders::forget() {
+void ManualPlacement::forget() {
   watched_.clear();
   any_ = false;
 }

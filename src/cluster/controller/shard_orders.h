@@ -23,9 +23,10 @@
 
 namespace ostraka::cluster {
 
-class ShardOrders {
+class ManualPlacement {
  public:
-  ShardOrders(port::Executor& executor, store::Store& store) : executor_(executor), store_(store) {}
+  ManualPlacement(port::Executor& executor, store::Store& store)
+      : executor_(executor), store_(store) {}
 
   // What the asker is told, and what the directory has to keep first, if anything.
   struct Answer {
@@ -41,23 +42,23 @@ class ShardOrders {
   // no_leader.
   [[nodiscard]] base::Result<Answer> move(const std::string& body,
                                           const model::Directory& directory,
-                                          const placement::Picture& picture) const;
+                                          const placement::ClusterInfo& cluster_info) const;
   // {"shard":ID, "to":NODE}: what its leader is to do. Errors: the same.
   [[nodiscard]] base::Result<ShardStep> transfer(const std::string& body,
-                                                 const placement::Picture& picture) const;
+                                                 const placement::ClusterInfo& cluster_info) const;
   // {"shard":ID}: ends its pin and every other rest. Errors: invalid_argument, not_found.
   [[nodiscard]] static base::Result<DirectoryChange> unpin(const std::string& body,
                                                            const model::Directory& directory);
   [[nodiscard]] static bool is_pinned(const model::Directory& directory, model::ShardId shard);
   // That `to` leads: for an hour, or with `pin` until the shard is unpinned.
-  [[nodiscard]] model::OrderRecord order_to_lead(model::ShardId shard, model::NodeId to,
-                                                 bool pin) const;
+  [[nodiscard]] model::OrderRecord request_leader_transfer(model::ShardId shard, model::NodeId to,
+                                                           bool pin) const;
   // An order of this moment, as to merge a shard with the one before it.
   [[nodiscard]] model::OrderRecord order_of(model::OrderId id, model::NodeId to = {}) const;
 
   // Before each plan: orders and what rests go into the picture, and what the directory has to
   // learn of them into the change.
-  void follow(const model::Directory& directory, placement::Picture& picture,
+  void follow(const model::Directory& directory, placement::ClusterInfo& cluster_info,
               DirectoryChange& change);
   // Whether something is to be done, as of the last follow().
   [[nodiscard]] bool any() const { return any_; }
@@ -77,8 +78,8 @@ class ShardOrders {
   };
 
   [[nodiscard]] model::OrderRecord judge(const model::OrderRecord& order,
-                                         placement::ShardPicture& shard,
-                                         const placement::Picture& picture);
+                                         placement::ShardInfo& shard,
+                                         const placement::ClusterInfo& cluster_info);
   // True when it has put a pin into the change.
   [[nodiscard]] bool follow_move(const model::OrderRecord& order, const model::Directory& directory,
                                  const model::OrderRecord& now, DirectoryChange& change);
@@ -86,21 +87,21 @@ class ShardOrders {
                                          std::string reason) const;
   [[nodiscard]] base::Duration age_of(const model::OrderRecord& order) const;
   [[nodiscard]] std::string text_of(const model::OrderRecord& order,
-                                    const placement::ShardPicture& shard) const;
+                                    const placement::ShardInfo& shard) const;
   [[nodiscard]] std::string name_of(model::NodeId node) const;
   [[nodiscard]] base::Result<model::NodeId> node_in(const std::string& body, const char* key) const;
-  [[nodiscard]] std::string holders_of(const placement::ShardPicture& shard) const;
-  [[nodiscard]] base::Status check(const placement::ShardPicture& shard,
-                                   const placement::CopyMove& move,
-                                   const placement::Picture& picture) const;
+  [[nodiscard]] std::string replica_nodes_of(const placement::ShardInfo& shard) const;
+  [[nodiscard]] base::Status check(const placement::ShardInfo& shard,
+                                   const placement::ReplicaMove& move,
+                                   const placement::ClusterInfo& cluster_info) const;
   [[nodiscard]] base::Status check_target(model::NodeId node,
-                                          const placement::Picture& picture) const;
-  [[nodiscard]] base::Status check_others(const placement::ShardPicture& shard,
-                                          const placement::CopyMove& move,
-                                          const placement::Picture& picture) const;
-  [[nodiscard]] base::Status check_spread(const placement::ShardPicture& shard,
-                                          const placement::CopyMove& move,
-                                          const placement::Picture& picture) const;
+                                          const placement::ClusterInfo& cluster_info) const;
+  [[nodiscard]] base::Status check_others(const placement::ShardInfo& shard,
+                                          const placement::ReplicaMove& move,
+                                          const placement::ClusterInfo& cluster_info) const;
+  [[nodiscard]] base::Status check_spread(const placement::ShardInfo& shard,
+                                          const placement::ReplicaMove& move,
+                                          const placement::ClusterInfo& cluster_info) const;
 
   port::Executor& executor_;
   store::Store& store_;

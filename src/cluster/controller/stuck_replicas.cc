@@ -10,14 +10,14 @@ namespace {
 // A learner answers heartbeats while it receives a snapshot, so this does not limit a copy.
 constexpr base::Duration kSilenceMax = base::Duration::seconds(30);
 
-bool is_alive(const placement::Picture& picture, model::NodeId node) {
-  const auto found = std::ranges::find(picture.nodes, node, &placement::NodePicture::id);
-  return found != picture.nodes.end() && found->alive;
+bool is_alive(const placement::ClusterInfo& cluster_info, model::NodeId node) {
+  const auto found = std::ranges::find(cluster_info.nodes, node, &placement::NodeInfo::id);
+  return found != cluster_info.nodes.end() && found->alive;
 }
 
 // A voter leaves only when all others have caught up, so the shard tolerates no fewer failures.
-std::optional<placement::Step> removal(const placement::ShardPicture& shard,
-                                       const placement::ReplicaPicture& stuck, std::string reason) {
+std::optional<placement::Step> removal(const placement::ShardInfo& shard,
+                                       const placement::ReplicaInfo& stuck, std::string reason) {
   placement::Step step;
   step.kind =
       stuck.voter ? placement::StepKind::change_voters : placement::StepKind::remove_learner;
@@ -25,7 +25,7 @@ std::optional<placement::Step> removal(const placement::ShardPicture& shard,
   step.configuration = shard.configuration;
   step.node = stuck.node;
   step.reason = std::move(reason);
-  for (const placement::ReplicaPicture& other : shard.replicas) {
+  for (const placement::ReplicaInfo& other : shard.replicas) {
     if (stuck.voter && other.voter && other.node != stuck.node) {
       if (!other.caught_up) {
         return std::nullopt;
@@ -39,15 +39,16 @@ std::optional<placement::Step> removal(const placement::ShardPicture& shard,
 
 }  // namespace
 
-void StuckReplicas::note_silent_learners(const placement::Picture& picture, base::Instant now) {
+void StuckReplicas::note_silent_learners(const placement::ClusterInfo& cluster_info,
+                                         base::Instant now) {
   const auto before = std::exchange(silent_since_, {});
-  for (const placement::ShardPicture& shard : picture.shards) {
-    const HeardShard* heard = shards_.lately(shard.id);
+  for (const placement::ShardInfo& shard : cluster_info.shards) {
+    const ReceivedShardReport* heard = shards_.lately(shard.id);
     if (heard == nullptr) {
       continue;
     }
-    for (const ReportedCopy& copy : heard->report.copies) {
-      if (!copy.votes && !copy.answers && is_alive(picture, copy.node)) {
+    for (const ReportedReplica& copy : heard->report.replicas) {
+      if (!copy.votes && !copy.answers && is_alive(cluster_info, copy.node)) {
         const auto known = before.find({shard.id, copy.node});
         silent_since_[{shard.id, copy.node}] = known == before.end() ? now : known->second;
       }
@@ -55,16 +56,16 @@ void StuckReplicas::note_silent_learners(const placement::Picture& picture, base
   }
 }
 
-std::vector<placement::Step> StuckReplicas::removals(placement::Picture& picture,
+std::vector<placement::Step> StuckReplicas::removals(placement::ClusterInfo& cluster_info,
                                                      base::Instant now) {
-  note_silent_learners(picture, now);
+  note_silent_learners(cluster_info, now);
   std::map<Replica, std::string> stuck;
   for (const auto& [replica, since] : silent_since_) {
     if (now - since >= kSilenceMax) {
       stuck[replica] = "it does not answer the leader";
     }
   }
-  for (const placement::NodePicture& node : picture.nodes) {
+  for (const placement::NodeInfo& node : cluster_info.nodes) {
     if (const NodeReport* report = nodes_.of(node.id)) {
       for (const model::ShardId shard : report->stateless) {
         stuck[{shard, node.id}] = "node " + std::to_string(node.id.value()) + " has lost its state";
@@ -74,13 +75,13 @@ std::vector<placement::Step> StuckReplicas::removals(placement::Picture& picture
   std::vector<placement::Step> steps;
   for (auto& [replica, reason] : stuck) {
     const auto shard =
-        std::ranges::find(picture.shards, replica.first, &placement::ShardPicture::id);
-    if (shard == picture.shards.end() || shard->changing || shard->leader.is_none() ||
+        std::ranges::find(cluster_info.shards, replica.first, &placement::ShardInfo::id);
+    if (shard == cluster_info.shards.end() || shard->changing || shard->leader.is_none() ||
         shard->leader == replica.second) {
       continue;
     }
     const auto member =
-        std::ranges::find(shard->replicas, replica.second, &placement::ReplicaPicture::node);
+        std::ranges::find(shard->replicas, replica.second, &placement::ReplicaInfo::node);
     if (member == shard->replicas.end()) {
       shard->changing = true;  // it must delete its old log before it is added again
     } else if (std::optional<placement::Step> step = removal(*shard, *member, std::move(reason))) {

@@ -25,14 +25,14 @@ class StuckReplicas {
       : shards_(shards), nodes_(nodes) {}
 
   // Marks the affected shards as changing, so that the plan leaves them alone.
-  [[nodiscard]] std::vector<placement::Step> removals(placement::Picture& picture,
+  [[nodiscard]] std::vector<placement::Step> removals(placement::ClusterInfo& cluster_info,
                                                       base::Instant now);
   void forget() { silent_since_.clear(); }
 
  private:
   using Replica = std::pair<model::ShardId, model::NodeId>;
 
-  void note_silent_learners(const placement::Picture& picture, base::Instant now);
+  void note_silent_learners(const placement::ClusterInfo& cluster_info, base::Instant now);
 
   const ShardReports& shards_;
   const NodeReports& nodes_;

@@ -4,8 +4,8 @@
 #include "cluster/json_fields.h"
 #include "cluster/json_text.h"
 #include "cluster/rpc/admin_service.h"
-#include "model/primary_config.h"
 #include "model/cluster_version.h"
+#include "model/primary_config.h"
 #include "model/replication_descriptor.h"
 
 #include <fmt/format.h>
@@ -18,11 +18,11 @@ namespace ostraka::cluster {
 namespace {
 
 using Json = nlohmann::ordered_json;
-using placement::NodePicture;
-using placement::ShardPicture;
+using placement::NodeInfo;
+using placement::ShardInfo;
 
 // Whoever was there later may only be restarting.
-constexpr base::Duration kMoment = base::Duration::seconds(30);
+constexpr base::Duration kRecentlySeen = base::Duration::seconds(30);
 constexpr base::Duration kAskAgain = base::Duration::seconds(15);
 // In one request: the answers of nodes have a bound.
 constexpr std::size_t kShardsMax = 1'000;
@@ -33,14 +33,14 @@ model::ShardRecord successor_of(const model::ShardRecord& old,
   successor.id = record.successor;
   successor.bounds = old.bounds;
   successor.bounds.epoch = old.bounds.epoch.next();
-  successor.holders = {record.survivor};
-  if (old.appointment) {
+  successor.replica_nodes = {record.survivor};
+  if (old.primary_config) {
     const model::Member alone{.id = record.survivor.node,
                               .incarnation = record.survivor.incarnation,
                               .name = {},
                               .peer_address = {}};
-    successor.appointment = {std::make_shared<const model::Appointment>(
-        model::first_appointment(old.appointment->rules, {alone}))};
+    successor.primary_config = {std::make_shared<const model::PrimaryConfig>(
+        model::initial_primary_config(old.primary_config->rules, {alone}))};
   }
   return successor;
 }
@@ -52,7 +52,7 @@ struct ShardRecovery::Search {
   ReadDirectory now;
   std::vector<model::ShardRecord> shards;
   std::vector<model::NodeId> nodes;
-  std::map<model::ShardId, std::vector<FoundCopy>> found;
+  std::map<model::ShardId, std::vector<SurvivingReplica>> found;
   std::map<model::NodeId, base::Duration> silence;
   std::size_t waiting = 0;
   bool named = false;
@@ -62,28 +62,28 @@ struct ShardRecovery::Search {
 };
 
 void ShardRecovery::handle(const std::string& body, ReadDirectory now,
-                           const placement::Picture& picture, const Silence& silence,
+                           const placement::ClusterInfo& cluster_info, const Silence& silence,
                            OnReply on_reply) {
   const Json json = Json::parse(body, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object()) {
     on_reply(base::fail(base::ErrorCode::invalid_argument, "the body must be a JSON object"));
     return;
   }
-  if (parts_.store.find(model::kHomeShard)->cluster_version() < model::kClusterVersionRecovery) {
+  if (parts_.store.find(model::kMetaShard)->cluster_version() < model::kClusterVersionRecovery) {
     on_reply(
         base::fail(base::ErrorCode::unsupported,
                    "shards are recovered from cluster version 3 on: every node must run a program "
                    "that knows it, see --raise-version-after"));
     return;
   }
-  const std::vector<std::uint64_t> named = numbers_in(json, "shards");
+  const std::vector<std::uint64_t> named = number_list_field(json, "shards");
   auto search = std::make_shared<Search>();
   search->named = !named.empty();
-  search->recovers = flag_in(json, "recover");
-  search->force = flag_in(json, "force");
+  search->recovers = bool_field_or_false(json, "recover");
+  search->force = bool_field_or_false(json, "force");
   for (const std::uint64_t id : named) {
-    const auto at = std::ranges::find(picture.shards, model::ShardId(id), &ShardPicture::id);
-    if (at == picture.shards.end()) {
+    const auto at = std::ranges::find(cluster_info.shards, model::ShardId(id), &ShardInfo::id);
+    if (at == cluster_info.shards.end()) {
       on_reply(base::fail(base::ErrorCode::not_found, fmt::format("there is no shard {}", id)));
       return;
     }
@@ -94,15 +94,15 @@ void ShardRecovery::handle(const std::string& body, ReadDirectory now,
     }
   }
   for (const model::ShardRecord& shard : now.directory.shards) {
-    const auto at = std::ranges::find(picture.shards, shard.id, &ShardPicture::id);
+    const auto at = std::ranges::find(cluster_info.shards, shard.id, &ShardInfo::id);
     const bool is_meant =
         named.empty() || std::ranges::find(named, shard.id.value()) != named.end();
     if (is_meant && search->shards.size() < kShardsMax && !is_recovered(now.directory, shard.id) &&
-        at != picture.shards.end() && at->leader.is_none()) {
+        at != cluster_info.shards.end() && at->leader.is_none()) {
       search->shards.push_back(shard);
     }
   }
-  for (const NodePicture& node : picture.nodes) {
+  for (const NodeInfo& node : cluster_info.nodes) {
     search->silence[node.id] = silence(node.id);
     if (node.alive) {
       search->nodes.push_back(node.id);
@@ -131,7 +131,7 @@ void ShardRecovery::ask(const std::shared_ptr<Search>& search) {
         return;
       }
       if (answer.has_value()) {
-        for (auto& [shard, copy] : read_copies(node, *answer)) {
+        for (auto& [shard, copy] : read_replicas(node, *answer)) {
           search->found[shard].push_back(std::move(copy));
         }
       }
@@ -140,9 +140,9 @@ void ShardRecovery::ask(const std::shared_ptr<Search>& search) {
       }
     };
     if (node == parts_.self) {
-      parts_.copies.answer(question, std::move(take));
+      parts_.replicas.answer(question, std::move(take));
     } else {
-      admin_->ask_copies(node, question, std::move(take));
+      admin_->query_replicas(node, question, std::move(take));
     }
   }
 }
@@ -157,7 +157,7 @@ void ShardRecovery::finish(Search& search) {
       search.on_reply(base::fail(
           base::ErrorCode::invalid_argument,
           fmt::format("{} of shard {} is there: it gets a leader by itself",
-                      shard.appointment ? "a copy with every write" : "a majority of the copies",
+                      shard.primary_config ? "a copy with every write" : "a majority of the copies",
                       shard.id.value())));
       return;
     }
@@ -178,42 +178,43 @@ void ShardRecovery::finish(Search& search) {
 }
 
 void ShardRecovery::recover(Search& search, const std::vector<LostShard>& lost) {
-  const base::Duration moment = std::min(kMoment, parts_.dead_after);
+  const base::Duration recent = std::min(kRecentlySeen, parts_.dead_after);
   DirectoryChange change;
   Json begun = Json::array();
   for (const LostShard& each : lost) {
     for (const model::NodeId node : each.missing) {
       const auto silence = search.silence.find(node);
-      if (!search.force && silence != search.silence.end() && silence->second < moment) {
+      if (!search.force && silence != search.silence.end() && silence->second < recent) {
         search.on_reply(base::fail(
             base::ErrorCode::invalid_argument,
             fmt::format("'{}' was there {} s ago, or this controller is younger than that: wait "
                         "until it is silent for {} s, or insist with --force",
                         admin_->name_of(node), silence->second.as_milliseconds() / 1000,
-                        moment.as_milliseconds() / 1000)));
+                        recent.as_milliseconds() / 1000)));
         return;
       }
     }
-    if (each.copies.empty()) {
+    if (each.replicas.empty()) {
       continue;  // nothing to go on from
     }
-    const model::NodeId node = each.copies.front().node;
+    const model::NodeId node = each.replicas.front().node;
     const std::vector<model::Member>& members = parts_.store.members();
     const auto member = std::ranges::find(members, node, &model::Member::id);
     if (member == members.end()) {
       continue;
     }
     model::ShardId& next = search.now.directory.next_shard;
-    const std::uint64_t kind = each.shard.appointment ? model::kAppointedFirst.value() : 0;
+    const std::uint64_t kind =
+        each.shard.primary_config ? model::kFirstPrimaryBackupShard.value() : 0;
     const model::RecoveryRecord record{
         .id = {each.shard.id},
         .successor = model::ShardId(kind + next.value()),
         .survivor = {.node = node, .incarnation = member->incarnation}};
     next = model::ShardId(next.value() + 1);
-    model::ShardRecord given_up = each.shard;
-    given_up.founders.clear();
-    given_up.holders = {record.survivor};
-    change.put(given_up);
+    model::ShardRecord declared_dead = each.shard;
+    declared_dead.initial_members.clear();
+    declared_dead.replica_nodes = {record.survivor};
+    change.put(declared_dead);
     change.put(record);
     begun.push_back({{"id", record.id.shard.value()},
                      {"successor", record.successor.value()},
@@ -231,7 +232,7 @@ void ShardRecovery::recover(Search& search, const std::vector<LostShard>& lost) 
                           });
 }
 
-bool ShardRecovery::go_on(const model::Directory& directory, DirectoryChange& change) {
+bool ShardRecovery::proceed(const model::Directory& directory, DirectoryChange& change) {
   const base::Instant now = parts_.executor.now();
   std::erase_if(asked_, [now](const auto& each) { return each.second <= now; });
   if (directory.recoveries.empty()) {
@@ -265,9 +266,9 @@ bool ShardRecovery::go_on(const model::Directory& directory, DirectoryChange& ch
       }
     };
     if (record.survivor.node == parts_.self) {
-      parts_.copies.answer(order, std::move(done));
+      parts_.replicas.answer(order, std::move(done));
     } else {
-      admin_->ask_copies(record.survivor.node, order, std::move(done));
+      admin_->query_replicas(record.survivor.node, order, std::move(done));
     }
   }
   return !directory.recoveries.empty();

@@ -49,7 +49,7 @@ class ShardRecovery {
     store::Store& store;
     const ShardReports& reports;
     DirectoryAccess& directory;
-    CopyAnswers& copies;  // of this node
+    RecoveryResponder& replicas;  // of this node
     model::NodeId self;
     base::Duration dead_after;
   };
@@ -67,12 +67,12 @@ class ShardRecovery {
   // no leader or of those that are named, and with `recover` they are. `force`: though a missing
   // node was there a moment ago.
   // Errors: invalid_argument, not_found, busy; stale_epoch: ask again.
-  void handle(const std::string& body, ReadDirectory now, const placement::Picture& picture,
-              const Silence& silence, OnReply on_reply);
+  void handle(const std::string& body, ReadDirectory now,
+              const placement::ClusterInfo& cluster_info, const Silence& silence, OnReply on_reply);
 
   // The next step of each recovery that the directory has; true when one is under way. For the
   // controller, which writes the change.
-  [[nodiscard]] bool go_on(const model::Directory& directory, DirectoryChange& change);
+  [[nodiscard]] bool proceed(const model::Directory& directory, DirectoryChange& change);
 
  private:
   struct Search;

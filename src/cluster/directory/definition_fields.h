@@ -16,7 +16,7 @@
 
 namespace ostraka::cluster {
 
-[[nodiscard]] inline std::unexpected<base::Error> wrong_field(std::string text) {
+[[nodiscard]] inline std::unexpected<base::Error> invalid_field(std::string text) {
   return base::fail(base::ErrorCode::invalid_argument, std::move(text));
 }
 
@@ -31,7 +31,7 @@ namespace ostraka::cluster {
   }
   if (!at->is_number_unsigned() || at->get<std::uint64_t>() < least ||
       at->get<std::uint64_t>() > most) {
-    return wrong_field(fmt::format("'{}' must be a number from {} to {}", key, least, most));
+    return invalid_field(fmt::format("'{}' must be a number from {} to {}", key, least, most));
   }
   return at->get<std::uint64_t>();
 }
@@ -60,7 +60,7 @@ namespace ostraka::cluster {
     return std::string();
   }
   if (!at->is_string()) {
-    return wrong_field(fmt::format("'{}' must be a string", key));
+    return invalid_field(fmt::format("'{}' must be a string", key));
   }
   return at->get<std::string>();
 }

@@ -214,8 +214,8 @@ void DirectoryAccess::read(OnRead on_read) {
 }
 
 void DirectoryAccess::read_from(std::uint64_t version, OnRead on_read) {
-  replica::Replica* home = store_.find(model::kHomeShard);
-  if (home != nullptr && local_directory_version(*home) >= version) {
+  replica::Replica* meta_shard = store_.find(model::kMetaShard);
+  if (meta_shard != nullptr && local_directory_version(*meta_shard) >= version) {
     if (const std::shared_ptr<const ReadDirectory> here = local_.read(); here != nullptr) {
       on_read(*here);
       return;
@@ -234,10 +234,11 @@ void DirectoryAccess::read_pages(OnRead on_read) {
 
 void DirectoryAccess::change(const ReadDirectory& now, const DirectoryChange& change,
                              OnDone on_done) {
-  const replica::Replica* home = store_.find(model::kHomeShard);
+  const replica::Replica* meta_shard = store_.find(model::kMetaShard);
   auto writing = std::make_unique<Writing>(*this, std::move(on_done));
   writing->command = base::Buffer::take(change_command(
-      now, change, home == nullptr ? model::kClusterVersionFirst : home->cluster_version()));
+      now, change,
+      meta_shard == nullptr ? model::kClusterVersionFirst : meta_shard->cluster_version()));
   Writing& begun = *writing;
   calls_.push_back(std::move(writing));
   session_->submit(begun);
@@ -278,15 +279,15 @@ std::string change_command(const ReadDirectory& now, const DirectoryChange& chan
   return command.take();
 }
 
-std::optional<ReadDirectory> local_directory(replica::Replica& home) {
-  return local_directory(home.state_machine());
+std::optional<ReadDirectory> local_directory(replica::Replica& meta_shard) {
+  return local_directory(meta_shard.state_machine());
 }
 
-std::optional<ReadDirectory> local_directory(kv::StateMachine& home) {
+std::optional<ReadDirectory> local_directory(kv::StateMachine& meta_shard) {
   Pages pages;
   for (;;) {
     std::string results;
-    if (!home.read(page_command(pages.next()), results).has_value()) {
+    if (!meta_shard.read(page_command(pages.next()), results).has_value()) {
       return std::nullopt;
     }
     const base::Result<bool> more = pages.add(results);
@@ -300,21 +301,22 @@ std::optional<ReadDirectory> local_directory(kv::StateMachine& home) {
 }
 
 std::shared_ptr<const ReadDirectory> LocalDirectory::read() {
-  replica::Replica* home = store_.find(model::kHomeShard);
-  if (home == nullptr) {
+  replica::Replica* meta_shard = store_.find(model::kMetaShard);
+  if (meta_shard == nullptr) {
     return nullptr;
   }
-  if (known_ != nullptr && (known_->version == local_directory_version(*home) || catch_up(*home))) {
+  if (known_ != nullptr &&
+      (known_->version == local_directory_version(*meta_shard) || catch_up(*meta_shard))) {
     return known_;
   }
-  std::optional<ReadDirectory> whole = local_directory(*home);
+  std::optional<ReadDirectory> whole = local_directory(*meta_shard);
   known_ = whole.has_value() ? std::make_shared<ReadDirectory>(*std::move(whole)) : nullptr;
-  ++whole_reads_;
+  ++full_reads_;
   return known_;
 }
 
 // False when all has to be read.
-bool LocalDirectory::catch_up(replica::Replica& home) {
+bool LocalDirectory::catch_up(replica::Replica& meta_shard) {
   const auto get = [](const std::string& key) {
     return codec::Operation{
         .code = codec::OpCode::get, .keyspace = model::kDirectoryKeyspace, .key = key};
@@ -324,7 +326,7 @@ bool LocalDirectory::catch_up(replica::Replica& home) {
   asks_head.add(get(kHeadKey));
   std::string results;
   codec::ResultValue head;
-  if (!home.state_machine().read(asks_head.take(), results).has_value() ||
+  if (!meta_shard.state_machine().read(asks_head.take(), results).has_value() ||
       !codec::ResultReader(results).next(head).value_or(false) ||
       head.kind != codec::ValueKind::bytes) {
     return false;
@@ -340,7 +342,7 @@ bool LocalDirectory::catch_up(replica::Replica& home) {
     asks.add(get(key));
   }
   std::string records;
-  if (!keys->empty() && !home.state_machine().read(asks.take(), records).has_value()) {
+  if (!keys->empty() && !meta_shard.state_machine().read(asks.take(), records).has_value()) {
     return false;
   }
   if (known_.use_count() > 1) {
@@ -363,15 +365,15 @@ bool LocalDirectory::catch_up(replica::Replica& home) {
     }
   }
   known_->steps = std::move(steps);
-  known_->version = local_directory_version(home);
+  known_->version = local_directory_version(meta_shard);
   return true;
 }
 
-std::uint64_t local_directory_version(replica::Replica& home) {
+std::uint64_t local_directory_version(replica::Replica& meta_shard) {
   static const std::string kCommand = version_command();
   std::string results;
   codec::ResultValue version;
-  return home.state_machine().read(kCommand, results).has_value() &&
+  return meta_shard.state_machine().read(kCommand, results).has_value() &&
                  codec::ResultReader(results).next(version).value_or(false)
              ? static_cast<std::uint64_t>(version.integer)
              : 0;

@@ -61,14 +61,14 @@ class LocalDirectory {
   // As far as the replica has applied; null when it cannot be read now.
   [[nodiscard]] std::shared_ptr<const ReadDirectory> read();
   // How often all of it was read.
-  [[nodiscard]] std::uint64_t whole_reads() const { return whole_reads_; }
+  [[nodiscard]] std::uint64_t full_reads() const { return full_reads_; }
 
  private:
-  [[nodiscard]] bool catch_up(replica::Replica& home);
+  [[nodiscard]] bool catch_up(replica::Replica& meta_shard);
 
   store::Store& store_;
   std::shared_ptr<ReadDirectory> known_;
-  std::uint64_t whole_reads_ = 0;
+  std::uint64_t full_reads_ = 0;
 };
 
 class DirectoryAccess {
@@ -112,9 +112,9 @@ class DirectoryAccess {
                                          model::ClusterVersion version);
 
 // All of it, as LocalDirectory; none when it cannot be read now.
-[[nodiscard]] std::optional<ReadDirectory> local_directory(replica::Replica& home);
-[[nodiscard]] std::optional<ReadDirectory> local_directory(kv::StateMachine& home);
+[[nodiscard]] std::optional<ReadDirectory> local_directory(replica::Replica& meta_shard);
+[[nodiscard]] std::optional<ReadDirectory> local_directory(kv::StateMachine& meta_shard);
 // Its version alone: a look that costs next to nothing.
-[[nodiscard]] std::uint64_t local_directory_version(replica::Replica& home);
+[[nodiscard]] std::uint64_t local_directory_version(replica::Replica& meta_shard);
 
 }  // namespace ostraka::cluster

@@ -34,7 +34,7 @@ base::Instant DirectoryCheckpoints::note(const ReadDirectory& read) {
   routes.reserve(read.directory.shards.size());
   for (const model::ShardRecord& shard : read.directory.shards) {
     routes.emplace_back(shard.id, shard.bounds.epoch, !shard.expected && !shard.merged,
-                        shard.appointment ? shard.appointment->serial : 0);
+                        shard.primary_config ? shard.primary_config->serial : 0);
   }
   base::Instant due = base::Instant::never();
   if (keyspaces != keyspaces_) {

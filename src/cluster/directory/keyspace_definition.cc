@@ -6,8 +6,8 @@
 #include "cluster/directory/replication_definition.h"
 #include "cluster/json_text.h"
 #include "cluster/membership/members.h"
-#include "codec/txn/mvcc.h"
 #include "codec/cluster/position.h"
+#include "codec/txn/mvcc.h"
 #include "model/replication_descriptor.h"
 #include "placement/placement.h"
 #include "router/router.h"
@@ -24,17 +24,17 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-using model::ReadSpread;
+using model::ReadRouting;
 constexpr std::array kReadSpreads{
-    std::pair<std::string_view, ReadSpread>{"near", ReadSpread::near},
-    std::pair<std::string_view, ReadSpread>{"round-robin", ReadSpread::round_robin},
-    std::pair<std::string_view, ReadSpread>{"weighted", ReadSpread::weighted},
-    std::pair<std::string_view, ReadSpread>{"random", ReadSpread::random},
-    std::pair<std::string_view, ReadSpread>{"least-connections", ReadSpread::least_connections},
-    std::pair<std::string_view, ReadSpread>{"weighted-least-connections",
-                                            ReadSpread::weighted_least_connections},
-    std::pair<std::string_view, ReadSpread>{"source", ReadSpread::source},
-    std::pair<std::string_view, ReadSpread>{"latency", ReadSpread::latency}};
+    std::pair<std::string_view, ReadRouting>{"near", ReadRouting::near},
+    std::pair<std::string_view, ReadRouting>{"round-robin", ReadRouting::round_robin},
+    std::pair<std::string_view, ReadRouting>{"weighted", ReadRouting::weighted},
+    std::pair<std::string_view, ReadRouting>{"random", ReadRouting::random},
+    std::pair<std::string_view, ReadRouting>{"least-connections", ReadRouting::least_connections},
+    std::pair<std::string_view, ReadRouting>{"weighted-least-connections",
+                                             ReadRouting::weighted_least_connections},
+    std::pair<std::string_view, ReadRouting>{"source", ReadRouting::source},
+    std::pair<std::string_view, ReadRouting>{"latency", ReadRouting::latency}};
 
 // A field that nobody knows is a typing error, not a wish to be passed over.
 base::Status check_fields(const Json& json) {
@@ -44,7 +44,7 @@ base::Status check_fields(const Json& json) {
       "reads",         "history_ms",  "commit_wait_ms", "pipeline_order", "restored"};
   for (const auto& [key, value] : json.items()) {
     if (std::ranges::find(kKnown, key) == kKnown.end() && !is_replication_field(key)) {
-      return wrong_field(fmt::format("'{}' is no field of a keyspace", key));
+      return invalid_field(fmt::format("'{}' is no field of a keyspace", key));
     }
   }
   return {};
@@ -59,7 +59,7 @@ base::Result<std::vector<std::string>> list_of(const Json& json, const char* key
   const bool right =
       at->is_array() && std::ranges::all_of(*at, [](const Json& item) { return item.is_string(); });
   if (!right) {
-    return wrong_field(fmt::format("'{}' must be a list of strings", key));
+    return invalid_field(fmt::format("'{}' must be a list of strings", key));
   }
   for (const Json& item : *at) {
     list.push_back(item.get<std::string>());
@@ -79,7 +79,7 @@ base::Result<std::vector<std::string>> keys_of(const Json& json, const char* fie
     }
   }
   if (!list->is_array() || keys.size() != list->size()) {
-    return wrong_field(
+    return invalid_field(
         fmt::format("'{}' must be a list of keys, each a string or a list of bytes", field));
   }
   return keys;
@@ -87,7 +87,7 @@ base::Result<std::vector<std::string>> keys_of(const Json& json, const char* fie
 
 // Admin commands take these numbers for databases 0 to 15, which such a name would hide.
 bool is_number_of_first_database(const std::string& name) {
-  for (std::uint32_t number = 0; number < router::kWholeDatabases; ++number) {
+  for (std::uint32_t number = 0; number < router::kDefaultDatabases; ++number) {
     if (name == std::to_string(number)) {
       return true;
     }
@@ -96,7 +96,7 @@ bool is_number_of_first_database(const std::string& name) {
 }
 
 base::Result<std::uint64_t> history_of(const Json& json, std::uint64_t otherwise) {
-  return number_field(json, "history_ms", otherwise, 0, codec::kPastMsMax);
+  return number_field(json, "history_ms", otherwise, 0, codec::kRetentionMsMax);
 }
 
 base::Status read_pipeline_order(const Json& json, model::KeyspaceRecord& record) {
@@ -105,7 +105,7 @@ base::Status read_pipeline_order(const Json& json, model::KeyspaceRecord& record
   }
   OSTRAKA_ASSIGN(const std::string name, text_field(json, "pipeline_order"));
   if (name != "connection" && name != "per-key") {
-    return wrong_field("'pipeline_order' must be connection or per-key");
+    return invalid_field("'pipeline_order' must be connection or per-key");
   }
   record.pipeline_order =
       name == "connection" ? model::PipelineOrder::connection : model::PipelineOrder::per_key;
@@ -121,14 +121,14 @@ base::Status read_policy(const Json& json, model::KeyspaceRecord& record) {
     OSTRAKA_ASSIGN(record.prefer_leader, text_field(json, "prefer_leader"));
   }
   if (!record.prefer_leader.empty() && record.prefer_leader.find('=') == std::string::npos) {
-    return wrong_field("'prefer_leader' must be LABEL=VALUE");
+    return invalid_field("'prefer_leader' must be LABEL=VALUE");
   }
   if (json.contains("reads")) {
     OSTRAKA_ASSIGN(const std::string reads, text_field(json, "reads"));
     const auto* const known = std::ranges::find(kReadSpreads, std::string_view(reads),
                                                 [](const auto& each) { return each.first; });
     if (known == kReadSpreads.end()) {
-      return wrong_field(
+      return invalid_field(
           "'reads' must be near, round-robin, weighted, random, least-connections, "
           "weighted-least-connections, source or latency");
     }
@@ -142,38 +142,41 @@ base::Status read_policy(const Json& json, model::KeyspaceRecord& record) {
   OSTRAKA_ASSIGN(record.split_bytes,
                  number_field(json, "split_bytes", record.split_bytes, 0, kAny));
   OSTRAKA_ASSIGN(record.split_ops, number_field(json, "split_ops", record.split_ops, 0, kAny));
-  return check_stays_whole(record);
+  return check_stays_unsharded(record);
 }
 
-base::Status read_cuts(const Json& json, std::size_t nodes, KeyspaceDefinition& definition) {
+base::Status read_split_points(const Json& json, std::size_t nodes,
+                               KeyspaceDefinition& definition) {
   if (definition.record.partition == model::Partition::range) {
     if (json.contains("shards")) {
-      return wrong_field(
+      return invalid_field(
           "'shards' is for slots; of a range say with 'split_at' at which keys it is cut");
     }
-    OSTRAKA_ASSIGN(definition.cuts, keys_of(json, "split_at"));
-    std::ranges::sort(definition.cuts);
-    const bool distinct = std::ranges::adjacent_find(definition.cuts) == definition.cuts.end();
-    if (!distinct || (!definition.cuts.empty() && definition.cuts.front().empty())) {
-      return wrong_field("'split_at' must be keys that differ, none of them empty");
+    OSTRAKA_ASSIGN(definition.split_points, keys_of(json, "split_at"));
+    std::ranges::sort(definition.split_points);
+    const bool distinct =
+        std::ranges::adjacent_find(definition.split_points) == definition.split_points.end();
+    if (!distinct ||
+        (!definition.split_points.empty() && definition.split_points.front().empty())) {
+      return invalid_field("'split_at' must be keys that differ, none of them empty");
     }
-    if (definition.cuts.size() >= kFirstShardsMax) {
-      return wrong_field(fmt::format("'split_at' may be up to {} keys", kFirstShardsMax - 1));
+    if (definition.split_points.size() >= kFirstShardsMax) {
+      return invalid_field(fmt::format("'split_at' may be up to {} keys", kFirstShardsMax - 1));
     }
-    for (const std::string& cut : definition.cuts) {
-      OSTRAKA_TRY(check_cut(model::Partition::range, cut));
+    for (const std::string& cut : definition.split_points) {
+      OSTRAKA_TRY(check_split_point(model::Partition::range, cut));
     }
     return {};
   }
   if (json.contains("split_at")) {
-    return wrong_field("'split_at' is for ranges; of slots say the number of 'shards'");
+    return invalid_field("'split_at' is for ranges; of slots say the number of 'shards'");
   }
   const std::size_t usual =
       std::clamp<std::size_t>(placement::kShardsPerNode * nodes, 1, kFirstShardsMax);
   OSTRAKA_ASSIGN(const std::uint64_t shards,
                  number_field(json, "shards", usual, 1, kFirstShardsMax));
   for (std::uint64_t i = 1; i < shards; ++i) {
-    definition.cuts.push_back(
+    definition.split_points.push_back(
         codec::slot_begin(static_cast<std::uint32_t>(i * codec::kSlots / shards)));
   }
   return {};
@@ -181,20 +184,20 @@ base::Status read_cuts(const Json& json, std::size_t nodes, KeyspaceDefinition& 
 
 }  // namespace
 
-base::Status check_cut(model::Partition partition, base::ByteView position) {
-  const base::ByteView tag = codec::cut_before(partition, position);
+base::Status check_split_point(model::Partition partition, base::ByteView position) {
+  const base::ByteView tag = codec::split_point_before(partition, position);
   if (tag != position) {
-    return wrong_field(fmt::format(
+    return invalid_field(fmt::format(
         "a cut at '{0}' would part keys that begin with {1}: cut at '{1}'", position, tag));
   }
   return {};
 }
 
-base::Result<std::uint64_t> history_in(base::ByteView json, std::uint64_t otherwise) {
+base::Result<std::uint64_t> parse_history_setting(base::ByteView json, std::uint64_t otherwise) {
   return history_of(Json::parse(json, nullptr, /*allow_exceptions=*/false), otherwise);
 }
 
-std::string_view text_of(model::ReadSpread reads) {
+std::string_view text_of(model::ReadRouting reads) {
   const auto* const known =
       std::ranges::find(kReadSpreads, reads, [](const auto& each) { return each.second; });
   return known == kReadSpreads.end() ? "near" : known->first;
@@ -203,33 +206,33 @@ std::string_view text_of(model::ReadSpread reads) {
 base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t nodes) {
   const Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object()) {
-    return wrong_field("the body must be a JSON object");
+    return invalid_field("the body must be a JSON object");
   }
   OSTRAKA_TRY(check_fields(json));
   KeyspaceDefinition definition;
   model::KeyspaceRecord& record = definition.record;
   OSTRAKA_ASSIGN(record.name, text_field(json, "name"));
   if (!is_valid_name(record.name)) {
-    return wrong_field("'name' must be 1 to 64 letters, digits, '.', '_' or '-'");
+    return invalid_field("'name' must be 1 to 64 letters, digits, '.', '_' or '-'");
   }
   // Earlier releases allowed such names, and their backups must still be restored.
   if (is_number_of_first_database(record.name) && json.value("restored", Json()) != true) {
-    return wrong_field(
+    return invalid_field(
         "'name' must not be a number from 0 to 15: those name the databases 0 to 15");
   }
   OSTRAKA_ASSIGN(const std::uint64_t database,
-                 number_field(json, "database", 0, router::kWholeDatabases, kDatabaseMax));
+                 number_field(json, "database", 0, router::kDefaultDatabases, kDatabaseMax));
   if (database == 0) {
-    return wrong_field(
+    return invalid_field(
         fmt::format("'database' is missing: the number from {} to {} by which clients "
                     "SELECT the keyspace",
-                    router::kWholeDatabases, kDatabaseMax));
+                    router::kDefaultDatabases, kDatabaseMax));
   }
   record.database = static_cast<std::uint32_t>(database);
   OSTRAKA_TRY(choose_replication(json, record));
   OSTRAKA_ASSIGN(const std::string partition, text_field(json, "partition"));
   if (json.contains("partition") && partition != "range" && partition != "slots") {
-    return wrong_field("'partition' must be 'range' or 'slots'");
+    return invalid_field("'partition' must be 'range' or 'slots'");
   }
   record.partition = partition == "range" ? model::Partition::range : model::Partition::slots;
   record.spread = {"zone"};
@@ -243,14 +246,14 @@ base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t
     record.split_ops = 0;
     return definition;
   }
-  OSTRAKA_TRY(read_cuts(json, nodes, definition));
+  OSTRAKA_TRY(read_split_points(json, nodes, definition));
   return definition;
 }
 
 base::Result<model::KeyspaceRecord> alter_keyspace(base::ByteView text, model::KeyspaceRecord now) {
   const Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object()) {
-    return wrong_field("the body must be a JSON object");
+    return invalid_field("the body must be a JSON object");
   }
   OSTRAKA_TRY(check_fields(json));
   struct Fixed {
@@ -264,19 +267,20 @@ base::Result<model::KeyspaceRecord> alter_keyspace(base::ByteView text, model::K
         Fixed{"shards", "it is for the beginning; 'ostraka shard split' cuts further"},
         Fixed{"split_at", "it is for the beginning; 'ostraka shard split' cuts further"}}) {
     if (json.contains(each.field)) {
-      return wrong_field(fmt::format("'{}' of a keyspace cannot change: {}", each.field, each.why));
+      return invalid_field(
+          fmt::format("'{}' of a keyspace cannot change: {}", each.field, each.why));
     }
   }
   if (json.size() < 2) {
-    return wrong_field("nothing to change was named");
+    return invalid_field("nothing to change was named");
   }
   OSTRAKA_TRY(alter_replication(json, now));
   OSTRAKA_TRY(read_policy(json, now));
   return now;
 }
 
-base::Status settle_pipeline_order(model::KeyspaceRecord& record, model::ClusterVersion version,
-                                   bool is_new) {
+base::Status resolve_pipeline_order(model::KeyspaceRecord& record, model::ClusterVersion version,
+                                    bool is_new) {
   using model::PipelineOrder;
   const bool can_be_stored = version >= model::kClusterVersionPipelineOrder;
   if (is_new && can_be_stored && record.pipeline_order == PipelineOrder::implied &&
@@ -295,23 +299,25 @@ base::Status settle_pipeline_order(model::KeyspaceRecord& record, model::Cluster
 }
 
 NewKeyspace add_keyspace(model::Directory& directory, const KeyspaceDefinition& definition,
-                         const std::vector<std::vector<model::Holder>>& founders) {
-  OSTRAKA_ASSERT(founders.size() == definition.cuts.size() + 1, "founders for each shard");
+                         const std::vector<std::vector<model::ReplicaNode>>& initial_members) {
+  OSTRAKA_ASSERT(initial_members.size() == definition.split_points.size() + 1,
+                 "founders for each shard");
   NewKeyspace added{.record = definition.record, .shards = {}};
   added.record.id = directory.next_keyspace;
   directory.next_keyspace = model::KeyspaceId(directory.next_keyspace.value() + 1);
-  for (std::size_t i = 0; i < founders.size(); ++i) {
+  for (std::size_t i = 0; i < initial_members.size(); ++i) {
     model::ShardRecord shard;
     shard.id = directory.next_shard;
     directory.next_shard = model::ShardId(directory.next_shard.value() + 1);
-    shard.bounds = {.keyspace = added.record.id,
-                    .partition = added.record.partition,
-                    .lower = i == 0 ? std::string() : definition.cuts[i - 1],
-                    .upper = i == definition.cuts.size() ? std::string() : definition.cuts[i]};
-    shard.founders = founders[i];
-    shard.holders = founders[i];
+    shard.bounds = {
+        .keyspace = added.record.id,
+        .partition = added.record.partition,
+        .lower = i == 0 ? std::string() : definition.split_points[i - 1],
+        .upper = i == definition.split_points.size() ? std::string() : definition.split_points[i]};
+    shard.initial_members = initial_members[i];
+    shard.replica_nodes = initial_members[i];
     if (model::descriptor_of(added.record.replication).has_external_configuration) {
-      appoint_founders(added.record.replication, shard);
+      init_primary_config(added.record.replication, shard);
     }
     added.shards.push_back(std::move(shard));
   }
@@ -324,13 +330,13 @@ model::ShardRecord expect_split(model::Directory& directory, const model::ShardR
   child.id = directory.next_shard;
   child.bounds = parent.bounds;
   child.bounds.lower = std::move(position);
-  child.holders = parent.holders;
+  child.replica_nodes = parent.replica_nodes;
   child.expected = true;
   directory.next_shard = model::ShardId(directory.next_shard.value() + 1);
   return child;
 }
 
-void take_apart(model::ShardRecord& parent, model::ShardRecord& child) {
+void finish_split(model::ShardRecord& parent, model::ShardRecord& child) {
   child.bounds.upper = parent.bounds.upper;
   parent.bounds.upper = child.bounds.lower;
   parent.bounds.epoch = parent.bounds.epoch.next();

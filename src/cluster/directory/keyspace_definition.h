@@ -17,12 +17,12 @@ inline constexpr std::uint32_t kDatabaseMax = 65'535;
 inline constexpr std::size_t kFirstShardsMax = 4'096;
 
 // "near", "round-robin", …: the names that operators use.
-[[nodiscard]] std::string_view text_of(model::ReadSpread reads);
+[[nodiscard]] std::string_view text_of(model::ReadRouting reads);
 
 struct KeyspaceDefinition {
   model::KeyspaceRecord record;  // without an identifier
   // Positions where it is cut at the beginning; one shard more than these.
-  std::vector<std::string> cuts;
+  std::vector<std::string> split_points;
 };
 
 // {"name":…,"database":…, and, as wanted, "partition":"slots"|"range","replicas","spread":[…],
@@ -41,8 +41,8 @@ struct KeyspaceDefinition {
 // Called before a record is stored. Gives a new keyspace with a log the order `connection`, unless
 // it names one or the cluster is too old, and stores no order that the database number implies, so
 // that older members can read the record. Errors: unsupported, below cluster version 4.
-[[nodiscard]] base::Status settle_pipeline_order(model::KeyspaceRecord& record,
-                                                 model::ClusterVersion version, bool is_new);
+[[nodiscard]] base::Status resolve_pipeline_order(model::KeyspaceRecord& record,
+                                                  model::ClusterVersion version, bool is_new);
 
 // The keyspace with its shards, as they are added to the directory; `founders` has as many lists as
 // there are shards. Takes identifiers from `directory`.
@@ -50,21 +50,22 @@ struct NewKeyspace {
   model::KeyspaceRecord record;
   std::vector<model::ShardRecord> shards;
 };
-[[nodiscard]] NewKeyspace add_keyspace(model::Directory& directory,
-                                       const KeyspaceDefinition& definition,
-                                       const std::vector<std::vector<model::Holder>>& founders);
+[[nodiscard]] NewKeyspace add_keyspace(
+    model::Directory& directory, const KeyspaceDefinition& definition,
+    const std::vector<std::vector<model::ReplicaNode>>& initial_members);
 
 // The record of a shard that is to be split off from `parent`; takes an identifier.
 [[nodiscard]] model::ShardRecord expect_split(model::Directory& directory,
                                               const model::ShardRecord& parent,
                                               std::string position);
 // The split is done: both records say so.
-void take_apart(model::ShardRecord& parent, model::ShardRecord& child);
+void finish_split(model::ShardRecord& parent, model::ShardRecord& child);
 
 // The field "history_ms". Errors: invalid_argument.
-[[nodiscard]] base::Result<std::uint64_t> history_in(base::ByteView json, std::uint64_t otherwise);
+[[nodiscard]] base::Result<std::uint64_t> parse_history_setting(base::ByteView json,
+                                                                std::uint64_t otherwise);
 
 // Errors: invalid_argument, when keys that are written together would lie on both sides.
-[[nodiscard]] base::Status check_cut(model::Partition partition, base::ByteView position);
+[[nodiscard]] base::Status check_split_point(model::Partition partition, base::ByteView position);
 
 }  // namespace ostraka::cluster

@@ -9,16 +9,16 @@
 namespace ostraka::cluster {
 namespace {
 
-TEST(KeyspaceDefinition, SlotsAreCutEvenly) {
+TEST(KeyspaceDefinition, SlotsAreSplitEvenly) {
   const auto definition =
       parse_keyspace(R"({"name":"sessions","database":18,"partition":"slots"})", 3);
   ASSERT_TRUE(definition.has_value()) << definition.error().context;
   EXPECT_EQ(definition->record.replicas, 3);
-  ASSERT_EQ(definition->cuts.size(), 5U);
-  EXPECT_EQ(definition->cuts[2], codec::slot_begin(codec::kSlots / 2));
+  ASSERT_EQ(definition->split_points.size(), 5U);
+  EXPECT_EQ(definition->split_points[2], codec::slot_begin(codec::kSlots / 2));
 }
 
-TEST(KeyspaceDefinition, ARangeIsCutWhereItIsSaid) {
+TEST(KeyspaceDefinition, ARangeIsSplitAtTheGivenKeys) {
   const auto definition = parse_keyspace(
       R"({"name":"orders","database":17,"partition":"range","replicas":5,"spread":["zone"],)"
       R"("prefer_leader":"zone=a","split_ops":0,"split_at":["t","m"]})",
@@ -26,11 +26,12 @@ TEST(KeyspaceDefinition, ARangeIsCutWhereItIsSaid) {
   ASSERT_TRUE(definition.has_value()) << definition.error().context;
   EXPECT_EQ(definition->record.replicas, 5);
   EXPECT_EQ(definition->record.split_ops, 0U);
-  EXPECT_EQ(definition->cuts, (std::vector<std::string>{"m", "t"}));
+  EXPECT_EQ(definition->split_points, (std::vector<std::string>{"m", "t"}));
 
   model::Directory directory;
-  const std::vector<model::Holder> founders{{model::NodeId(1), model::Incarnation(5)}};
-  const NewKeyspace added = add_keyspace(directory, *definition, {founders, founders, founders});
+  const std::vector<model::ReplicaNode> initial_members{{model::NodeId(1), model::Incarnation(5)}};
+  const NewKeyspace added =
+      add_keyspace(directory, *definition, {initial_members, initial_members, initial_members});
   EXPECT_EQ(added.record.id, model::kPartitionedFirst);
   EXPECT_EQ(added.shards[1].bounds.lower, "m");
   EXPECT_EQ(added.shards[1].bounds.upper, "t");
@@ -39,11 +40,11 @@ TEST(KeyspaceDefinition, ARangeIsCutWhereItIsSaid) {
   EXPECT_GT(directory.next_keyspace, added.record.id);
 }
 
-TEST(KeyspaceDefinition, ACutMayHaveAnyBytes) {
+TEST(KeyspaceDefinition, ASplitPointMayHaveAnyBytes) {
   const std::string fields = R"({"name":"a","database":17,"partition":"range","split_at":)";
   const auto definition = parse_keyspace(fields + R"([[109,255,0],"m"]})", 3);
   ASSERT_TRUE(definition.has_value()) << definition.error().context;
-  EXPECT_EQ(definition->cuts, (std::vector<std::string>{"m", std::string("m\xff\0", 3)}));
+  EXPECT_EQ(definition->split_points, (std::vector<std::string>{"m", std::string("m\xff\0", 3)}));
   for (const char* wrong : {"[[256]]}", "[[-1]]}", "[[]]}", "[7]}", R"("m"})"}) {
     EXPECT_FALSE(parse_keyspace(fields + wrong, 3).has_value()) << wrong;
   }

@@ -15,20 +15,20 @@ namespace ostraka::cluster {
 namespace {
 
 bool is_short_of_backups(const model::ShardRecord& shard) {
-  return shard.appointment &&
-         shard.appointment->backups.size() < shard.appointment->backups_wanted();
+  return shard.primary_config &&
+         shard.primary_config->backups.size() < shard.primary_config->backups_wanted();
 }
 
 // "alone", "1 of 2 backups"
-std::string shortage_of(const model::Appointment& appointment) {
-  if (appointment.backups.empty()) {
+std::string shortage_of(const model::PrimaryConfig& primary_config) {
+  if (primary_config.backups.empty()) {
     return "alone";
   }
-  return appointment.rules.kind == model::ReplicationKind::chain
-             ? fmt::format("{} of {} links", appointment.backups.size() + 1,
-                           appointment.backups_wanted() + 1)
-             : fmt::format("{} of {} backups", appointment.backups.size(),
-                           appointment.backups_wanted());
+  return primary_config.rules.kind == model::ReplicationKind::chain
+             ? fmt::format("{} of {} links", primary_config.backups.size() + 1,
+                           primary_config.backups_wanted() + 1)
+             : fmt::format("{} of {} backups", primary_config.backups.size(),
+                           primary_config.backups_wanted());
 }
 
 std::vector<std::string> names_of_nodes(const std::vector<model::NodeId>& nodes,
@@ -43,25 +43,27 @@ std::vector<std::string> names_of_nodes(const std::vector<model::NodeId>& nodes,
 
 }  // namespace
 
-void appoint_founders(const model::Replication& rules, model::ShardRecord& shard) {
-  shard.id = model::ShardId(shard.id.value() + model::kAppointedFirst.value());
-  std::vector<model::Member> founders;
-  founders.reserve(shard.founders.size());
-  for (const model::Holder& holder : shard.founders) {
-    founders.push_back(
-        {.id = holder.node, .incarnation = holder.incarnation, .name = {}, .peer_address = {}});
+void init_primary_config(const model::Replication& rules, model::ShardRecord& shard) {
+  shard.id = model::ShardId(shard.id.value() + model::kFirstPrimaryBackupShard.value());
+  std::vector<model::Member> initial_members;
+  initial_members.reserve(shard.initial_members.size());
+  for (const model::ReplicaNode& replica_node : shard.initial_members) {
+    initial_members.push_back({.id = replica_node.node,
+                               .incarnation = replica_node.incarnation,
+                               .name = {},
+                               .peer_address = {}});
   }
-  shard.appointment = {
-      std::make_shared<const model::Appointment>(model::first_appointment(rules, founders))};
+  shard.primary_config = {std::make_shared<const model::PrimaryConfig>(
+      model::initial_primary_config(rules, initial_members))};
 }
 
 bool is_member_of(const model::ShardRecord& shard, model::NodeId node) {
-  return shard.appointment &&
-         (protocol::find_member(shard.appointment->members.voters, node) != nullptr ||
-          protocol::find_member(shard.appointment->members.learners, node) != nullptr);
+  return shard.primary_config &&
+         (protocol::find_member(shard.primary_config->members.voters, node) != nullptr ||
+          protocol::find_member(shard.primary_config->members.learners, node) != nullptr);
 }
 
-base::Status check_stays_whole(const model::KeyspaceRecord& keyspace) {
+base::Status check_stays_unsharded(const model::KeyspaceRecord& keyspace) {
   const model::ReplicationDescriptor kind = model::descriptor_of(keyspace.replication);
   if (!kind.has_shards || kind.can_split_and_merge ||
       (keyspace.split_bytes == 0 && keyspace.split_ops == 0)) {
@@ -73,18 +75,21 @@ base::Status check_stays_whole(const model::KeyspaceRecord& keyspace) {
                                 model::name_of(keyspace.replication.kind)));
 }
 
-base::Status check_founders(const model::KeyspaceRecord& keyspace, std::size_t founders) {
+base::Status check_initial_members(const model::KeyspaceRecord& keyspace,
+                                   std::size_t initial_members) {
   const std::size_t needed = model::backups_wanted(keyspace.replication, keyspace.replicas) + 1;
-  if (!model::has_mode(keyspace.replication, model::BackupMode::protection) || founders >= needed) {
+  if (!model::has_mode(keyspace.replication, model::BackupMode::protection) ||
+      initial_members >= needed) {
     return {};
   }
   return base::fail(base::ErrorCode::no_quorum,
                     fmt::format("in the mode protection each write needs {} nodes, and {} can hold "
                                 "shards now",
-                                needed, founders));
+                                needed, initial_members));
 }
 
-std::unexpected<base::Error> not_for_appointed(model::ShardId shard, std::string_view what) {
+std::unexpected<base::Error> unsupported_for_primary_backup(model::ShardId shard,
+                                                            std::string_view what) {
   return base::fail(base::ErrorCode::unsupported,
                     fmt::format("shard {} has a primary and backups, or a chain: only shards with "
                                 "consensus are {}",
@@ -100,12 +105,12 @@ std::string file_of(model::ShardId shard, const model::LostWrites& lost) {
                      lost.from.value());
 }
 
-void add_appointment(const model::ShardRecord& shard, const placement::NodeNames& name_of,
-                     nlohmann::ordered_json& row) {
-  if (!shard.appointment) {
+void add_primary_config(const model::ShardRecord& shard, const placement::NodeNames& name_of,
+                        nlohmann::ordered_json& row) {
+  if (!shard.primary_config) {
     return;
   }
-  const model::Appointment& now = *shard.appointment;
+  const model::PrimaryConfig& now = *shard.primary_config;
   row["primary"] = name_of(now.primary);
   row["primary_epoch"] = now.epoch.value();
   row["backups"] = names_of_nodes(now.backups, name_of);
@@ -121,18 +126,18 @@ void add_appointment(const model::ShardRecord& shard, const placement::NodeNames
   }
 }
 
-void add_troubles(const model::ShardRecord& shard, const placement::Picture& picture,
+void add_problems(const model::ShardRecord& shard, const placement::ClusterInfo& cluster_info,
                   const placement::NodeNames& name_of, nlohmann::ordered_json& troubles) {
-  if (!shard.appointment) {
+  if (!shard.primary_config) {
     return;
   }
-  const model::Appointment& now = *shard.appointment;
+  const model::PrimaryConfig& now = *shard.primary_config;
   std::vector<model::NodeId> named = now.backups;
   named.insert(named.begin(), now.primary);
   std::vector<model::NodeId> silent = named;
-  std::erase_if(silent, [&picture](model::NodeId node) {
-    const auto at = std::ranges::find(picture.nodes, node, &placement::NodePicture::id);
-    return at != picture.nodes.end() && at->alive;
+  std::erase_if(silent, [&cluster_info](model::NodeId node) {
+    const auto at = std::ranges::find(cluster_info.nodes, node, &placement::NodeInfo::id);
+    return at != cluster_info.nodes.end() && at->alive;
   });
   const bool protects = model::has_mode(now.rules, model::BackupMode::protection);
   if (silent == named) {

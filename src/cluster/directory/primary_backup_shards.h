@@ -17,18 +17,18 @@
 namespace ostraka::cluster {
 
 // Gives a new shard, which has its founders, its identifier as such and its first appointment.
-void appoint_founders(const model::Replication& rules, model::ShardRecord& shard);
+void init_primary_config(const model::Replication& rules, model::ShardRecord& shard);
 // By its appointment; false of other shards.
 [[nodiscard]] bool is_member_of(const model::ShardRecord& shard, model::NodeId node);
 
 // Errors: invalid_argument (it would be cut by size or load).
-[[nodiscard]] base::Status check_stays_whole(const model::KeyspaceRecord& keyspace);
+[[nodiscard]] base::Status check_stays_unsharded(const model::KeyspaceRecord& keyspace);
 // Errors: no_quorum (with so few it would take no write).
-[[nodiscard]] base::Status check_founders(const model::KeyspaceRecord& keyspace,
-                                          std::size_t founders);
+[[nodiscard]] base::Status check_initial_members(const model::KeyspaceRecord& keyspace,
+                                                 std::size_t initial_members);
 // `what`: "split", "merged".
-[[nodiscard]] std::unexpected<base::Error> not_for_appointed(model::ShardId shard,
-                                                             std::string_view what);
+[[nodiscard]] std::unexpected<base::Error> unsupported_for_primary_backup(model::ShardId shard,
+                                                                          std::string_view what);
 
 // Shards in which fewer backups count than the keyspace says.
 [[nodiscard]] std::uint64_t short_of_backups(const model::Directory& directory);
@@ -36,9 +36,9 @@ void appoint_founders(const model::Replication& rules, model::ShardRecord& shard
 [[nodiscard]] std::string file_of(model::ShardId shard, const model::LostWrites& lost);
 
 // To the shard's row in an answer; nothing of other shards.
-void add_appointment(const model::ShardRecord& shard, const placement::NodeNames& name_of,
-                     nlohmann::ordered_json& row);
-void add_troubles(const model::ShardRecord& shard, const placement::Picture& picture,
+void add_primary_config(const model::ShardRecord& shard, const placement::NodeNames& name_of,
+                        nlohmann::ordered_json& row);
+void add_problems(const model::ShardRecord& shard, const placement::ClusterInfo& cluster_info,
                   const placement::NodeNames& name_of, nlohmann::ordered_json& troubles);
 
 }  // namespace ostraka::cluster

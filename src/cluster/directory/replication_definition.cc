@@ -20,7 +20,7 @@ using Json = nlohmann::ordered_json;
 using model::BackupMode;
 using model::ReplicationKind;
 
-constexpr std::uint64_t kKeyspaceCopiesMax = 5;
+constexpr std::uint64_t kReplicationFactorMax = 5;
 constexpr std::uint32_t kAloneAfterMsUsual = 1'000;
 constexpr std::uint32_t kAloneAfterMsMin = 100;
 constexpr std::uint32_t kAloneAfterMsMax = 3'600'000;
@@ -54,8 +54,8 @@ base::Status read_choice(const Json& json, const char* key, std::span<const std:
   OSTRAKA_ASSIGN(const std::string name, text_field(json, key));
   const auto known = std::ranges::find(names, name);
   if (known == names.end()) {
-    return wrong_field(fmt::format("'{}' must be {} or {}", key,
-                                   fmt::join(names.first(names.size() - 1), ", "), names.back()));
+    return invalid_field(fmt::format("'{}' must be {} or {}", key,
+                                     fmt::join(names.first(names.size() - 1), ", "), names.back()));
   }
   choice = static_cast<Choice>(known - names.begin());
   return {};
@@ -64,13 +64,13 @@ base::Status read_choice(const Json& json, const char* key, std::span<const std:
 base::Status check_fields_of(ReplicationKind kind, const Json& json) {
   for (const FieldOfKind& each : kFieldsOfKinds) {
     if (each.kind != kind && json.contains(each.field)) {
-      return wrong_field(fmt::format("'{}' is for the replication {}, not for {}", each.field,
-                                     model::name_of(each.kind), model::name_of(kind)));
+      return invalid_field(fmt::format("'{}' is for the replication {}, not for {}", each.field,
+                                       model::name_of(each.kind), model::name_of(kind)));
     }
   }
   for (const char* field : kFieldsOfShards) {
     if (!model::descriptor_of(kind).has_shards && json.contains(field)) {
-      return wrong_field(fmt::format(
+      return invalid_field(fmt::format(
           "'{}' is not for a leaderless keyspace: its keys lie on a ring, without shards, leaders "
           "or a log",
           field));
@@ -79,15 +79,15 @@ base::Status check_fields_of(ReplicationKind kind, const Json& json) {
   return {};
 }
 
-base::Status read_copies_wanted(const Json& json, model::KeyspaceRecord& record) {
+base::Status read_replication_factor(const Json& json, model::KeyspaceRecord& record) {
   const ReplicationKind kind = record.replication.kind;
   const bool needs_second =
       kind == ReplicationKind::primary_backup || kind == ReplicationKind::chain;
   OSTRAKA_ASSIGN(
       const std::uint64_t replicas,
-      number_field(json, "replicas", record.replicas, needs_second ? 2 : 1, kKeyspaceCopiesMax));
+      number_field(json, "replicas", record.replicas, needs_second ? 2 : 1, kReplicationFactorMax));
   if (model::descriptor_of(kind).needs_majority && replicas % 2 == 0) {
-    return wrong_field(
+    return invalid_field(
         "'replicas' must be 1, 3 or 5: an even number bears no more losses than one less");
   }
   record.replicas = static_cast<std::uint8_t>(replicas);
@@ -97,19 +97,19 @@ base::Status read_copies_wanted(const Json& json, model::KeyspaceRecord& record)
 base::Status read_backups(const Json& json, std::uint8_t replicas, model::Replication& chosen) {
   OSTRAKA_TRY(read_choice(json, "mode", model::kBackupModeNames, chosen.mode));
   if (chosen.mode == BackupMode::performance && json.contains("sync")) {
-    return wrong_field("'sync' is not for the mode performance: its writes wait for no backup");
+    return invalid_field("'sync' is not for the mode performance: its writes wait for no backup");
   }
   if (chosen.mode != BackupMode::availability && json.contains("alone_after_ms")) {
-    return wrong_field("'alone_after_ms' is for the mode availability");
+    return invalid_field("'alone_after_ms' is for the mode availability");
   }
   OSTRAKA_ASSIGN(const std::uint64_t waited_for,
-                 number_field(json, "sync", chosen.synchronous, 0, kKeyspaceCopiesMax - 1));
+                 number_field(json, "sync", chosen.synchronous, 0, kReplicationFactorMax - 1));
   chosen.synchronous =
       static_cast<std::uint8_t>(chosen.mode == BackupMode::performance ? 0 : waited_for);
   if (chosen.synchronous >= replicas) {
-    return wrong_field(fmt::format("'sync' is {}, but {} 'replicas' are a primary and {} {}",
-                                   waited_for, replicas, replicas - 1,
-                                   replicas == 2 ? "backup" : "backups"));
+    return invalid_field(fmt::format("'sync' is {}, but {} 'replicas' are a primary and {} {}",
+                                     waited_for, replicas, replicas - 1,
+                                     replicas == 2 ? "backup" : "backups"));
   }
   OSTRAKA_ASSIGN(
       const std::uint64_t alone_after_ms,
@@ -125,9 +125,9 @@ base::Status read_quorum_field(const Json& json, const char* key, std::uint8_t r
                                std::uint8_t& quorum) {
   const std::uint64_t otherwise = quorum == 0 ? replicas / 2U + 1U : quorum;
   OSTRAKA_ASSIGN(const std::uint64_t wanted,
-                 number_field(json, key, otherwise, 1, kKeyspaceCopiesMax));
+                 number_field(json, key, otherwise, 1, kReplicationFactorMax));
   if (wanted > replicas) {
-    return wrong_field(fmt::format("'{}' is {}, but 'replicas' only {}", key, wanted, replicas));
+    return invalid_field(fmt::format("'{}' is {}, but 'replicas' only {}", key, wanted, replicas));
   }
   quorum = static_cast<std::uint8_t>(wanted);
   return {};
@@ -136,7 +136,7 @@ base::Status read_quorum_field(const Json& json, const char* key, std::uint8_t r
 base::Status read_fields_of_kind(const Json& json, model::KeyspaceRecord& record) {
   model::Replication& chosen = record.replication;
   OSTRAKA_TRY(check_fields_of(chosen.kind, json));
-  OSTRAKA_TRY(read_copies_wanted(json, record));
+  OSTRAKA_TRY(read_replication_factor(json, record));
   if (chosen.kind == ReplicationKind::primary_backup) {
     return read_backups(json, record.replicas, chosen);
   }
@@ -167,12 +167,12 @@ base::Status choose_replication(const Json& json, model::KeyspaceRecord& record)
 
 base::Status alter_replication(const Json& json, model::KeyspaceRecord& record) {
   if (json.contains("replication")) {
-    return wrong_field(
+    return invalid_field(
         "'replication' of a keyspace cannot change: create another keyspace and copy the keys");
   }
   for (const FieldOfKind& each : kFieldsOfKinds) {
     if (each.kind == record.replication.kind && !each.may_change && json.contains(each.field)) {
-      return wrong_field(
+      return invalid_field(
           fmt::format("'{}' of a keyspace cannot change: create another keyspace and copy the keys",
                       each.field));
     }

@@ -45,7 +45,8 @@ void take_neighbours(std::vector<model::ShardRecord>& shards, std::size_t left,
 // version 3 confirmed the wrong one of two expected splits, and the other one stayed expected
 // although it exists and reports.
 bool hides_a_split(const std::vector<model::ShardRecord>& shards, std::size_t left,
-                   const std::string& upper, const std::map<model::ShardId, HeardShard>& heard) {
+                   const std::string& upper,
+                   const std::map<model::ShardId, ReceivedShardReport>& heard) {
   if (left + 2 >= shards.size() || !is_behind(upper, shards[left].bounds.upper)) {
     return false;
   }
@@ -60,7 +61,7 @@ bool hides_a_split(const std::vector<model::ShardRecord>& shards, std::size_t le
 }  // namespace
 
 void take_bounds(std::vector<model::ShardRecord>& shards,
-                 const std::map<model::ShardId, HeardShard>& heard) {
+                 const std::map<model::ShardId, ReceivedShardReport>& heard) {
   for (std::size_t i = 0; i < shards.size(); ++i) {
     model::ShardBounds& bounds = shards[i].bounds;
     const auto at = heard.find(shards[i].id);
@@ -83,7 +84,7 @@ void take_bounds(std::vector<model::ShardRecord>& shards,
 }
 
 void take_splits(std::vector<model::ShardRecord>& shards,
-                 const std::map<model::ShardId, HeardShard>& heard) {
+                 const std::map<model::ShardId, ReceivedShardReport>& heard) {
   for (model::ShardRecord& child : shards) {
     model::ShardRecord* parent = child.expected ? parent_of(child, shards) : nullptr;
     if (parent == nullptr) {
@@ -95,7 +96,7 @@ void take_splits(std::vector<model::ShardRecord>& shards,
     }
     // Reports of cluster version 2 have no upper bound. It has no merges either.
     if (at->second.report.upper.value_or(child.bounds.lower) == child.bounds.lower) {
-      take_apart(*parent, child);
+      finish_split(*parent, child);
     }
   }
 }

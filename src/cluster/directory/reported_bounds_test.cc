@@ -22,7 +22,7 @@ TEST(ReportedBounds, WhatWasSplitOffBeforeAMergeIsFoundBehindAnOldRecordOfTheSam
                      record(5, "m", "")};
   shards[2].merged = true;
   shards[3].expected = true;
-  std::map<model::ShardId, HeardShard> heard;
+  std::map<model::ShardId, ReceivedShardReport> heard;
   heard[shards[0].id].report.epoch = model::Epoch(9);
   heard[shards[0].id].report.upper = "m";
   take_bounds(shards, heard);
@@ -35,7 +35,7 @@ TEST(ReportedBounds, OfTwoExpectedSplitsOnlyTheReportedOneIsConfirmed) {
   std::vector shards{record(2, "", ""), record(5, "d", ""), record(4, "j", "")};
   shards[1].expected = true;
   shards[2].expected = true;
-  std::map<model::ShardId, HeardShard> heard;
+  std::map<model::ShardId, ReceivedShardReport> heard;
   heard[shards[0].id].report.epoch = model::Epoch(2);
   heard[shards[0].id].report.upper = "j";
   take_bounds(shards, heard);
@@ -48,7 +48,7 @@ TEST(ReportedBounds, OfTwoExpectedSplitsOnlyTheReportedOneIsConfirmed) {
 TEST(ReportedBounds, ARecordOfAShardThatNeverExistedIsRepaired) {
   std::vector shards{record(2, "", "d"), record(5, "d", ""), record(4, "j", "")};
   shards[2].expected = true;
-  std::map<model::ShardId, HeardShard> heard;
+  std::map<model::ShardId, ReceivedShardReport> heard;
   heard[shards[0].id].report.epoch = shards[0].bounds.epoch;
   heard[shards[0].id].report.upper = "j";
   const std::vector before = shards;

@@ -12,7 +12,7 @@ namespace {
 // may follow the right clocks from half a second behind.
 constexpr base::Duration kApart = base::Duration::milliseconds(1000);
 constexpr base::Duration kTogether = base::Duration::milliseconds(700);
-constexpr std::uint64_t kLooksBehind = 6;
+constexpr std::uint64_t kLaggingChecksMax = 6;
 
 double seconds(base::Duration duration) {
   return static_cast<double>(duration.as_milliseconds()) / 1000;
@@ -20,21 +20,21 @@ double seconds(base::Duration duration) {
 
 }  // namespace
 
-void ClockReport::look(const replica::Status& status) {
+void ClockSkewMonitor::look(const replica::Status& status) {
   // A node that replays its log, or fetches what it has missed, is at the time of old entries.
   const bool is_behind = status.log_time_ahead < base::Duration() - kApart;
   const bool has_caught_up =
       !status.protocol.leader.is_none() && status.applied_term == status.protocol.term;
-  looks_behind_ = is_behind && has_caught_up ? looks_behind_ + 1 : 0;
-  if (!is_behind || looks_behind_ >= kLooksBehind) {
-    look_at_log_time(status.log_time_ahead);
+  lagging_checks_ = is_behind && has_caught_up ? lagging_checks_ + 1 : 0;
+  if (!is_behind || lagging_checks_ >= kLaggingChecksMax) {
+    check_log_time(status.log_time_ahead);
   }
   for (const replica::PeerClock& clock : status.clocks) {
-    look_at_peer(clock);
+    check_peer(clock);
   }
 }
 
-void ClockReport::look(const replica::FenceStatus& fence) {
+void ClockSkewMonitor::look(const replica::ClockFenceStatus& fence) {
   if (std::exchange(is_fenced_, fence.is_fenced()) == fence.is_fenced()) {
     return;
   }
@@ -48,13 +48,13 @@ void ClockReport::look(const replica::FenceStatus& fence) {
                          "keyspaces and shards with one copy use instead: check its time service",
                          static_cast<double>(std::abs(fence.correction_ms)) / 1000,
                          fence.correction_ms < 0 ? "ahead of" : "behind",
-                         fence.standing == replica::ClockStanding::fenced
+                         fence.standing == replica::ClockTrust::fenced
                              ? "the time of a majority of the members"
                              : "the time from before its step"));
 }
 
 // Both sides of such a pair find it out, and say so.
-void ClockReport::look_at_peer(const replica::PeerClock& clock) {
+void ClockSkewMonitor::check_peer(const replica::PeerClock& clock) {
   if (clock.differs && differing_.insert(clock.id).second) {
     log_.write(LogLevel::warning,
                fmt::format("the clock of {} runs {:.1f} % {} than this node's: neither relies on "
@@ -68,10 +68,10 @@ void ClockReport::look_at_peer(const replica::PeerClock& clock) {
   }
 }
 
-void ClockReport::look_at_log_time(base::Duration ahead) {
+void ClockSkewMonitor::check_log_time(base::Duration ahead) {
   const base::Duration size = std::max(ahead, base::Duration() - ahead);
-  if (!log_time_apart_ && size > kApart) {
-    log_time_apart_ = true;
+  if (!log_time_skew_ && size > kApart) {
+    log_time_skew_ = true;
     log_.write(
         LogLevel::warning,
         ahead > base::Duration()
@@ -81,8 +81,8 @@ void ClockReport::look_at_log_time(base::Duration ahead) {
             : fmt::format("this node's clock is {:.1f} s ahead of log time, by which keys expire, "
                           "and of a majority's clocks: check its time service",
                           seconds(size)));
-  } else if (log_time_apart_ && size < kTogether) {
-    log_time_apart_ = false;
+  } else if (log_time_skew_ && size < kTogether) {
+    log_time_skew_ = false;
     log_.write(LogLevel::info, "this node's clock agrees with log time again");
   }
 }

@@ -16,24 +16,24 @@
 
 namespace ostraka::cluster {
 
-class ClockReport {
+class ClockSkewMonitor {
  public:
   using NameOf = std::function<std::string(model::NodeId)>;
-  explicit ClockReport(Log& log, NameOf name_of) : log_(log), name_of_(std::move(name_of)) {}
+  explicit ClockSkewMonitor(Log& log, NameOf name_of) : log_(log), name_of_(std::move(name_of)) {}
 
   // Now and then, with the state of the replica here.
   void look(const replica::Status& status);
-  void look(const replica::FenceStatus& fence);
+  void look(const replica::ClockFenceStatus& fence);
 
  private:
-  void look_at_log_time(base::Duration ahead);
-  void look_at_peer(const replica::PeerClock& clock);
+  void check_log_time(base::Duration ahead);
+  void check_peer(const replica::PeerClock& clock);
 
   Log& log_;
   NameOf name_of_;
-  bool log_time_apart_ = false;
+  bool log_time_skew_ = false;
   bool is_fenced_ = false;
-  std::uint64_t looks_behind_ = 0;  // in a row, at which log time was behind the clock
+  std::uint64_t lagging_checks_ = 0;  // in a row, at which log time was behind the clock
   std::set<model::NodeId> differing_;
 };
 

@@ -20,18 +20,18 @@ class Lines final : public Log {
   std::vector<std::string> told;
 };
 
-class ClockReportTest : public ::testing::Test {
+class ClockSkewMonitorTest : public ::testing::Test {
  protected:
   std::vector<std::string> look() {
     report.look(status);
     return std::exchange(lines.told, {});
   }
   Lines lines;
-  ClockReport report{lines, [](model::NodeId id) { return "n" + std::to_string(id.value()); }};
+  ClockSkewMonitor report{lines, [](model::NodeId id) { return "n" + std::to_string(id.value()); }};
   replica::Status status;
 };
 
-TEST_F(ClockReportTest, ALogTimeThatIsAheadIsToldOnceAndWhenItIsOver) {
+TEST_F(ClockSkewMonitorTest, ALogTimeThatIsAheadIsToldOnceAndWhenItIsOver) {
   EXPECT_THAT(look(), IsEmpty());
   status.log_time_ahead = base::Duration::seconds(3600);
   EXPECT_THAT(look(), ElementsAre(HasSubstr("3600.0 s behind log time")));
@@ -42,20 +42,20 @@ TEST_F(ClockReportTest, ALogTimeThatIsAheadIsToldOnceAndWhenItIsOver) {
   EXPECT_THAT(look(), IsEmpty());
 }
 
-TEST_F(ClockReportTest, AFenceIsToldOnceAndWhenItIsOver) {
-  const auto look_at = [this](replica::ClockStanding standing, std::int64_t correction_ms) {
-    report.look(replica::FenceStatus{.standing = standing, .correction_ms = correction_ms});
+TEST_F(ClockSkewMonitorTest, AFenceIsToldOnceAndWhenItIsOver) {
+  const auto look_at = [this](replica::ClockTrust standing, std::int64_t correction_ms) {
+    report.look(replica::ClockFenceStatus{.standing = standing, .correction_ms = correction_ms});
     return std::exchange(lines.told, {});
   };
-  using enum replica::ClockStanding;
+  using enum replica::ClockTrust;
   EXPECT_THAT(look_at(trusted, 0), IsEmpty());
   EXPECT_THAT(look_at(fenced, -2500), ElementsAre(HasSubstr("2.5 s ahead of the time of a major")));
   EXPECT_THAT(look_at(fenced, -2600), IsEmpty());
   EXPECT_THAT(look_at(trusted, 0), ElementsAre(HasSubstr("is used again")));
-  EXPECT_THAT(look_at(doubted, 7000), ElementsAre(HasSubstr("7.0 s behind the time from before")));
+  EXPECT_THAT(look_at(suspect, 7000), ElementsAre(HasSubstr("7.0 s behind the time from before")));
 }
 
-TEST_F(ClockReportTest, AClockAheadOfTheOthersIsTold) {
+TEST_F(ClockSkewMonitorTest, AClockAheadOfTheOthersIsTold) {
   status.log_time_ahead = base::Duration::milliseconds(-20'000);
   status.protocol.leader = model::NodeId(2);
   for (int i = 0; i < 5; ++i) {
@@ -64,7 +64,7 @@ TEST_F(ClockReportTest, AClockAheadOfTheOthersIsTold) {
   EXPECT_THAT(look(), ElementsAre(HasSubstr("20.0 s ahead of log time")));
 }
 
-TEST_F(ClockReportTest, ANodeThatReplaysOldEntriesDoesNotDoubtItsClock) {
+TEST_F(ClockSkewMonitorTest, ANodeThatReplaysOldEntriesDoesNotDoubtItsClock) {
   status.log_time_ahead = base::Duration::milliseconds(-20'000);
   status.protocol.leader = model::NodeId(2);
   status.protocol.term = model::Term(3);
@@ -74,7 +74,7 @@ TEST_F(ClockReportTest, ANodeThatReplaysOldEntriesDoesNotDoubtItsClock) {
   }
 }
 
-TEST_F(ClockReportTest, ClocksThatRunApartAreToldByName) {
+TEST_F(ClockSkewMonitorTest, DriftingClocksAreReportedByName) {
   status.clocks = {{.id = model::NodeId(2)}, {.id = model::NodeId(3)}};
   EXPECT_THAT(look(), IsEmpty());
   status.clocks[1].differs = true;

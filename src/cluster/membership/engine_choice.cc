@@ -13,7 +13,7 @@ std::string name_of(std::uint8_t number) {
 
 }  // namespace
 
-base::Result<const protocol::Engine*> engine_asked_for(const std::string& asked) {
+base::Result<const protocol::Engine*> requested_engine(const std::string& asked) {
   const protocol::Engine* engine =
       protocol::find_engine(asked.empty() ? protocol::kDefaultEngine : std::string_view(asked));
   if (engine == nullptr) {

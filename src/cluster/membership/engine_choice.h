@@ -13,7 +13,7 @@
 namespace ostraka::cluster {
 
 // Of a fresh directory; `asked` may be empty. Errors: invalid_argument.
-[[nodiscard]] base::Result<const protocol::Engine*> engine_asked_for(const std::string& asked);
+[[nodiscard]] base::Result<const protocol::Engine*> requested_engine(const std::string& asked);
 // Of a directory that has one. Errors: format_unknown (this program has no such engine),
 // identity_mismatch (another one is asked for).
 [[nodiscard]] base::Result<const protocol::Engine*> engine_of_directory(std::uint8_t stored,

@@ -13,7 +13,7 @@ namespace ostraka::cluster {
 namespace {
 
 // So long an obstacle may last: a node that has just started is connected and catches up meanwhile.
-const base::Duration kPatience = base::Duration::seconds(2);
+const base::Duration kTimeout = base::Duration::seconds(2);
 const base::Duration kAskAgain = base::Duration::milliseconds(50);
 
 // With `member` replaced in whichever list holds its id.
@@ -48,8 +48,8 @@ const model::Member* find_name(const model::Configuration& configuration, const 
   return nullptr;
 }
 
-std::string objection_to(const model::Configuration& now, const model::Configuration& target,
-                         const std::set<model::NodeId>& silent) {
+std::string rejection_reason(const model::Configuration& now, const model::Configuration& target,
+                             const std::set<model::NodeId>& silent) {
   std::vector<std::string> missing;
   for (const model::Member& voter : target.voters) {
     if (silent.contains(voter.id)) {
@@ -112,14 +112,14 @@ struct MemberChanges::Pending {
 };
 
 MemberChanges::MemberChanges(Parts parts, Ask ask)
-    : parts_(parts), ask_(std::move(ask)), look_again_(parts.executor.make_timer([this] {
+    : parts_(parts), ask_(std::move(ask)), recheck_timer_(parts.executor.make_timer([this] {
         for (const std::shared_ptr<Pending>& each : std::exchange(delayed_, {})) {
           ask_all(each);
         }
       })) {}
 
 void MemberChanges::stop() {
-  look_again_->disarm();
+  recheck_timer_->disarm();
   for (const std::shared_ptr<Pending>& each : std::exchange(delayed_, {})) {
     each->on_reply(base::fail(base::ErrorCode::shutting_down));
   }
@@ -153,7 +153,7 @@ void MemberChanges::carry_out(const AdminRequest& request, OnReply on_reply) {
   }
   pending->on_reply = std::move(on_reply);
   pending->upto = replica.protocol().commit_index();
-  pending->deadline = parts_.executor.now() + kPatience;
+  pending->deadline = parts_.executor.now() + kTimeout;
   ask_all(pending);
 }
 
@@ -217,7 +217,7 @@ void MemberChanges::judge(const std::shared_ptr<Pending>& pending) {
   const bool must_wait = !why.empty() || (manages_voters() && is_membership_changing(*replica));
   if (must_wait && parts_.executor.now() < pending->deadline) {
     delayed_.push_back(pending);
-    look_again_->arm(parts_.executor.now() + kAskAgain);
+    recheck_timer_->arm(parts_.executor.now() + kAskAgain);
     return;
   }
   if (!why.empty()) {
@@ -265,7 +265,7 @@ std::string MemberChanges::obstacle(const Pending& pending, const model::Member&
     return {};
   }
   const base::Result<replica::Target> target = target_of(pending, member);
-  const std::string why = target.has_value() ? objection_to(now, **target, pending.silent) : "";
+  const std::string why = target.has_value() ? rejection_reason(now, **target, pending.silent) : "";
   return why.empty() && pending.request.op == AdminOp::member_remove && need_
              ? need_(member, pending.silent)
              : why;

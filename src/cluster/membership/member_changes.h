@@ -33,9 +33,9 @@ inline constexpr std::uint32_t kNodeIdMax = 65'535;
 [[nodiscard]] const model::Member* find_name(const model::Configuration& configuration,
                                              const std::string& name);
 // Why the cluster would not go on under `target`, and what helps; empty when it would.
-[[nodiscard]] std::string objection_to(const model::Configuration& now,
-                                       const model::Configuration& target,
-                                       const std::set<model::NodeId>& silent);
+[[nodiscard]] std::string rejection_reason(const model::Configuration& now,
+                                           const model::Configuration& target,
+                                           const std::set<model::NodeId>& silent);
 // How far the member is behind `upto`; empty when it is not.
 [[nodiscard]] std::string lag_of(const model::Member& member, model::LogIndex upto,
                                  const protocol::ProtocolStatus& leader);
@@ -109,7 +109,7 @@ class MemberChanges {
   Need need_;
   VoterPolicy* voters_ = nullptr;
   std::vector<std::shared_ptr<Pending>> delayed_;  // by an obstacle that may pass
-  std::unique_ptr<port::Timer> look_again_;
+  std::unique_ptr<port::Timer> recheck_timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -28,7 +28,7 @@ TEST(MemberChanges, AMajorityMustAnswerAfterwards) {
     for (const std::uint32_t id : silent) {
       ids.insert(model::NodeId(id));
     }
-    return objection_to(voters(now), voters(target), ids);
+    return rejection_reason(voters(now), voters(target), ids);
   };
   EXPECT_EQ(objection({1, 2, 3}, {1, 2}, {3}), "");
   EXPECT_NE(objection({1, 2, 3}, {1, 3}, {3}), "");

@@ -15,38 +15,38 @@ struct Removal {
   std::set<model::NodeId> staying = {};  // other members that answer
 };
 
-bool votes(const placement::ShardPicture& shard, model::NodeId node) {
-  return std::ranges::any_of(shard.replicas, [node](const placement::ReplicaPicture& replica) {
+bool votes(const placement::ShardInfo& shard, model::NodeId node) {
+  return std::ranges::any_of(shard.replicas, [node](const placement::ReplicaInfo& replica) {
     return replica.voter && replica.node == node;
   });
 }
 
-std::string need_of_appointed(const Removal& removal, const model::ShardRecord& record) {
+std::string need_of_primary_backup(const Removal& removal, const model::ShardRecord& record) {
   const auto stays = [&removal](model::NodeId node) { return removal.staying.contains(node); };
-  const model::Appointment& appointment = *record.appointment;
+  const model::PrimaryConfig& primary_config = *record.primary_config;
   // An in-sync replica may have asked to continue alone just before it fell silent. That request
   // can still commit after this check, and the removal would then take the only complete replica.
-  if (removal.is_silent && appointment.names(removal.member.id) &&
-      !model::has_mode(appointment.rules, model::BackupMode::protection)) {
+  if (removal.is_silent && primary_config.names(removal.member.id) &&
+      !model::has_mode(primary_config.rules, model::BackupMode::protection)) {
     return fmt::format("'{}' is still an in-sync replica of shard {}", removal.member.name,
                        record.id.value());
   }
   // Only the primary and its backups have every write. While the member answers, they can change.
   if (removal.is_silent &&
-      (stays(appointment.primary) || std::ranges::any_of(appointment.backups, stays))) {
+      (stays(primary_config.primary) || std::ranges::any_of(primary_config.backups, stays))) {
     return {};
   }
   return fmt::format("'{}' has a copy of shard {}, whose copies are appointed", removal.member.name,
                      record.id.value());
 }
 
-std::string need_of_consensus(const Removal& removal, const placement::ShardPicture& shard,
+std::string need_of_consensus(const Removal& removal, const placement::ShardInfo& shard,
                               std::size_t replicas_wanted) {
   if (shard.leader.is_none()) {  // the picture then counts every holder as a voter
     return fmt::format("'{}' has a copy of shard {}, which has no leader", removal.member.name,
                        shard.id.value());
   }
-  const auto voters = std::ranges::count(shard.replicas, true, &placement::ReplicaPicture::voter);
+  const auto voters = std::ranges::count(shard.replicas, true, &placement::ReplicaInfo::voter);
   const auto left = std::ranges::count_if(shard.replicas, [&removal](const auto& replica) {
     return replica.voter && removal.staying.contains(replica.node);
   });
@@ -79,14 +79,15 @@ std::string need_of_consensus(const Removal& removal, const placement::ShardPict
 
 }  // namespace
 
-std::string removal_objection(const model::Member& member, const model::Directory& directory,
-                              const placement::Picture& picture,
-                              const std::set<model::NodeId>& silent, base::Duration silence) {
+std::string removal_rejection_reason(const model::Member& member, const model::Directory& directory,
+                                     const placement::ClusterInfo& cluster_info,
+                                     const std::set<model::NodeId>& silent,
+                                     base::Duration silence) {
   Removal removal{.member = member, .is_silent = silent.contains(member.id)};
-  if (removal.is_silent && silence >= kSilenceOfALostNode) {
+  if (removal.is_silent && silence >= kLostNodeSilence) {
     return {};
   }
-  for (const placement::NodePicture& node : picture.nodes) {
+  for (const placement::NodeInfo& node : cluster_info.nodes) {
     if (node.id != member.id && !silent.contains(node.id)) {
       removal.staying.insert(node.id);
     }
@@ -94,20 +95,20 @@ std::string removal_objection(const model::Member& member, const model::Director
   // The directory names a holder before any group admits it.
   std::map<model::ShardId, const model::ShardRecord*> held;
   for (const model::ShardRecord& record : directory.shards) {
-    if (std::ranges::find(record.holders, member.id, &model::Holder::node) !=
-        record.holders.end()) {
+    if (std::ranges::find(record.replica_nodes, member.id, &model::ReplicaNode::node) !=
+        record.replica_nodes.end()) {
       held[record.id] = &record;
     }
   }
-  for (const placement::ShardPicture& shard : picture.shards) {
+  for (const placement::ShardInfo& shard : cluster_info.shards) {
     const auto record = held.find(shard.id);
     const auto keyspace =
         std::ranges::find(directory.keyspaces, shard.keyspace, &model::KeyspaceRecord::id);
     if (record == held.end() || keyspace == directory.keyspaces.end()) {
       continue;
     }
-    const std::string need = record->second->appointment
-                                 ? need_of_appointed(removal, *record->second)
+    const std::string need = record->second->primary_config
+                                 ? need_of_primary_backup(removal, *record->second)
                                  : need_of_consensus(removal, shard, keyspace->replicas);
     if (need.empty()) {
       continue;
@@ -116,7 +117,7 @@ std::string removal_objection(const model::Member& member, const model::Director
                ? fmt::format(
                      "{}: start it; if it is lost for good, ask again when it has been "
                      "silent for {} s",
-                     need, kSilenceOfALostNode.as_milliseconds() / 1000)
+                     need, kLostNodeSilence.as_milliseconds() / 1000)
                : fmt::format("{}: 'ostraka node remove {}' moves its copies away first", need,
                              member.name);
   }

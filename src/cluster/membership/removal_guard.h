@@ -13,14 +13,14 @@
 namespace ostraka::cluster {
 
 // A member that has been silent for less may only be restarting or cut off, with its data intact.
-inline constexpr base::Duration kSilenceOfALostNode = base::Duration::seconds(30);
+inline constexpr base::Duration kLostNodeSilence = base::Duration::seconds(30);
 
 // Why the member must not be removed now, and what helps; empty when it may be. `silent`: members
 // that did not answer just now. `silence`: for how long this member has not been connected.
-[[nodiscard]] std::string removal_objection(const model::Member& member,
-                                            const model::Directory& directory,
-                                            const placement::Picture& picture,
-                                            const std::set<model::NodeId>& silent,
-                                            base::Duration silence);
+[[nodiscard]] std::string removal_rejection_reason(const model::Member& member,
+                                                   const model::Directory& directory,
+                                                   const placement::ClusterInfo& cluster_info,
+                                                   const std::set<model::NodeId>& silent,
+                                                   base::Duration silence);
 
 }  // namespace ostraka::cluster

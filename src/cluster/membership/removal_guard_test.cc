@@ -17,23 +17,23 @@ class RemovalGuard : public ::testing::Test {
   void describe(std::uint8_t replicas, std::initializer_list<std::uint32_t> voters) {
     directory_.keyspaces.emplace_back().replicas = replicas;
     directory_.shards.emplace_back();
-    picture_.shards.emplace_back().leader = model::NodeId(*voters.begin());
+    cluster_info_.shards.emplace_back().leader = model::NodeId(*voters.begin());
     for (std::uint32_t id = 1; id <= 5; ++id) {
-      picture_.nodes.push_back({.id = model::NodeId(id)});
-      directory_.shards[0].holders.emplace_back().node = model::NodeId(id);
+      cluster_info_.nodes.push_back({.id = model::NodeId(id)});
+      directory_.shards[0].replica_nodes.emplace_back().node = model::NodeId(id);
     }
     for (const std::uint32_t id : voters) {
-      picture_.shards[0].replicas.push_back({.node = model::NodeId(id)});
+      cluster_info_.shards[0].replicas.push_back({.node = model::NodeId(id)});
     }
   }
   [[nodiscard]] std::string objection() const {
     model::Member member;
     member.id = model::NodeId(3);
-    return removal_objection(member, directory_, picture_, {model::NodeId(4)}, {});
+    return removal_rejection_reason(member, directory_, cluster_info_, {model::NodeId(4)}, {});
   }
 
   model::Directory directory_;
-  placement::Picture picture_;
+  placement::ClusterInfo cluster_info_;
 };
 
 TEST_F(RemovalGuard, AllowsTwoOfFiveVotersToGo) {
@@ -49,48 +49,48 @@ TEST_F(RemovalGuard, KeepsAMajorityInBothHalvesOfAJointConfiguration) {
 TEST_F(RemovalGuard, CountsALostLearnerAsAVoterSinceItMayHaveBeenPromoted) {
   describe(3, {1, 2, 3});
   ASSERT_EQ(objection(), "");
-  picture_.shards[0].replicas.push_back({.node = model::NodeId(4), .voter = false});
+  cluster_info_.shards[0].replicas.push_back({.node = model::NodeId(4), .voter = false});
   EXPECT_THAT(objection(), ::testing::HasSubstr("may be changing"));
 }
 
 TEST_F(RemovalGuard, DoesNotGuessTheVotersOfAShardWithoutALeader) {
   describe(5, {1, 2, 3, 4, 5});
-  picture_.shards[0].leader = {};
+  cluster_info_.shards[0].leader = {};
   EXPECT_THAT(objection(), ::testing::HasSubstr("has no leader"));
 }
 
-TEST_F(RemovalGuard, KeepsAHolderThatMayBecomeTheOnlyVoter) {
+TEST_F(RemovalGuard, KeepsAReplicaThatMayBecomeTheOnlyVoter) {
   describe(1, {1});
   EXPECT_THAT(objection(), ::testing::HasSubstr("about to hold the only replica"));
 }
 
 // Node 4 has been silent for a short time and holds a replica of a shard with a primary.
-class RemovalOfASilentHolder : public RemovalGuard {
+class RemovalOfASilentReplicaNode : public RemovalGuard {
  protected:
   [[nodiscard]] std::string objection(const model::Replication& rules, std::uint32_t primary,
                                       std::uint32_t backup) {
     directory_ = {};
-    picture_ = {};
+    cluster_info_ = {};
     describe(3, {1, 2, 4});
-    directory_.shards[0].appointment = {std::make_shared<const model::Appointment>(
-        model::Appointment{.primary = model::NodeId(primary),
-                           .backups = {model::NodeId(backup)},
-                           .rules = rules})};
+    directory_.shards[0].primary_config = {std::make_shared<const model::PrimaryConfig>(
+        model::PrimaryConfig{.primary = model::NodeId(primary),
+                             .backups = {model::NodeId(backup)},
+                             .rules = rules})};
     model::Member member;
     member.id = model::NodeId(4);
-    return removal_objection(member, directory_, picture_, {member.id}, {});
+    return removal_rejection_reason(member, directory_, cluster_info_, {member.id}, {});
   }
 };
 
 // Its request to continue alone may be in the home shard's log already.
-TEST_F(RemovalOfASilentHolder, WaitsUntilTheShardHasGoneOnWithoutIt) {
+TEST_F(RemovalOfASilentReplicaNode, WaitsUntilTheShardHasGoneOnWithoutIt) {
   const model::Replication chain{.kind = model::ReplicationKind::chain};
   EXPECT_THAT(objection(chain, 4, 1), ::testing::HasSubstr("in-sync replica"));
   EXPECT_THAT(objection(chain, 1, 4), ::testing::HasSubstr("in-sync replica"));
   EXPECT_EQ(objection(chain, 1, 2), "");
 }
 
-TEST_F(RemovalOfASilentHolder, DoesNotWaitInAModeInWhichNoReplicaContinuesAlone) {
+TEST_F(RemovalOfASilentReplicaNode, DoesNotWaitInAModeInWhichNoReplicaContinuesAlone) {
   const model::Replication protection{.kind = model::ReplicationKind::primary_backup,
                                       .mode = model::BackupMode::protection};
   EXPECT_EQ(objection(protection, 1, 4), "");

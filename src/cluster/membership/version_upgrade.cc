@@ -16,10 +16,10 @@ const base::Duration kAskForVersionsAgain = base::Duration::seconds(5);
 
 }  // namespace
 
-model::ClusterVersion known_by_all(const model::Configuration& members, model::NodeId self,
-                                   model::ClusterVersion known_here,
-                                   std::span<const peer::PeerConnectionStatus> peers) {
-  model::ClusterVersion lowest = known_here;
+model::ClusterVersion supported_by_all(const model::Configuration& members, model::NodeId self,
+                                       model::ClusterVersion supported_here,
+                                       std::span<const peer::PeerConnectionStatus> peers) {
+  model::ClusterVersion lowest = supported_here;
   for (const model::Member& member : all_members(members)) {
     if (member.id == self) {
       continue;
@@ -33,7 +33,7 @@ model::ClusterVersion known_by_all(const model::Configuration& members, model::N
   return lowest;
 }
 
-void VersionRaise::tick(replica::Replica& replica) {
+void ClusterVersionUpgrade::tick(replica::Replica& replica) {
   // A replica whose engine has reopened shows an older version until it has replayed its log.
   if (const model::ClusterVersion now = replica.cluster_version(); now > in_force_) {
     announce(now);
@@ -41,8 +41,9 @@ void VersionRaise::tick(replica::Replica& replica) {
   const model::Configuration& members = replica.protocol().configuration();
   hear(members);
   const model::ClusterVersion next =
-      replica.leads() ? std::max(foreseen_, known_by_all(members, parts_.self, parts_.known_here,
-                                                         parts_.transport.status()))
+      replica.leads() ? std::max(expected_version_,
+                                 supported_by_all(members, parts_.self, parts_.supported_here,
+                                                  parts_.transport.status()))
                       : model::ClusterVersion();
   if (next <= in_force_) {
     next_ = {};
@@ -57,9 +58,9 @@ void VersionRaise::tick(replica::Replica& replica) {
   }
 }
 
-void VersionRaise::hear(const model::Configuration& members) {
-  if (parts_.begun_with.is_none() || !parts_.patience.has_value() ||
-      foreseen_ == parts_.begun_with) {
+void ClusterVersionUpgrade::hear(const model::Configuration& members) {
+  if (parts_.bootstrap_version.is_none() || !parts_.wait_timeout.has_value() ||
+      expected_version_ == parts_.bootstrap_version) {
     return;
   }
   for (const peer::PeerConnectionStatus& peer : parts_.transport.status()) {
@@ -67,16 +68,16 @@ void VersionRaise::hear(const model::Configuration& members) {
       heard_[peer.id] = peer.knows;
     }
   }
-  heard_[parts_.self] = parts_.known_here;
-  foreseen_ = parts_.begun_with;
+  heard_[parts_.self] = parts_.supported_here;
+  expected_version_ = parts_.bootstrap_version;
   for (const model::Member& member : all_members(members)) {
     const auto heard = heard_.find(member.id);
-    foreseen_ =
-        heard == heard_.end() ? model::ClusterVersion() : std::min(foreseen_, heard->second);
+    expected_version_ = heard == heard_.end() ? model::ClusterVersion()
+                                              : std::min(expected_version_, heard->second);
   }
 }
 
-void VersionRaise::announce(model::ClusterVersion version) {
+void ClusterVersionUpgrade::announce(model::ClusterVersion version) {
   in_force_ = version;
   parts_.transport.set_cluster_version(version);
   parts_.log.write(LogLevel::info,
@@ -85,17 +86,17 @@ void VersionRaise::announce(model::ClusterVersion version) {
                                version.value()));
 }
 
-void VersionRaise::await(model::ClusterVersion next) {
+void ClusterVersionUpgrade::await(model::ClusterVersion next) {
   next_ = next;
-  std::optional<base::Duration> patience = parts_.patience;
-  if (patience.has_value() && next <= parts_.begun_with) {
-    patience = base::Duration{};  // there is no older release to go back to
+  std::optional<base::Duration> wait_timeout = parts_.wait_timeout;
+  if (wait_timeout.has_value() && next <= parts_.bootstrap_version) {
+    wait_timeout = base::Duration{};  // there is no older release to go back to
   }
-  due_ = patience.has_value() ? parts_.executor.now() + *patience : base::Instant::never();
+  due_ = wait_timeout.has_value() ? parts_.executor.now() + *wait_timeout : base::Instant::never();
   const std::string when =
-      !patience.has_value()
+      !wait_timeout.has_value()
           ? "held back by --raise-version-after never"
-          : fmt::format("raised in {} minutes", patience->as_milliseconds() / 60'000);
+          : fmt::format("raised in {} minutes", wait_timeout->as_milliseconds() / 60'000);
   if (due_ > parts_.executor.now()) {
     parts_.log.write(LogLevel::info,
                      fmt::format("every member knows cluster version {}: {}; until then the "

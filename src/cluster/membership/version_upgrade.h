@@ -22,24 +22,23 @@ namespace ostraka::cluster {
 
 // The highest version that every member, learners included, knows; none while one of them is not
 // connected: what it knew before may not hold for the program that comes back.
-[[nodiscard]] model::ClusterVersion known_by_all(const model::Configuration& members,
-                                                 model::NodeId self,
-                                                 model::ClusterVersion known_here,
-                                                 std::span<const peer::PeerConnectionStatus> peers);
+[[nodiscard]] model::ClusterVersion supported_by_all(
+    const model::Configuration& members, model::NodeId self, model::ClusterVersion supported_here,
+    std::span<const peer::PeerConnectionStatus> peers);
 
-class VersionRaise {
+class ClusterVersionUpgrade {
  public:
   struct Parts {
     port::Executor& executor;
     peer::Transport& transport;
     Log& log;
     model::NodeId self;
-    model::ClusterVersion known_here;
-    model::ClusterVersion begun_with;  // the cluster, by this node's disk; none: not known
+    model::ClusterVersion supported_here;
+    model::ClusterVersion bootstrap_version;  // the cluster, by this node's disk; none: not known
     // Since every member knows the next version, in this leadership; none: never.
-    std::optional<base::Duration> patience;
+    std::optional<base::Duration> wait_timeout;
   };
-  explicit VersionRaise(const Parts& parts) : parts_(parts) {}
+  explicit ClusterVersionUpgrade(const Parts& parts) : parts_(parts) {}
 
   // Now and then, on every node.
   void tick(replica::Replica& replica);
@@ -48,7 +47,7 @@ class VersionRaise {
   // A cluster that begins now is raised to this by its first leader, before any command: its
   // members began it with programs that know it, so that one of them may be away by then. None: one
   // has not been heard yet, or this node did not begin the cluster.
-  [[nodiscard]] model::ClusterVersion foreseen() const { return foreseen_; }
+  [[nodiscard]] model::ClusterVersion expected_version() const { return expected_version_; }
 
  private:
   void announce(model::ClusterVersion version);
@@ -59,7 +58,7 @@ class VersionRaise {
   model::ClusterVersion next_;  // what all know; none: nothing above the present one
   base::Instant due_;
   std::map<model::NodeId, model::ClusterVersion> heard_;
-  model::ClusterVersion foreseen_;
+  model::ClusterVersion expected_version_;
 };
 
 }  // namespace ostraka::cluster

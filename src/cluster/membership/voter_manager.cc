@@ -16,7 +16,7 @@
 namespace ostraka::cluster {
 namespace {
 
-constexpr base::Duration kVotersLook = base::Duration::seconds(1);
+constexpr base::Duration kVoterCheckInterval = base::Duration::seconds(1);
 // Keeps a flapping node from getting a vote, and lets an operator who has just added a node finish
 // their own `member promote` and `member remove` first.
 constexpr base::Duration kSteadyAfter = base::Duration::seconds(15);
@@ -32,10 +32,10 @@ std::string pin_command(codec::OpCode code, model::NodeId voter) {
 }
 
 // A pin that cannot be read counts as set: nothing is undone by mistake.
-bool is_pinned_voter(replica::Replica& home, model::NodeId voter) {
+bool is_pinned_voter(replica::Replica& meta_shard, model::NodeId voter) {
   std::string results;
   codec::ResultValue version;
-  return !home.state_machine()
+  return !meta_shard.state_machine()
               .read(pin_command(codec::OpCode::key_version, voter), results)
               .has_value() ||
          !codec::ResultReader(results).next(version).value_or(false) || version.integer != 0;
@@ -49,37 +49,37 @@ bool has_caught_up(const model::Member& member, const protocol::ProtocolStatus& 
 
 }  // namespace
 
-VoterKeeper::VoterKeeper(Parts parts)
+VoterController::VoterController(Parts parts)
     : parts_(std::move(parts)),
       calls_(parts_.executor, parts_.router),
       timer_(parts_.executor.make_timer([this] { look(); })) {}
 
-bool VoterKeeper::is_active() const {
-  const replica::Replica* home = parts_.store.find(model::kHomeShard);
-  return home != nullptr && home->leads() &&
-         home->cluster_version() >= model::kClusterVersionManagedVoters;
+bool VoterController::is_active() const {
+  const replica::Replica* meta_shard = parts_.store.find(model::kMetaShard);
+  return meta_shard != nullptr && meta_shard->leads() &&
+         meta_shard->cluster_version() >= model::kClusterVersionManagedVoters;
 }
 
-void VoterKeeper::look() {
-  timer_->arm(parts_.executor.now() + kVotersLook);
-  replica::Replica* home = parts_.store.find(model::kHomeShard);
-  if (!is_active() || home->protocol().configuration().learners.empty()) {
+void VoterController::look() {
+  timer_->arm(parts_.executor.now() + kVoterCheckInterval);
+  replica::Replica* meta_shard = parts_.store.find(model::kMetaShard);
+  if (!is_active() || meta_shard->protocol().configuration().learners.empty()) {
     ready_since_.clear();
     return;
   }
-  if (is_membership_changing(*home)) {
+  if (is_membership_changing(*meta_shard)) {
     return;
   }
-  std::vector<VoterCandidate> members = candidates(*home);
+  std::vector<VoterCandidate> members = candidates(*meta_shard);
   note_readiness(members);
   if (const VoterChange change = plan_voters(members); !change.promoted.empty()) {
-    propose(*home, change);
+    propose(*meta_shard, change);
   }
 }
 
-std::vector<VoterCandidate> VoterKeeper::candidates(replica::Replica& home) const {
-  const model::Configuration& now = home.protocol().configuration();
-  const protocol::ProtocolStatus status = home.status().protocol;
+std::vector<VoterCandidate> VoterController::candidates(replica::Replica& meta_shard) const {
+  const model::Configuration& now = meta_shard.protocol().configuration();
+  const protocol::ProtocolStatus status = meta_shard.status().protocol;
   const std::vector<model::NodeRecord>& records = parts_.router.map().directory().nodes;
   std::vector<VoterCandidate> members;
   for (const model::Member& member : all_members(now)) {
@@ -88,14 +88,14 @@ std::vector<VoterCandidate> VoterKeeper::candidates(replica::Replica& home) cons
     candidate.votes =
         std::ranges::find(now.voters, member.id, &model::Member::id) != now.voters.end();
     const bool leads = member.id == parts_.self;
-    const base::Duration silence = parts_.silence_of(member.id);
+    const base::Duration silence = parts_.silence_duration(member.id);
     if (leads || (silence < kUnreadyAfter && has_caught_up(member, status))) {
       candidate.health = MemberHealth::ready;
     } else {
       const bool is_lost = silence >= std::max(parts_.dead_after, kUnreadyAfter);
       candidate.health = is_lost ? MemberHealth::lost : MemberHealth::unready;
     }
-    candidate.must_stay = leads || (candidate.votes && is_pinned_voter(home, member.id));
+    candidate.must_stay = leads || (candidate.votes && is_pinned_voter(meta_shard, member.id));
     if (const auto record = std::ranges::find(records, member.id, &model::NodeRecord::id);
         record != records.end()) {
       const auto zone = record->labels.find(leaderless::kZoneLabel);
@@ -107,7 +107,7 @@ std::vector<VoterCandidate> VoterKeeper::candidates(replica::Replica& home) cons
   return members;
 }
 
-void VoterKeeper::note_readiness(std::vector<VoterCandidate>& members) {
+void VoterController::note_readiness(std::vector<VoterCandidate>& members) {
   const base::Instant now = parts_.executor.now();
   const auto before = std::exchange(ready_since_, {});
   for (VoterCandidate& member : members) {
@@ -124,9 +124,9 @@ void VoterKeeper::note_readiness(std::vector<VoterCandidate>& members) {
   }
 }
 
-void VoterKeeper::propose(replica::Replica& home, const VoterChange& change) {
+void VoterController::propose(replica::Replica& meta_shard, const VoterChange& change) {
   const std::shared_ptr<const model::Configuration> target =
-      with_change(home.protocol().configuration(), change);
+      with_change(meta_shard.protocol().configuration(), change);
   std::vector<std::string> names;
   for (const model::Member& voter : target->voters) {
     names.push_back(voter.name);
@@ -134,12 +134,12 @@ void VoterKeeper::propose(replica::Replica& home, const VoterChange& change) {
   parts_.log.write(LogLevel::info, fmt::format("{}: the voters of databases 0 to 15 become {}",
                                                change.reason, fmt::join(names, ", ")));
   // A change that fails is planned again by the next look.
-  home.change_membership(target, /*joint=*/true, [](const base::Status&) {});
+  meta_shard.change_membership(target, /*joint=*/true, [](const base::Status&) {});
 }
 
-model::NodeId VoterKeeper::successor_of(model::NodeId removed,
-                                        const std::set<model::NodeId>& silent) const {
-  std::vector<VoterCandidate> members = candidates(*parts_.store.find(model::kHomeShard));
+model::NodeId VoterController::successor_of(model::NodeId removed,
+                                            const std::set<model::NodeId>& silent) const {
+  std::vector<VoterCandidate> members = candidates(*parts_.store.find(model::kMetaShard));
   for (VoterCandidate& member : members) {
     if (silent.contains(member.id)) {
       member.health = std::min(member.health, MemberHealth::unready);
@@ -148,7 +148,8 @@ model::NodeId VoterKeeper::successor_of(model::NodeId removed,
   return successor_of_voter(std::move(members), removed);
 }
 
-void VoterKeeper::pin(model::NodeId voter, std::move_only_function<void(base::Status)> on_done) {
+void VoterController::pin(model::NodeId voter,
+                          std::move_only_function<void(base::Status)> on_done) {
   calls_.write(pin_command(codec::OpCode::set, voter),
                [done = std::move(on_done)](const base::Result<std::string>& written) mutable {
                  done(written.has_value() ? base::Status() : std::unexpected(written.error()));

@@ -22,7 +22,7 @@
 
 namespace ostraka::cluster {
 
-class VoterKeeper final : public VoterPolicy {
+class VoterController final : public VoterPolicy {
  public:
   struct Parts {
     port::Executor& executor;
@@ -32,10 +32,10 @@ class VoterKeeper final : public VoterPolicy {
     model::NodeId self;
     base::Duration dead_after;
     // For how long this leader has heard nothing of a node.
-    std::function<base::Duration(model::NodeId)> silence_of;
+    std::function<base::Duration(model::NodeId)> silence_duration;
   };
 
-  explicit VoterKeeper(Parts parts);
+  explicit VoterController(Parts parts);
 
   void begin() { look(); }
   void stop() { timer_->disarm(); }
@@ -47,9 +47,9 @@ class VoterKeeper final : public VoterPolicy {
 
  private:
   void look();
-  [[nodiscard]] std::vector<VoterCandidate> candidates(replica::Replica& home) const;
+  [[nodiscard]] std::vector<VoterCandidate> candidates(replica::Replica& meta_shard) const;
   void note_readiness(std::vector<VoterCandidate>& members);
-  void propose(replica::Replica& home, const VoterChange& change);
+  void propose(replica::Replica& meta_shard, const VoterChange& change);
 
   Parts parts_;
   RouterCalls calls_;

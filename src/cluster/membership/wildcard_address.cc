@@ -22,7 +22,7 @@ bool is_wildcard(std::string_view address) {
   return host == "*" || host.find_first_not_of("0.:") == std::string_view::npos;
 }
 
-std::string objection_to_addresses(const std::vector<model::Member>& members) {
+std::string address_rejection_reason(const std::vector<model::Member>& members) {
   const auto wildcard = std::ranges::find_if(members, is_wildcard, &model::Member::peer_address);
   const auto remote = std::ranges::find_if(members, is_of_another_machine);
   if (wildcard == members.end() || remote == members.end()) {

@@ -16,6 +16,6 @@ namespace ostraka::cluster {
 
 // Why these nodes could not all reach each other, and the remedy; empty when they can. Wildcards
 // work only while all nodes are on one machine.
-[[nodiscard]] std::string objection_to_addresses(const std::vector<model::Member>& members);
+[[nodiscard]] std::string address_rejection_reason(const std::vector<model::Member>& members);
 
 }  // namespace ostraka::cluster

@@ -14,7 +14,7 @@ namespace ostraka::cluster {
 namespace {
 
 constexpr std::uint32_t kPieceBytes = std::uint32_t{256} << 10;
-constexpr std::size_t kGatesAtOnce = 64;
+constexpr std::size_t kFencesAtOnce = 64;
 // A shard of the target is being split, or has too much to do.
 constexpr base::Duration kPutAgain = base::Duration::milliseconds(20);
 constexpr unsigned kPutAttemptsMax = 250;
@@ -25,16 +25,16 @@ base::Error outdated() {
 
 }  // namespace
 
-struct MoverRun::GateWalk {
+struct MigrationRun::FenceScan {
   model::KeyspaceId keyspace;
-  codec::GateOrder order;
-  std::function<void(const Gates&)> then;
-  router::ShardWalk shards;
+  codec::FenceRequest order;
+  std::function<void(const MigrationFences&)> then;
+  router::ShardScan shards;
   std::size_t open_calls = 0;
-  Gates gates = {};
+  MigrationFences fences = {};
 };
 
-void MoverRun::write(Writing what, Then then) {
+void MigrationRun::write(Writing what, Then then) {
   parts_.directory.read([this, weak = weak_from_this(), what,
                          next = std::move(then)](base::Result<ReadDirectory> now) {
     if (weak.expired()) {
@@ -64,12 +64,13 @@ void MoverRun::write(Writing what, Then then) {
 
 // Of all who have read one version of the directory one can write: so that is an epoch, and above
 // all earlier ones.
-base::Result<DirectoryChange> MoverRun::change_of(const ReadDirectory& now, Writing what) {
-  const auto found = std::ranges::find(now.directory.keyspaces, cut_, &model::KeyspaceRecord::id);
+base::Result<DirectoryChange> MigrationRun::change_of(const ReadDirectory& now, Writing what) {
+  const auto found =
+      std::ranges::find(now.directory.keyspaces, sharded_, &model::KeyspaceRecord::id);
   if (found == now.directory.keyspaces.end() || found->progress.empty()) {
     return std::unexpected(outdated());
   }
-  const std::optional<codec::MoveProgress> stored = codec::decode_progress(found->progress);
+  const std::optional<codec::MigrationProgress> stored = codec::decode_progress(found->progress);
   if (!stored.has_value()) {
     return base::fail(base::ErrorCode::corruption, "what the directory says of its move");
   }
@@ -89,73 +90,75 @@ base::Result<DirectoryChange> MoverRun::change_of(const ReadDirectory& now, Writ
     change.put(record);
     return change;
   }
-  OSTRAKA_ASSERT(goes_home(phase_) != progress_.is_taken_back,
+  OSTRAKA_ASSERT(targets_meta_shard(phase_) != progress_.is_rolled_back,
                  "a database's shards are dropped only when the home shard serves it");
-  change.remove(cut_);
+  change.remove(sharded_);
   for (const model::ShardRecord& shard : now.directory.shards) {
-    if (shard.bounds.keyspace == cut_) {
+    if (shard.bounds.keyspace == sharded_) {
       change.remove(shard.id);
     }
   }
   return change;
 }
 
-void MoverRun::set_gates(model::KeyspaceId keyspace, codec::GateState state, std::uint64_t round,
-                         std::function<void(const Gates&)> then) {
+void MigrationRun::set_fences(model::KeyspaceId keyspace, codec::FenceState state,
+                              std::uint64_t round,
+                              std::function<void(const MigrationFences&)> then) {
   OSTRAKA_ASSERT(progress_.epoch != 0 && progress_.attempt != 0,
                  "a run claims its epoch in the directory before it changes a gate");
-  const codec::GateOrder order{.state = state,
-                               .epoch = progress_.epoch,
-                               .attempt = progress_.attempt,
-                               .round = round,
-                               .log_time_ms = source_time_ms_,
-                               .moment = source_moment_};
-  walk_gates(std::make_shared<GateWalk>(GateWalk{.keyspace = keyspace,
-                                                 .order = order,
-                                                 .then = std::move(then),
-                                                 .shards = {parts_.router.map(), keyspace}}));
+  const codec::FenceRequest order{.state = state,
+                                  .epoch = progress_.epoch,
+                                  .attempt = progress_.attempt,
+                                  .round = round,
+                                  .log_time_ms = source_time_ms_,
+                                  .timestamp = source_timestamp_};
+  scan_fences(std::make_shared<FenceScan>(FenceScan{.keyspace = keyspace,
+                                                    .order = order,
+                                                    .then = std::move(then),
+                                                    .shards = {parts_.router.map(), keyspace}}));
 }
 
-void MoverRun::walk_gates(const std::shared_ptr<GateWalk>& walk) {
-  while (walk->open_calls < kGatesAtOnce && walk->shards.has_next()) {
-    ++walk->open_calls;
-    calls_.write(codec::set_gate_command(walk->keyspace, walk->shards.take(), walk->order),
-                 on_success([this, walk](const std::string& answer) { on_gate(walk, answer); }));
+void MigrationRun::scan_fences(const std::shared_ptr<FenceScan>& scan) {
+  while (scan->open_calls < kFencesAtOnce && scan->shards.has_next()) {
+    ++scan->open_calls;
+    calls_.write(codec::set_fence_command(scan->keyspace, scan->shards.take(), scan->order),
+                 on_success([this, scan](const std::string& answer) { on_fence(scan, answer); }));
   }
-  if (walk->open_calls == 0) {
-    walk->then(walk->gates);
+  if (scan->open_calls == 0) {
+    scan->then(scan->fences);
   }
 }
 
-void MoverRun::on_gate(const std::shared_ptr<GateWalk>& walk, const std::string& answer) {
-  const std::optional<codec::GateReport> report = codec::read_gate_report(answer);
+void MigrationRun::on_fence(const std::shared_ptr<FenceScan>& scan, const std::string& answer) {
+  const std::optional<codec::FenceReport> report = codec::read_fence_report(answer);
   if (!report.has_value()) {
     fail(outdated());
     return;
   }
-  OSTRAKA_ASSERT(walk->open_calls > 0, "each gate answers once");
-  Gates& all = walk->gates;
-  all.is_any_open = all.is_any_open || report->state == codec::GateState::open;
-  all.is_any_spoiled = all.is_any_spoiled || report->is_spoiled;
+  OSTRAKA_ASSERT(scan->open_calls > 0, "each gate answers once");
+  MigrationFences& all = scan->fences;
+  all.is_any_open = all.is_any_open || report->state == codec::FenceState::open;
+  all.is_any_spoiled = all.is_any_spoiled || report->is_invalidated;
   all.are_drained = all.are_drained && report->is_drained;
   all.round = std::max(all.round, report->round);
   all.log_time_ms = std::max(all.log_time_ms, report->log_time_ms);
-  all.moment = std::max(all.moment, report->moment);
-  walk->shards.note_end(report->upper);
-  --walk->open_calls;
-  walk_gates(walk);
+  all.timestamp = std::max(all.timestamp, report->timestamp);
+  scan->shards.note_end(report->upper);
+  --scan->open_calls;
+  scan_fences(scan);
 }
 
-void MoverRun::read_page() {
-  const codec::PiecesWish wish{.epoch = progress_.epoch,
-                               .pass = progress_.pass,
-                               .bytes = kPieceBytes,
-                               .cursor = progress_.cursor};
-  calls_.read(codec::pieces_of_command(source(), progress_.position, wish),
-              on_success([this, asked_at = parts_.executor.now()](const std::string& answer) {
+void MigrationRun::read_page() {
+  const codec::MigrationPageRequest wish{.epoch = progress_.epoch,
+                                         .pass = progress_.pass,
+                                         .bytes = kPieceBytes,
+                                         .cursor = progress_.cursor};
+  calls_.read(codec::export_chunks_command(source(), progress_.position, wish),
+              on_success([this, requested_at = parts_.executor.now()](const std::string& answer) {
                 const auto page =
-                    std::make_shared<Page>(Page{.answer = answer, .asked_at = asked_at});
-                std::optional<codec::PiecePage> content = codec::read_piece_page(page->answer);
+                    std::make_shared<Page>(Page{.answer = answer, .requested_at = requested_at});
+                std::optional<codec::MigrationPage> content =
+                    codec::read_migration_page(page->answer);
                 if (!content.has_value()) {
                   fail(outdated());
                   return;
@@ -166,15 +169,15 @@ void MoverRun::read_page() {
 }
 
 // One command for each shard, with the pieces of each key in their order.
-void MoverRun::put_page(const std::shared_ptr<Page>& page) {
+void MigrationRun::put_page(const std::shared_ptr<Page>& page) {
   std::map<model::ShardId, codec::CommandBuilder> commands;
   std::string position;
   for (const codec::Piece& piece : page->content.pieces) {
     position.clear();
     codec::append_position(position, partition_, piece.key);
     const model::ShardRecord* const shard = parts_.router.map().find(target(), position);
-    commands[shard == nullptr ? model::kHomeShard : shard->id].add(
-        codec::put_piece_operation(target(), progress_.epoch, piece));
+    commands[shard == nullptr ? model::kMetaShard : shard->id].add(
+        codec::import_chunk_operation(target(), progress_.epoch, piece));
   }
   OSTRAKA_ASSERT(page->open_calls == 0, "a page is resent only after all its answers");
   page->goes_again = false;
@@ -188,7 +191,8 @@ void MoverRun::put_page(const std::shared_ptr<Page>& page) {
 }
 
 // It does no harm that other shards get the same page twice.
-void MoverRun::on_put(const std::shared_ptr<Page>& page, const base::Result<std::string>& answer) {
+void MigrationRun::on_put(const std::shared_ptr<Page>& page,
+                          const base::Result<std::string>& answer) {
   if (has_ended_) {
     return;
   }
@@ -215,7 +219,7 @@ void MoverRun::on_put(const std::shared_ptr<Page>& page, const base::Result<std:
   }
 }
 
-RouterCalls::OnAnswer MoverRun::on_success(std::function<void(const std::string&)> then) {
+RouterCalls::OnAnswer MigrationRun::on_success(std::function<void(const std::string&)> then) {
   return [this, next = std::move(then)](const base::Result<std::string>& answer) {
     if (!has_ended_) {
       answer.has_value() ? next(*answer) : fail(answer.error());
@@ -223,17 +227,17 @@ RouterCalls::OnAnswer MoverRun::on_success(std::function<void(const std::string&
   };
 }
 
-void MoverRun::after(base::Duration pause, Then then) {
+void MigrationRun::after(base::Duration pause, Then then) {
   OSTRAKA_ASSERT(!after_pause_, "a move takes one step at a time");
   after_pause_ = std::move(then);
   timer_->arm(parts_.executor.now() + std::max(pause, base::Duration()));
 }
 
-void MoverRun::tell(const std::string& what) {
+void MigrationRun::tell(const std::string& what) {
   parts_.log.write(LogLevel::info, fmt::format("database {}: {}", database_, what));
 }
 
-void MoverRun::fail(const base::Error& error) {
+void MigrationRun::fail(const base::Error& error) {
   has_ended_ = true;
   tell("its move is interrupted, and will go on: " + error.to_string());
 }

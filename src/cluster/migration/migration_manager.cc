@@ -12,7 +12,7 @@ constexpr unsigned kRunPauseDoublingsMax = 6;
 
 }  // namespace
 
-void Mover::look(bool leads) {
+void MigrationManager::look(bool leads) {
   const router::ShardMap& map = parts_.router.map();
   // A run that has dropped its keyspace has nothing more to do.
   std::erase_if(moves_, [&](const auto& each) {
@@ -20,7 +20,7 @@ void Mover::look(bool leads) {
     return !leads || record == nullptr || record->progress.empty();
   });
   const base::Instant now = parts_.executor.now();
-  for (std::uint32_t number = 0; leads && number < router::kWholeDatabases; ++number) {
+  for (std::uint32_t number = 0; leads && number < router::kDefaultDatabases; ++number) {
     const model::KeyspaceRecord* const record = map.database(number);
     if (record == nullptr || record->progress.empty()) {
       continue;
@@ -33,33 +33,35 @@ void Mover::look(bool leads) {
       move.run.reset();
     }
     if (move.run == nullptr && now >= move.next_at) {
-      move.run = std::make_shared<MoverRun>(parts_, *record);
+      move.run = std::make_shared<MigrationRun>(parts_, *record);
       move.run->start();
     }
   }
 }
 
-base::Status check_gates(const model::Directory& directory, model::ShardId shard, bool merges) {
+base::Status check_fences(const model::Directory& directory, model::ShardId shard, bool merges) {
   const auto record = std::ranges::find(directory.shards, shard, &model::ShardRecord::id);
   const bool is_refused =
       record != directory.shards.end() &&
       std::ranges::any_of(directory.keyspaces, [&](const model::KeyspaceRecord& keyspace) {
         return keyspace.id == record->bounds.keyspace &&
-               (merges ? keyspace.phase != model::CutPhase::serving : goes_home(keyspace.phase));
+               (merges ? keyspace.phase != model::MigrationPhase::serving
+                       : targets_meta_shard(keyspace.phase));
       });
   return is_refused ? base::fail(base::ErrorCode::busy, "its database is being moved")
                     : base::Status();
 }
 
-void spare_moving(placement::Picture& picture) {
-  for (model::KeyspaceRecord& keyspace : picture.keyspaces) {
-    if (keyspace.phase == model::CutPhase::serving) {
+void exclude_migrating(placement::ClusterInfo& cluster_info) {
+  for (model::KeyspaceRecord& keyspace : cluster_info.keyspaces) {
+    if (keyspace.phase == model::MigrationPhase::serving) {
       continue;
     }
-    for (placement::ShardPicture& shard : picture.shards) {
-      shard.restless = shard.restless || shard.keyspace == keyspace.id;  // not to be merged
+    for (placement::ShardInfo& shard : cluster_info.shards) {
+      shard.recently_busy =
+          shard.recently_busy || shard.keyspace == keyspace.id;  // not to be merged
     }
-    if (goes_home(keyspace.phase)) {
+    if (targets_meta_shard(keyspace.phase)) {
       keyspace.split_bytes = 0;
       keyspace.split_ops = 0;
     }

@@ -15,9 +15,9 @@
 
 namespace ostraka::cluster {
 
-class Mover {
+class MigrationManager {
  public:
-  explicit Mover(const MoverRun::Parts& parts) : parts_(parts) {}
+  explicit MigrationManager(const MigrationRun::Parts& parts) : parts_(parts) {}
 
   // Often. Goes by the map of the router, which may be old: a run reads the directory itself.
   void look(bool leads);
@@ -25,19 +25,19 @@ class Mover {
 
  private:
   struct Move {
-    std::shared_ptr<MoverRun> run;  // null: between two of them
+    std::shared_ptr<MigrationRun> run;  // null: between two of them
     base::Instant next_at = {};
     unsigned failures = 0;  // in a row
   };
 
-  MoverRun::Parts parts_;
+  MigrationRun::Parts parts_;
   std::map<model::KeyspaceId, Move> moves_;
 };
 
 // Whether the shard may be split or merged now. Errors: busy.
-[[nodiscard]] base::Status check_gates(const model::Directory& directory, model::ShardId shard,
-                                       bool merges);
+[[nodiscard]] base::Status check_fences(const model::Directory& directory, model::ShardId shard,
+                                        bool merges);
 // No step is planned that the gates of a moving database would refuse.
-void spare_moving(placement::Picture& picture);
+void exclude_migrating(placement::ClusterInfo& cluster_info);
 
 }  // namespace ostraka::cluster

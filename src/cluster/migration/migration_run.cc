@@ -9,38 +9,38 @@
 namespace ostraka::cluster {
 namespace {
 
-using codec::GateState;
-using model::CutPhase;
+using codec::FenceState;
+using model::MigrationPhase;
 
 // So much is copied again after a change of the controller.
 constexpr base::Duration kProgressEvery = base::Duration::seconds(1);
 // Behind a pass of this size the next one takes some milliseconds, and clients may wait for it.
 constexpr std::uint64_t kSmallPassBytes = std::uint64_t{512} << 10;
 // Clients write about as fast as it is copied: the pause will not get shorter.
-constexpr unsigned kVainPassesMax = 3;
+constexpr unsigned kStalledPassesMax = 3;
 // A heartbeat, a look at the directory, and the commands that were under way by then.
 constexpr base::Duration kGatewaysHold = base::Duration::milliseconds(70);
-constexpr base::Duration kDrainLook = base::Duration::milliseconds(10);
+constexpr base::Duration kDrainPollInterval = base::Duration::milliseconds(10);
 
 }  // namespace
 
-MoverRun::MoverRun(const Parts& parts, const model::KeyspaceRecord& keyspace)
+MigrationRun::MigrationRun(const Parts& parts, const model::KeyspaceRecord& keyspace)
     : parts_(parts),
-      cut_(keyspace.id),
+      sharded_(keyspace.id),
       database_(keyspace.database),
       partition_(keyspace.partition),
       timer_(parts.executor.make_timer([this] { std::exchange(after_pause_, nullptr)(); })),
       calls_(parts.executor, parts.router) {}
 
-void MoverRun::start() {
-  write(Writing::claim, [this] { go_on(); });
+void MigrationRun::start() {
+  write(Writing::claim, [this] { proceed(); });
 }
 
-void MoverRun::go_on() {
+void MigrationRun::proceed() {
   switching_since_ = parts_.executor.now();
-  if (phase_ == CutPhase::serving) {
-    vacate_home();
-  } else if (progress_.is_taken_back) {
+  if (phase_ == MigrationPhase::serving) {
+    vacate_meta_shard();
+  } else if (progress_.is_rolled_back) {
     take_back();
   } else {
     fence();
@@ -49,45 +49,47 @@ void MoverRun::go_on() {
 
 // No piece is read before earlier movers are shut out: so the target gets them in the order in
 // which they were read. The gates may know of more than the directory.
-void MoverRun::fence() {
-  set_gates(source(), GateState::leaving, 1, [this](const Gates& from) {
+void MigrationRun::fence() {
+  set_fences(source(), FenceState::leaving, 1, [this](const MigrationFences& from) {
     source_time_ms_ = from.log_time_ms;
-    source_moment_ = from.moment;
+    source_timestamp_ = from.timestamp;
     const bool has_begun = from.round > 1 || !progress_.position.empty() ||
                            !progress_.cursor.empty() || progress_.pass > 0;
-    set_gates(target(), GateState::filling, has_begun ? 1 : 0, [this, from](const Gates& to) {
-      if (to.is_any_open) {
-        open_target();
-        return;
-      }
-      if (to.is_any_spoiled) {
-        begin_anew();
-        return;
-      }
-      if (from.round > progress_.pass + 1) {
-        progress_.pass = from.round - 1;
-        progress_.position.clear();
-        progress_.cursor.clear();
-      }
-      tell(goes_home(phase_) ? "it is being copied to the home shard"
-                             : "it is being copied to shards of its own");
-      begin_pass();
-    });
+    set_fences(target(), FenceState::filling, has_begun ? 1 : 0,
+               [this, from](const MigrationFences& to) {
+                 if (to.is_any_open) {
+                   open_target();
+                   return;
+                 }
+                 if (to.is_any_spoiled) {
+                   restart_copy();
+                   return;
+                 }
+                 if (from.round > progress_.pass + 1) {
+                   progress_.pass = from.round - 1;
+                   progress_.position.clear();
+                   progress_.cursor.clear();
+                 }
+                 tell(targets_meta_shard(phase_) ? "it is being copied to the home shard"
+                                                 : "it is being copied to shards of its own");
+                 begin_pass();
+               });
   });
 }
 
 // What is written from now on is left to the next pass.
-void MoverRun::begin_pass() {
-  set_gates(source(), GateState::leaving, progress_.pass + 1, [this](const Gates& from) {
-    source_time_ms_ = from.log_time_ms;
-    source_moment_ = from.moment;
-    is_anything_overdue_ = !from.are_drained;
-    from.is_any_spoiled ? begin_anew() : read_page();
-  });
+void MigrationRun::begin_pass() {
+  set_fences(source(), FenceState::leaving, progress_.pass + 1,
+             [this](const MigrationFences& from) {
+               source_time_ms_ = from.log_time_ms;
+               source_timestamp_ = from.timestamp;
+               is_anything_overdue_ = !from.are_drained;
+               from.is_any_spoiled ? restart_copy() : read_page();
+             });
 }
 
-void MoverRun::on_page(const std::shared_ptr<Page>& page) {
-  const codec::PiecePage& content = page->content;
+void MigrationRun::on_page(const std::shared_ptr<Page>& page) {
+  const codec::MigrationPage& content = page->content;
   has_copied_ = true;
   pass_bytes_ += page->answer.size();
   progress_.bytes += page->answer.size();
@@ -105,23 +107,23 @@ void MoverRun::on_page(const std::shared_ptr<Page>& page) {
     write(Writing::progress, [this] { read_page(); });
   } else if (progress_.pass == 0 && !is_switching(phase_)) {
     // Half of the time is the clients' alone. Later passes have to gain on them.
-    after(now - page->asked_at, [this] { read_page(); });
+    after(now - page->requested_at, [this] { read_page(); });
   } else {
     read_page();
   }
 }
 
-void MoverRun::end_pass() {
+void MigrationRun::end_pass() {
   if (is_last_pass_) {
     check_target([this] { open_target(); });
     return;
   }
   const std::uint64_t bytes = std::exchange(pass_bytes_, 0);
   const std::uint64_t earlier = std::exchange(earlier_pass_bytes_, bytes);
-  vain_passes_ += earlier != 0 && bytes > earlier / 4 * 3 ? 1 : 0;
+  stalled_passes_ += earlier != 0 && bytes > earlier / 4 * 3 ? 1 : 0;
   ++progress_.pass;
   const base::Instant now = parts_.executor.now();
-  if (bytes > kSmallPassBytes && vain_passes_ < kVainPassesMax) {
+  if (bytes > kSmallPassBytes && stalled_passes_ < kStalledPassesMax) {
     begin_pass();
   } else if (is_switching(phase_)) {
     after(switching_since_ + kGatewaysHold - now, [this] { close(); });
@@ -130,7 +132,8 @@ void MoverRun::end_pass() {
     after(kProgressEvery, [this] { write(Writing::progress, [this] { begin_pass(); }); });
   } else {
     check_target([this] {
-      phase_ = goes_home(phase_) ? CutPhase::handing_back : CutPhase::taking_over;
+      phase_ =
+          targets_meta_shard(phase_) ? MigrationPhase::handing_back : MigrationPhase::taking_over;
       write(Writing::progress, [this] {
         switching_since_ = parts_.executor.now();
         begin_pass();
@@ -140,58 +143,61 @@ void MoverRun::end_pass() {
 }
 
 // A shard that has been recovered by force meanwhile may lack pieces that no mark asks for again.
-void MoverRun::check_target(Then then) {
-  set_gates(target(), GateState::filling, 1, [this, next = std::move(then)](const Gates& to) {
-    to.is_any_spoiled ? begin_anew() : next();
-  });
+void MigrationRun::check_target(Then then) {
+  set_fences(target(), FenceState::filling, 1,
+             [this, next = std::move(then)](const MigrationFences& to) {
+               to.is_any_spoiled ? restart_copy() : next();
+             });
 }
 
 // Once all shards are closed and drained nothing changes in them any more.
-void MoverRun::close() {
-  OSTRAKA_ASSERT(is_switching(phase_) && !progress_.is_taken_back,
+void MigrationRun::close() {
+  OSTRAKA_ASSERT(is_switching(phase_) && !progress_.is_rolled_back,
                  "the source closes only when the move can no longer be cancelled");
-  set_gates(source(), GateState::closed, progress_.pass, [this](const Gates& from) {
+  set_fences(source(), FenceState::closed, progress_.pass, [this](const MigrationFences& from) {
     if (from.are_drained) {
       is_last_pass_ = true;
       begin_pass();
     } else {
-      after(kDrainLook, [this] { close(); });
+      after(kDrainPollInterval, [this] { close(); });
     }
   });
 }
 
-void MoverRun::open_target() {
-  set_gates(target(), GateState::open, 0, [this](const Gates& /*to*/) {
-    if (goes_home(phase_)) {
+void MigrationRun::open_target() {
+  set_fences(target(), FenceState::open, 0, [this](const MigrationFences& /*to*/) {
+    if (targets_meta_shard(phase_)) {
       tell("it is in the home shard again");
       write(Writing::drop, [this] { has_ended_ = true; });
       return;
     }
     tell("it is served by its shards");
-    phase_ = CutPhase::serving;
-    write(Writing::progress, [this] { vacate_home(); });
+    phase_ = MigrationPhase::serving;
+    write(Writing::progress, [this] { vacate_meta_shard(); });
   });
 }
 
-void MoverRun::vacate_home() {
-  OSTRAKA_ASSERT(phase_ == CutPhase::serving || (goes_home(phase_) && progress_.is_taken_back),
-                 "the home shard drops a database only when its own shards serve it");
-  set_gates(home(), GateState::vacated, 0, [this](const Gates& /*home*/) {
-    phase_ = CutPhase::serving;
+void MigrationRun::vacate_meta_shard() {
+  OSTRAKA_ASSERT(
+      phase_ == MigrationPhase::serving || (targets_meta_shard(phase_) && progress_.is_rolled_back),
+      "the home shard drops a database only when its own shards serve it");
+  set_fences(meta_shard(), FenceState::vacated, 0, [this](const MigrationFences& /*home*/) {
+    phase_ = MigrationPhase::serving;
     write(Writing::end, [this] { has_ended_ = true; });
   });
 }
 
-void MoverRun::take_back() {
+void MigrationRun::take_back() {
   tell("the order was taken back");
-  set_gates(source(), GateState::open, 0, [this](const Gates& /*from*/) {
-    goes_home(phase_) ? vacate_home() : write(Writing::drop, [this] { has_ended_ = true; });
+  set_fences(source(), FenceState::open, 0, [this](const MigrationFences& /*from*/) {
+    targets_meta_shard(phase_) ? vacate_meta_shard()
+                               : write(Writing::drop, [this] { has_ended_ = true; });
   });
 }
 
 // By the next run, whose epoch names the attempt.
-void MoverRun::begin_anew() {
-  tell(goes_home(phase_)
+void MigrationRun::restart_copy() {
+  tell(targets_meta_shard(phase_)
            ? "it was emptied meanwhile, or a shard recovered: the copy begins again"
            : "it was emptied or swapped meanwhile, or a shard recovered: the copy begins again");
   has_copied_ = true;

@@ -22,15 +22,16 @@
 
 namespace ostraka::cluster {
 
-[[nodiscard]] inline bool goes_home(model::CutPhase phase) {
-  return phase == model::CutPhase::emptying || phase == model::CutPhase::handing_back;
+[[nodiscard]] inline bool targets_meta_shard(model::MigrationPhase phase) {
+  return phase == model::MigrationPhase::emptying || phase == model::MigrationPhase::handing_back;
 }
 // Gateways hold their clients' commands, and there is no way back.
-[[nodiscard]] inline bool is_switching(model::CutPhase phase) {
-  return phase == model::CutPhase::taking_over || phase == model::CutPhase::handing_back;
+[[nodiscard]] inline bool is_switching(model::MigrationPhase phase) {
+  return phase == model::MigrationPhase::taking_over ||
+         phase == model::MigrationPhase::handing_back;
 }
 
-class MoverRun : public std::enable_shared_from_this<MoverRun> {
+class MigrationRun : public std::enable_shared_from_this<MigrationRun> {
  public:
   struct Parts {
     port::Executor& executor;
@@ -39,7 +40,7 @@ class MoverRun : public std::enable_shared_from_this<MoverRun> {
     Log& log;
   };
 
-  MoverRun(const Parts& parts, const model::KeyspaceRecord& keyspace);
+  MigrationRun(const Parts& parts, const model::KeyspaceRecord& keyspace);
 
   void start();
   [[nodiscard]] bool has_ended() const { return has_ended_; }
@@ -49,19 +50,19 @@ class MoverRun : public std::enable_shared_from_this<MoverRun> {
   using Then = std::function<void()>;
   enum class Writing : std::uint8_t { claim, progress, end, drop };
   // What all shards of a keyspace have answered.
-  struct Gates {
+  struct MigrationFences {
     bool is_any_open = false;
     bool is_any_spoiled = false;
     bool are_drained = true;
     std::uint64_t round = 0;       // the highest
     std::int64_t log_time_ms = 0;  // the same
-    std::int64_t moment = 0;       // the same
+    std::int64_t timestamp = 0;    // the same
   };
-  struct GateWalk;
+  struct FenceScan;
   struct Page;
 
   // The steps (mover_run.cc).
-  void go_on();
+  void proceed();
   void fence();
   void begin_pass();
   void on_page(const std::shared_ptr<Page>& page);
@@ -70,17 +71,17 @@ class MoverRun : public std::enable_shared_from_this<MoverRun> {
   void check_target(Then then);
   void close();
   void open_target();
-  void vacate_home();
+  void vacate_meta_shard();
   void take_back();
-  void begin_anew();
+  void restart_copy();
 
   // What they ask of the directory and of shards (mover_calls.cc).
   void write(Writing what, Then then);
   [[nodiscard]] base::Result<DirectoryChange> change_of(const ReadDirectory& now, Writing what);
-  void set_gates(model::KeyspaceId keyspace, codec::GateState state, std::uint64_t round,
-                 std::function<void(const Gates&)> then);
-  void walk_gates(const std::shared_ptr<GateWalk>& walk);
-  void on_gate(const std::shared_ptr<GateWalk>& walk, const std::string& answer);
+  void set_fences(model::KeyspaceId keyspace, codec::FenceState state, std::uint64_t round,
+                  std::function<void(const MigrationFences&)> then);
+  void scan_fences(const std::shared_ptr<FenceScan>& scan);
+  void on_fence(const std::shared_ptr<FenceScan>& scan, const std::string& answer);
   void read_page();
   void put_page(const std::shared_ptr<Page>& page);
   void on_put(const std::shared_ptr<Page>& page, const base::Result<std::string>& answer);
@@ -89,24 +90,28 @@ class MoverRun : public std::enable_shared_from_this<MoverRun> {
   void tell(const std::string& what);
   void fail(const base::Error& error);
 
-  [[nodiscard]] model::KeyspaceId home() const { return model::KeyspaceId(database_ + 1); }
-  [[nodiscard]] model::KeyspaceId source() const { return goes_home(phase_) ? cut_ : home(); }
-  [[nodiscard]] model::KeyspaceId target() const { return goes_home(phase_) ? home() : cut_; }
+  [[nodiscard]] model::KeyspaceId meta_shard() const { return model::KeyspaceId(database_ + 1); }
+  [[nodiscard]] model::KeyspaceId source() const {
+    return targets_meta_shard(phase_) ? sharded_ : meta_shard();
+  }
+  [[nodiscard]] model::KeyspaceId target() const {
+    return targets_meta_shard(phase_) ? meta_shard() : sharded_;
+  }
 
   Parts parts_;
-  const model::KeyspaceId cut_;
+  const model::KeyspaceId sharded_;
   const std::uint32_t database_;
   const model::Partition partition_;
-  model::CutPhase phase_ = model::CutPhase::serving;
-  codec::MoveProgress progress_;
+  model::MigrationPhase phase_ = model::MigrationPhase::serving;
+  codec::MigrationProgress progress_;
   base::Instant written_at_;
   base::Instant switching_since_;
   std::int64_t source_time_ms_ = 0;
-  std::int64_t source_moment_ = 0;
+  std::int64_t source_timestamp_ = 0;
   bool is_anything_overdue_ = false;  // in the source, when the pass began
   std::uint64_t pass_bytes_ = 0;
   std::uint64_t earlier_pass_bytes_ = 0;
-  unsigned vain_passes_ = 0;  // that were not much smaller than the one before
+  unsigned stalled_passes_ = 0;  // that were not much smaller than the one before
   bool is_last_pass_ = false;
   bool has_copied_ = false;
   bool has_ended_ = false;
@@ -115,10 +120,10 @@ class MoverRun : public std::enable_shared_from_this<MoverRun> {
   RouterCalls calls_;
 };
 
-struct MoverRun::Page {
+struct MigrationRun::Page {
   std::string answer;
-  codec::PiecePage content = {};  // of it
-  base::Instant asked_at;
+  codec::MigrationPage content = {};  // of it
+  base::Instant requested_at;
   unsigned attempts = 0;
   std::size_t open_calls = 0;
   bool goes_again = false;

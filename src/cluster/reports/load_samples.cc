@@ -1,7 +1,7 @@
 #include "cluster/reports/load_samples.h"
 
-#include "codec/command/operation.h"
 #include "codec/cluster/position.h"
+#include "codec/command/operation.h"
 #include "codec/txn/transaction.h"
 
 #include <algorithm>
@@ -17,7 +17,7 @@ void LoadSample::take(base::ByteView command, model::Partition partition) {
       return;
     }
   } while (codec::has_no_key(operation.code));
-  if (operation.key.empty() || codec::is_about_shard(operation.code)) {
+  if (operation.key.empty() || codec::is_shard_operation(operation.code)) {
     return;
   }
   keep(operation.key, partition);
@@ -35,8 +35,9 @@ void LoadSample::note_write(base::ByteView command, model::Partition partition) 
   if (reader.operation_count() > 1) {
     for (codec::Operation operation; reader.next(operation).value_or(false);) {
       // The steps of transactions and the copying of a database are no load of clients.
-      if (operation.key.empty() || codec::is_step(operation.code) ||
-          codec::is_about_shard(operation.code) || operation.code == codec::OpCode::put_piece) {
+      if (operation.key.empty() || codec::is_txn_step(operation.code) ||
+          codec::is_shard_operation(operation.code) ||
+          operation.code == codec::OpCode::import_chunk) {
         continue;
       }
       ++keys;
@@ -69,7 +70,7 @@ std::optional<std::string> LoadSample::middle_of_keys(const model::ShardBounds& 
     return std::nullopt;
   }
   std::ranges::sort(held);
-  std::string cut(codec::cut_before(bounds.partition, held[kDraws / 2]));
+  std::string cut(codec::split_point_before(bounds.partition, held[kDraws / 2]));
   return cut > bounds.lower ? std::optional(std::move(cut)) : std::nullopt;
 }
 
@@ -100,10 +101,10 @@ std::optional<std::string> LoadSample::hot_key(const model::ShardBounds& bounds)
     return std::string(key);
   }
   const auto tag_at = [&bounds](base::ByteView position) {
-    return codec::cut_before(bounds.partition, position);
+    return codec::split_point_before(bounds.partition, position);
   };
-  if (codec::tag_of(key) != key && std::ranges::count(held, tag_at(median), tag_at) > half) {
-    return "{" + std::string(codec::tag_of(key)) + "}*";
+  if (codec::hash_tag_of(key) != key && std::ranges::count(held, tag_at(median), tag_at) > half) {
+    return "{" + std::string(codec::hash_tag_of(key)) + "}*";
   }
   return std::nullopt;
 }
@@ -124,7 +125,7 @@ std::optional<std::string> LoadSample::middle(const model::ShardBounds& bounds) 
   std::optional<std::string> best;
   std::size_t least = held.size() * 3 / 4;  // a cut that leaves more on one side is none
   for (const base::ByteView candidate : held) {
-    std::string cut(codec::cut_before(bounds.partition, candidate));
+    std::string cut(codec::split_point_before(bounds.partition, candidate));
     if (cut <= bounds.lower) {
       continue;
     }

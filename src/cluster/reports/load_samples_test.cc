@@ -1,7 +1,7 @@
 #include "cluster/reports/load_samples.h"
 
-#include "codec/command/operation.h"
 #include "codec/cluster/position.h"
+#include "codec/command/operation.h"
 
 #include <gtest/gtest.h>
 
@@ -38,7 +38,7 @@ TEST(LoadSample, HalvesTheLoadAndNotTheKeys) {
 
 TEST(LoadSample, CountsEveryKeyOfARunOfWrites) {
   codec::CommandBuilder builder;
-  builder.add({.code = codec::OpCode::stage, .keyspace = model::kPartitionedFirst});
+  builder.add({.code = codec::OpCode::prepare, .keyspace = model::kPartitionedFirst});
   for (const char* key : {"first", "hot", "hot", "hot", "hot"}) {
     builder.add({.code = codec::OpCode::set, .keyspace = model::kPartitionedFirst, .key = key});
   }
@@ -54,7 +54,7 @@ TEST(LoadSample, CountsEveryKeyOfARunOfWrites) {
 
 TEST(LoadSample, SeesTheKeyBehindWhatRoutersPutInFront) {
   LoadSample sample;
-  for (const codec::OpCode first : {codec::OpCode::follows, codec::OpCode::stage}) {
+  for (const codec::OpCode first : {codec::OpCode::follows, codec::OpCode::prepare}) {
     codec::CommandBuilder builder;
     builder.add({.code = first, .keyspace = model::kPartitionedFirst});
     builder.add({.code = codec::OpCode::set, .keyspace = model::kPartitionedFirst, .key = "hot"});
@@ -66,14 +66,14 @@ TEST(LoadSample, SeesTheKeyBehindWhatRoutersPutInFront) {
   EXPECT_EQ(sample.hot_key(all(Partition::range)), "hot");
 }
 
-TEST(LoadSample, OneHotKeyCannotBeCut) {
+TEST(LoadSample, OneHotKeyCannotBeSplit) {
   LoadSample sample;
   ask(sample, "cold", Partition::range, 6);
   ask(sample, "hot", Partition::range, 100);
   EXPECT_FALSE(sample.middle(all(Partition::range)).has_value());
 }
 
-TEST(LoadSample, AHotKeyIsNamedAndItsShardIsCutForItsSizeOnly) {
+TEST(LoadSample, AHotKeyIsNamedAndItsShardIsSplitOnlyForSize) {
   LoadSample sample;
   for (char key = 'a'; key < 'p'; ++key) {
     sample.note_key(std::string(1, key), Partition::range);
@@ -96,7 +96,7 @@ TEST(LoadSample, AHotTagIsNamed) {
   }
 }
 
-TEST(LoadSample, AShardThatNobodyAsksIsCutByItsKeys) {
+TEST(LoadSample, AnIdleShardIsSplitByItsKeys) {
   LoadSample sample;
   for (int i = 0; i < 15; ++i) {
     EXPECT_FALSE(sample.middle_of_keys(all(Partition::range)).has_value());
@@ -105,7 +105,7 @@ TEST(LoadSample, AShardThatNobodyAsksIsCutByItsKeys) {
   EXPECT_EQ(sample.middle_of_keys(all(Partition::range)), "h");
 }
 
-TEST(LoadSample, TagsAndSlotsStayWhole) {
+TEST(LoadSample, TagsAndSlotsAreNotSplit) {
   LoadSample sample;
   for (int i = 0; i < 40; ++i) {
     ask(sample, "{a}" + std::to_string(i), Partition::range, 1);

@@ -11,8 +11,8 @@ constexpr std::uint8_t kNodeReportFormat = 3;
 constexpr std::uint8_t kWithStateless = 4;
 
 constexpr std::array kNodeFigures{
-    &NodeReport::processor, &NodeReport::memory, &NodeReport::disk_used, &NodeReport::disk_free,
-    &NodeReport::sent,      &NodeReport::reads,  &NodeReport::writes};
+    &NodeReport::cpu,  &NodeReport::memory, &NodeReport::disk_used, &NodeReport::disk_free,
+    &NodeReport::sent, &NodeReport::reads,  &NodeReport::writes};
 
 }  // namespace
 

@@ -16,7 +16,7 @@
 namespace ostraka::cluster {
 
 struct NodeReport {
-  std::uint64_t processor = 0;  // thousandths of one core
+  std::uint64_t cpu = 0;        // thousandths of one core
   std::uint64_t memory = 0;     // bytes that are resident
   std::uint64_t disk_used = 0;  // by this node
   std::uint64_t disk_free = 0;  // both 0: unknown

@@ -7,7 +7,7 @@ namespace ostraka::cluster {
 
 NodeReports::Totals NodeReports::count(const ProcessUsage& usage) const {
   Totals totals{.at = parts_.executor.now(),
-                .processor_ms = static_cast<std::uint64_t>(
+                .cpu_ms = static_cast<std::uint64_t>(
                     (usage.cpu_user_seconds + usage.cpu_system_seconds) * 1000)};
   for (const peer::PeerConnectionStatus& peer : parts_.transport.status()) {
     totals.sent += peer.sent_bytes;
@@ -37,7 +37,7 @@ void NodeReports::tick(std::vector<model::ShardId> stateless) {
            static_cast<std::uint64_t>((now.at - before->at).as_milliseconds());
   };
   const store::DiskUse disk = parts_.store.disk_use();
-  NodeReport report{.processor = rate(&Totals::processor_ms),
+  NodeReport report{.cpu = rate(&Totals::cpu_ms),
                     .memory = usage.resident_bytes,
                     .disk_used = disk.used,
                     .disk_free = disk.free,
@@ -46,13 +46,13 @@ void NodeReports::tick(std::vector<model::ShardId> stateless) {
                     .writes = rate(&Totals::writes),
                     .hot_keys = parts_.shards.hot_keys(),
                     .stateless = std::move(stateless)};
-  const model::NodeId controller = parts_.store.find(model::kHomeShard)->leader();
+  const model::NodeId controller = parts_.store.find(model::kMetaShard)->leader();
   if (controller == parts_.self) {
     heard_[parts_.self] = {now.at, std::move(report)};
   } else if (!controller.is_none()) {
     // A lost report is followed by the next.
     static_cast<void>(parts_.transport.send_frame(controller, peer::Channel::control,
-                                                  peer::FrameType::shard_report, model::kHomeShard,
+                                                  peer::FrameType::shard_report, model::kMetaShard,
                                                   encode(report)));
   }
 }

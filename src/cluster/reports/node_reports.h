@@ -43,7 +43,7 @@ class NodeReports {
   // Since the start of the process.
   struct Totals {
     base::Instant at;
-    std::uint64_t processor_ms = 0;
+    std::uint64_t cpu_ms = 0;
     std::uint64_t sent = 0;
     std::uint64_t reads = 0;
     std::uint64_t writes = 0;

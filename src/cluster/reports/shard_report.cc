@@ -16,11 +16,11 @@ constexpr std::uint8_t kVotes = 1;
 constexpr std::uint8_t kIsCurrent = 2;
 constexpr std::uint8_t kAnswers = 4;
 constexpr std::uint8_t kUnfit = 8;  // from kVersionWithUpper on
-constexpr std::size_t kCopyBytesMin = 2;
+constexpr std::size_t kReplicaBytesMin = 2;
 
-void read_copies(base::Reader& in, std::vector<ReportedCopy>& copies) {
+void read_replicas(base::Reader& in, std::vector<ReportedReplica>& replicas) {
   const std::uint64_t count = in.varint();
-  if (count > in.remaining() / kCopyBytesMin) {
+  if (count > in.remaining() / kReplicaBytesMin) {
     in.mark_bad();
     return;
   }
@@ -32,11 +32,11 @@ void read_copies(base::Reader& in, std::vector<ReportedCopy>& copies) {
       in.mark_bad();
       return;
     }
-    copies.push_back({.node = model::NodeId(static_cast<model::NodeId::rep>(node)),
-                      .votes = (flags & kVotes) != 0,
-                      .is_current = (flags & kIsCurrent) != 0,
-                      .answers = (flags & kAnswers) != 0,
-                      .unfit = (flags & kUnfit) != 0});
+    replicas.push_back({.node = model::NodeId(static_cast<model::NodeId::rep>(node)),
+                        .votes = (flags & kVotes) != 0,
+                        .is_current = (flags & kIsCurrent) != 0,
+                        .answers = (flags & kAnswers) != 0,
+                        .unfit = (flags & kUnfit) != 0});
   }
 }
 
@@ -70,8 +70,8 @@ std::string encode(const std::vector<ShardReport>& reports, model::ClusterVersio
     writer.varint(report.epoch.value());
     writer.varint(report.bytes);
     writer.bytes(report.split_at);
-    writer.varint(report.copies.size());
-    for (const ReportedCopy& copy : report.copies) {
+    writer.varint(report.replicas.size());
+    for (const ReportedReplica& copy : report.replicas) {
       writer.varint(copy.node.value());
       writer.u8(static_cast<std::uint8_t>(
           (copy.votes ? kVotes : 0) | (copy.is_current ? kIsCurrent : 0) |
@@ -101,7 +101,7 @@ base::Result<std::vector<ShardReport>> decode_shard_reports(base::ByteView body)
     report.epoch = model::Epoch(in.varint());
     report.bytes = in.varint();
     report.split_at = in.bytes();
-    read_copies(in, report.copies);
+    read_replicas(in, report.replicas);
     if (version == kVersionWithUpper) {
       const bool is_said = in.u8() != 0;
       std::string upper(in.bytes());

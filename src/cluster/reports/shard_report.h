@@ -19,13 +19,13 @@
 namespace ostraka::cluster {
 
 // A copy of a shard as its leader sees it.
-struct ReportedCopy {
+struct ReportedReplica {
   model::NodeId node;
   bool votes = false;
   bool is_current = false;  // has nearly all of the log
   bool answers = false;     // lately
   bool unfit = false;       // to lead; not said in clusters of version 2
-  friend bool operator==(const ReportedCopy&, const ReportedCopy&) = default;
+  friend bool operator==(const ReportedReplica&, const ReportedReplica&) = default;
 };
 
 struct ShardReport {
@@ -36,7 +36,7 @@ struct ShardReport {
   model::Epoch epoch = {};          // of its bounds
   std::uint64_t bytes = 0;          // on disk, about
   std::string split_at = {};        // a position that halves its load; empty: none is known
-  std::vector<ReportedCopy> copies = {};
+  std::vector<ReportedReplica> replicas = {};
   // Where it ends; none: not said, as in clusters of version 2.
   std::optional<std::string> upper = {};
   friend bool operator==(const ShardReport&, const ShardReport&) = default;

@@ -21,7 +21,7 @@ constexpr int kMeanOf = 5;
 // Several changes at once, as after the loss of a node, are one frame.
 constexpr base::Duration kCompany = base::Duration::milliseconds(5);
 // The size of a shard changes in its sleep: the engine counts what a checkpoint has written.
-constexpr base::Duration kMeasureAsleep = base::Duration::seconds(30);
+constexpr base::Duration kMeasureQuiesced = base::Duration::seconds(30);
 // Told of in one turn: a few milliseconds.
 constexpr std::size_t kAtOnce = 256;
 // Reads and writes a second of a shard, below which no key is called hot: the sample is old then.
@@ -37,7 +37,7 @@ ShardReport report_of(model::ShardId shard, const replica::Replica& replica) {
   ShardReport report{.shard = shard,
                      .term = status.term,
                      .configuration = fingerprint_of(replica.protocol().configuration()),
-                     .copies = {}};
+                     .replicas = {}};
   const model::Configuration& now = replica.protocol().configuration();
   for (const model::Member& member : all_members(now)) {
     // An engine may go on telling of somebody who has left.
@@ -45,18 +45,20 @@ ShardReport report_of(model::ShardId shard, const replica::Replica& replica) {
     const bool is_known = peer != status.peers.end();
     const bool learns =
         std::ranges::find(now.learners, member.id, &model::Member::id) != now.learners.end();
-    report.copies.push_back({.node = member.id,
-                             .votes = !learns,
-                             .is_current = is_known && is_current(*peer, status),
-                             .answers = is_known && peer->recently_active,
-                             // A full node would hand leadership back at once, and stall the shard.
-                             .unfit = is_known && (peer->unfit || peer->disk_full)});
+    report.replicas.push_back(
+        {.node = member.id,
+         .votes = !learns,
+         .is_current = is_known && is_current(*peer, status),
+         .answers = is_known && peer->recently_active,
+         // A full node would hand leadership back at once, and stall the shard.
+         .unfit = is_known && (peer->unfit || peer->disk_full)});
   }
   // A change that is not committed may be undone: who leaves by it may vote yet, and keeps its
   // copy.
   for (const model::Member& member : replica.protocol().possible_members()) {
-    if (std::ranges::find(report.copies, member.id, &ReportedCopy::node) == report.copies.end()) {
-      report.copies.push_back({.node = member.id});
+    if (std::ranges::find(report.replicas, member.id, &ReportedReplica::node) ==
+        report.replicas.end()) {
+      report.replicas.push_back({.node = member.id});
     }
   }
   return report;
@@ -114,7 +116,7 @@ std::vector<ShardReport> ShardReports::led_here(const std::vector<model::ShardId
   std::vector<ShardReport> reports;
   for (const model::ShardId shard : among) {
     const replica::Replica* const found = parts_.store.find(shard);
-    if (shard == model::kHomeShard || found == nullptr || !found->leads()) {
+    if (shard == model::kMetaShard || found == nullptr || !found->leads()) {
       counted_.erase(shard);
       sleep_.erase(shard);
       parts_.samples.erase(shard);
@@ -123,7 +125,7 @@ std::vector<ShardReport> ShardReports::led_here(const std::vector<model::ShardId
     const replica::Replica& replica = *found;
     // It may have been awake since, and fallen asleep right behind a change that nobody has been
     // told of: an entry, or a member that is there again.
-    const std::uint64_t sleep = replica.asleep() ? replica.counters().sleeps : 0;
+    const std::uint64_t sleep = replica.quiesced() ? replica.counters().quiesce_count : 0;
     const bool is_told = std::exchange(sleep_[shard], sleep) == sleep && sleep != 0;
     if (const auto last = heard_.find(shard); is_told && last != heard_.end() &&
                                               last->second.leader == parts_.self &&
@@ -147,7 +149,7 @@ std::vector<ShardReport> ShardReports::led_here(const std::vector<model::ShardId
       report.operations = last->second.report.operations;
     }
     // One that is too large goes on drawing keys, or it would never be cut.
-    before.holds_until = is_large ? now : now + kMeasureAsleep;
+    before.holds_until = is_large ? now : now + kMeasureQuiesced;
   }
   return reports;
 }
@@ -204,7 +206,7 @@ std::map<model::ShardId, std::string> ShardReports::hot_keys() const {
   return keys;
 }
 
-const HeardShard* ShardReports::lately(model::ShardId shard) const {
+const ReceivedShardReport* ShardReports::lately(model::ShardId shard) const {
   const auto heard = heard_.find(shard);
   return heard == heard_.end() || parts_.executor.now() - heard->second.at > kReportAge
              ? nullptr
@@ -218,22 +220,23 @@ void ShardReports::tell() {
     take(parts_.self, report);
   }
   watch_silence();
-  const replica::Replica* home = parts_.store.find(model::kHomeShard);
+  const replica::Replica* meta_shard = parts_.store.find(model::kMetaShard);
   const std::string frame =  // an empty one is a sign of life
-      encode(reports, home == nullptr ? model::kClusterVersionFirst : home->cluster_version());
+      encode(reports,
+             meta_shard == nullptr ? model::kClusterVersionFirst : meta_shard->cluster_version());
   for (const model::Member& member : parts_.store.members()) {
     if (member.id != parts_.self) {
       // A lost report is followed by the next.
       static_cast<void>(parts_.transport.send_frame(member.id, peer::Channel::control,
                                                     peer::FrameType::shard_report,
-                                                    model::kHomeShard, frame));
+                                                    model::kMetaShard, frame));
     }
   }
 }
 
 void ShardReports::watch_silence() {
   const base::Instant now = parts_.executor.now();
-  for (auto& [node, voice] : voices_) {
+  for (auto& [node, voice] : peer_activity_) {
     if (!voice.silent && now - voice.heard > kUnheard) {
       voice.silent = true;
       parts_.store.on_node_silent(node);
@@ -246,7 +249,7 @@ void ShardReports::on_frame(model::NodeId from, base::ByteView body) {
   if (!reports.has_value()) {
     return;
   }
-  Voice& voice = voices_[from];
+  PeerActivity& voice = peer_activity_[from];
   voice.heard = parts_.executor.now();
   if (std::exchange(voice.silent, false)) {
     parts_.store.on_node_heard(from);
@@ -258,7 +261,7 @@ void ShardReports::on_frame(model::NodeId from, base::ByteView body) {
 
 void ShardReports::take(model::NodeId from, ShardReport report) {
   const auto [at, is_new] = heard_.try_emplace(report.shard);
-  HeardShard& known = at->second;
+  ReceivedShardReport& known = at->second;
   if (!is_new && report.term < known.report.term) {
     return;
   }

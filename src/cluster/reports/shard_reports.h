@@ -33,7 +33,7 @@ inline constexpr base::Duration kReportInterval = base::Duration::seconds(1);
 inline constexpr base::Duration kReportAge = base::Duration::seconds(3);
 
 // What was heard of a shard last.
-struct HeardShard {
+struct ReceivedShardReport {
   model::NodeId leader;
   base::Instant at;
   ShardReport report;
@@ -76,9 +76,11 @@ class ShardReports {
   [[nodiscard]] bool is_connected(model::NodeId node) const {
     return node == parts_.self || connected_.contains(node);
   }
-  [[nodiscard]] const std::map<model::ShardId, HeardShard>& heard() const { return heard_; }
+  [[nodiscard]] const std::map<model::ShardId, ReceivedShardReport>& heard() const {
+    return heard_;
+  }
   // Null when nobody has said lately that it leads the shard.
-  [[nodiscard]] const HeardShard* lately(model::ShardId shard) const;
+  [[nodiscard]] const ReceivedShardReport* lately(model::ShardId shard) const;
   // As NodeReport has them.
   [[nodiscard]] std::map<model::ShardId, std::string> hot_keys() const;
 
@@ -94,15 +96,15 @@ class ShardReports {
 
   Parts parts_;
   OnLeader on_leader_;
-  std::map<model::ShardId, HeardShard> heard_;
+  std::map<model::ShardId, ReceivedShardReport> heard_;
   std::set<model::NodeId> connected_;
   // When each node said anything last, and whether it counts as silent since.
-  struct Voice {
+  struct PeerActivity {
     base::Instant heard;
     bool silent = false;
   };
 
-  std::map<model::NodeId, Voice> voices_;
+  std::map<model::NodeId, PeerActivity> peer_activity_;
   struct Count {
     std::uint64_t operations = 0;
     base::Instant at;

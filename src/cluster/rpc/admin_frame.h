@@ -24,7 +24,7 @@ enum class AdminOp : std::uint8_t {
   greet = 8,           // is `name` with this incarnation a member?
   keyspaces = 9,       // of keyspaces, shards and nodes: `address` says what, `name` is JSON
   shard_step = 10,     // `name` is a ShardStep; done by the shard's leader that is asked
-  copies = 11,         // of shards that nobody leads: `name` is JSON (shard_recovery.h)
+  replicas = 11,       // of shards that nobody leads: `name` is JSON (shard_recovery.h)
   checksum = 12,       // a consistency check polls a replica or tells its verdict: `name` is JSON
   verify = 13,         // starts or follows a consistency check at its coordinator: `name` is JSON
 };

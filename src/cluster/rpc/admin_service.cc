@@ -87,8 +87,8 @@ void Admin::ask_step(model::NodeId leader, const ShardStep& step, OnReply on_rep
   }
 }
 
-void Admin::ask_copies(model::NodeId node, std::string body, OnReply on_reply) {
-  send_to(node, {.op = AdminOp::copies, .name = std::move(body)}, kChangeLimit,
+void Admin::query_replicas(model::NodeId node, std::string body, OnReply on_reply) {
+  send_to(node, {.op = AdminOp::replicas, .name = std::move(body)}, kChangeLimit,
           std::move(on_reply));
 }
 
@@ -188,8 +188,8 @@ void Admin::run_here(const AdminRequest& request, OnReply on_reply) {
     on_reply(on_check_(request.op, request.name));
     return;
   }
-  if (request.op == AdminOp::copies && on_copies_) {
-    on_copies_(request.name, std::move(on_reply));
+  if (request.op == AdminOp::replicas && on_replica_query_) {
+    on_replica_query_(request.name, std::move(on_reply));
     return;
   }
   if (changes_.leading() == nullptr) {
@@ -215,7 +215,7 @@ void Admin::run_here(const AdminRequest& request, OnReply on_reply) {
     case AdminOp::status:
     case AdminOp::greet:
     case AdminOp::shard_step:
-    case AdminOp::copies:
+    case AdminOp::replicas:
     case AdminOp::checksum:
     case AdminOp::verify:
       on_reply(base::fail(base::ErrorCode::unsupported));
@@ -269,7 +269,7 @@ void Admin::change(const AdminRequest& request, OnReply on_reply) {
     std::vector<model::Member> members = all_members(*configuration());
     members.push_back(
         {.id = {}, .incarnation = {}, .name = request.name, .peer_address = request.address});
-    if (std::string why = objection_to_addresses(members); !why.empty()) {
+    if (std::string why = address_rejection_reason(members); !why.empty()) {
       on_reply(base::fail(base::ErrorCode::invalid_argument, std::move(why)));
       return;
     }
@@ -281,7 +281,7 @@ void Admin::change(const AdminRequest& request, OnReply on_reply) {
       });
 }
 
-void Admin::on_join(base::ByteView body, const Objection& objection,
+void Admin::on_join(base::ByteView body, const JoinCheck& objection,
                     std::move_only_function<void(std::string)> answer) {
   base::Result<AdminRequest> request = decode_admin_request(body);
   if (request.has_value() && request->op == AdminOp::greet) {
@@ -345,7 +345,7 @@ JoinReply Admin::greet(const AdminRequest& request) {
 
 // A node is sent away only by what was agreed on; what stands in the log here may never be.
 void Admin::judge(const AdminRequest& request, JoinReply& reply) {
-  store::Standing standing = store::Standing::member;
+  store::MemberStanding standing = store::MemberStanding::member;
   model::NodeId asker(static_cast<std::uint32_t>(request.id));
   if (request.id != 0 && request.id <= kNodeIdMax && is_valid_address(request.address)) {
     standing = parts_.store.introduce({.id = asker,
@@ -363,22 +363,22 @@ void Admin::judge(const AdminRequest& request, JoinReply& reply) {
     }
     asker = known->id;
     if (!known->incarnation.is_none() && known->incarnation != request.incarnation) {
-      standing = store::Standing::other_disk;
+      standing = store::MemberStanding::other_incarnation;
     }
   }
-  if (standing == store::Standing::removed) {
+  if (standing == store::MemberStanding::removed) {
     reply.error = static_cast<std::uint16_t>(kRemoved);
     reply.text = "'" + request.name + "' was removed from the cluster";
-  } else if (standing == store::Standing::other_disk) {
+  } else if (standing == store::MemberStanding::other_incarnation) {
     reply.error = static_cast<std::uint16_t>(base::ErrorCode::identity_mismatch);
     reply.text = "the cluster knows '" + request.name + "' with another disk";
   } else {
-    tell_where(asker, reply);
+    reply_with_address(asker, reply);
   }
 }
 
 // A node does not see by itself whether the others reach it.
-void Admin::tell_where(model::NodeId node, JoinReply& reply) const {
+void Admin::reply_with_address(model::NodeId node, JoinReply& reply) const {
   for (const peer::PeerConnectionStatus& peer : parts_.transport.status()) {
     if (peer.id == node && peer.connected) {
       reply.redirect = peer.address;

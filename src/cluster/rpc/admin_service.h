@@ -57,9 +57,10 @@ class Admin {
   // A change of a shard's group, by the node that leads it.
   void ask_step(model::NodeId leader, const ShardStep& step, OnReply on_reply);
   // About the node's own copies of shards that nobody leads.
-  void ask_copies(model::NodeId node, std::string body, OnReply on_reply);
-  void set_copies(std::move_only_function<void(const std::string& body, OnReply)> on_copies) {
-    on_copies_ = std::move(on_copies);
+  void query_replicas(model::NodeId node, std::string body, OnReply on_reply);
+  void set_replica_query_handler(
+      std::move_only_function<void(const std::string& body, OnReply)> on_replica_query) {
+    on_replica_query_ = std::move(on_replica_query);
   }
   // AdminOp::checksum or AdminOp::verify, at any node, this one included.
   void ask_about_check(model::NodeId node, AdminOp op, std::string body, OnReply on_reply);
@@ -76,8 +77,8 @@ class Admin {
   // The request of a node that is not connected (join, greet), answered at once or after the change
   // is committed.
   // `objection`: why the caller's certificate is not for this name and address; empty: it is.
-  using Objection = std::function<std::string(const std::string& name, const std::string& address)>;
-  void on_join(base::ByteView body, const Objection& objection,
+  using JoinCheck = std::function<std::string(const std::string& name, const std::string& address)>;
+  void on_join(base::ByteView body, const JoinCheck& objection,
                std::move_only_function<void(std::string)> answer);
   // The leader writes incarnations into the membership as soon as it knows them.
   void announce(model::NodeId node, model::Incarnation incarnation) {
@@ -98,7 +99,7 @@ class Admin {
 
   [[nodiscard]] JoinReply greet(const AdminRequest& request);
   void judge(const AdminRequest& request, JoinReply& reply);
-  void tell_where(model::NodeId node, JoinReply& reply) const;
+  void reply_with_address(model::NodeId node, JoinReply& reply) const;
   void run_here(const AdminRequest& request, OnReply on_reply);
   void send_to(model::NodeId node, AdminRequest request, base::Duration limit, OnReply on_reply);
   void on_request(model::NodeId from, base::ByteView body);
@@ -115,7 +116,7 @@ class Admin {
   Parts parts_;
   LocalStatus local_status_;
   OnKeyspaces on_keyspaces_;
-  std::move_only_function<void(const std::string& body, OnReply)> on_copies_;
+  std::move_only_function<void(const std::string& body, OnReply)> on_replica_query_;
   OnCheck on_check_;
   MemberChanges changes_;
   MergeSteps merges_;

@@ -1,7 +1,7 @@
 #include "codec/cluster/directory.h"
 
-#include "codec/log/configuration.h"
 #include "codec/cluster/directory_changes.h"
+#include "codec/log/configuration.h"
 #include "model/replication_descriptor.h"
 
 #include <algorithm>
@@ -24,10 +24,10 @@ constexpr std::uint8_t kKeyspaceWithCommitWait = 5;
 // From cluster version 4 on: the same, with a pipeline order.
 constexpr std::uint8_t kKeyspaceWithPipelineOrder = 6;
 // Of a shard that is appointed.
-constexpr std::uint8_t kShardWithAppointment = 2;
+constexpr std::uint8_t kShardWithPrimaryConfig = 2;
 constexpr std::uint8_t kExpected = 1;
 constexpr std::uint8_t kMerged = 2;
-constexpr std::size_t kHolderBytesMin = 1 + 8;
+constexpr std::size_t kReplicaNodeBytesMin = 1 + 8;
 
 enum class Kind : char { keyspace = 'k', node = 'n', order = 'o', recovery = 'r', shard = 's' };
 
@@ -74,23 +74,24 @@ void read_bounds(base::Reader& in, model::ShardBounds& bounds) {
   bounds.epoch = model::Epoch(in.varint());
 }
 
-void write_holders(const std::vector<model::Holder>& holders, base::Writer& writer) {
-  writer.varint(holders.size());
-  for (const model::Holder& holder : holders) {
-    writer.varint(holder.node.value());
-    writer.u64(holder.incarnation.value());
+void write_replica_nodes(const std::vector<model::ReplicaNode>& replica_nodes,
+                         base::Writer& writer) {
+  writer.varint(replica_nodes.size());
+  for (const model::ReplicaNode& replica_node : replica_nodes) {
+    writer.varint(replica_node.node.value());
+    writer.u64(replica_node.incarnation.value());
   }
 }
 
-void read_holders(base::Reader& in, std::vector<model::Holder>& holders) {
+void read_replica_nodes(base::Reader& in, std::vector<model::ReplicaNode>& replica_nodes) {
   const std::uint64_t count = in.varint();
-  if (count > in.remaining() / kHolderBytesMin) {
+  if (count > in.remaining() / kReplicaNodeBytesMin) {
     in.mark_bad();
     return;
   }
   for (std::uint64_t i = 0; i < count; ++i) {
     const auto node = read_id<model::NodeId>(in);
-    holders.push_back({.node = node, .incarnation = model::Incarnation(in.u64())});
+    replica_nodes.push_back({.node = node, .incarnation = model::Incarnation(in.u64())});
   }
 }
 
@@ -138,11 +139,11 @@ std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
   if (record.replication.kind != model::ReplicationKind::consensus) {
     return kKeyspaceWithReplication;
   }
-  if (record.history_ms != 0 || record.phase != model::CutPhase::serving ||
+  if (record.history_ms != 0 || record.phase != model::MigrationPhase::serving ||
       !record.progress.empty()) {
     return kKeyspaceWithHistory;
   }
-  return record.reads != model::ReadSpread::near ? kKeyspaceWithReads : kDirectoryFormat;
+  return record.reads != model::ReadRouting::near ? kKeyspaceWithReads : kDirectoryFormat;
 }
 
 void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord& record) {
@@ -159,18 +160,18 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
   record.split_ops = in.varint();
   if (version >= kKeyspaceWithReads) {
     const std::uint8_t reads = in.u8();
-    if (reads > static_cast<std::uint8_t>(model::ReadSpread::latency)) {
+    if (reads > static_cast<std::uint8_t>(model::ReadRouting::latency)) {
       in.mark_bad();
     }
-    record.reads = static_cast<model::ReadSpread>(reads);
+    record.reads = static_cast<model::ReadRouting>(reads);
   }
   if (version >= kKeyspaceWithHistory) {
     record.history_ms = in.varint();
     const std::uint8_t phase = in.u8();
-    if (phase > static_cast<std::uint8_t>(model::CutPhase::handing_back)) {
+    if (phase > static_cast<std::uint8_t>(model::MigrationPhase::handing_back)) {
       in.mark_bad();
     }
-    record.phase = static_cast<model::CutPhase>(phase);
+    record.phase = static_cast<model::MigrationPhase>(phase);
     record.progress = in.bytes();
   }
   if (version >= kKeyspaceWithCommitWait) {
@@ -193,59 +194,60 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
   }
 }
 
-void write_appointment(const model::Appointment& appointment, base::Writer& writer) {
-  writer.varint(appointment.serial);
-  writer.varint(appointment.epoch.value());
-  writer.varint(appointment.primary.value());
-  writer.varint(appointment.backups.size());
-  for (const model::NodeId backup : appointment.backups) {
+void write_primary_config(const model::PrimaryConfig& primary_config, base::Writer& writer) {
+  writer.varint(primary_config.serial);
+  writer.varint(primary_config.epoch.value());
+  writer.varint(primary_config.primary.value());
+  writer.varint(primary_config.backups.size());
+  for (const model::NodeId backup : primary_config.backups) {
     writer.varint(backup.value());
   }
   std::string members;
-  encode_configuration(appointment.members, members);
+  encode_configuration(primary_config.members, members);
   writer.bytes(members);
-  write_replication(appointment.rules, writer);
-  writer.u8(appointment.is_handed_over ? 1 : 0);
-  writer.varint(appointment.ends_of.value());
-  writer.varint(appointment.ends.size());
-  for (const model::EpochEnd& end : appointment.ends) {
+  write_replication(primary_config.rules, writer);
+  writer.u8(primary_config.is_handed_over ? 1 : 0);
+  writer.varint(primary_config.ends_of.value());
+  writer.varint(primary_config.ends.size());
+  for (const model::EpochEnd& end : primary_config.ends) {
     writer.varint(end.epoch.value());
     writer.varint(end.last.value());
   }
 }
 
 // Each of the named nodes once, and among the voters.
-bool names_voters(const model::Appointment& appointment) {
-  const auto named = std::ranges::count_if(
-      appointment.members.voters, [&](const auto& voter) { return appointment.names(voter.id); });
-  return static_cast<std::size_t>(named) == appointment.backups.size() + 1;
+bool names_voters(const model::PrimaryConfig& primary_config) {
+  const auto named = std::ranges::count_if(primary_config.members.voters, [&](const auto& voter) {
+    return primary_config.names(voter.id);
+  });
+  return static_cast<std::size_t>(named) == primary_config.backups.size() + 1;
 }
 
-void read_appointment(base::Reader& in, model::Appointment& appointment) {
-  appointment.serial = in.varint();
-  appointment.epoch = model::Term(in.varint());
-  appointment.primary = read_id<model::NodeId>(in);
+void read_primary_config(base::Reader& in, model::PrimaryConfig& primary_config) {
+  primary_config.serial = in.varint();
+  primary_config.epoch = model::Term(in.varint());
+  primary_config.primary = read_id<model::NodeId>(in);
   for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    appointment.backups.push_back(read_id<model::NodeId>(in));
+    primary_config.backups.push_back(read_id<model::NodeId>(in));
   }
-  appointment.members = decode_configuration(in.bytes()).value_or(model::Configuration());
-  read_replication(in, appointment.rules);
-  appointment.is_handed_over = in.u8() != 0;
-  appointment.ends_of = model::Term(in.varint());
+  primary_config.members = decode_configuration(in.bytes()).value_or(model::Configuration());
+  read_replication(in, primary_config.rules);
+  primary_config.is_handed_over = in.u8() != 0;
+  primary_config.ends_of = model::Term(in.varint());
   for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
     const model::Term epoch(in.varint());
-    appointment.ends.push_back({epoch, model::LogIndex(in.varint())});
+    primary_config.ends.push_back({epoch, model::LogIndex(in.varint())});
   }
-  if (!model::descriptor_of(appointment.rules).has_external_configuration ||
-      !names_voters(appointment)) {
+  if (!model::descriptor_of(primary_config.rules).has_external_configuration ||
+      !names_voters(primary_config)) {
     in.mark_bad();
   }
 }
 
-void read_appointed(base::Reader& in, model::ShardRecord& record) {
-  auto appointment = std::make_shared<model::Appointment>();
-  read_appointment(in, *appointment);
-  record.appointment = {std::move(appointment)};
+void read_primary_backup(base::Reader& in, model::ShardRecord& record) {
+  auto primary_config = std::make_shared<model::PrimaryConfig>();
+  read_primary_config(in, *primary_config);
+  record.primary_config = {std::move(primary_config)};
   record.lost.node = read_id<model::NodeId>(in);
   record.lost.epoch = model::Term(in.varint());
   record.lost.from = model::LogIndex(in.varint());
@@ -255,16 +257,16 @@ void read_appointed(base::Reader& in, model::ShardRecord& record) {
 void read_shard(base::Reader& in, std::uint8_t version, model::ShardRecord& record) {
   record.id = model::ShardId(in.varint());
   read_bounds(in, record.bounds);
-  read_holders(in, record.founders);
-  read_holders(in, record.holders);
-  const std::uint8_t stage = in.u8();
-  record.expected = stage == kExpected;
-  record.merged = stage == kMerged;
-  if (stage > kMerged) {
+  read_replica_nodes(in, record.initial_members);
+  read_replica_nodes(in, record.replica_nodes);
+  const std::uint8_t state = in.u8();
+  record.expected = state == kExpected;
+  record.merged = state == kMerged;
+  if (state > kMerged) {
     in.mark_bad();
   }
-  if (version == kShardWithAppointment) {
-    read_appointed(in, record);
+  if (version == kShardWithPrimaryConfig) {
+    read_primary_backup(in, record);
   }
 }
 
@@ -376,14 +378,14 @@ std::string encode(const model::KeyspaceRecord& record) {
 std::string encode(const model::ShardRecord& record) {
   std::string out;
   base::Writer writer(out);
-  writer.u8(record.appointment ? kShardWithAppointment : kDirectoryFormat);
+  writer.u8(record.primary_config ? kShardWithPrimaryConfig : kDirectoryFormat);
   writer.varint(record.id.value());
   write_bounds(record.bounds, writer);
-  write_holders(record.founders, writer);
-  write_holders(record.holders, writer);
+  write_replica_nodes(record.initial_members, writer);
+  write_replica_nodes(record.replica_nodes, writer);
   writer.u8(record.expected ? kExpected : record.merged ? kMerged : 0);
-  if (record.appointment) {
-    write_appointment(*record.appointment, writer);
+  if (record.primary_config) {
+    write_primary_config(*record.primary_config, writer);
     writer.varint(record.lost.node.value());
     writer.varint(record.lost.epoch.value());
     writer.varint(record.lost.from.value());
@@ -449,7 +451,7 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
                         (version == kKeyspaceWithReplication && is_keyspace) ||
                         (version == kKeyspaceWithCommitWait && is_keyspace) ||
                         (version == kKeyspaceWithPipelineOrder && is_keyspace) ||
-                        (version == kShardWithAppointment && is_shard) ||
+                        (version == kShardWithPrimaryConfig && is_shard) ||
                         (version == kHeadWithSteps && key == kDirectoryHead);
   if (in.ok() && !is_known) {
     return base::fail(base::ErrorCode::format_unknown, "record of the directory");

@@ -22,9 +22,9 @@ void bounds(base::ByteView input) {
   OSTRAKA_ASSERT(codec::decode_bounds(encoded).value() == *decoded, "bounds come back");
 }
 
-void of_mover(base::ByteView input) {
-  static_cast<void>(codec::read_gate_report(input));
-  static_cast<void>(codec::read_piece_page(input));
+void of_migration(base::ByteView input) {
+  static_cast<void>(codec::read_fence_report(input));
+  static_cast<void>(codec::read_migration_page(input));
   if (const auto progress = codec::decode_progress(input); progress.has_value()) {
     OSTRAKA_ASSERT(codec::decode_progress(codec::encode_progress(*progress)) == progress,
                    "progress comes back");
@@ -54,7 +54,7 @@ void record(base::ByteView input, std::vector<Record> model::Directory::* list) 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const base::ByteView input(reinterpret_cast<const char*>(data), size);
   bounds(input);
-  of_mover(input);
+  of_migration(input);
   record(input, &model::Directory::keyspaces);
   record(input, &model::Directory::shards);
   record(input, &model::Directory::nodes);

@@ -36,9 +36,9 @@ model::Directory sample() {
                           .spread = {},
                           .split_bytes = 0,
                           .split_ops = 0,
-                          .reads = model::ReadSpread::latency}};
-  const std::vector<model::Holder> holders = {{model::NodeId(1), model::Incarnation(~0ULL)},
-                                              {model::NodeId(300), model::Incarnation(2)}};
+                          .reads = model::ReadRouting::latency}};
+  const std::vector<model::ReplicaNode> replica_nodes = {
+      {model::NodeId(1), model::Incarnation(~0ULL)}, {model::NodeId(300), model::Incarnation(2)}};
   const auto bounds = [](const char* lower, const char* upper) {
     return model::ShardBounds{.keyspace = model::KeyspaceId(0x10000),
                               .partition = model::Partition::range,
@@ -46,13 +46,15 @@ model::Directory sample() {
                               .upper = upper,
                               .epoch = model::Epoch(7)};
   };
-  directory.shards = {
-      {.id = model::ShardId(3), .bounds = bounds("", "m"), .founders = holders, .holders = {}},
-      {.id = model::ShardId(2),
-       .bounds = bounds("m", ""),
-       .founders = {},
-       .holders = holders,
-       .expected = true}};
+  directory.shards = {{.id = model::ShardId(3),
+                       .bounds = bounds("", "m"),
+                       .initial_members = replica_nodes,
+                       .replica_nodes = {}},
+                      {.id = model::ShardId(2),
+                       .bounds = bounds("m", ""),
+                       .initial_members = {},
+                       .replica_nodes = replica_nodes,
+                       .expected = true}};
   directory.nodes = {
       {.id = model::NodeId(1), .labels = {{"host", "m7"}, {"zone", "a"}}, .cluster_addresses = {}},
       {.id = model::NodeId(2),
@@ -60,7 +62,7 @@ model::Directory sample() {
        .draining = true,
        .cluster_addresses = {{"sessions", "10.0.0.2:6380"}}}};
   directory.recoveries = {
-      {.id = {model::ShardId(2)}, .successor = model::ShardId(300), .survivor = holders[1]}};
+      {.id = {model::ShardId(2)}, .successor = model::ShardId(300), .survivor = replica_nodes[1]}};
   directory.orders = {{.id = {model::ShardId(2), model::OrderKind::move},
                        .state = model::OrderState::failed,
                        .from = model::NodeId(1),
@@ -229,17 +231,18 @@ TEST(Directory, DamageIsRefused) {
   }
 }
 
-TEST(Directory, AnAppointmentComesBackWholeOrNotAtAll) {
+TEST(Directory, PrimaryConfigDecodesCompletelyOrNotAtAll) {
   const auto member = [](std::uint32_t id) {
     return model::Member{model::NodeId(id), model::Incarnation(id), {}, {}};
   };
-  model::Appointment appointment = model::first_appointment({.kind = model::ReplicationKind::chain},
-                                                            {member(7), member(2), member(300)});
-  appointment.members.learners = {member(9)};
-  appointment.ends_of = model::Term(5);
-  appointment.ends = {{model::Term(1), model::LogIndex(2)}, {model::Term(4), model::LogIndex(900)}};
+  model::PrimaryConfig primary_config = model::initial_primary_config(
+      {.kind = model::ReplicationKind::chain}, {member(7), member(2), member(300)});
+  primary_config.members.learners = {member(9)};
+  primary_config.ends_of = model::Term(5);
+  primary_config.ends = {{model::Term(1), model::LogIndex(2)},
+                         {model::Term(4), model::LogIndex(900)}};
   model::ShardRecord shard = sample().shards.front();
-  shard.appointment = {std::make_shared<const model::Appointment>(appointment)};
+  shard.primary_config = {std::make_shared<const model::PrimaryConfig>(primary_config)};
   shard.lost = {model::NodeId(2), model::Term(3), model::LogIndex(77), 1000};
   const std::string key = directory_key(shard.id);
   const std::string value = encode(shard);
@@ -250,8 +253,8 @@ TEST(Directory, AnAppointmentComesBackWholeOrNotAtAll) {
     EXPECT_FALSE(decode_directory_record(key, value.substr(0, n), read).has_value()) << n;
   }
   for (const std::uint32_t twice_or_no_voter : {7U, 2U, 9U}) {
-    appointment.backups.back() = model::NodeId(twice_or_no_voter);
-    shard.appointment = {std::make_shared<const model::Appointment>(appointment)};
+    primary_config.backups.back() = model::NodeId(twice_or_no_voter);
+    shard.primary_config = {std::make_shared<const model::PrimaryConfig>(primary_config)};
     EXPECT_FALSE(decode_directory_record(key, encode(shard), read).has_value());
   }
 }

@@ -1,6 +1,6 @@
 // What a database's mover and its shards say to each other: gates, pieces, and how far it is.
 //
-// The operations are set_gate, pieces_of and put_piece (op_code.h). Formats:
+// The operations are set_fence, export_chunks and import_chunk (op_code.h). Formats:
 // docs/formats/command.md and directory.md; the protocol: docs/design/0020-cutting.md. Threads:
 // pure functions.
 #pragma once
@@ -17,7 +17,7 @@
 namespace ostraka::codec {
 
 // Of a keyspace in one shard. Numbers are stored: never re-used.
-enum class GateState : std::uint8_t {
+enum class FenceState : std::uint8_t {
   open = 0,
   leaving = 1,  // clients are served, and what they write is marked
   closed = 2,   // they are turned away; transactions that have begun end, which is marked, too
@@ -25,45 +25,45 @@ enum class GateState : std::uint8_t {
   filling = 4,  // they are turned away, nothing expires, and pieces are taken
 };
 
-struct GateOrder {
-  GateState state = GateState::open;
+struct FenceRequest {
+  FenceState state = FenceState::open;
   std::uint64_t epoch = 0;    // of the mover: who has a lower one is not heard any more
   std::uint64_t attempt = 0;  // with another one, marks and pieces so far count for nothing
   // Into which writes are marked from now on, unless a later one is. Of a gate that fills: 1 when
   // it has been sent pieces of this attempt.
   std::uint64_t round = 0;
   std::int64_t log_time_ms = 0;  // of the source when it was closed
-  std::int64_t moment = 0;       // the same
+  std::int64_t timestamp = 0;    // the same
 };
 // The command.
-[[nodiscard]] std::string set_gate_command(model::KeyspaceId keyspace, base::ByteView position,
-                                           const GateOrder& order);
-[[nodiscard]] std::optional<GateOrder> read_gate_order(const Operation& set_gate);
+[[nodiscard]] std::string set_fence_command(model::KeyspaceId keyspace, base::ByteView position,
+                                            const FenceRequest& order);
+[[nodiscard]] std::optional<FenceRequest> read_fence_request(const Operation& set_fence);
 
-struct GateReport {
+struct FenceReport {
   std::string upper = {};  // position at which the next shard begins; empty: there is none
-  GateState state = GateState::open;
+  FenceState state = FenceState::open;
   std::uint64_t round = 0;
-  bool is_spoiled = false;  // something has happened that marks do not tell
+  bool is_invalidated = false;  // something has happened that marks do not tell
   // No transaction needs the shard any more; of one that is leaving: none is overdue.
   bool is_drained = false;
   std::int64_t log_time_ms = 0;
-  std::int64_t moment = 0;
+  std::int64_t timestamp = 0;
 };
-void write_gate_report(const GateReport& report, ResultWriter& out);
+void write_fence_report(const FenceReport& report, ResultWriter& out);
 // None when the result is something else: nil says that a later mover has been there.
-[[nodiscard]] std::optional<GateReport> read_gate_report(base::ByteView result);
+[[nodiscard]] std::optional<FenceReport> read_fence_report(base::ByteView result);
 
 // Pass 0 goes over all keys; each later one over the marks of the round of its number.
-struct PiecesWish {
+struct MigrationPageRequest {
   std::uint64_t epoch = 0;
   std::uint64_t pass = 0;
   std::uint32_t bytes = 0;  // about so many
   base::ByteView cursor = {};
 };
-[[nodiscard]] std::string pieces_of_command(model::KeyspaceId keyspace, base::ByteView position,
-                                            const PiecesWish& wish);
-[[nodiscard]] PiecesWish read_pieces_wish(const Operation& pieces_of);
+[[nodiscard]] std::string export_chunks_command(model::KeyspaceId keyspace, base::ByteView position,
+                                                const MigrationPageRequest& wish);
+[[nodiscard]] MigrationPageRequest read_migration_page_request(const Operation& export_chunks);
 
 // Only shards know what is in it.
 struct Piece {
@@ -71,38 +71,38 @@ struct Piece {
   base::ByteView content;
 };
 void append_piece(std::string& list, const Piece& piece);
-[[nodiscard]] Operation put_piece_operation(model::KeyspaceId keyspace, std::uint64_t epoch,
-                                            const Piece& piece);
+[[nodiscard]] Operation import_chunk_operation(model::KeyspaceId keyspace, std::uint64_t epoch,
+                                               const Piece& piece);
 
 // Views point into what was read.
-struct PiecePage {
-  base::ByteView upper = {};   // as of a GateReport
+struct MigrationPage {
+  base::ByteView upper = {};   // as of a FenceReport
   base::ByteView cursor = {};  // empty: this shard has no more in this pass
   std::uint64_t keys = 0;      // that it begins
   std::vector<Piece> pieces = {};
 };
 // The pieces are those of `list`.
-void write_piece_page(const PiecePage& page, base::ByteView list, ResultWriter& out);
+void write_migration_page(const MigrationPage& page, base::ByteView list, ResultWriter& out);
 // None when the result is something else: nil says that the gate is not as the mover believes.
-[[nodiscard]] std::optional<PiecePage> read_piece_page(base::ByteView result);
+[[nodiscard]] std::optional<MigrationPage> read_migration_page(base::ByteView result);
 
 // count: -> array [position where it goes on, keys, those with a deadline, mean ms they have left]
-inline constexpr std::uint32_t kCountDeadlines = 1;
+inline constexpr std::uint32_t kCountExpiries = 1;
 
 // KeyspaceRecord::progress. Everything in front of the place that it names has been copied.
-struct MoveProgress {
+struct MigrationProgress {
   std::uint64_t epoch = 0;    // of the only mover that may write it
   std::uint64_t attempt = 0;  // 0: the next mover begins anew
-  bool is_taken_back = false;
+  bool is_rolled_back = false;
   std::uint64_t pass = 0;
   std::string position = {};
   std::string cursor = {};
   std::uint64_t keys = 0;   // of pass 0
   std::uint64_t bytes = 0;  // of all passes
-  friend bool operator==(const MoveProgress&, const MoveProgress&) = default;
+  friend bool operator==(const MigrationProgress&, const MigrationProgress&) = default;
 };
-[[nodiscard]] std::string encode_progress(const MoveProgress& progress);
+[[nodiscard]] std::string encode_progress(const MigrationProgress& progress);
 // None when it is empty or damaged.
-[[nodiscard]] std::optional<MoveProgress> decode_progress(base::ByteView encoded);
+[[nodiscard]] std::optional<MigrationProgress> decode_progress(base::ByteView encoded);
 
 }  // namespace ostraka::codec

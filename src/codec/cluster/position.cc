@@ -40,7 +40,7 @@ base::ByteView leading_tag(base::ByteView key) {
 
 }  // namespace
 
-base::ByteView tag_of(base::ByteView key) {
+base::ByteView hash_tag_of(base::ByteView key) {
   const std::size_t open = key.find('{');
   if (open == base::ByteView::npos) {
     return key;
@@ -52,7 +52,7 @@ base::ByteView tag_of(base::ByteView key) {
 }
 
 std::uint16_t slot_of(base::ByteView key) {
-  return static_cast<std::uint16_t>(crc16(tag_of(key)) % kSlots);
+  return static_cast<std::uint16_t>(crc16(hash_tag_of(key)) % kSlots);
 }
 
 std::string slot_begin(std::uint32_t slot) {
@@ -75,7 +75,7 @@ void append_position(std::string& out, model::Partition partition, base::ByteVie
   out.append(key);
 }
 
-base::ByteView cut_before(model::Partition partition, base::ByteView position) {
+base::ByteView split_point_before(model::Partition partition, base::ByteView position) {
   if (partition == model::Partition::slots) {
     return position.substr(0, kSlotBytes);
   }
@@ -83,9 +83,9 @@ base::ByteView cut_before(model::Partition partition, base::ByteView position) {
   return tag.empty() ? position : tag;
 }
 
-bool stay_together(model::Partition partition, base::ByteView a, base::ByteView b) {
+bool are_colocated(model::Partition partition, base::ByteView a, base::ByteView b) {
   switch (partition) {
-    case model::Partition::whole:
+    case model::Partition::unsharded:
       return true;
     case model::Partition::slots:
       return slot_of(a) == slot_of(b);

@@ -18,7 +18,7 @@ inline constexpr std::size_t kRingHashBytes = 7;
 
 // What is between the first '{' and the first '}' behind it, when that is not empty; else the whole
 // key. Keys with the same tag are never separated.
-[[nodiscard]] base::ByteView tag_of(base::ByteView key);
+[[nodiscard]] base::ByteView hash_tag_of(base::ByteView key);
 // As Redis Cluster counts: CRC16 (XMODEM) of the tag, modulo 16,384.
 [[nodiscard]] std::uint16_t slot_of(base::ByteView key);
 
@@ -35,8 +35,9 @@ void append_position(std::string& out, model::Partition partition, base::ByteVie
 
 // Whether a write to both keys is atomic wherever the keyspace is cut: the same slot; of `range`
 // the same key, or both begin with the same {tag}.
-[[nodiscard]] bool stay_together(model::Partition partition, base::ByteView a, base::ByteView b);
+[[nodiscard]] bool are_colocated(model::Partition partition, base::ByteView a, base::ByteView b);
 // The nearest place at or before a position where a cut parts no such keys.
-[[nodiscard]] base::ByteView cut_before(model::Partition partition, base::ByteView position);
+[[nodiscard]] base::ByteView split_point_before(model::Partition partition,
+                                                base::ByteView position);
 
 }  // namespace ostraka::codec

@@ -16,9 +16,9 @@ TEST(Position, SlotsAreThoseOfRedisCluster) {
   EXPECT_EQ(slot_of(""), 0);
   EXPECT_EQ(slot_of("{foo}bar"), slot_of("foo"));
   EXPECT_EQ(slot_of("a{foo}{bar}"), slot_of("foo"));
-  EXPECT_EQ(tag_of("foo{}{bar}"), "foo{}{bar}");
-  EXPECT_EQ(tag_of("foo{{bar}}zap"), "{bar");
-  EXPECT_EQ(tag_of("foo{bar"), "foo{bar");
+  EXPECT_EQ(hash_tag_of("foo{}{bar}"), "foo{}{bar}");
+  EXPECT_EQ(hash_tag_of("foo{{bar}}zap"), "{bar");
+  EXPECT_EQ(hash_tag_of("foo{bar"), "foo{bar");
 }
 
 TEST(Position, OrdersBySlotThenKey) {
@@ -34,14 +34,14 @@ TEST(Position, OrdersBySlotThenKey) {
 }
 
 TEST(Position, WhatStaysTogether) {
-  EXPECT_TRUE(stay_together(Partition::whole, "a", "b"));
-  EXPECT_FALSE(stay_together(Partition::slots, "a", "b"));
-  EXPECT_TRUE(stay_together(Partition::slots, "x{a}", "{a}y"));
-  EXPECT_FALSE(stay_together(Partition::range, "x{a}", "{a}y"));
-  EXPECT_TRUE(stay_together(Partition::range, "{a}x", "{a}y"));
-  EXPECT_FALSE(stay_together(Partition::range, "{}x", "{}y"));
-  EXPECT_FALSE(stay_together(Partition::range, "{a}x", "{ab}y"));
-  EXPECT_TRUE(stay_together(Partition::range, "a", "a"));
+  EXPECT_TRUE(are_colocated(Partition::unsharded, "a", "b"));
+  EXPECT_FALSE(are_colocated(Partition::slots, "a", "b"));
+  EXPECT_TRUE(are_colocated(Partition::slots, "x{a}", "{a}y"));
+  EXPECT_FALSE(are_colocated(Partition::range, "x{a}", "{a}y"));
+  EXPECT_TRUE(are_colocated(Partition::range, "{a}x", "{a}y"));
+  EXPECT_FALSE(are_colocated(Partition::range, "{}x", "{}y"));
+  EXPECT_FALSE(are_colocated(Partition::range, "{a}x", "{ab}y"));
+  EXPECT_TRUE(are_colocated(Partition::range, "a", "a"));
 }
 
 }  // namespace

@@ -2,11 +2,11 @@
 // error, and what they accept is the encoding of what they return.
 #include "base/assert.h"
 #include "base/testing/one_of_test.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
 #include "codec/log/configuration.h"
 #include "codec/log/entry.h"
-#include "codec/command/operation.h"
 #include "codec/peer/pubsub.h"
-#include "codec/command/result_value.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,7 +1,7 @@
 #include "base/prng.h"
-#include "codec/log/entry.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
+#include "codec/log/entry.h"
 
 #include <gtest/gtest.h>
 
@@ -23,7 +23,7 @@ void expect_same(const Operation& a, const Operation& b) {
   EXPECT_EQ(a.flags, b.flags);
   EXPECT_EQ(a.number, b.number);
   EXPECT_EQ(a.number2, b.number2);
-  EXPECT_EQ(a.deadline_ms, b.deadline_ms);
+  EXPECT_EQ(a.expiry_ms, b.expiry_ms);
   EXPECT_EQ(a.key, b.key);
   EXPECT_EQ(a.key2, b.key2);
   EXPECT_EQ(a.value, b.value);
@@ -75,7 +75,7 @@ TEST(Command, EveryOperationComesBackWithAllItsFields) {
       op.flags = static_cast<std::uint32_t>(prng.below(16));
       op.number = interesting(prng);
       op.number2 = interesting(prng);
-      op.deadline_ms = interesting(prng);
+      op.expiry_ms = interesting(prng);
       op.key = texts[prng.below(3)];
       op.key2 = texts[prng.below(3)];
       op.value = texts[prng.below(3)];

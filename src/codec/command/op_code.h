@@ -13,9 +13,10 @@ enum class OpCode : std::uint8_t {
   exists = 2,         // key -> integer 0/1
   string_length = 3,  // key -> integer
   get_range = 4,      // key, number = start, number2 = end (Redis meaning) -> bytes
-  deadline = 5,       // key -> integer: -2 absent, -1 no expiry, else deadline in ms since 1970
+  expiry_of = 5,      // key -> integer: -2 absent, -1 no expiry, else deadline in ms since 1970
   key_version = 6,    // key -> integer: version of the last write, 0 when absent (WATCH)
-  // Walks begin and end at positions (codec/cluster/position.h), which are keys where keyspaces are whole.
+  // Walks begin and end at positions (codec/cluster/position.h), which are keys where keyspaces are
+  // whole.
   // key = start (inclusive), key2 = end (exclusive, empty = keyspace end), number = max keys
   // examined, value = glob pattern or empty, flags kScanWithValues -> array [next position or nil,
   // array of keys (and values)]
@@ -29,18 +30,19 @@ enum class OpCode : std::uint8_t {
   scan_reverse = 10,  // as scan, from key2 (exclusive) down to key (inclusive)
   log_time = 11,      // -> integer: the log time in ms that reads are judged by
   type_of = 12,       // key -> integer: DataType; nil when absent
-  // From here on: collections (codec/types/collection.h); `flags` begin with the DataType, `value` is a
+  // From here on: collections (codec/types/collection.h); `flags` begin with the DataType, `value`
+  // is a
   // list. A key of another type: failure wrong_type.
   encoding_of = 13,    // key -> bytes: how Redis would keep the collection; nil for others
   element_count = 14,  // key -> integer
-  element_get = 15,    // key, value = names -> array; kElementAlone: of one name, without array
+  element_get = 15,    // key, value = names -> array; kElementSingle: of one name, without array
   element_all = 16,    // key, flags kElementNames, kElementValues -> array
   // key, number = where to go on (0: begin), number2 = elements to examine, key2 = pattern,
   // kElementMatching
   // -> array [where to go on (0: end), array]
   element_scan = 17,
   // key, number = how many (negative: with repetitions), number2 = a random number -> array;
-  // kElementAlone: one of them, or nil
+  // kElementSingle: one of them, or nil
   element_random = 18,
   // key, value = more keys, flags kCombine*, number = enough (0: all) -> array; kCombineCount:
   // integer
@@ -48,12 +50,13 @@ enum class OpCode : std::uint8_t {
   // key, number = elements to look at (0: all that one operation may) -> integer: bytes that key
   // and value take, about | nil
   memory_of = 20,
-  field_deadlines = 21,  // key, value = names, flags of codec/types/field_expiry.h -> array of integers
+  field_expiries =
+      21,  // key, value = names, flags of codec/types/field_expiry.h -> array of integers
   // Lists. Indexes as in Redis: from 0, negative ones from the end.
   list_range = 30,  // key, number = start, number2 = end -> array
   list_index = 31,  // key, number -> bytes | nil
   // key, value, number = which match, negative from the end, number2 = how many (0: all), key2 =
-  // items to look at, as a decimal number -> array of indexes; kElementAlone: one, or nil
+  // items to look at, as a decimal number -> array of indexes; kElementSingle: one, or nil
   list_find = 32,
   // Sorted sets (codec/types/score.h); ranges are those of codec/types/collection.h, kSorted*.
   // key, value = bounds, number, number2, flags -> array; without kElementNames: integer
@@ -61,7 +64,8 @@ enum class OpCode : std::uint8_t {
   sorted_rank = 41,  // key, key2 = member, flag kSortedReverse -> integer | nil
   // As set_combine, of sorted sets and sets; key2 = weights, a score each, or nothing
   sorted_combine = 42,
-  // Streams (codec/types/stream.h). Entries are an array each: the id as text, an array of fields and
+  // Streams (codec/types/stream.h). Entries are an array each: the id as text, an array of fields
+  // and
   // values.
   // key, key2 = first and last id, number = how many (0: all, negative: nil), kStreamReverse
   // -> array of entries
@@ -96,41 +100,43 @@ enum class OpCode : std::uint8_t {
   refuse = 74,
   // HyperLogLogs (codec/types/hyperloglog.h)
   // key, value = more keys -> array of integers: how many registers have each rank
-  register_ranks = 75,
+  hll_histogram = 75,
   // key, value -> bytes: the value. What a gateway has to know when it writes its reply.
   note = 76,
-  // Of transactions over shards (codec/txn/transaction.h). `follows` and `walk_past` stand first in
+  // Of transactions over shards (codec/txn/transaction.h). `follows` and `scan_horizon` stand first
+  // in
   // their command, and have no result.
   // number = the shard's refusals that the router knew of: an earlier command of the connection may
   // have a key in common (kFollowsAnyKey: any), and if that one was turned away, so is this one
   follows = 77,
   // key -> integer: its version; if it is absent, zero or less, and another one once it was there
-  key_stamp = 78,
+  key_read_version = 78,
   // key, value = a command on it, number = so many of its operations are earlier ones: what the
   // others would answer -> array [stamp, log time, their results]. Nothing is done.
   view = 79,
-  has_turn = 80,   // key, value = identifier -> integer 0/1: its claim need not wait any longer
-  walk_past = 81,  // number = a version: walks do not wait for what was staged later
+  has_turn = 80,      // key, value = identifier -> integer 0/1: its claim need not wait any longer
+  scan_horizon = 81,  // number = a version: walks do not wait for what was staged later
   // key -> nil | bytes: all that it holds, of any type, with its deadline, as put_value takes it
   value_of = 82,
   // Of the past (codec/txn/mvcc.h). Where `key` is a position, the shard that has it is meant.
   // In front of the other reads of its command; number = a moment: they are answered as of it -> ok
   as_of = 83,
-  past_status = 84,  // key = a position -> PastStatus
+  mvcc_status = 84,  // key = a position -> MvccStatus
   // key = a position, key2 = cursor, both empty at first; number = a moment, number2 = an earlier
-  // one, behind which former rows are wanted. Of any whole keyspace: all of them -> PastRows
-  past_rows = 85,
-  pieces_of = 86,  // of a database that moves (codec/cluster/migration_fence.h); key = a position
-  // writes key, value, deadline_ms (0 = none), flags -> ok | nil | bytes (kSetGet: old value)
+  // one, behind which former rows are wanted. Of any whole keyspace: all of them -> MvccRows
+  mvcc_rows = 85,
+  export_chunks =
+      86,  // of a database that moves (codec/cluster/migration_fence.h); key = a position
+  // writes key, value, expiry_ms (0 = none), flags -> ok | nil | bytes (kSetGet: old value)
   set = 100,
   remove = 101,      // key -> integer 0/1 (was there)
   increment = 102,   // key, number -> integer; error when not an integer or overflow
   append = 103,      // key, value -> integer: new length
   set_range = 104,   // key, number = offset, value -> integer: new length
   get_remove = 105,  // key -> bytes | nil
-  expire_at = 106,   // key, deadline_ms, flags kExpire* -> integer 0/1
+  expire_at = 106,   // key, expiry_ms, flags kExpire* -> integer 0/1
   persist = 107,     // key -> integer 0/1
-  // GETEX: key, deadline_ms, flags (kGetExpireSet | kGetExpirePersist) -> bytes | nil
+  // GETEX: key, expiry_ms, flags (kGetExpireSet | kGetExpirePersist) -> bytes | nil
   get_expire = 108,
   rename = 109,          // key -> key2, flags kRenameIfAbsent -> ok | integer | error no such key
   copy = 110,            // key -> key2 in keyspace2, flags kCopyReplace -> integer 0/1
@@ -145,14 +151,14 @@ enum class OpCode : std::uint8_t {
   remove_expired = 114,
   // number = who writes, for KeyWatcher -> nil. No effect: a barrier in the log
   touch = 115,
-  // As set, expire_at, get_expire; deadline_ms counts from the entry's log time: the clock of the
+  // As set, expire_at, get_expire; expiry_ms counts from the entry's log time: the clock of the
   // node that took the command has no part in it.
   set_for = 116,
   expire_in = 117,
   get_expire_in = 118,
   element_put = 119,     // key, value = names (of hashes: name, value, ...) -> integer: new ones
   element_remove = 120,  // key, value = names -> integer: how many were there
-  // key, number = how many, number2 = a random number -> array; kElementAlone: one, or nil
+  // key, number = how many, number2 = a random number -> array; kElementSingle: one, or nil
   element_take = 121,
   hash_increment = 122,  // key, key2 = name, number -> integer
   // key, key2 = name, value: unless the element has this value (kElementAbsent: is not there) the
@@ -161,7 +167,8 @@ enum class OpCode : std::uint8_t {
   set_move = 124,        // key -> key2, value = member -> integer 0/1
   set_store = 125,       // key = destination, value = keys, flags kCombine* -> integer: size
   swap_keyspaces = 126,  // each shows the keys of the other one; in a log both are whole -> ok
-  field_expire = 127,    // key, value = names, deadline_ms, flags of codec/types/field_expiry.h -> array
+  field_expire =
+      127,  // key, value = names, expiry_ms, flags of codec/types/field_expiry.h -> array
   // the same, value = name, value, ...; key2 = a deadline for each, or nothing -> integer 0/1
   field_put = 128,
   put_value = 129,  // key, value = what value_of gave: in place of what is there -> ok
@@ -178,7 +185,7 @@ enum class OpCode : std::uint8_t {
   sorted_combine_store = 164,  // key = destination, value = keys, as sorted_combine -> integer
   // Flags kList*: at the left end rather than the right one.
   list_push = 140,  // key, value = items, kListIfPresent -> integer: length
-  // key, number = how many -> array | nil; kElementAlone: one, or nil
+  // key, number = how many -> array | nil; kElementSingle: one, or nil
   list_pop = 141,
   // key, value = more keys: pops of the first that is there -> array [key, array] | nil
   list_pop_any = 142,
@@ -207,7 +214,7 @@ enum class OpCode : std::uint8_t {
   stream_read_group = 189,
   stream_acknowledge = 190,  // key, key2 = group, value = ids -> integer
   // key, key2 = list of group, consumer and perhaps the last id of the group, value = ids, number =
-  // idle for so long, number2, deadline_ms, kClaim* -> array of entries or ids
+  // idle for so long, number2, expiry_ms, kClaim* -> array of entries or ids
   stream_claim = 191,
   // key, key2 = list of group, consumer, first id, number = idle for so long, number2 = how many
   // -> array [next id, array of entries or ids, array of removed ids]
@@ -215,34 +222,37 @@ enum class OpCode : std::uint8_t {
   set_bit = 200,  // key, number, kBitOne -> integer 0/1: what it was
   // key = destination, value = keys, kBitsOr, kBitsXor, kBitsNot -> integer: length
   combine_bits = 201,
-  write_fields = 202,     // key, value = fields -> array of integers; nil: it would overflow
-  raise_registers = 203,  // key, value = marks -> integer 0/1: whether anything changed
-  merge_registers = 204,  // key, value = more keys: all of them in the first one -> ok
+  write_fields = 202,  // key, value = fields -> array of integers; nil: it would overflow
+  hll_add = 203,       // key, value = marks -> integer 0/1: whether anything changed
+  hll_merge = 204,     // key, value = more keys: all of them in the first one -> ok
   // key = a position; number = for how many ms all from the moment number2 on (0: now) is kept;
-  // deadline_ms = a moment behind which all later writes will be (0: none); kPast* -> PastStatus
-  keep_past = 205,
-  // With its like, one for each keyspace; number, number2 as of keep_past. A moment behind all that
-  // was answered before and in front of all that is asked afterwards -> FixedMoment
-  fix_moment = 206,
-  set_gate = 207,   // of a database that moves (codec/cluster/migration_fence.h); key = a position
-  put_piece = 208,  // the same; of one key
+  // expiry_ms = a moment behind which all later writes will be (0: none); kPast* -> MvccStatus
+  retain_history = 205,
+  // With its like, one for each keyspace; number, number2 as of retain_history. A moment behind all
+  // that
+  // was answered before and in front of all that is asked afterwards -> SnapshotTimestamp
+  choose_snapshot_timestamp = 206,
+  set_fence = 207,  // of a database that moves (codec/cluster/migration_fence.h); key = a position
+  import_chunk = 208,  // the same; of one key
   // The only operation of its command. key = one of the script's keys, or empty; value = the
   // script,
   // which a port::ScriptRunner understands -> bytes: its answer. Never in a log. key2 = all keys
-  // that it names (append_key_name), where keyspaces are cut; kScriptFollows: number2 as of follows
+  // that it names (append_qualified_key), where keyspaces are cut; kScriptFollows: number2 as of
+  // follows
   run_script = 170,
   // What stands in the log in its place, alone in its command as well. key = the answer, value =
   // commands (codec::append_item), each executed as if it came by itself -> bytes: the answer.
   // kScriptEnded: it was ended before its end, and did nothing -> failure script_ended with `key`
-  // kScriptMetClaim (of `key`), kScriptFollows, kScriptSpreads: it was turned away
+  // kScriptLockConflict (of `key`), kScriptFollows, kScriptCrossShard: it was turned away
   script_done = 171,
   // Steps of transactions over shards. A command has claims, releases, settles or forgets alone.
-  // key, value = identifier, number = rank, kClaimPassing -> integer: 1 it has its turn, 0 it waits
-  claim = 172,
+  // key, value = identifier, number = rank, kLockNonBlocking -> integer: 1 it has its turn, 0 it
+  // waits
+  lock = 172,
   // First in its command; key2 = name, number = more lease in ms. The others have one key each:
   // their keys are claimed, they
   // are tried, and kept until release -> ok, the moment (negative: no past is kept), their results
-  stage = 173,
+  prepare = 173,
   // First in its command; key = anchor, key2 = name, value = the keys that are staged, number and
   // number2 = the latest and the earliest moment of that. The decision, and the others are done
   // -> ok, its moment, their results
@@ -250,13 +260,14 @@ enum class OpCode : std::uint8_t {
   release = 175,  // key, value = identifier, number = the moment, kRelease* -> ok
   settle = 176,   // key = anchor, key2 = name: aborts what is not decided -> its moment; 0: aborted
   forget = 177,   // key = anchor, value = identifier: the decision goes -> ok
-  // In stage, commit and view; key, deadline_ms = the log time for what follows, 0: now -> ok
+  // In stage, commit and view; key, expiry_ms = the log time for what follows, 0: now -> ok
   at_time = 178,
   // Alone, or with its like. key = a position, key2 = name: the shard turns everything away ->
   // array [lower bound, upper bound, integer 1: nothing is staged in it, the moment as of stage].
-  // With kSealEnds the seal goes -> ok; nil: it was gone. With kReleaseCommitted so does every key,
+  // With kShardLockEnds the seal goes -> ok; nil: it was gone. With kResolveCommitted so does every
+  // key,
   // at the moment `number`; without, that moment is closed
-  seal = 179,
+  shard_lock = 179,
 };
 
 }  // namespace ostraka::codec

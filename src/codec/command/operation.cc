@@ -24,7 +24,7 @@ constexpr unsigned kHasKeyspace2 = 1;
 constexpr unsigned kHasFlags = 2;
 constexpr unsigned kHasNumber = 4;
 constexpr unsigned kHasNumber2 = 8;
-constexpr unsigned kHasDeadline = 16;
+constexpr unsigned kHasExpiry = 16;
 constexpr unsigned kHasKey = 32;
 constexpr unsigned kHasKey2 = 64;
 constexpr unsigned kHasValue = 128;
@@ -35,7 +35,7 @@ unsigned fields_of(const Operation& operation) {
   fields |= operation.flags == 0 ? 0 : kHasFlags;
   fields |= operation.number == 0 ? 0 : kHasNumber;
   fields |= operation.number2 == 0 ? 0 : kHasNumber2;
-  fields |= operation.deadline_ms == 0 ? 0 : kHasDeadline;
+  fields |= operation.expiry_ms == 0 ? 0 : kHasExpiry;
   fields |= operation.key.empty() ? 0 : kHasKey;
   fields |= operation.key2.empty() ? 0 : kHasKey2;
   fields |= operation.value.empty() ? 0 : kHasValue;
@@ -65,8 +65,8 @@ void read_fields(base::Reader& in, unsigned fields, Operation& operation) {
   if ((fields & kHasNumber2) != 0) {
     operation.number2 = unzigzag(in.varint());
   }
-  if ((fields & kHasDeadline) != 0) {
-    operation.deadline_ms = unzigzag(in.varint());
+  if ((fields & kHasExpiry) != 0) {
+    operation.expiry_ms = unzigzag(in.varint());
   }
   if ((fields & kHasKey) != 0) {
     operation.key = in.bytes();
@@ -81,17 +81,17 @@ void read_fields(base::Reader& in, unsigned fields, Operation& operation) {
 
 // Codes of what belongs together follow each other.
 constexpr std::pair<OpCode, OpCode> kKnown[] = {
-    {OpCode::get, OpCode::field_deadlines},
+    {OpCode::get, OpCode::field_expiries},
     {OpCode::list_range, OpCode::list_find},
     {OpCode::sorted_range, OpCode::sorted_combine},
     {OpCode::stream_range, OpCode::stream_pending},
-    {OpCode::get_bit, OpCode::pieces_of},
+    {OpCode::get_bit, OpCode::export_chunks},
     {OpCode::set, OpCode::check_keys},
     {OpCode::list_push, OpCode::list_insert},
     {OpCode::sorted_put, OpCode::sorted_combine_store},
-    {OpCode::run_script, OpCode::seal},
+    {OpCode::run_script, OpCode::shard_lock},
     {OpCode::stream_add, OpCode::stream_claim_idle},
-    {OpCode::set_bit, OpCode::put_piece},
+    {OpCode::set_bit, OpCode::import_chunk},
 };
 
 constexpr std::array<bool, 256> kIsKnown = [] {
@@ -132,8 +132,8 @@ void CommandBuilder::add(const Operation& operation) {
   if ((fields & kHasNumber2) != 0) {
     writer.varint(zigzag(operation.number2));
   }
-  if ((fields & kHasDeadline) != 0) {
-    writer.varint(zigzag(operation.deadline_ms));
+  if ((fields & kHasExpiry) != 0) {
+    writer.varint(zigzag(operation.expiry_ms));
   }
   if ((fields & kHasKey) != 0) {
     writer.bytes(operation.key);
@@ -264,13 +264,13 @@ bool is_removal(OpCode code) {
                                   OpCode::stream_consumer_remove};
   // Transactions that have begun have to end on a full disk, too, and some only remove.
   return std::ranges::find(kRemovals, code) != std::end(kRemovals) ||
-         (code >= OpCode::claim && code <= OpCode::seal) || code == OpCode::keep_past ||
-         code == OpCode::fix_moment || code == OpCode::set_gate;
+         (code >= OpCode::lock && code <= OpCode::shard_lock) || code == OpCode::retain_history ||
+         code == OpCode::choose_snapshot_timestamp || code == OpCode::set_fence;
 }
 
 // Their deadlines go, or they themselves by a time that has passed everywhere.
 bool takes_from_fields(const Operation& operation) {
-  return operation.code == OpCode::field_expire && operation.deadline_ms == 0;
+  return operation.code == OpCode::field_expire && operation.expiry_ms == 0;
 }
 
 }  // namespace

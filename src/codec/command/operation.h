@@ -23,7 +23,7 @@ namespace ostraka::codec {
 inline constexpr std::uint32_t kSetIfAbsent = 1;      // NX
 inline constexpr std::uint32_t kSetIfPresent = 2;     // XX
 inline constexpr std::uint32_t kSetGet = 4;           // GET
-inline constexpr std::uint32_t kSetKeepDeadline = 8;  // KEEPTTL
+inline constexpr std::uint32_t kSetKeepTtl = 8;       // KEEPTTL
 inline constexpr std::uint32_t kExpireIfNone = 1;     // NX
 inline constexpr std::uint32_t kExpireIfSome = 2;     // XX
 inline constexpr std::uint32_t kExpireIfGreater = 4;  // GT
@@ -34,9 +34,9 @@ inline constexpr std::uint32_t kRenameIfAbsent = 1;
 inline constexpr std::uint32_t kCopyReplace = 1;
 inline constexpr std::uint32_t kCopyMove = 2;  // the source is removed
 inline constexpr std::uint32_t kScriptEnded = 1;
-inline constexpr std::uint32_t kScriptMetClaim = 2;
+inline constexpr std::uint32_t kScriptLockConflict = 2;
 inline constexpr std::uint32_t kScriptFollows = 4;
-inline constexpr std::uint32_t kScriptSpreads = 8;  // it has used a key of another shard
+inline constexpr std::uint32_t kScriptCrossShard = 8;  // it has used a key of another shard
 inline constexpr std::uint32_t kRefuseAbsent = 16;
 inline constexpr std::uint32_t kScanWithValues = 1;
 inline constexpr std::uint32_t kScanOfType = 2;  // number2 = DataType: other keys are passed over
@@ -50,7 +50,7 @@ struct Operation {
   std::uint32_t flags = 0;
   std::int64_t number = 0;
   std::int64_t number2 = 0;
-  std::int64_t deadline_ms = 0;  // ms since 1970 by log time, 0 = none; *_for, *_in: from now on
+  std::int64_t expiry_ms = 0;  // ms since 1970 by log time, 0 = none; *_for, *_in: from now on
   base::ByteView key = {};
   base::ByteView key2 = {};
   base::ByteView value = {};

@@ -28,16 +28,16 @@ bool is_known_failure(std::uint8_t failure) {
     case Failure::id_below_entries:
     case Failure::fewer_than_entries:
     case Failure::refused:
-    case Failure::no_registers:
-    case Failure::damaged_registers:
-    case Failure::claimed:
+    case Failure::not_hyperloglog:
+    case Failure::corrupt_hyperloglog:
+    case Failure::locked:
     case Failure::too_late:
-    case Failure::too_many_claims:
+    case Failure::too_many_locks:
     case Failure::several_shards:
     case Failure::past_is_gone:
     case Failure::not_closed:
     case Failure::clocks_differ:
-    case Failure::gate_closed:
+    case Failure::fence_closed:
       return true;
   }
   return false;

@@ -45,17 +45,17 @@ enum class Failure : std::uint8_t {
   id_below_entries = 17,    // stream_set_id
   fewer_than_entries = 18,  // stream_set_id: entries ever added
   refused = 19,             // by its gateway: the detail is what it says
-  no_registers = 20,        // a string that is no HyperLogLog
-  damaged_registers = 21,
+  not_hyperloglog = 20,     // a string that is no HyperLogLog
+  corrupt_hyperloglog = 21,
   // Of the whole command, for routers: nothing was done.
-  claimed = 22,          // a transaction has one of the keys; the detail is a codec::Refusal
-  too_late = 23,         // commit: it was aborted. The detail is the log time, i64
-  too_many_claims = 24,  // the shard, or the key, has as many as it may
-  several_shards = 25,   // a script needs keys of other shards
-  past_is_gone = 26,     // the moment is not kept, or never was
-  not_closed = 27,       // writes may still get that moment: keep_past closes it
-  clocks_differ = 28,    // a moment is too far from that of the shard
-  gate_closed = 29,      // the database moves, or has moved
+  locked = 22,          // a transaction has one of the keys; the detail is a codec::Refusal
+  too_late = 23,        // commit: it was aborted. The detail is the log time, i64
+  too_many_locks = 24,  // the shard, or the key, has as many as it may
+  several_shards = 25,  // a script needs keys of other shards
+  past_is_gone = 26,    // the moment is not kept, or never was
+  not_closed = 27,      // writes may still get that moment: retain_history closes it
+  clocks_differ = 28,   // a moment is too far from that of the shard
+  fence_closed = 29,    // the database moves, or has moved
 };
 
 class ResultWriter {

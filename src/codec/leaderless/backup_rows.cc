@@ -13,7 +13,7 @@ std::string encode(const GatheredKey& key) {
   std::string encoded;
   base::Writer out(encoded);
   out.u8(kGatheredKeyFormat);
-  out.varint(static_cast<std::uint64_t>(key.deadline_ms));
+  out.varint(static_cast<std::uint64_t>(key.expiry_ms));
   for (const std::string& value : key.values) {
     out.bytes(value);
   }
@@ -25,12 +25,12 @@ std::optional<GatheredKey> decode_gathered_key(base::ByteView encoded) {
   if (in.u8() != kGatheredKeyFormat) {
     return std::nullopt;
   }
-  GatheredKey key{.deadline_ms = static_cast<std::int64_t>(in.varint())};
+  GatheredKey key{.expiry_ms = static_cast<std::int64_t>(in.varint())};
   while (in.remaining() > 0) {
     key.values.emplace_back(in.bytes());
   }
-  return in.ok() && key.deadline_ms >= 0 && !key.values.empty() ? std::optional(std::move(key))
-                                                                : std::nullopt;
+  return in.ok() && key.expiry_ms >= 0 && !key.values.empty() ? std::optional(std::move(key))
+                                                              : std::nullopt;
 }
 
 void write_gathered_rows(const GatheredRows& gathered, ResultWriter& out) {
@@ -38,7 +38,7 @@ void write_gathered_rows(const GatheredRows& gathered, ResultWriter& out) {
   for (const std::string& name : gathered.absent) {
     out.bytes(name);
   }
-  write_past_rows(gathered.rows, out);
+  write_mvcc_rows(gathered.rows, out);
 }
 
 std::optional<GatheredRows> read_gathered_rows(base::ByteView results) {
@@ -55,7 +55,7 @@ std::optional<GatheredRows> read_gathered_rows(base::ByteView results) {
     }
     gathered.absent.emplace_back(name.bytes);
   }
-  const auto rows = read_past_rows(results.substr(results.size() - reader.remaining()));
+  const auto rows = read_mvcc_rows(results.substr(results.size() - reader.remaining()));
   if (!rows.has_value()) {
     return std::nullopt;
   }

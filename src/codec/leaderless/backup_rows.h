@@ -1,10 +1,10 @@
-// What past_rows without a moment gives of a leaderless keyspace: its keys as all members together
+// What mvcc_rows without a moment gives of a leaderless keyspace: its keys as all members together
 // have them. Formats: docs/formats/backup.md. Threads: pure functions.
 #pragma once
 
 #include "base/bytes.h"
-#include "codec/txn/mvcc.h"
 #include "codec/command/result_value.h"
+#include "codec/txn/mvcc.h"
 
 #include <cstdint>
 #include <optional>
@@ -18,7 +18,7 @@ inline constexpr std::uint32_t kGatherSkipsAbsent = 1;
 
 // The value of a row: what clients can see of a key. It is stored in backups.
 struct GatheredKey {
-  std::int64_t deadline_ms = 0;          // 0: none
+  std::int64_t expiry_ms = 0;            // 0: none
   std::vector<std::string> values = {};  // at least one; the last is the one that GET gives
   friend bool operator==(const GatheredKey&, const GatheredKey&) = default;
 };
@@ -27,7 +27,7 @@ struct GatheredKey {
 
 struct GatheredRows {
   std::vector<std::string> absent = {};  // names of members
-  PastRows rows = {};                    // records; their keys are positions on the ring
+  MvccRows rows = {};                    // records; their keys are positions on the ring
 };
 void write_gathered_rows(const GatheredRows& gathered, ResultWriter& out);
 // Views point into `results`. None when they are something else.

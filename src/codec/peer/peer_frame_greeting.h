@@ -6,8 +6,8 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "base/result.h"
 #include "base/digest/sha256.h"
+#include "base/result.h"
 #include "model/cluster_version.h"
 #include "model/ids.h"
 

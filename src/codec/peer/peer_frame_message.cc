@@ -1,7 +1,7 @@
 #include "codec/peer/peer_frame_message.h"
 
-#include "codec/log/configuration.h"
 #include "codec/command/zigzag.h"
+#include "codec/log/configuration.h"
 
 #include <cstdint>
 #include <limits>

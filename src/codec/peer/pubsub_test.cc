@@ -34,7 +34,7 @@ TEST(Publication, CountsComeBack) {
   EXPECT_EQ(count->count, 300U);
 }
 
-TEST(Publication, WhatIsCutOrUnknownEndsWithAnError) {
+TEST(Publication, TruncatedOrUnknownInputFails) {
   std::string frame;
   append({.kind = ChannelKind::channel, .channel = "news", .message = "one"}, frame);
   for (std::size_t size = 1; size < frame.size(); ++size) {

@@ -111,8 +111,8 @@ UsualLength usual_length(base::ByteView bytes) {
 }  // namespace
 
 RespRequestParser::Status RespRequestParser::parse(base::ByteView bytes) {
-  Step step = Step::go_on;
-  while (step == Step::go_on) {
+  Step step = Step::proceed;
+  while (step == Step::proceed) {
     switch (stage_) {
       case Stage::start:
         step = begin(bytes);
@@ -140,7 +140,7 @@ RespRequestParser::Status RespRequestParser::parse(base::ByteView bytes) {
       return Status::request;
     case Step::failed:
       return Status::error;
-    case Step::go_on:
+    case Step::proceed:
     case Step::need_more:
       break;
   }
@@ -195,7 +195,7 @@ RespRequestParser::Step RespRequestParser::take_line(base::ByteView bytes, const
   line = rest.substr(0, end);
   position_ += end + 1;
   scanned_ = 0;
-  return Step::go_on;
+  return Step::proceed;
 }
 
 RespRequestParser::Step RespRequestParser::begin(base::ByteView bytes) {
@@ -205,11 +205,11 @@ RespRequestParser::Step RespRequestParser::begin(base::ByteView bytes) {
   if (bytes.front() != '*') {
     is_inline_ = true;
     stage_ = Stage::inline_line;
-    return Step::go_on;
+    return Step::proceed;
   }
   base::ByteView line;
   const Step step = take_line(bytes, "too big mbulk count string", line);
-  if (step != Step::go_on) {
+  if (step != Step::proceed) {
     return step;
   }
   if (!line.ends_with('\r')) {
@@ -224,7 +224,7 @@ RespRequestParser::Step RespRequestParser::begin(base::ByteView bytes) {
   }
   remaining_ = *count <= 0 ? 0 : static_cast<std::uint32_t>(*count);
   stage_ = remaining_ == 0 ? Stage::done : Stage::bulk_header;
-  return Step::go_on;
+  return Step::proceed;
 }
 
 RespRequestParser::Step RespRequestParser::parse_bulk_header(base::ByteView bytes) {
@@ -240,7 +240,7 @@ RespRequestParser::Step RespRequestParser::parse_bulk_header(base::ByteView byte
   } else {
     base::ByteView line;
     const Step step = take_line(bytes, "too big bulk count string", line);
-    if (step != Step::go_on) {
+    if (step != Step::proceed) {
       return step;
     }
     if (line.ends_with('\r')) {
@@ -259,7 +259,7 @@ RespRequestParser::Step RespRequestParser::parse_bulk_header(base::ByteView byte
     return fail("too big request");
   }
   stage_ = Stage::bulk_body;
-  return Step::go_on;
+  return Step::proceed;
 }
 
 RespRequestParser::Step RespRequestParser::parse_bulk_body(base::ByteView bytes) {
@@ -276,13 +276,13 @@ RespRequestParser::Step RespRequestParser::parse_bulk_body(base::ByteView bytes)
   position_ += bulk_length_ + 2;
   --remaining_;
   stage_ = remaining_ == 0 ? Stage::done : Stage::bulk_header;
-  return Step::go_on;
+  return Step::proceed;
 }
 
 RespRequestParser::Step RespRequestParser::parse_inline(base::ByteView bytes) {
   base::ByteView line;
   const Step step = take_line(bytes, "too big inline request", line);
-  if (step != Step::go_on) {
+  if (step != Step::proceed) {
     return step;
   }
   if (line.ends_with('\r')) {
@@ -292,7 +292,7 @@ RespRequestParser::Step RespRequestParser::parse_inline(base::ByteView bytes) {
     return fail("unbalanced quotes in request");
   }
   stage_ = Stage::done;
-  return Step::go_on;
+  return Step::proceed;
 }
 
 // Words separated by white space; a part in quotes may hold anything; a closing quote must be

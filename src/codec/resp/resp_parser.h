@@ -60,7 +60,7 @@ class RespRequestParser {
     std::size_t offset;
     std::size_t length;
   };
-  enum class Step : std::uint8_t { go_on, need_more, done, failed };
+  enum class Step : std::uint8_t { proceed, need_more, done, failed };
 
   Step begin(base::ByteView bytes);
   Step parse_bulk_header(base::ByteView bytes);

@@ -4,29 +4,29 @@
 
 namespace ostraka::codec {
 
-void write_past_status(const PastStatus& status, ResultWriter& out) {
+void write_mvcc_status(const MvccStatus& status, ResultWriter& out) {
   out.array(5);
   out.bytes(status.upper);
   out.integer(status.now);
   out.integer(status.since);
   out.integer(status.held_ms);
-  out.integer(status.policy_ms);
+  out.integer(status.retention_ms);
 }
 
-std::optional<PastStatus> read_past_status(base::ByteView result) {
+std::optional<MvccStatus> read_mvcc_status(base::ByteView result) {
   const auto parts = read_array<5>(result);
   if (!parts.has_value()) {
     return std::nullopt;
   }
   const auto& [upper, now, since, held, policy] = *parts;
-  return PastStatus{.upper = std::string(upper.bytes),
+  return MvccStatus{.upper = std::string(upper.bytes),
                     .now = now.integer,
                     .since = since.integer,
                     .held_ms = held.integer,
-                    .policy_ms = policy.integer};
+                    .retention_ms = policy.integer};
 }
 
-void write_past_rows(const PastRows& rows, ResultWriter& out) {
+void write_mvcc_rows(const MvccRows& rows, ResultWriter& out) {
   out.array(4);
   out.integer(static_cast<std::int64_t>(rows.kind));
   out.bytes(rows.rows);
@@ -34,36 +34,36 @@ void write_past_rows(const PastRows& rows, ResultWriter& out) {
   out.bytes(rows.cursor);
 }
 
-std::optional<PastRows> read_past_rows(base::ByteView result) {
+std::optional<MvccRows> read_mvcc_rows(base::ByteView result) {
   const auto parts = read_array<4>(result);
   if (!parts.has_value()) {
     return std::nullopt;
   }
   const auto& [kind, rows, position, cursor] = *parts;
-  if (kind.integer < 0 || kind.integer > static_cast<std::int64_t>(RowKind::former_keyspaces)) {
+  if (kind.integer < 0 || kind.integer > static_cast<std::int64_t>(RowKind::old_keyspaces)) {
     return std::nullopt;
   }
-  return PastRows{.kind = static_cast<RowKind>(kind.integer),
+  return MvccRows{.kind = static_cast<RowKind>(kind.integer),
                   .rows = rows.bytes,
                   .position = position.bytes,
                   .cursor = cursor.bytes};
 }
 
-void write_fixed_moment(const FixedMoment& fixed, ResultWriter& out) {
+void write_snapshot_timestamp(const SnapshotTimestamp& fixed, ResultWriter& out) {
   out.array(2);
-  out.integer(fixed.moment);
+  out.integer(fixed.timestamp);
   out.integer(fixed.since);
 }
 
-std::optional<FixedMoment> read_fixed_moment(base::ByteView result) {
+std::optional<SnapshotTimestamp> read_snapshot_timestamp(base::ByteView result) {
   const auto parts = read_array<2>(result);
   if (!parts.has_value()) {
     return std::nullopt;
   }
-  return FixedMoment{.moment = (*parts)[0].integer, .since = (*parts)[1].integer};
+  return SnapshotTimestamp{.timestamp = (*parts)[0].integer, .since = (*parts)[1].integer};
 }
 
-std::optional<base::Error> error_of_past(base::ByteView results) {
+std::optional<base::Error> mvcc_error_of(base::ByteView results) {
   if (is_sole_failure(results, Failure::past_is_gone)) {
     return base::Error{base::ErrorCode::past_is_gone, {}};
   }

@@ -4,14 +4,14 @@
 // requires the step's op code and ignores fields that the step does not use; the shard validates
 // the values. Views point into the operation or into the caller's memory.
 //
-// `id` identifies one attempt (kTransactionIdBytes); `name` is an encoded TransactionName.
+// `id` identifies one attempt (kTransactionIdBytes); `name` is an encoded TxnMeta.
 // Formats: docs/formats/command.md. Threads: pure functions.
 #pragma once
 
 #include "base/bytes.h"
 #include "codec/command/operation.h"
-#include "codec/txn/mvcc.h"
 #include "codec/command/result_value.h"
+#include "codec/txn/mvcc.h"
 #include "codec/txn/transaction.h"
 #include "model/ids.h"
 
@@ -25,13 +25,14 @@ struct LockStep {
   model::KeyspaceId keyspace = {};
   base::ByteView key = {};
   base::ByteView id = {};
-  std::int64_t rank = 0;    // lower ranks go first
-  bool is_passing = false;  // for a plain command: blocks transactions, but no other plain command
+  std::int64_t rank = 0;  // lower ranks go first
+  bool is_non_blocking =
+      false;  // for a plain command: blocks transactions, but no other plain command
 
   [[nodiscard]] Operation encode() const {
-    return {.code = OpCode::claim,
+    return {.code = OpCode::lock,
             .keyspace = keyspace,
-            .flags = is_passing ? kClaimPassing : 0,
+            .flags = is_non_blocking ? kLockNonBlocking : 0,
             .number = rank,
             .key = key,
             .value = id};
@@ -41,7 +42,7 @@ struct LockStep {
             .key = step.key,
             .id = step.value,
             .rank = step.number,
-            .is_passing = (step.flags & kClaimPassing) != 0};
+            .is_non_blocking = (step.flags & kLockNonBlocking) != 0};
   }
 };
 
@@ -50,14 +51,15 @@ struct LockStep {
 struct PrepareStep {
   model::KeyspaceId keyspace = {};
   base::ByteView name = {};
-  base::ByteView all_keys = {};  // parallel commit only: the keys in all shards (append_key_name)
+  base::ByteView all_keys =
+      {};  // parallel commit only: the keys in all shards (append_qualified_key)
   std::int64_t extra_lease_ms = 0;
-  bool results_were_seen = false;  // kAsViewed
+  bool results_were_seen = false;  // kResultsReturned
 
   [[nodiscard]] Operation encode() const {
-    return {.code = OpCode::stage,
+    return {.code = OpCode::prepare,
             .keyspace = keyspace,
-            .flags = results_were_seen ? kAsViewed : 0,
+            .flags = results_were_seen ? kResultsReturned : 0,
             .number = extra_lease_ms,
             .key2 = name,
             .value = all_keys};
@@ -67,7 +69,7 @@ struct PrepareStep {
             .name = step.key2,
             .all_keys = step.value,
             .extra_lease_ms = step.number,
-            .results_were_seen = (step.flags & kAsViewed) != 0};
+            .results_were_seen = (step.flags & kResultsReturned) != 0};
   }
 };
 
@@ -77,16 +79,17 @@ struct CommitStep {
   model::KeyspaceId keyspace = {};
   base::ByteView primary_key = {};
   base::ByteView name = {};
-  base::ByteView prepared_keys = {};  // append_key_name; if empty, no record is written
-  Moment latest_prepare = 0;          // 0: no shard has prepared
-  Moment earliest_prepare = 0;
+  base::ByteView prepared_keys = {};  // append_qualified_key; if empty, no record is written
+  Timestamp latest_prepare = 0;       // 0: no shard has prepared
+  Timestamp earliest_prepare = 0;
   bool needs_timestamp = false;    // a prepared shard retains old versions
-  bool results_were_seen = false;  // kAsViewed
+  bool results_were_seen = false;  // kResultsReturned
 
   [[nodiscard]] Operation encode() const {
     return {.code = OpCode::commit,
             .keyspace = keyspace,
-            .flags = (needs_timestamp ? kNeedsMoment : 0) | (results_were_seen ? kAsViewed : 0),
+            .flags = (needs_timestamp ? kNeedsTimestamp : 0) |
+                     (results_were_seen ? kResultsReturned : 0),
             .number = latest_prepare,
             .number2 = earliest_prepare,
             .key = primary_key,
@@ -100,8 +103,8 @@ struct CommitStep {
             .prepared_keys = step.value,
             .latest_prepare = step.number,
             .earliest_prepare = step.number2,
-            .needs_timestamp = (step.flags & kNeedsMoment) != 0,
-            .results_were_seen = (step.flags & kAsViewed) != 0};
+            .needs_timestamp = (step.flags & kNeedsTimestamp) != 0,
+            .results_were_seen = (step.flags & kResultsReturned) != 0};
   }
 };
 
@@ -110,16 +113,16 @@ struct Resolution {
   bool commits = false;
   bool only_if_expired = false;  // drops the lock only if its lease ran out and it has no intent
   bool may_be_delayed = false;   // the entry may wait briefly to share a log write
-  Moment timestamp = 0;          // of the commit
+  Timestamp timestamp = 0;       // of the commit
 
   [[nodiscard]] std::uint32_t flags() const {
-    return (commits ? kReleaseCommitted : 0) | (only_if_expired ? kReleaseLapsed : 0) |
-           (may_be_delayed ? kReleaseUnhurried : 0);
+    return (commits ? kResolveCommitted : 0) | (only_if_expired ? kResolveExpired : 0) |
+           (may_be_delayed ? kResolveDeferrable : 0);
   }
   [[nodiscard]] static Resolution decode(const Operation& step) {
-    return {.commits = (step.flags & kReleaseCommitted) != 0,
-            .only_if_expired = (step.flags & kReleaseLapsed) != 0,
-            .may_be_delayed = (step.flags & kReleaseUnhurried) != 0,
+    return {.commits = (step.flags & kResolveCommitted) != 0,
+            .only_if_expired = (step.flags & kResolveExpired) != 0,
+            .may_be_delayed = (step.flags & kResolveDeferrable) != 0,
             .timestamp = step.number};
   }
 };
@@ -172,7 +175,7 @@ struct ForgetStep {
   [[nodiscard]] Operation encode() const {
     return {.code = OpCode::forget,
             .keyspace = keyspace,
-            .flags = is_parallel_commit ? kOfWitness : 0,
+            .flags = is_parallel_commit ? kParticipantRecord : 0,
             .key = key,
             .value = id};
   }
@@ -180,7 +183,7 @@ struct ForgetStep {
     return {.keyspace = step.keyspace,
             .key = step.key,
             .id = step.value,
-            .is_parallel_commit = (step.flags & kOfWitness) != 0};
+            .is_parallel_commit = (step.flags & kParticipantRecord) != 0};
   }
 };
 
@@ -192,9 +195,9 @@ struct LockShardStep {
   bool flushes = false;  // a commit empties the shard
 
   [[nodiscard]] Operation encode() const {
-    return {.code = OpCode::seal,
+    return {.code = OpCode::shard_lock,
             .keyspace = keyspace,
-            .flags = flushes ? 0 : kSealKeeps,
+            .flags = flushes ? 0 : kShardLockKeepsKeys,
             .key = position,
             .key2 = name};
   }
@@ -202,7 +205,7 @@ struct LockShardStep {
     return {.keyspace = step.keyspace,
             .position = step.key,
             .name = step.key2,
-            .flushes = (step.flags & kSealKeeps) == 0};
+            .flushes = (step.flags & kShardLockKeepsKeys) == 0};
   }
 };
 
@@ -216,12 +219,12 @@ struct UnlockShardStep {
 
   // It shares its op code with LockShardStep.
   [[nodiscard]] static bool matches(const Operation& step) {
-    return step.code == OpCode::seal && (step.flags & kSealEnds) != 0;
+    return step.code == OpCode::shard_lock && (step.flags & kShardLockEnds) != 0;
   }
   [[nodiscard]] Operation encode() const {
-    return {.code = OpCode::seal,
+    return {.code = OpCode::shard_lock,
             .keyspace = keyspace,
-            .flags = resolution.flags() | kSealEnds,
+            .flags = resolution.flags() | kShardLockEnds,
             .number = resolution.timestamp,
             .key = position,
             .key2 = name};
@@ -234,21 +237,21 @@ struct UnlockShardStep {
   }
 };
 
-// Makes a shard retain old versions for a reader, or close a timestamp. Reply: a PastStatus.
+// Makes a shard retain old versions for a reader, or close a timestamp. Reply: a MvccStatus.
 struct RetainVersionsStep {
   model::KeyspaceId keyspace = {};
   base::ByteView position = {};
   base::ByteView owner = {};  // if set, this request replaces the owner's previous one
   std::int64_t duration_ms = 0;
-  Moment retain_from = 0;      // 0: now
-  Moment close_timestamp = 0;  // all later writes get a higher timestamp; 0: none
+  Timestamp retain_from = 0;      // 0: now
+  Timestamp close_timestamp = 0;  // all later writes get a higher timestamp; 0: none
 
   [[nodiscard]] Operation encode() const {
-    return {.code = OpCode::keep_past,
+    return {.code = OpCode::retain_history,
             .keyspace = keyspace,
             .number = duration_ms,
             .number2 = retain_from,
-            .deadline_ms = close_timestamp,
+            .expiry_ms = close_timestamp,
             .key = position,
             .key2 = owner};
   }
@@ -256,7 +259,7 @@ struct RetainVersionsStep {
 
 // A shard's clock when it prepared or was locked. One integer, negative without retention.
 struct PrepareTimestamp {
-  Moment timestamp = 0;
+  Timestamp timestamp = 0;
   bool retains_versions = false;
 
   [[nodiscard]] std::int64_t encode() const { return retains_versions ? timestamp : -timestamp; }
@@ -274,7 +277,7 @@ enum class TxnStatus : std::uint8_t {
 // One integer: negative if prepared, positive if committed, 0 if aborted.
 struct StatusReply {
   TxnStatus status = TxnStatus::aborted;
-  Moment timestamp = 0;  // of the prepare or the commit
+  Timestamp timestamp = 0;  // of the prepare or the commit
 };
 void write_status_reply(const StatusReply& reply, ResultWriter& out);
 // Nothing if the result has another form.

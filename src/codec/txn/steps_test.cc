@@ -30,7 +30,8 @@ void expect_step_bytes(const Step& step, const StepBytes& expected) {
 
 TEST(TxnSteps, Lock) {
   expect_step_bytes(
-      LockStep{.keyspace = kStepKeyspace, .key = "k", .id = "i", .rank = 5, .is_passing = true},
+      LockStep{
+          .keyspace = kStepKeyspace, .key = "k", .id = "i", .rank = 5, .is_non_blocking = true},
       {172, 0xa6, 7, 1, 10, 1, 'k', 1, 'i'});
 }
 

@@ -8,9 +8,9 @@
 namespace ostraka::codec {
 namespace {
 
-constexpr std::uint8_t kNameFormat = 1;
+constexpr std::uint8_t kTxnMetaFormat = 1;
 
-KeyName read_key_name(base::Reader& in) {
+QualifiedKey read_qualified_key(base::Reader& in) {
   const std::uint64_t keyspace = in.varint();
   if (keyspace > std::numeric_limits<std::uint32_t>::max()) {
     in.mark_bad();
@@ -21,17 +21,17 @@ KeyName read_key_name(base::Reader& in) {
 
 }  // namespace
 
-void append_key_name(std::string& list, model::KeyspaceId keyspace, base::ByteView key) {
+void append_qualified_key(std::string& list, model::KeyspaceId keyspace, base::ByteView key) {
   base::Writer writer(list);
   writer.varint(keyspace.value());
   writer.bytes(key);
 }
 
-base::Result<std::vector<KeyName>> decode_key_names(base::ByteView list) {
-  std::vector<KeyName> names;
+base::Result<std::vector<QualifiedKey>> decode_qualified_keys(base::ByteView list) {
+  std::vector<QualifiedKey> names;
   base::Reader in(list);
   while (in.remaining() > 0) {
-    names.push_back(read_key_name(in));
+    names.push_back(read_qualified_key(in));
   }
   if (!in.ok()) {
     return base::fail(base::ErrorCode::malformed, "a list of keys");
@@ -39,57 +39,57 @@ base::Result<std::vector<KeyName>> decode_key_names(base::ByteView list) {
   return names;
 }
 
-std::string encode_name(const TransactionName& name) {
+std::string encode_txn_meta(const TxnMeta& name) {
   std::string out;
   base::Writer writer(out);
-  writer.u8(kNameFormat);
+  writer.u8(kTxnMetaFormat);
   writer.raw(name.id);
-  writer.i64(name.deadline_ms);
-  writer.u8(name.seals ? 1 : 0);
-  append_key_name(out, name.anchor.keyspace, name.anchor.key);
-  for (const std::string& witness : name.witnesses) {
-    writer.bytes(witness);
+  writer.i64(name.expiry_ms);
+  writer.u8(name.locks_shards ? 1 : 0);
+  append_qualified_key(out, name.primary_key.keyspace, name.primary_key.key);
+  for (const std::string& participant_key : name.participant_keys) {
+    writer.bytes(participant_key);
   }
   return out;
 }
 
-base::Result<TransactionName> decode_name(base::ByteView encoded) {
+base::Result<TxnMeta> decode_txn_meta(base::ByteView encoded) {
   base::Reader in(encoded);
   const std::uint8_t format = in.u8();
-  TransactionName name;
+  TxnMeta name;
   name.id = in.raw(kTransactionIdBytes);
-  name.deadline_ms = in.i64();
-  name.seals = in.u8() != 0;
-  name.anchor = read_key_name(in);
-  while (!name.seals && in.remaining() > 0) {
-    name.witnesses.emplace_back(in.bytes());
+  name.expiry_ms = in.i64();
+  name.locks_shards = in.u8() != 0;
+  name.primary_key = read_qualified_key(in);
+  while (!name.locks_shards && in.remaining() > 0) {
+    name.participant_keys.emplace_back(in.bytes());
   }
-  if (format != kNameFormat || !in.finished()) {
+  if (format != kTxnMetaFormat || !in.finished()) {
     return base::fail(base::ErrorCode::malformed, "the name of a transaction");
   }
   return name;
 }
 
-void write_refusal(const Refusal& refusal, ResultWriter& out) {
+void write_lock_conflict(const LockConflict& refusal, ResultWriter& out) {
   std::string detail;
   base::Writer writer(detail);
   writer.varint(refusal.refusals);
   writer.varint(refusal.version);
-  writer.u8(refusal.is_of_follower ? 1 : 0);
+  writer.u8(refusal.is_pipelined_successor ? 1 : 0);
   writer.raw(refusal.key);
-  out.failure(Failure::claimed, detail);
+  out.failure(Failure::locked, detail);
 }
 
-std::optional<Refusal> read_refusal(base::ByteView results) {
+std::optional<LockConflict> read_lock_conflict(base::ByteView results) {
   const std::optional<ResultValue> failure = sole_failure(results);
-  if (!failure.has_value() || failure->integer != static_cast<std::int64_t>(Failure::claimed)) {
+  if (!failure.has_value() || failure->integer != static_cast<std::int64_t>(Failure::locked)) {
     return std::nullopt;
   }
   base::Reader in(failure->bytes);
-  Refusal refusal;
+  LockConflict refusal;
   refusal.refusals = in.varint();
   refusal.version = in.varint();
-  refusal.is_of_follower = in.u8() != 0;
+  refusal.is_pipelined_successor = in.u8() != 0;
   refusal.key = in.rest();
   return refusal;
 }
@@ -98,13 +98,13 @@ std::uint64_t weight_of_key(const Operation& check, base::ByteView key) {
   return (check.flags & kCheckCount) != 0 ? 1 : base::hash64(key);
 }
 
-bool changes_claims(base::ByteView command) {
+bool changes_locks(base::ByteView command) {
   Operation first;
   return CommandReader(command).next(first).value_or(false) &&
-         (is_step(first.code) || is_about_shard(first.code)) && !is_read(first.code);
+         (is_txn_step(first.code) || is_shard_operation(first.code)) && !is_read(first.code);
 }
 
-bool is_unhurried(base::ByteView command) {
+bool is_low_priority(base::ByteView command) {
   // Of fewer than 128 operations that is the first code: plain commands are not decoded for this.
   const auto code = static_cast<std::uint8_t>(command.size() > 2 ? command[2] : 0);
   if (code != std::to_underlying(OpCode::release) && code != std::to_underlying(OpCode::forget)) {
@@ -113,7 +113,7 @@ bool is_unhurried(base::ByteView command) {
   Operation first;
   return CommandReader(command).next(first).value_or(false) &&
          (first.code == OpCode::forget ||
-          (first.code == OpCode::release && (first.flags & kReleaseUnhurried) != 0));
+          (first.code == OpCode::release && (first.flags & kResolveDeferrable) != 0));
 }
 
 base::Result<std::vector<Operation>> operations_of(base::ByteView command) {

@@ -26,7 +26,7 @@ enum class DataType : std::uint8_t {
 
 // Flags of element_*. The lowest four bits are the type.
 inline constexpr std::uint32_t kElementType = 15;
-inline constexpr std::uint32_t kElementAlone = 16;
+inline constexpr std::uint32_t kElementSingle = 16;
 inline constexpr std::uint32_t kElementNames = 32;
 inline constexpr std::uint32_t kElementValues = 64;
 // element_get answers whether an element is there (integer 0, 1), or the length of its value.
@@ -35,7 +35,7 @@ inline constexpr std::uint32_t kElementLength = 256;
 inline constexpr std::uint32_t kElementAbsent = 512;  // element_put: only if it is; check_element
 inline constexpr std::uint32_t kElementMatching = 1024;  // element_scan: key2 is a pattern
 // Of fields that have a deadline. element_put: it stays; element_all: it follows, an integer.
-inline constexpr std::uint32_t kElementDeadlines = 2048;
+inline constexpr std::uint32_t kElementExpiries = 2048;
 
 // Flags of set_combine and set_store; neither of the first two: the intersection.
 inline constexpr std::uint32_t kCombineUnion = 16;
@@ -63,7 +63,7 @@ inline constexpr std::uint32_t kScoreIfLess = 128;    // LT
 inline constexpr std::uint32_t kScoreChanged = 256;   // CH: counts changed ones, too
 inline constexpr std::uint32_t kScoreIncrement = 512;
 
-// Flags of list_*, besides kElementAlone.
+// Flags of list_*, besides kElementSingle.
 inline constexpr std::uint32_t kListLeft = 1;
 inline constexpr std::uint32_t kListToLeft = 2;     // list_move: the end that it goes to
 inline constexpr std::uint32_t kListIfPresent = 4;  // list_push
@@ -130,7 +130,7 @@ class ListReader {
          code == OpCode::sorted_take || code == OpCode::list_pop_any ||
          code == OpCode::stream_read || code == OpCode::stream_peek ||
          code == OpCode::stream_read_group || code == OpCode::combine_bits ||
-         code == OpCode::register_ranks || code == OpCode::merge_registers;
+         code == OpCode::hll_histogram || code == OpCode::hll_merge;
 }
 
 // Calls `visit(keyspace, key)` for each key that the operation names, until it gives false; returns

@@ -12,34 +12,34 @@
 
 namespace ostraka::codec {
 
-inline constexpr std::size_t kRegisters = 16384;
-inline constexpr std::size_t kRegisterRanks = 64;  // 0: no element; those of six bits
+inline constexpr std::size_t kHllRegisters = 16384;
+inline constexpr std::size_t kHllRanks = 64;  // 0: no element; those of six bits
 
 // What an element makes of its register.
-struct RegisterMark {
-  std::uint16_t index = 0;  // below kRegisters
-  std::uint8_t rank = 0;    // below kRegisterRanks
+struct HllUpdate {
+  std::uint16_t index = 0;  // below kHllRegisters
+  std::uint8_t rank = 0;    // below kHllRanks
 
-  friend bool operator==(const RegisterMark&, const RegisterMark&) = default;
+  friend bool operator==(const HllUpdate&, const HllUpdate&) = default;
 };
 
-inline void append_mark(std::string& list, RegisterMark mark) {
+inline void append_hll_update(std::string& list, HllUpdate mark) {
   base::Writer out(list);
   out.u16(mark.index);
   out.u8(mark.rank);
 }
 
-class RegisterMarkReader {
+class HllUpdateReader {
  public:
-  explicit RegisterMarkReader(base::ByteView list) : in_(list) {}
+  explicit HllUpdateReader(base::ByteView list) : in_(list) {}
   // False at the end, and where the bytes are no mark: then is_good() is false.
-  [[nodiscard]] bool next(RegisterMark& mark) {
+  [[nodiscard]] bool next(HllUpdate& mark) {
     if (in_.remaining() == 0) {
       return false;
     }
     mark.index = in_.u16();
     mark.rank = in_.u8();
-    if (mark.index >= kRegisters || mark.rank >= kRegisterRanks) {
+    if (mark.index >= kHllRegisters || mark.rank >= kHllRanks) {
       in_.mark_bad();
     }
     return in_.ok();

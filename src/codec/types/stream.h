@@ -69,23 +69,23 @@ inline void append_stream_id(std::string& out, StreamId id) {
 }
 
 // From where on a command reads a stream: a kind, and what belongs to it.
-enum class StreamMark : char {
+enum class StreamStart : char {
   behind = 'b',   // an id: entries behind it; of a group: those that the consumer has and has not
                   // acknowledged
   newest = '$',   // behind what there is now
   group = 'g',    // what nobody of the group has got; while waiting: and the group's name
   refusal = '!',  // a text: the command is refused with it, unless something else is in the way
 };
-[[nodiscard]] inline std::string make_mark(StreamMark kind, base::ByteView rest = {}) {
+[[nodiscard]] inline std::string make_stream_start(StreamStart kind, base::ByteView rest = {}) {
   return std::string(1, static_cast<char>(kind)).append(rest);
 }
 
 // Of stream_add and stream_trim.
-inline constexpr std::uint32_t kStreamIfPresent = 1;    // NOMKSTREAM
-inline constexpr std::uint32_t kStreamMakeNumber = 2;   // of the id only `ms` counts
-inline constexpr std::uint32_t kStreamTrimLength = 4;   // to `number` entries
-inline constexpr std::uint32_t kStreamTrimId = 8;       // to those from the last id in key2 on
-inline constexpr std::uint32_t kStreamTrimNearly = 16;  // by whole hundreds, as Redis does
+inline constexpr std::uint32_t kStreamIfPresent = 1;         // NOMKSTREAM
+inline constexpr std::uint32_t kStreamMakeNumber = 2;        // of the id only `ms` counts
+inline constexpr std::uint32_t kStreamTrimLength = 4;        // to `number` entries
+inline constexpr std::uint32_t kStreamTrimId = 8;            // to those from the last id in key2 on
+inline constexpr std::uint32_t kStreamTrimApproximate = 16;  // by whole hundreds, as Redis does
 // Of stream_range.
 inline constexpr std::uint32_t kStreamReverse = 1;
 // Of stream_set_id.
@@ -93,7 +93,7 @@ inline constexpr std::uint32_t kStreamSetAdded = 1;
 // Of stream_info.
 inline constexpr std::uint32_t kStreamFull = 1;
 // Of stream_read and stream_peek; of stream_read_group the first one.
-inline constexpr std::uint32_t kStreamNoPending = 1;  // NOACK
+inline constexpr std::uint32_t kStreamNoAck = 1;  // NOACK
 inline constexpr std::uint32_t kStreamOfGroup = 2;
 // Of stream_refuse: what has to be there, and whether the answer is 0 when it is not.
 inline constexpr std::uint32_t kStreamNeeded = 1;
@@ -104,8 +104,8 @@ inline constexpr std::uint32_t kStreamMake = 1;  // MKSTREAM
 // Of stream_claim and stream_claim_idle.
 inline constexpr std::uint32_t kClaimIdsOnly = 1;     // JUSTID
 inline constexpr std::uint32_t kClaimForce = 2;       // what nobody has, too
-inline constexpr std::uint32_t kClaimIdle = 4;        // deadline_ms: so long ago it was delivered
-inline constexpr std::uint32_t kClaimTime = 8;        // deadline_ms: then it was delivered
+inline constexpr std::uint32_t kClaimIdle = 4;        // expiry_ms: so long ago it was delivered
+inline constexpr std::uint32_t kClaimTime = 8;        // expiry_ms: then it was delivered
 inline constexpr std::uint32_t kClaimDelivered = 16;  // number2: so often it was delivered
 
 }  // namespace ostraka::codec

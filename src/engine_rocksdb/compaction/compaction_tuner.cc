@@ -27,9 +27,9 @@ constexpr std::array kLargeFamilies = {port::Family::data, port::Family::history
 
 // How many files at level 0 start a merge, where there are so many that take so much together.
 // Without `ingested` a node that gets copies would rewrite all that it has for every third one.
-int level0_files(bool resting, std::size_t files, std::uint64_t bytes, int ingested) {
-  if (resting) {
-    return kLevel0FilesResting;
+int level0_files(bool is_idle, std::size_t files, std::uint64_t bytes, int ingested) {
+  if (is_idle) {
+    return kLevel0FilesIdle;
   }
   return bytes < files * kSmallFileBytes ? kLevel0FilesSmall
                                          : std::min(kLevel0Files + ingested, kLevel0FilesSmall);
@@ -37,7 +37,7 @@ int level0_files(bool resting, std::size_t files, std::uint64_t bytes, int inges
 
 }  // namespace
 
-bool CompactionTuner::look_at_level0(bool resting) {
+bool CompactionTuner::tune_level0(bool is_idle) {
   std::uint64_t waiting = 0;  // stays zero when RocksDB cannot tell
   std::ignore = database_.db().GetAggregatedIntProperty(
       rocksdb::DB::Properties::kCurSizeAllMemTables, &waiting);
@@ -52,7 +52,7 @@ bool CompactionTuner::look_at_level0(bool resting) {
       ingested_files_.store(0);  // they were merged
     }
     const int wanted =
-        level0_files(resting && !held_back, level.files.size(), level.size, ingested_files_.load());
+        level0_files(is_idle && !held_back, level.files.size(), level.size, ingested_files_.load());
     // RocksDB up to 9.10 may forget what is set during a flush: it is asked each time.
     if (wanted !=
         database_.db().GetOptions(database_.handle(family)).level0_file_num_compaction_trigger) {
@@ -80,16 +80,16 @@ void CompactionTuner::expect_ingest() {
   }
 }
 
-void CompactionTuner::set_merging(bool merges) {
+void CompactionTuner::set_compacting(bool compacts) {
   for (rocksdb::ColumnFamilyHandle* family : database_.handles()) {
-    if (database_.db().GetOptions(family).disable_auto_compactions == merges) {
+    if (database_.db().GetOptions(family).disable_auto_compactions == compacts) {
       std::ignore = database_.db().SetOptions(
-          family, {{"disable_auto_compactions", merges ? "false" : "true"}});
+          family, {{"disable_auto_compactions", compacts ? "false" : "true"}});
     }
   }
 }
 
-void CompactionTuner::merge_now() {
+void CompactionTuner::compact_now() {
   for (const port::Family family : kLargeFamilies) {
     std::ignore = database_.db().SetOptions(
         database_.handle(family),
@@ -103,7 +103,7 @@ void CompactionTuner::merge_now() {
 // RocksDB would move half of it with each of them, garbage or not. So it is told to only while
 // overwritten values take more than everything else: then each byte that is moved gives back as
 // much, and the engine takes at most about twice its data.
-void CompactionTuner::look_at_blob_garbage(port::Family family) {
+void CompactionTuner::check_blob_garbage(port::Family family) {
   using Properties = rocksdb::DB::Properties;
   rocksdb::ColumnFamilyHandle* const values = database_.handle(family);
   const auto bytes = [&](const std::string& property) {
@@ -118,7 +118,7 @@ void CompactionTuner::look_at_blob_garbage(port::Family family) {
   // What comes between two merges is not worth a copy: most of it goes by itself. On a small disk
   // there is less to wait for, and what is moved needs room of its own.
   std::uint64_t ignored = database_.options().write_buffer_size * std::uint64_t{kLevel0Files};
-  const Room room = room_at(database_.location().root);
+  const DiskSpace room = disk_space_at(database_.location().root);
   if (room.total > 0) {
     ignored = std::min(ignored, room.total / 8);
   }
@@ -130,7 +130,7 @@ void CompactionTuner::look_at_blob_garbage(port::Family family) {
   }
 }
 
-void CompactionTuner::look_at_removed(const std::vector<port::FamilyRange>& ranges) {
+void CompactionTuner::compact_removed_ranges(const std::vector<port::FamilyRange>& ranges) {
   std::vector<port::FamilyRange> large;
   for (const port::FamilyRange& range : ranges) {
     std::uint64_t bytes = 0;  // both stay zero when RocksDB cannot tell

@@ -29,24 +29,24 @@ class CompactionTuner {
 
   // How many files may lie at level 0, by what lies there and whether few writes come. Returns
   // whether flushes or merges have not kept up with what is written. On the lane of Options.
-  [[nodiscard]] bool look_at_level0(bool resting);
+  [[nodiscard]] bool tune_level0(bool is_idle);
 
   // Before an ingest: what it adds to level 0 starts no merge. While the database is in use.
   void expect_ingest();
 
   // Has the space of overwritten large values given back, when there is much of it. On the lane of
   // Options, while the database is in use.
-  void look_at_blob_garbage(port::Family family);
+  void check_blob_garbage(port::Family family);
 
   // Has those merged away that held much. On the lane of Options, while the database is in use.
-  void look_at_removed(const std::vector<port::FamilyRange>& ranges);
+  void compact_removed_ranges(const std::vector<port::FamilyRange>& ranges);
 
   // A merge that cannot end is begun again each second, so it is told not to. On the lane of
   // Options.
-  void set_merging(bool merges);
+  void set_compacting(bool compacts);
   // Merges what there is, however few files that are: what was removed or overwritten gives its
   // room back. On the lane of Options.
-  void merge_now();
+  void compact_now();
 
  private:
   Database& database_;

@@ -10,7 +10,7 @@ constexpr std::int64_t kBurstBytesMin = 4096;
 
 }  // namespace
 
-void Pace::SetBytesPerSecond(std::int64_t bytes_per_second) {
+void RateLimit::SetBytesPerSecond(std::int64_t bytes_per_second) {
   if (bytes_per_second == rate_.load()) {
     return;
   }
@@ -22,8 +22,8 @@ void Pace::SetBytesPerSecond(std::int64_t bytes_per_second) {
   changed_.notify_all();
 }
 
-void Pace::Request(std::int64_t bytes, rocksdb::Env::IOPriority priority,
-                   rocksdb::Statistics* /*statistics*/) {
+void RateLimit::Request(std::int64_t bytes, rocksdb::Env::IOPriority priority,
+                        rocksdb::Statistics* /*statistics*/) {
   const bool flush = priority >= rocksdb::Env::IO_HIGH;
   std::unique_lock lock(mutex_);
   Clock::time_point now = Clock::now();
@@ -55,21 +55,21 @@ void Pace::Request(std::int64_t bytes, rocksdb::Env::IOPriority priority,
   requests_.fetch_add(1);
 }
 
-void Pace::settle(Clock::time_point now) {
+void RateLimit::settle(Clock::time_point now) {
   const std::chrono::duration<double> since = now - settled_;
   owed_ = std::max(0.0, owed_ - since.count() * static_cast<double>(rate_.load()));
   settled_ = now;
 }
 
-std::int64_t Pace::GetSingleBurstBytes() const {
+std::int64_t RateLimit::GetSingleBurstBytes() const {
   return std::max(kBurstBytesMin, rate_.load() / kBurstsPerSecond);
 }
 
-std::int64_t Pace::GetTotalBytesThrough(rocksdb::Env::IOPriority /*priority*/) const {
+std::int64_t RateLimit::GetTotalBytesThrough(rocksdb::Env::IOPriority /*priority*/) const {
   return bytes_.load();
 }
 
-std::int64_t Pace::GetTotalRequests(rocksdb::Env::IOPriority /*priority*/) const {
+std::int64_t RateLimit::GetTotalRequests(rocksdb::Env::IOPriority /*priority*/) const {
   return requests_.load();
 }
 

@@ -17,11 +17,11 @@
 
 namespace ostraka::engine_rocksdb {
 
-class Pace final : public rocksdb::RateLimiter {
+class RateLimit final : public rocksdb::RateLimiter {
  public:
   static constexpr std::chrono::seconds kWaitMax{1};
 
-  explicit Pace(std::int64_t bytes_per_second) : rate_(bytes_per_second) {}
+  explicit RateLimit(std::int64_t bytes_per_second) : rate_(bytes_per_second) {}
 
   void SetBytesPerSecond(std::int64_t bytes_per_second) override;
   [[nodiscard]] std::int64_t GetBytesPerSecond() const override { return rate_.load(); }

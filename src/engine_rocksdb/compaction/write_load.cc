@@ -9,7 +9,7 @@
 namespace ostraka::engine_rocksdb {
 namespace {
 
-// In one `rest_interval`. Below it even merging at two files costs a few per cent of a core.
+// In one `idle_interval`. Below it even merging at two files costs a few per cent of a core.
 constexpr std::size_t kRestingBytesMax = std::size_t{512} << 10;
 // Each byte is written once by a flush and two to four times by merges.
 constexpr std::int64_t kPacePerByte = 6;
@@ -23,10 +23,10 @@ constexpr int kRemovedIntervalsMax = 30;
 
 }  // namespace
 
-std::int64_t background_pace(std::size_t written_bytes, base::Duration time) {
+std::int64_t background_rate(std::size_t written_bytes, base::Duration time) {
   const std::int64_t wanted =
       static_cast<std::int64_t>(written_bytes) * kPacePerByte * 1000 / time.as_milliseconds();
-  return std::clamp(wanted, kBackgroundPaceMin, kBackgroundPaceMax);
+  return std::clamp(wanted, kBackgroundRateMin, kBackgroundRateMax);
 }
 
 void WriteLoad::add(const Batch& batch) {
@@ -39,7 +39,7 @@ void WriteLoad::add(const Batch& batch) {
 
 bool WriteLoad::is_light() const { return written_bytes_ <= kRestingBytesMax; }
 
-std::int64_t WriteLoad::wanted_pace() const { return background_pace(written_bytes_, interval_); }
+std::int64_t WriteLoad::wanted_pace() const { return background_rate(written_bytes_, interval_); }
 
 std::vector<port::FamilyRange> WriteLoad::take_removed(bool at_once) {
   if (removed_ranges_.empty()) {

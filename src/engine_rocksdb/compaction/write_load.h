@@ -1,4 +1,4 @@
-// What has been written to the engine in the current `rest_interval`. It sets the rate of flushes
+// What has been written to the engine in the current `idle_interval`. It sets the rate of flushes
 // and compactions, and decides when removed ranges are compacted.
 //
 // The log shares the disk, and a flush at full speed delays every log batch by a tenth of a second.

@@ -1,7 +1,7 @@
 #include "engine_rocksdb/integrity/checked_iterator.h"
 
-#include "engine_rocksdb/internal/batch.h"
 #include "engine_rocksdb/integrity/read_errors.h"
+#include "engine_rocksdb/internal/batch.h"
 
 #include <rocksdb/snapshot.h>
 

@@ -1,7 +1,7 @@
 #include "engine_rocksdb/integrity/verify.h"
 
-#include "engine_rocksdb/internal/batch.h"
 #include "engine_rocksdb/integrity/checked_iterator.h"
+#include "engine_rocksdb/internal/batch.h"
 #include "engine_rocksdb/internal/families.h"
 #include "engine_rocksdb/internal/iterator.h"
 

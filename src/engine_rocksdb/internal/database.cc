@@ -39,7 +39,7 @@ void Listener::OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb:
     damage_->note(told);
     *error = rocksdb::Status::OK();
   } else if (merge && told.code == base::ErrorCode::disk_full) {
-    lacks_room_.store(true);
+    is_low_on_space_.store(true);
     *error = rocksdb::Status::OK();
   } else {
     const std::scoped_lock lock(mutex_);
@@ -79,12 +79,12 @@ bool Listener::wait_for_flush(rocksdb::SequenceNumber upto) {
 }
 
 void Listener::OnCompactionBegin(rocksdb::DB* /*db*/, const rocksdb::CompactionJobInfo& /*info*/) {
-  set_merging_thread(&unflushed_);
+  set_compaction_thread(&unflushed_);
 }
 
 void Listener::OnCompactionCompleted(rocksdb::DB* /*db*/,
                                      const rocksdb::CompactionJobInfo& /*info*/) {
-  set_merging_thread(nullptr);
+  set_compaction_thread(nullptr);
   ++tables_version_;
 }
 
@@ -103,7 +103,7 @@ Database::Database(Location location, const Options& options, std::function<void
     : location_(std::move(location)),
       damage_(std::move(damage)),
       listener_(std::make_shared<Listener>(std::move(on_error), damage_)),
-      pace_(std::make_shared<Pace>(kBackgroundPaceMin)),
+      pace_(std::make_shared<RateLimit>(kBackgroundRateMin)),
       options_(make_options(location_, options, listener_, pace_, damage_->text().empty())),
       epoch_(epoch) {}
 
@@ -176,7 +176,7 @@ void Database::retire() {
     return;
   }
   // A flush that somebody waits for ends with an error, and so does a merge.
-  pace_->SetBytesPerSecond(kBackgroundPaceMax);
+  pace_->SetBytesPerSecond(kBackgroundRateMax);
   rocksdb::CancelAllBackgroundWork(db_.get(), false);
   for (Iterator* iterator : iterators_) {
     iterator->end();

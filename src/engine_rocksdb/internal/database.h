@@ -7,9 +7,9 @@
 
 #include "base/result.h"
 #include "engine_rocksdb/compaction/compaction_tuner.h"
+#include "engine_rocksdb/compaction/rate_limit.h"
 #include "engine_rocksdb/engine_rocksdb.h"
 #include "engine_rocksdb/integrity/damage.h"
-#include "engine_rocksdb/compaction/rate_limit.h"
 #include "engine_rocksdb/internal/table_boundaries.h"
 #include "port/engine.h"
 
@@ -72,7 +72,7 @@ class Listener final : public rocksdb::EventListener {
   // Rises with each flush, compaction and ingest.
   [[nodiscard]] std::uint64_t tables_version() const { return tables_version_.load(); }
   // Whether a merge found no room since this was asked last.
-  [[nodiscard]] bool take_lack_of_room() { return lacks_room_.exchange(false); }
+  [[nodiscard]] bool take_out_of_space() { return is_low_on_space_.exchange(false); }
   // Whether every write up to that one is in tables: a flush covers all families at one point.
   // Waits for it, but not for long.
   [[nodiscard]] bool wait_for_flush(rocksdb::SequenceNumber upto);
@@ -80,7 +80,7 @@ class Listener final : public rocksdb::EventListener {
  private:
   std::function<void()> on_error_;
   std::shared_ptr<Damage> damage_;
-  std::atomic<bool> lacks_room_ = false;
+  std::atomic<bool> is_low_on_space_ = false;
   std::atomic<std::uint64_t> unflushed_ = 0;
   std::atomic<std::uint64_t> tables_version_ = 0;
   std::mutex mutex_;  // everything below
@@ -122,7 +122,7 @@ class Database {
   [[nodiscard]] std::uint64_t epoch() const { return epoch_; }
   [[nodiscard]] Listener& listener() { return *listener_; }
   [[nodiscard]] Damage& damage() { return *damage_; }
-  [[nodiscard]] Pace& pace() { return *pace_; }
+  [[nodiscard]] RateLimit& pace() { return *pace_; }
   [[nodiscard]] CompactionTuner& compaction() { return compaction_; }
 
   [[nodiscard]] TableBoundaries::Keys table_boundaries(port::Family family) {
@@ -159,7 +159,7 @@ class Database {
   const Location location_;
   const std::shared_ptr<Damage> damage_;
   const std::shared_ptr<Listener> listener_;  // shared with RocksDB
-  const std::shared_ptr<Pace> pace_;          // shared with RocksDB
+  const std::shared_ptr<RateLimit> pace_;     // shared with RocksDB
   CompactionTuner compaction_{*this};
   const rocksdb::Options options_;
   const std::uint64_t epoch_;

@@ -100,8 +100,8 @@ void set_housekeeping(rocksdb::Options& to) {
 }  // namespace
 
 rocksdb::Options make_options(const Location& location, const Options& options,
-                              std::shared_ptr<Listener> listener, std::shared_ptr<Pace> pace,
-                              bool merges) {
+                              std::shared_ptr<Listener> listener, std::shared_ptr<RateLimit> pace,
+                              bool compacts) {
   rocksdb::Options to;
   to.env = location.env;
   to.info_log = location.info_log;
@@ -118,7 +118,7 @@ rocksdb::Options make_options(const Location& location, const Options& options,
   set_table_options(to, options);
   set_memory(to, options);
   set_compaction(to, options);
-  to.disable_auto_compactions = !location.compactions || !merges;
+  to.disable_auto_compactions = !location.compactions || !compacts;
   to.rate_limiter = std::move(pace);  // how fast is decided in WriteLoad, by what is written
   set_disk_manners(to);
   set_formats(to);
@@ -129,7 +129,7 @@ rocksdb::Options make_options(const Location& location, const Options& options,
 rocksdb::ColumnFamilyOptions family_options(const rocksdb::Options& options, port::Family family) {
   rocksdb::ColumnFamilyOptions to(options);
   if (family == port::Family::data) {
-    to.memtable_factory = std::make_shared<RunTableFactory>(options.write_buffer_size);
+    to.memtable_factory = std::make_shared<RunMemtableFactory>(options.write_buffer_size);
     // Most reads pass the write buffers by: 2 % of their memory say so without a search.
     to.memtable_prefix_bloom_size_ratio = 0.02;
     to.memtable_whole_key_filtering = true;

@@ -41,9 +41,9 @@ class RocksEngine final : public port::Engine {
   [[nodiscard]] base::Result<std::vector<port::TableFile>> export_ranges(
       const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
       const std::string& folder) override;
-  [[nodiscard]] base::Result<std::vector<port::TableFile>> export_at_pace(
+  [[nodiscard]] base::Result<std::vector<port::TableFile>> export_rate_limited(
       const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
-      const std::string& folder, base::Pace& pace) override;
+      const std::string& folder, base::RateLimit& pace) override;
   [[nodiscard]] base::Status ingest_replacing(const std::vector<port::FamilyRange>& ranges,
                                               const std::vector<port::TableFile>& tables,
                                               port::WriteBatch& extra) override;
@@ -73,7 +73,7 @@ class RocksEngine final : public port::Engine {
     std::optional<base::Status> replaced;
   };
   // Lets callbacks on the reactor find out whether the engine is still there.
-  struct Anchor {
+  struct LifetimeToken {
     RocksEngine* engine;
   };
 
@@ -82,7 +82,7 @@ class RocksEngine final : public port::Engine {
     Location location;
     Options options;
     port::Executor* executor;
-    std::shared_ptr<Anchor> anchor;
+    std::shared_ptr<LifetimeToken> lifetime_token;
     std::shared_ptr<Damage> damage;
     [[nodiscard]] base::Result<std::shared_ptr<Database>> open(std::uint64_t epoch) const;
     // Requires the mutex.
@@ -95,35 +95,35 @@ class RocksEngine final : public port::Engine {
   // The database for a pool job.
   [[nodiscard]] std::shared_ptr<Database> current();
   [[nodiscard]] Opener opener() const {
-    return {location_, options_, &executor_, anchor_, damage_};
+    return {location_, options_, &executor_, lifetime_token_, damage_};
   }
   // Looks at what the database has noted since.
-  void look_at_errors();
+  void check_errors();
   void fail(const base::Error& error);
-  void set_merging(bool merges);
+  void set_compacting(bool compacts);
   void try_probe();
   void probed(const base::Status& status);
   // The end of this epoch.
-  void give_up_database();
+  void abandon_database();
   void try_reopen();
   void reopened(const base::Status& status);
   void replacement_built(base::Status status, OnFlushed on_done);
   void retry_later();
   void watch_writes(const Batch& batch);
-  void look_at_writes();
+  void check_write_load();
 
   const Location location_;
   port::Executor& executor_;
   const Options options_;
-  std::shared_ptr<Anchor> anchor_;
+  std::shared_ptr<LifetimeToken> lifetime_token_;
   std::shared_ptr<Damage> damage_ = std::make_shared<Damage>();
   std::shared_ptr<Shared> shared_;
   std::shared_ptr<Database> database_;  // the reactor's copy of Shared::current
   std::unique_ptr<port::Timer> retry_;
   std::unique_ptr<port::Timer> rest_;
-  std::unique_ptr<port::Timer> merge_again_;  // after one that found no room
-  bool lacks_room_ = false;                   // until then, or until something was removed
-  bool removed_ = false;                      // since the last flush
+  std::unique_ptr<port::Timer> compaction_retry_;  // after one that found no room
+  bool is_low_on_space_ = false;                   // until then, or until something was removed
+  bool removed_ = false;                           // since the last flush
   WriteLoad load_;
   bool watching_ = false;  // the timer is armed
   std::uint64_t epoch_ = 1;

@@ -103,7 +103,7 @@ class MergeOutput final : public rocksdb::FSWritableFileOwnerWrapper {
  private:
   [[nodiscard]] bool fits(const rocksdb::Slice& data) {
     written_ += data.size();
-    const Room room = room_at(path_);
+    const DiskSpace room = disk_space_at(path_);
     return written_ <= kAlwaysWritten ||
            room.free >=
                data.size() + left_to_others_.load() + std::min(kSpareMax, room.total / kSpareShare);
@@ -190,7 +190,7 @@ class Files final : public rocksdb::FileSystemWrapper {
 
 }  // namespace
 
-Room room_at(const std::string& path) {
+DiskSpace disk_space_at(const std::string& path) {
   struct statvfs info{};
   if (::statvfs(path.c_str(), &info) != 0) {
     return {};
@@ -199,7 +199,7 @@ Room room_at(const std::string& path) {
           .total = std::uint64_t{info.f_blocks} * info.f_frsize};
 }
 
-void set_merging_thread(const std::atomic<std::uint64_t>* left_to_others) {
+void set_compaction_thread(const std::atomic<std::uint64_t>* left_to_others) {
   merging_thread = left_to_others;
 }
 

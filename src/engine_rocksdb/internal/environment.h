@@ -28,17 +28,17 @@ namespace ostraka::engine_rocksdb {
     const std::shared_ptr<rocksdb::FileSystem>& files);
 
 // Of the file system with that path. A path that is none has room for everything.
-struct Room {
+struct DiskSpace {
   std::uint64_t free = UINT64_MAX;
   std::uint64_t total = 0;
   // Then nothing is left lying that a merge could give back.
   [[nodiscard]] bool is_short() const { return free < total / 4; }
 };
-[[nodiscard]] Room room_at(const std::string& path);
+[[nodiscard]] DiskSpace disk_space_at(const std::string& path);
 
 // From now on the files that this thread makes are the output of a merge, which leaves so much more
 // to others: what is in memory has to go to the disk, too. Null: they are not.
-void set_merging_thread(const std::atomic<std::uint64_t>* left_to_others);
+void set_compaction_thread(const std::atomic<std::uint64_t>* left_to_others);
 
 // The name of the table, or file of large values, that this thread read last; empty = none.
 [[nodiscard]] std::string last_file_read();

@@ -1,8 +1,8 @@
 #include "engine_rocksdb/internal/iterator.h"
 
 #include "base/assert.h"
-#include "engine_rocksdb/internal/batch.h"
 #include "engine_rocksdb/integrity/checked_iterator.h"
+#include "engine_rocksdb/internal/batch.h"
 
 #include <algorithm>
 #include <utility>
@@ -31,10 +31,10 @@ Iterator::Iterator(std::shared_ptr<Database> database, const port::FamilyRange& 
       upper_slice_(upper_),
       // RocksDB wants bounds in order.
       empty_range_(!upper_.empty() && lower_ >= upper_),
-      shows_gaps_(range.shows_gaps) {
+      yields_at_tombstones_(range.yields_at_tombstones) {
   rocksdb::ReadOptions options;
   options.snapshot = snapshot_.get();
-  options.max_skippable_internal_keys = shows_gaps_ ? kRemovedPerStep : 0;
+  options.max_skippable_internal_keys = yields_at_tombstones_ ? kRemovedPerStep : 0;
   if (!empty_range_) {
     options.iterate_lower_bound = &lower_slice_;
     options.iterate_upper_bound = upper_.empty() ? nullptr : &upper_slice_;
@@ -45,9 +45,9 @@ Iterator::Iterator(std::shared_ptr<Database> database, const port::FamilyRange& 
 
 Iterator::~Iterator() { database_->remove(*this); }
 
-std::optional<std::string> Iterator::given_up_at() const {
+std::optional<std::string> Iterator::skip_limit_key() const {
   std::string key;
-  if (!shows_gaps_ || !native_->status().IsIncomplete() ||
+  if (!yields_at_tombstones_ || !native_->status().IsIncomplete() ||
       !native_->GetProperty("rocksdb.iterator.internal-key", &key).ok()) {
     return std::nullopt;
   }
@@ -62,12 +62,12 @@ void Iterator::seek(base::ByteView key) {
   }
   std::optional<std::string> gap;
   const base::ByteView from = std::max(key, base::ByteView(lower_));
-  if (shows_gaps_) {
+  if (yields_at_tombstones_) {
     gap = from;  // `key` may point into this iterator
   }
   native_->Seek(slice(gap.has_value() ? base::ByteView(*gap) : from));
   gap_.reset();
-  if (auto passed = given_up_at(); passed > gap) {
+  if (auto passed = skip_limit_key(); passed > gap) {
     gap_ = std::move(gap);
     passed_ = *std::move(passed);
   }
@@ -76,7 +76,7 @@ void Iterator::seek(base::ByteView key) {
 void Iterator::seek_first() { seek(lower_); }
 
 void Iterator::seek_last() {
-  OSTRAKA_ASSERT(!shows_gaps_, "gaps are shown forwards only");
+  OSTRAKA_ASSERT(!yields_at_tombstones_, "gaps are shown forwards only");
   if (native_ != nullptr && !empty_range_) {
     native_->SeekToLast();
   }
@@ -91,17 +91,17 @@ void Iterator::next() {
     seek(passed_);
     return;
   }
-  if (shows_gaps_) {
+  if (yields_at_tombstones_) {
     passed_.assign(key()).push_back('\0');
   }
   native_->Next();
-  if (const auto passed = given_up_at(); passed.has_value()) {
+  if (const auto passed = skip_limit_key(); passed.has_value()) {
     seek(std::max(passed_, *passed));
   }
 }
 
 void Iterator::prev() {
-  OSTRAKA_ASSERT(!shows_gaps_, "gaps are shown forwards only");
+  OSTRAKA_ASSERT(!yields_at_tombstones_, "gaps are shown forwards only");
   if (native_ != nullptr) {
     OSTRAKA_ASSERT(valid(), "moved an iterator that stands on nothing");
     native_->Prev();

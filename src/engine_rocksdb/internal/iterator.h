@@ -55,7 +55,7 @@ class Iterator final : public port::EngineIterator {
 
  private:
   // The key at which RocksDB has had enough of removed ones, if it has.
-  [[nodiscard]] std::optional<std::string> given_up_at() const;
+  [[nodiscard]] std::optional<std::string> skip_limit_key() const;
 
   std::shared_ptr<Database> database_;
   const std::shared_ptr<const rocksdb::Snapshot> snapshot_;  // null: the latest state
@@ -64,7 +64,7 @@ class Iterator final : public port::EngineIterator {
   const rocksdb::Slice lower_slice_;  // RocksDB keeps pointers to these two
   const rocksdb::Slice upper_slice_;
   const bool empty_range_;
-  const bool shows_gaps_;
+  const bool yields_at_tombstones_;
   std::optional<std::string> gap_;  // where it stands, when that is no key
   std::string passed_;              // no key that is still to come lies in front of it
   std::unique_ptr<rocksdb::Iterator> native_;

@@ -4,8 +4,8 @@
 // that nobody runs, and a Flush() after it can answer OK before it is done (docs/formats/engine.md;
 // both were seen in tests/engine_contract). A fresh database has no such history, and what was not
 // flushed lies in the replicated log.
-#include "engine_rocksdb/internal/engine.h"
 #include "engine_rocksdb/integrity/replace.h"
+#include "engine_rocksdb/internal/engine.h"
 #include "engine_rocksdb/internal/status.h"
 
 #include <rocksdb/env.h>
@@ -45,10 +45,10 @@ base::Status probe(const Location& location, const std::string& folder) {
 base::Result<std::shared_ptr<Database>> RocksEngine::Opener::open(std::uint64_t epoch) const {
   return Database::open(
       location, options,
-      [reactor = executor, owner = anchor] {
+      [reactor = executor, owner = lifetime_token] {
         reactor->post_remote([owner] {
           if (owner->engine != nullptr) {
-            owner->engine->look_at_errors();
+            owner->engine->check_errors();
           }
         });
       },
@@ -72,31 +72,31 @@ base::Status RocksEngine::Opener::reopen(Shared& shared, std::uint64_t epoch) co
 }
 
 // Errors of a database that is being opened wait in its listener until reopened().
-void RocksEngine::look_at_errors() {
+void RocksEngine::check_errors() {
   if (health_ != Health::good) {
     return;
   }
   if (const std::optional<base::Error> error = database_->listener().error(); error.has_value()) {
     fail(*error);
-  } else if (const bool no_room = database_->listener().take_lack_of_room();
+  } else if (const bool no_room = database_->listener().take_out_of_space();
              no_room || !damage_->text().empty()) {
-    set_merging(false);
+    set_compacting(false);
     if (no_room) {
-      lacks_room_ = true;
-      merge_again_->arm(executor_.now() + options_.merge_retry_interval);
+      is_low_on_space_ = true;
+      compaction_retry_->arm(executor_.now() + options_.compaction_retry_interval);
     }
   }
 }
 
-void RocksEngine::set_merging(bool merges) {
-  if (health_ != Health::good || !location_.compactions || (merges && !damage_->text().empty())) {
+void RocksEngine::set_compacting(bool compacts) {
+  if (health_ != Health::good || !location_.compactions || (compacts && !damage_->text().empty())) {
     return;
   }
   executor_.run_blocking(
       options_.lane,
-      [database = database_, merges] {
+      [database = database_, compacts] {
         if (const Database::Use use(*database); use) {
-          database->compaction().set_merging(merges);
+          database->compaction().set_compacting(compacts);
         }
       },
       [] {});
@@ -119,9 +119,9 @@ void RocksEngine::try_probe() {
       [location = location_, folder = options_.folder, outcome] {
         *outcome = probe(location, folder);
       },
-      [anchor = anchor_, outcome] {
-        if (anchor->engine != nullptr) {
-          anchor->engine->probed(*outcome);
+      [lifetime_token = lifetime_token_, outcome] {
+        if (lifetime_token->engine != nullptr) {
+          lifetime_token->engine->probed(*outcome);
         }
       });
 }
@@ -135,11 +135,11 @@ void RocksEngine::probed(const base::Status& status) {
     retry_later();
     return;
   }
-  give_up_database();
+  abandon_database();
   try_reopen();
 }
 
-void RocksEngine::give_up_database() {
+void RocksEngine::abandon_database() {
   health_ = Health::reopening;
   ++epoch_;
   database_->retire();
@@ -158,9 +158,9 @@ void RocksEngine::try_reopen() {
           *outcome = opener.reopen(*shared, epoch);
         }
       },
-      [anchor = anchor_, outcome] {
-        if (anchor->engine != nullptr) {
-          anchor->engine->reopened(*outcome);
+      [lifetime_token = lifetime_token_, outcome] {
+        if (lifetime_token->engine != nullptr) {
+          lifetime_token->engine->reopened(*outcome);
         }
       });
 }
@@ -183,7 +183,7 @@ void RocksEngine::reopened(const base::Status& status) {
     replaced = std::exchange(shared_->replaced, std::nullopt);
   }
   health_ = Health::good;
-  look_at_errors();
+  check_errors();
   if (replaced.has_value() && on_replaced_) {
     std::exchange(on_replaced_, nullptr)(*std::move(replaced));
   }
@@ -200,9 +200,9 @@ void RocksEngine::replace_all(std::vector<port::FamilyRange> ranges,
         const std::scoped_lock lock(shared->mutex);
         shared->replacement_is_ready = outcome->has_value();
       },
-      [anchor = anchor_, outcome, done = std::move(on_done)]() mutable {
-        if (anchor->engine != nullptr) {
-          anchor->engine->replacement_built(std::move(*outcome), std::move(done));
+      [lifetime_token = lifetime_token_, outcome, done = std::move(on_done)]() mutable {
+        if (lifetime_token->engine != nullptr) {
+          lifetime_token->engine->replacement_built(std::move(*outcome), std::move(done));
         }
       });
 }
@@ -215,7 +215,7 @@ void RocksEngine::replacement_built(base::Status status, OnFlushed on_done) {
   on_replaced_ = std::move(on_done);
   if (health_ != Health::reopening) {
     failure_ = {base::ErrorCode::io_error, "engine: damaged data is being replaced"};
-    give_up_database();
+    abandon_database();
   }
   // A reopening that is on its way came behind the building, and finds what is ready.
   if (!opening_) {

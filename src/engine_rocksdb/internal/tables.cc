@@ -73,12 +73,12 @@ class RangeExport {
     // What a pause took beyond this is not made up for; and hurry() is noticed within it.
     constexpr std::chrono::milliseconds kSlack(10);
     unbooked_ += bytes;
-    if (unbooked_ < kStepBytes || target_.pace.hurries()) {
+    if (unbooked_ < kStepBytes || target_.pace.is_unlimited()) {
       return;
     }
     const base::Duration takes = target_.pace.book(std::exchange(unbooked_, 0));
     due_ = std::max(due_, Clock::now() - kSlack) + std::chrono::nanoseconds(takes.as_nanoseconds());
-    while (Clock::now() < due_ && !target_.pace.hurries() && !database_.retired()) {
+    while (Clock::now() < due_ && !target_.pace.is_unlimited() && !database_.retired()) {
       std::this_thread::sleep_until(std::min(due_, Clock::now() + kSlack));
     }
   }

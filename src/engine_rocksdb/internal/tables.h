@@ -20,7 +20,7 @@ namespace ostraka::engine_rocksdb {
 struct ExportTarget {
   std::string folder;
   std::uint64_t table_bytes_max = 0;
-  base::Pace& pace;
+  base::RateLimit& pace;
 };
 
 // Both: the caller holds a Database::Use. Paths are relative to `location.root`.

@@ -5,8 +5,8 @@
 
 namespace ostraka::engine_rocksdb {
 
-RunMerge::RunMerge(const rocksdb::MemTableRep::KeyComparator& compare,
-                   std::vector<std::shared_ptr<const Run>> runs)
+MergingIterator::MergingIterator(const rocksdb::MemTableRep::KeyComparator& compare,
+                                 std::vector<std::shared_ptr<const Run>> runs)
     : compare_(compare), runs_(std::move(runs)) {
   cursors_.reserve(runs_.size());
   for (const std::shared_ptr<const Run>& run : runs_) {
@@ -14,9 +14,9 @@ RunMerge::RunMerge(const rocksdb::MemTableRep::KeyComparator& compare,
   }
 }
 
-const char* RunMerge::key() const { return entry(cursors_.front()); }
+const char* MergingIterator::key() const { return entry(cursors_.front()); }
 
-void RunMerge::Next() {
+void MergingIterator::Next() {
   if (direction_ == Direction::backward) {
     place(key(), true);
     start(Direction::forward);
@@ -26,7 +26,7 @@ void RunMerge::Next() {
   settle_top();
 }
 
-void RunMerge::Prev() {
+void MergingIterator::Prev() {
   if (direction_ == Direction::forward) {
     place(key(), false);
     start(Direction::backward);
@@ -36,24 +36,25 @@ void RunMerge::Prev() {
   settle_top();
 }
 
-void RunMerge::Seek(const rocksdb::Slice& internal_key, const char* /*memtable_key*/) {
+void MergingIterator::Seek(const rocksdb::Slice& internal_key, const char* /*memtable_key*/) {
   place(internal_key, false);
   start(Direction::forward);
 }
 
-void RunMerge::SeekForPrev(const rocksdb::Slice& internal_key, const char* /*memtable_key*/) {
+void MergingIterator::SeekForPrev(const rocksdb::Slice& internal_key,
+                                  const char* /*memtable_key*/) {
   place(internal_key, true);
   start(Direction::backward);
 }
 
-void RunMerge::SeekToFirst() {
+void MergingIterator::SeekToFirst() {
   for (Cursor& cursor : cursors_) {
     cursor.at = 0;
   }
   start(Direction::forward);
 }
 
-void RunMerge::SeekToLast() {
+void MergingIterator::SeekToLast() {
   for (Cursor& cursor : cursors_) {
     cursor.at = cursor.run->size();
   }
@@ -61,7 +62,7 @@ void RunMerge::SeekToLast() {
 }
 
 template <typename Key>
-void RunMerge::place(const Key& key, bool with_key) {
+void MergingIterator::place(const Key& key, bool with_key) {
   const auto before = [&](const char* entry) {
     const int order = compare_(entry, key);
     return order < 0 || (with_key && order == 0);
@@ -72,7 +73,7 @@ void RunMerge::place(const Key& key, bool with_key) {
   }
 }
 
-void RunMerge::start(Direction direction) {
+void MergingIterator::start(Direction direction) {
   direction_ = direction;
   const auto later = [this](const Cursor& a, const Cursor& b) { return comes_later(a, b); };
   const auto end =
@@ -82,7 +83,7 @@ void RunMerge::start(Direction direction) {
   std::make_heap(cursors_.begin(), end, later);
 }
 
-void RunMerge::settle_top() {
+void MergingIterator::settle_top() {
   if (exhausted(cursors_.front())) {
     --live_;
     std::swap(cursors_.front(), cursors_[live_]);
@@ -107,7 +108,7 @@ void RunMerge::settle_top() {
 }
 
 // Kept decoded: a flush compares each entry several times.
-void RunMerge::read_key(Cursor& cursor) const {
+void MergingIterator::read_key(Cursor& cursor) const {
   const rocksdb::Slice internal_key = compare_.decode_key(entry(cursor));
   cursor.user_key = {internal_key.data(), internal_key.size() - kSequenceBytes};
   // The run's next entry is wanted when the other runs had their turns, and is in no cache yet.
@@ -116,7 +117,7 @@ void RunMerge::read_key(Cursor& cursor) const {
   }
 }
 
-bool RunMerge::comes_later(const Cursor& a, const Cursor& b) const {
+bool MergingIterator::comes_later(const Cursor& a, const Cursor& b) const {
   int order = a.user_key.compare(b.user_key);
   if (order == 0) {
     order = compare_(entry(a), entry(b));  // versions of one key

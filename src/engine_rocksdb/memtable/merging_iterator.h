@@ -18,11 +18,11 @@ using Run = std::vector<const char*>;
 
 constexpr std::size_t kSequenceBytes = 8;  // behind the key, in RocksDB's internal keys
 
-class RunMerge : public rocksdb::MemTableRep::Iterator {
+class MergingIterator : public rocksdb::MemTableRep::Iterator {
  public:
   // `compare`, which orders user keys by their bytes, and the entries outlive the iterator.
-  RunMerge(const rocksdb::MemTableRep::KeyComparator& compare,
-           std::vector<std::shared_ptr<const Run>> runs);
+  MergingIterator(const rocksdb::MemTableRep::KeyComparator& compare,
+                  std::vector<std::shared_ptr<const Run>> runs);
 
   [[nodiscard]] bool Valid() const override { return live_ != 0; }
   [[nodiscard]] const char* key() const override;

@@ -45,11 +45,11 @@ class OwnMemory {
 
 // An iterator that is asked for with an arena: RocksDB destroys it in place and leaves its memory
 // to the arena. What an arena is stands in no public header, so the memory is the iterator's own.
-class PlacedMerge final : private OwnMemory, public RunMerge {
+class PlacedMerge final : private OwnMemory, public MergingIterator {
  public:
   PlacedMerge(void* memory, const rocksdb::MemTableRep::KeyComparator& compare,
               std::vector<std::shared_ptr<const Run>> runs)
-      : OwnMemory(memory), RunMerge(compare, std::move(runs)) {}
+      : OwnMemory(memory), MergingIterator(compare, std::move(runs)) {}
   static PlacedMerge* make(const rocksdb::MemTableRep::KeyComparator& compare,
                            std::vector<std::shared_ptr<const Run>> runs) {
     void* const memory = ::operator new(sizeof(PlacedMerge));
@@ -57,9 +57,9 @@ class PlacedMerge final : private OwnMemory, public RunMerge {
   }
 };
 
-class RunTable final : public rocksdb::MemTableRep {
+class RunMemtable final : public rocksdb::MemTableRep {
  public:
-  RunTable(const KeyComparator& compare, rocksdb::Allocator* allocator, std::size_t buckets)
+  RunMemtable(const KeyComparator& compare, rocksdb::Allocator* allocator, std::size_t buckets)
       : rocksdb::MemTableRep(allocator),
         compare_(compare),
         // Zeroes that take no memory before they are used.
@@ -107,7 +107,7 @@ class RunTable final : public rocksdb::MemTableRep {
 
   [[nodiscard]] Iterator* GetIterator(rocksdb::Arena* arena) override {
     if (arena == nullptr) {
-      return std::make_unique<RunMerge>(compare_, runs()).release();
+      return std::make_unique<MergingIterator>(compare_, runs()).release();
     }
     return PlacedMerge::make(compare_, runs());
   }
@@ -130,7 +130,7 @@ class RunTable final : public rocksdb::MemTableRep {
   // The entries of one key, the latest first.
   class Versions final : public Iterator {
    public:
-    explicit Versions(const RunTable& table) : table_(table) {}
+    explicit Versions(const RunMemtable& table) : table_(table) {}
     static void operator delete(void* /*place*/) {}
     [[nodiscard]] bool Valid() const override { return entry_ != nullptr; }
     [[nodiscard]] const char* key() const override { return entry_; }
@@ -157,7 +157,7 @@ class RunTable final : public rocksdb::MemTableRep {
       }
     }
 
-    const RunTable& table_;
+    const RunMemtable& table_;
     const char* entry_ = nullptr;
   };
 
@@ -209,17 +209,17 @@ class RunTable final : public rocksdb::MemTableRep {
   Run open_;
 };
 
-thread_local RunTable::Versions* RunTable::reading_ = nullptr;
+thread_local RunMemtable::Versions* RunMemtable::reading_ = nullptr;
 
 }  // namespace
 
-RunTableFactory::RunTableFactory(std::size_t table_bytes)
+RunMemtableFactory::RunMemtableFactory(std::size_t table_bytes)
     : buckets_(std::bit_ceil(table_bytes / kBytesPerBucket + 1)) {}
 
-rocksdb::MemTableRep* RunTableFactory::CreateMemTableRep(
+rocksdb::MemTableRep* RunMemtableFactory::CreateMemTableRep(
     const rocksdb::MemTableRep::KeyComparator& compare, rocksdb::Allocator* allocator,
     const rocksdb::SliceTransform* /*transform*/, rocksdb::Logger* /*logger*/) {
-  return std::make_unique<RunTable>(compare, allocator, buckets_).release();
+  return std::make_unique<RunMemtable>(compare, allocator, buckets_).release();
 }
 
 }  // namespace ostraka::engine_rocksdb

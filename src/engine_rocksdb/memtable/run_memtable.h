@@ -16,10 +16,10 @@
 
 namespace ostraka::engine_rocksdb {
 
-class RunTableFactory final : public rocksdb::MemTableRepFactory {
+class RunMemtableFactory final : public rocksdb::MemTableRepFactory {
  public:
   // `table_bytes`: when a table is flushed; the hash table is made for that.
-  explicit RunTableFactory(std::size_t table_bytes);
+  explicit RunMemtableFactory(std::size_t table_bytes);
 
   [[nodiscard]] const char* Name() const override { return "ostraka.RunTable"; }
   using rocksdb::MemTableRepFactory::CreateMemTableRep;

@@ -10,10 +10,10 @@ constexpr base::Duration kTogether = base::Duration::seconds(60);
 
 }  // namespace
 
-void Denials::add(Denial denial) {
+void AclLog::add(AclLogEntry denial) {
   denial.object.resize(std::min(denial.object.size(), kTextBytesMax));
   denial.user.resize(std::min(denial.user.size(), kTextBytesMax));
-  const auto same = std::ranges::find_if(entries_, [&denial](const Denial& entry) {
+  const auto same = std::ranges::find_if(entries_, [&denial](const AclLogEntry& entry) {
     return entry.reason == denial.reason && entry.context == denial.context &&
            entry.object == denial.object && entry.user == denial.user &&
            denial.at - entry.at < kTogether;

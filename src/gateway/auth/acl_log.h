@@ -13,7 +13,7 @@
 
 namespace ostraka::gateway::auth {
 
-struct Denial {
+struct AclLogEntry {
   std::string_view reason;   // "auth", "command", "key" or "channel"
   std::string_view context;  // "toplevel" or "multi"
   std::string object;
@@ -23,18 +23,20 @@ struct Denial {
   std::uint64_t count = 1;
 };
 
-class Denials {
+class AclLog {
  public:
   static constexpr std::size_t kEntriesMax = 128;
   static constexpr std::size_t kTextBytesMax = 128;  // of object and user: clients choose them
 
   // The same again within a minute counts in its entry.
-  void add(Denial denial);
+  void add(AclLogEntry denial);
   void clear() { entries_.clear(); }
-  [[nodiscard]] const std::deque<Denial>& entries() const { return entries_; }  // the newest first
+  [[nodiscard]] const std::deque<AclLogEntry>& entries() const {
+    return entries_;
+  }  // the newest first
 
  private:
-  std::deque<Denial> entries_;
+  std::deque<AclLogEntry> entries_;
 };
 
 }  // namespace ostraka::gateway::auth

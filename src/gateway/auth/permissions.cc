@@ -1,7 +1,7 @@
 #include "gateway/auth/permissions.h"
 
-#include "base/glob.h"
 #include "base/digest/sha256.h"
+#include "base/glob.h"
 
 #include <algorithm>
 #include <string>
@@ -17,13 +17,13 @@ bool matches_any(const std::vector<std::string>& patterns, base::ByteView text) 
 
 }  // namespace
 
-std::string_view name_of(Right right) {
+std::string_view name_of(Permission right) {
   switch (right) {
-    case Right::command:
+    case Permission::command:
       return "command";
-    case Right::key:
+    case Permission::key:
       return "key";
-    case Right::channel:
+    case Permission::channel:
       break;
   }
   return "channel";
@@ -35,7 +35,7 @@ bool is_password_of(const User& user, base::ByteView node_password, base::ByteVi
     return node_password.empty() ||
            base::equal_in_constant_time(password_hash(node_password), hash);
   }
-  return user.needs_no_password || std::ranges::any_of(user.passwords, [&](const auto& known) {
+  return user.no_password || std::ranges::any_of(user.passwords, [&](const auto& known) {
            return base::equal_in_constant_time(known, hash);
          });
 }
@@ -48,7 +48,7 @@ bool has_restricted_access(const User& user, base::ByteView key, bool reads, boo
 }
 
 // A pattern is not compared as one: it could match what the user's own patterns do not.
-bool may_listen(const User& user, base::ByteView channel, bool is_pattern) {
+bool may_subscribe(const User& user, base::ByteView channel, bool is_pattern) {
   return user.has_all_channels ||
          (is_pattern ? std::ranges::find(user.channels, channel) != user.channels.end()
                      : matches_any(user.channels, channel));

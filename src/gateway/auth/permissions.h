@@ -9,16 +9,16 @@
 
 namespace ostraka::gateway::auth {
 
-enum class Right : std::uint8_t { command, key, channel };
+enum class Permission : std::uint8_t { command, key, channel };
 
-struct MissingRight {
+struct MissingPermission {
   bool any = false;
-  Right right = Right::command;
+  Permission right = Permission::command;
   base::ByteView object = {};  // the name of the command, a key or a channel
 };
 
 // The reason that the ACL log shows for a denial.
-[[nodiscard]] std::string_view name_of(Right right);
+[[nodiscard]] std::string_view name_of(Permission right);
 
 // `node_password` applies to the default user if the ACL file does not define that user. If it is
 // empty, every password is accepted for that user.
@@ -32,6 +32,6 @@ struct MissingRight {
 [[nodiscard]] bool has_restricted_access(const User& user, base::ByteView key, bool reads,
                                          bool writes);
 
-[[nodiscard]] bool may_listen(const User& user, base::ByteView channel, bool is_pattern);
+[[nodiscard]] bool may_subscribe(const User& user, base::ByteView channel, bool is_pattern);
 
 }  // namespace ostraka::gateway::auth

@@ -41,9 +41,9 @@ TEST_F(Permissions, RulesNameTheCommandsOfTheCatalog) {
 
 TEST_F(Permissions, AUserWithEveryCommandKeyAndChannelIsUnrestricted) {
   ASSERT_TRUE(users.load("user a ~* &* +range +put\nuser b ~* &* +@all -put").has_value());
-  EXPECT_TRUE(users.find(kDefaultUser)->may_do_all());
-  EXPECT_TRUE(users.find("a")->may_do_all());
-  EXPECT_FALSE(users.find("b")->may_do_all());
+  EXPECT_TRUE(users.find(kDefaultUser)->may_run_all());
+  EXPECT_TRUE(users.find("a")->may_run_all());
+  EXPECT_FALSE(users.find("b")->may_run_all());
 }
 
 TEST_F(Permissions, OnePatternMustAllowTheWholeAccess) {

@@ -35,8 +35,8 @@ CommandSet commands_named(const CommandCatalog& catalog, std::string_view name) 
   return name == "@all" ? catalog.all() : catalog.named(name);
 }
 
-bool is_one_of(std::string_view word, std::initializer_list<std::string_view> words) {
-  return std::ranges::find(words, word) != words.end();
+bool is_one_of(std::string_view word, std::initializer_list<std::string_view> args) {
+  return std::ranges::find(args, word) != args.end();
 }
 
 // Rules from a file of a newer Redis or Valkey name commands that do not exist here. A misspelt
@@ -138,7 +138,7 @@ void add_password(User& user, std::string hash) {
   if (std::ranges::find(user.passwords, hash) == user.passwords.end()) {
     user.passwords.push_back(std::move(hash));
   }
-  user.needs_no_password = false;
+  user.no_password = false;
 }
 
 std::string change_passwords(User& user, base::ByteView rule) {
@@ -163,7 +163,7 @@ bool apply_word(const CommandCatalog& catalog, User& user, std::string_view word
   if (word == "on" || word == "off") {
     user.is_on = word == "on";
   } else if (word == "nopass" || word == "resetpass") {
-    user.needs_no_password = word == "nopass";
+    user.no_password = word == "nopass";
     user.passwords.clear();
   } else if (word == "allkeys" || word == "resetkeys") {
     user.has_all_keys = word == "allkeys";
@@ -195,7 +195,7 @@ std::string patterns_of(char sign, bool has_all, const std::vector<std::string>&
 std::shared_ptr<User> make_default(const CommandCatalog& catalog) {
   return std::make_shared<User>(User{.name = std::string(kDefaultUser),
                                      .is_on = true,
-                                     .needs_no_password = true,
+                                     .no_password = true,
                                      .commands = catalog.all(),
                                      .has_all_commands = true,
                                      .command_rules = {"+@all"},
@@ -205,42 +205,42 @@ std::shared_ptr<User> make_default(const CommandCatalog& catalog) {
 
 // Connections of a restricted `nopass` user have given no password. They must not inherit the
 // rights of a definition that asks for one.
-bool would_gain_rights_unproven(const User& before, const User& after) {
-  return before.is_on && before.needs_no_password && !before.may_do_all() &&
-         !(after.is_from_file && after.needs_no_password && after.is_on);
+bool would_gain_permissions_unauthenticated(const User& before, const User& after) {
+  return before.is_on && before.no_password && !before.may_run_all() &&
+         !(after.is_from_file && after.no_password && after.is_on);
 }
 
 // Why the line is wrong; empty: the user has been added.
-std::string read_line(const CommandCatalog& catalog, const std::vector<base::ByteView>& words,
+std::string read_line(const CommandCatalog& catalog, const std::vector<base::ByteView>& args,
                       Users::ByName& users) {
-  if (lower(words[0]) != "user" || words.size() < 2) {
+  if (lower(args[0]) != "user" || args.size() < 2) {
     return "a line begins with: user NAME";
   }
-  auto user = std::make_shared<User>(User{.name = std::string(words[1]), .is_from_file = true});
-  for (std::size_t i = 2; i < words.size(); ++i) {
-    if (const std::string error = apply_rule(catalog, *user, words[i]); !error.empty()) {
+  auto user = std::make_shared<User>(User{.name = std::string(args[1]), .is_from_file = true});
+  for (std::size_t i = 2; i < args.size(); ++i) {
+    if (const std::string error = apply_rule(catalog, *user, args[i]); !error.empty()) {
       // A password must not reach the log.
-      const bool is_secret = words[i][0] == '>' || words[i][0] == '<';
-      return fmt::format("user {}, '{}': {}", words[1],
-                         is_secret ? words[i].substr(0, 1) : words[i], error);
+      const bool is_secret = args[i][0] == '>' || args[i][0] == '<';
+      return fmt::format("user {}, '{}': {}", args[1], is_secret ? args[i].substr(0, 1) : args[i],
+                         error);
     }
   }
-  return users.emplace(words[1], std::move(user)).second
+  return users.emplace(args[1], std::move(user)).second
              ? ""
-             : fmt::format("user {} stands there twice", words[1]);
+             : fmt::format("user {} stands there twice", args[1]);
 }
 
 }  // namespace
 
-std::vector<base::ByteView> words_of_rights(base::ByteView text) {
-  std::vector<base::ByteView> words;
+std::vector<base::ByteView> permission_rules(base::ByteView text) {
+  std::vector<base::ByteView> args;
   constexpr base::ByteView kBlanks = " \t\r";
   for (std::size_t at = text.find_first_not_of(kBlanks); at != base::ByteView::npos;) {
     const std::size_t end = std::min(text.find_first_of(kBlanks, at), text.size());
-    words.push_back(text.substr(at, end - at));
+    args.push_back(text.substr(at, end - at));
     at = text.find_first_not_of(kBlanks, end);
   }
-  return words;
+  return args;
 }
 
 std::string password_hash(base::ByteView password) {
@@ -310,7 +310,7 @@ std::string channels_of(const User& user) {
   return patterns_of('&', user.has_all_channels, user.channels);
 }
 
-std::string rights_of(const User& user) {
+std::string permissions_of(const User& user) {
   std::string text = keys_of(user);
   const std::string channels = channels_of(user);
   for (const std::string_view part :
@@ -325,13 +325,13 @@ std::string rights_of(const User& user) {
 
 std::string describe_user(const User& user) {
   std::string line = fmt::format("user {} {}", user.name, user.is_on ? "on" : "off");
-  if (user.needs_no_password) {
+  if (user.no_password) {
     line += " nopass";
   }
   for (const std::string& hash : user.passwords) {
     line += " #" + hash;
   }
-  return line + " " + rights_of(user);
+  return line + " " + permissions_of(user);
 }
 
 Users::Users(const CommandCatalog& catalog) : catalog_(catalog) {
@@ -351,12 +351,12 @@ base::Status Users::load(base::ByteView text) {
     // A lone CR ends a line too; otherwise a comment would hide the rest of such a file.
     const std::size_t end = std::min(text.find_first_of("\r\n", at), text.size());
     const base::ByteView line = text.substr(at, end - at);
-    const std::vector<base::ByteView> words = words_of_rights(line);
+    const std::vector<base::ByteView> args = permission_rules(line);
     at = end + (text.substr(end).starts_with("\r\n") ? 2 : 1);
-    if (words.empty() || words[0].starts_with('#')) {
+    if (args.empty() || args[0].starts_with('#')) {
       continue;
     }
-    if (const std::string error = read_line(catalog_, words, read); !error.empty()) {
+    if (const std::string error = read_line(catalog_, args, read); !error.empty()) {
       return bad(fmt::format(
           "line {}: {}{}", number, error,
           line.contains("\u00a0") ? " (the line has a no-break space; use ordinary spaces)" : ""));
@@ -367,7 +367,7 @@ base::Status Users::load(base::ByteView text) {
   }
   for (auto& [name, user] : users_) {  // connections point to them
     const auto now = read.find(name);
-    if (now == read.end() || would_gain_rights_unproven(*user, *now->second)) {
+    if (now == read.end() || would_gain_permissions_unauthenticated(*user, *now->second)) {
       *user = {.name = name, .is_removed = true};
     } else {
       *user = std::move(*now->second);

@@ -24,7 +24,7 @@ inline constexpr std::string_view kDefaultUser = "default";
 struct User {
   std::string name = {};
   bool is_on = false;
-  bool needs_no_password = false;
+  bool no_password = false;
   std::vector<std::string> passwords = {};  // SHA-256, in 64 hexadecimal digits each
   CommandSet commands = {};
   bool has_all_commands = false;                       // `commands` is the whole catalog
@@ -42,7 +42,7 @@ struct User {
   bool is_removed = false;    // connections hold on to their user until they end
 
   [[nodiscard]] bool may_run(CommandIndex command) const { return commands.test(command); }
-  [[nodiscard]] bool may_do_all() const {
+  [[nodiscard]] bool may_run_all() const {
     return has_all_keys && has_all_channels && has_all_commands;
   }
 };
@@ -54,9 +54,9 @@ struct User {
 [[nodiscard]] std::vector<std::string> unknown_rules_of(const CommandCatalog& catalog,
                                                         const User& user);
 // Commands, keys and channels, as apply_rule() takes them, separated by blanks.
-[[nodiscard]] std::string rights_of(const User& user);
+[[nodiscard]] std::string permissions_of(const User& user);
 // The words of a line or of rights.
-[[nodiscard]] std::vector<base::ByteView> words_of_rights(base::ByteView text);
+[[nodiscard]] std::vector<base::ByteView> permission_rules(base::ByteView text);
 // The whole line of a user.
 [[nodiscard]] std::string describe_user(const User& user);
 // As it stands behind '#'.

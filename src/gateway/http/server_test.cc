@@ -182,7 +182,7 @@ TEST_F(HttpServerTest, SlowClientsAreShownOut) {
   EXPECT_EQ(silent->received, "");
 }
 
-TEST_F(HttpServerTest, AClientThatNeverReadsIsBoundedAndCutOff) {
+TEST_F(HttpServerTest, AClientThatNeverReadsIsBoundedAndDisconnected) {
   start({.write_timeout = Duration::milliseconds(500)});
   auto client = connect();
   client->stream().pause_reading();

@@ -10,11 +10,11 @@ namespace {
 // How often those that hold memory are looked at while others wait for it.
 constexpr base::Duration kCheckInterval = base::Duration::milliseconds(250);
 // Without progress for so long while others wait: cut.
-constexpr base::Duration kPatience = base::Duration::seconds(2);
+constexpr base::Duration kTimeout = base::Duration::seconds(2);
 
 }  // namespace
 
-MemoryShare::MemoryShare(ClientMemory& memory, MemoryHolder& holder)
+MemoryShare::MemoryShare(ClientMemory& memory, MemoryConsumer& holder)
     : memory_(memory), holder_(holder), id_(++memory.last_id_) {}
 
 MemoryShare::~MemoryShare() { memory_.forget(*this); }
@@ -50,7 +50,7 @@ ClientMemory::~ClientMemory() {
 }
 
 ClientMemory::Status ClientMemory::status() const {
-  return {.limit_bytes = limit_, .used_bytes = used_, .waiting = waiting_.size(), .cut = cut_};
+  return {.limit_bytes = limit_, .used_bytes = used_, .waiting = waiting_.size(), .cut = evicted_};
 }
 
 // A single connection may have all that its own limits allow, else it would wait for ever.
@@ -107,9 +107,9 @@ MemoryShare* ClientMemory::longest_idle(bool waits) const {
 }
 
 void ClientMemory::cut(MemoryShare& share) {
-  ++cut_;
+  ++evicted_;
   forget(share);
-  share.holder_.cut_for_memory();
+  share.holder_.evict_for_memory();
 }
 
 // What is held already cannot be refused.
@@ -142,7 +142,7 @@ void ClientMemory::relieve() {
   if (idle == nullptr) {
     // All that hold something wait for more: nobody would ever go on.
     cut(*longest_idle(true));
-  } else if (now - idle->holder_.last_progress() >= kPatience) {
+  } else if (now - idle->holder_.last_progress() >= kTimeout) {
     cut(*idle);
   }
   timer_->arm(now + kCheckInterval);

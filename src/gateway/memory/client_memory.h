@@ -17,19 +17,19 @@ namespace ostraka::gateway {
 class ClientMemory;
 
 // A connection, as the budget sees it.
-class MemoryHolder {
+class MemoryConsumer {
  public:
-  MemoryHolder() = default;
-  MemoryHolder(const MemoryHolder&) = delete;
-  MemoryHolder& operator=(const MemoryHolder&) = delete;
-  virtual ~MemoryHolder() = default;
+  MemoryConsumer() = default;
+  MemoryConsumer(const MemoryConsumer&) = delete;
+  MemoryConsumer& operator=(const MemoryConsumer&) = delete;
+  virtual ~MemoryConsumer() = default;
   // When its client last sent or took anything.
   [[nodiscard]] virtual base::Instant last_progress() = 0;
   // What reserve() refused is reserved now. Called in a turn of its own.
   virtual void on_memory_reserved() = 0;
   // Disconnects the client and frees what it holds, at once. May be called from within hold() of
   // any share.
-  virtual void cut_for_memory() = 0;
+  virtual void evict_for_memory() = 0;
 };
 
 // What one connection holds; given back when it is destroyed.
@@ -38,7 +38,7 @@ class MemoryShare {
   // Up to here nothing is counted.
   static constexpr std::size_t kUncountedBytes = 64U << 10;
 
-  MemoryShare(ClientMemory& memory, MemoryHolder& holder);
+  MemoryShare(ClientMemory& memory, MemoryConsumer& holder);
   ~MemoryShare();
   MemoryShare(const MemoryShare&) = delete;
   MemoryShare& operator=(const MemoryShare&) = delete;
@@ -61,7 +61,7 @@ class MemoryShare {
   void change(std::size_t counted);
 
   ClientMemory& memory_;
-  MemoryHolder& holder_;
+  MemoryConsumer& holder_;
   std::uint64_t id_;
   std::size_t bytes_ = 0;
   std::size_t wanted_ = 0;  // not 0: waits for so much in all
@@ -102,7 +102,7 @@ class ClientMemory {
   port::Executor& executor_;
   std::size_t limit_;
   std::size_t used_ = 0;
-  std::uint64_t cut_ = 0;
+  std::uint64_t evicted_ = 0;
   std::uint64_t last_id_ = 0;
   Shares shares_;                       // that hold something
   std::deque<MemoryShare*> waiting_;    // in the order of asking

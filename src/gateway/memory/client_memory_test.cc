@@ -14,7 +14,7 @@ using base::Duration;
 
 constexpr std::size_t kMega = std::size_t{1} << 20;
 
-class Holder final : public MemoryHolder {
+class Holder final : public MemoryConsumer {
  public:
   Holder(port::Executor& executor, ClientMemory& memory)
       : executor_(executor), share(std::in_place, memory, *this) {
@@ -23,8 +23,8 @@ class Holder final : public MemoryHolder {
   void touch() { progress_ = executor_.now(); }
   base::Instant last_progress() override { return progress_; }
   void on_memory_reserved() override { ++served; }
-  void cut_for_memory() override {
-    was_cut = true;
+  void evict_for_memory() override {
+    was_disconnected = true;
     share.reset();
   }
 
@@ -35,7 +35,7 @@ class Holder final : public MemoryHolder {
  public:
   std::optional<MemoryShare> share;
   int served = 0;
-  bool was_cut = false;
+  bool was_disconnected = false;
 };
 
 class ClientMemoryTest : public ::testing::Test {
@@ -57,7 +57,7 @@ TEST_F(ClientMemoryTest, SmallThingsAreNotCounted) {
   b.share->hold(20 * kMega);  // one alone may have all that its own limits allow
   EXPECT_TRUE(memory.is_full());
   EXPECT_TRUE(a.share->reserve(MemoryShare::kUncountedBytes));
-  EXPECT_FALSE(b.was_cut);
+  EXPECT_FALSE(b.was_disconnected);
 }
 
 TEST_F(ClientMemoryTest, WhoAsksForMoreThanThereIsWaitsForItsTurn) {
@@ -76,16 +76,16 @@ TEST_F(ClientMemoryTest, WhoAsksForMoreThanThereIsWaitsForItsTurn) {
   EXPECT_EQ(memory.status().cut, 0U);
 }
 
-TEST_F(ClientMemoryTest, WhoStandsStillWhileOthersWaitIsCut) {
+TEST_F(ClientMemoryTest, AnIdleClientIsEvictedWhileOthersWait) {
   a.share->hold(5 * kMega);
   b.share->hold(5 * kMega);
   run(Duration::seconds(10));
-  EXPECT_FALSE(a.was_cut);  // nobody waits
+  EXPECT_FALSE(a.was_disconnected);  // nobody waits
   EXPECT_FALSE(c.share->reserve(2 * kMega));
   b.touch();
   run(Duration::seconds(1));
-  EXPECT_TRUE(a.was_cut);
-  EXPECT_FALSE(b.was_cut);
+  EXPECT_TRUE(a.was_disconnected);
+  EXPECT_FALSE(b.was_disconnected);
   EXPECT_EQ(c.served, 1);
 }
 
@@ -96,7 +96,7 @@ TEST_F(ClientMemoryTest, WhoProgressesIsLeftAlone) {
     a.touch();
     run(Duration::seconds(1));
   }
-  EXPECT_FALSE(a.was_cut);
+  EXPECT_FALSE(a.was_disconnected);
   EXPECT_EQ(c.served, 0);
 }
 
@@ -108,19 +108,19 @@ TEST_F(ClientMemoryTest, WhatIsHeldAlreadyTakesTheRoomOfTheLongestIdle) {
   run(Duration::milliseconds(1));
   c.touch();
   c.share->hold(4 * kMega);
-  EXPECT_TRUE(a.was_cut);
-  EXPECT_FALSE(b.was_cut);
+  EXPECT_TRUE(a.was_disconnected);
+  EXPECT_FALSE(b.was_disconnected);
   EXPECT_EQ(memory.status().used_bytes, 8 * kMega);
   EXPECT_EQ(memory.status().cut, 1U);
 }
 
-TEST_F(ClientMemoryTest, WhenAllWaitForMoreOneIsCut) {
+TEST_F(ClientMemoryTest, OneClientIsEvictedWhenAllWaitForMemory) {
   EXPECT_TRUE(a.share->reserve(5 * kMega));
   EXPECT_TRUE(b.share->reserve(5 * kMega));
   EXPECT_FALSE(a.share->reserve(6 * kMega));
   EXPECT_FALSE(b.share->reserve(6 * kMega));
   run(Duration::seconds(1));
-  EXPECT_NE(a.was_cut, b.was_cut);
+  EXPECT_NE(a.was_disconnected, b.was_disconnected);
   EXPECT_EQ(a.served + b.served, 1);
 }
 

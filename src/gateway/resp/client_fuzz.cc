@@ -56,11 +56,11 @@ void commands(base::ByteView input) {
   base::Reader in(input);
   std::string sent;
   for (std::size_t i = 0; i < kCommandsMax && in.ok() && in.remaining() > 0; ++i) {
-    std::vector<std::string> words = {std::string(table[in.u8() % table.size()].name)};
+    std::vector<std::string> args = {std::string(table[in.u8() % table.size()].name)};
     for (unsigned left = in.u8() % 6U; left > 0; --left) {
-      words.emplace_back(in.bytes());
+      args.emplace_back(in.bytes());
     }
-    sent += gateway::resp::testing::encode(words);
+    sent += gateway::resp::testing::encode(args);
   }
   for (const auto& client : clients) {
     client->send(sent);

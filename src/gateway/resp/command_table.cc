@@ -184,12 +184,12 @@ const CommandSpec* find_subcommand(const CommandSpec& container, base::ByteView 
   return find_lower(full);
 }
 
-const CommandSpec* find_called(Arguments words) {
-  const CommandSpec* const spec = find_command(words[0]);
+const CommandSpec* resolve_command(Arguments args) {
+  const CommandSpec* const spec = find_command(args[0]);
   if (spec == nullptr || is_subcommand(*spec)) {
     return nullptr;
   }
-  return is_container(*spec) && words.size() > 1 ? find_subcommand(*spec, words[1]) : spec;
+  return is_container(*spec) && args.size() > 1 ? find_subcommand(*spec, args[1]) : spec;
 }
 
 bool is_subcommand(const CommandSpec& spec) {
@@ -220,10 +220,11 @@ bool runs_script(CommandId id) { return kScripts[index_of(id)]; }
 
 bool is_allowed_unauthenticated(CommandId id) { return kUnauthenticated[index_of(id)]; }
 
-bool came_with_collections(CommandId id) { return kCollections[index_of(id)]; }
+bool requires_collections_version(CommandId id) { return kCollections[index_of(id)]; }
 
-bool needs_keys_together(CommandId id) {
-  return may_write(id) || (came_with_collections(id) && spec_of(id).scope == Scope::atomic_multi);
+bool needs_same_shard(CommandId id) {
+  return may_write(id) ||
+         (requires_collections_version(id) && spec_of(id).scope == Scope::atomic_multi);
 }
 
 bool has_keys(const CommandSpec& spec) {
@@ -264,27 +265,27 @@ namespace {
 
 // Behind a word that says how many there are, and that may stand behind the destination, a script,
 // or the timeout of a command that waits.
-KeyPositions counted_keys(Arguments words, bool has_destination, bool has_word_in_front) {
+KeyPositions counted_keys(Arguments args, bool has_destination, bool has_word_in_front) {
   const std::size_t at = has_destination || has_word_in_front ? 2 : 1;
-  const auto count = codec::parse_resp_integer(words[at]);
-  if (!count || *count < 1 || static_cast<std::uint64_t>(*count) >= words.size() - at) {
+  const auto count = codec::parse_resp_integer(args[at]);
+  if (!count || *count < 1 || static_cast<std::uint64_t>(*count) >= args.size() - at) {
     return {};
   }
   return {.first = has_destination ? 1U : at + 1,
           .last = at + static_cast<std::size_t>(*count),
-          .counted_behind_first = has_destination};
+          .numkeys_after_first = has_destination};
 }
 
 // Behind the word STREAMS, each with an id, which stand behind all of them. The value of an option
 // may be that word too: a consumer, say.
-KeyPositions streams_read(Arguments words) {
-  for (std::size_t i = 1; i + 2 < words.size(); ++i) {
-    if (equals_ignoring_case(words[i], "streams")) {
-      return {.first = i + 1, .last = i + (words.size() - i - 1) / 2};
+KeyPositions streams_read(Arguments args) {
+  for (std::size_t i = 1; i + 2 < args.size(); ++i) {
+    if (equals_ignoring_case(args[i], "streams")) {
+      return {.first = i + 1, .last = i + (args.size() - i - 1) / 2};
     }
-    if (equals_ignoring_case(words[i], "group")) {
+    if (equals_ignoring_case(args[i], "group")) {
       i += 2;
-    } else if (equals_ignoring_case(words[i], "count") || equals_ignoring_case(words[i], "block")) {
+    } else if (equals_ignoring_case(args[i], "count") || equals_ignoring_case(args[i], "block")) {
       ++i;
     }
   }
@@ -292,7 +293,7 @@ KeyPositions streams_read(Arguments words) {
 }
 
 // How many words follow an option that is not about keys.
-std::size_t words_behind(const CommandSpec& spec, base::ByteView option) {
+std::size_t arguments_after(const CommandSpec& spec, base::ByteView option) {
   if (spec.id != CommandId::sort) {
     return 0;
   }
@@ -303,15 +304,15 @@ std::size_t words_behind(const CommandSpec& spec, base::ByteView option) {
 }
 
 // Of SORT and GEORADIUS: the first key, and behind the last STORE where it is stored.
-KeyPositions stored_by_option(const CommandSpec& spec, Arguments words, std::size_t first_option) {
+KeyPositions stored_by_option(const CommandSpec& spec, Arguments args, std::size_t first_option) {
   std::size_t destination = 1;
-  for (std::size_t i = first_option; i + 1 < words.size(); ++i) {
-    const bool stores = equals_ignoring_case(words[i], "store") ||
-                        (spec.id != CommandId::sort && equals_ignoring_case(words[i], "storedist"));
+  for (std::size_t i = first_option; i + 1 < args.size(); ++i) {
+    const bool stores = equals_ignoring_case(args[i], "store") ||
+                        (spec.id != CommandId::sort && equals_ignoring_case(args[i], "storedist"));
     if (stores) {
       destination = ++i;
     } else {
-      i += words_behind(spec, words[i]);
+      i += arguments_after(spec, args[i]);
     }
   }
   return {.first = 1, .last = destination, .step = std::max<std::size_t>(destination - 1, 1)};
@@ -319,27 +320,27 @@ KeyPositions stored_by_option(const CommandSpec& spec, Arguments words, std::siz
 
 }  // namespace
 
-KeyPositions key_positions(const CommandSpec& spec, Arguments words) {
+KeyPositions key_positions(const CommandSpec& spec, Arguments args) {
   if (spec.id == CommandId::xread || spec.id == CommandId::xreadgroup) {
-    return streams_read(words);
+    return streams_read(args);
   }
   if (spec.id == CommandId::georadius || spec.id == CommandId::georadiusbymember) {
-    return stored_by_option(spec, words, 5);
+    return stored_by_option(spec, args, 5);
   }
   if (spec.id == CommandId::sort) {
-    return stored_by_option(spec, words, 2);
+    return stored_by_option(spec, args, 2);
   }
   if (spec.id == CommandId::sort_ro) {
     return {.first = 1, .last = 1};
   }
   if (kMovable[index_of(spec.id)]) {
     const std::size_t command = index_of(spec.id);
-    return counted_keys(words, spec.first_key != 0, kScripts[command] || kBlocking[command]);
+    return counted_keys(args, spec.first_key != 0, kScripts[command] || kBlocking[command]);
   }
   if (spec.first_key == 0) {
     return {};
   }
-  const std::size_t arguments = words.size();
+  const std::size_t arguments = args.size();
   const std::size_t last = spec.last_key >= 0
                                ? static_cast<std::size_t>(spec.last_key)
                                : arguments - static_cast<std::size_t>(-spec.last_key);

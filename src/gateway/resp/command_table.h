@@ -53,17 +53,17 @@ inline constexpr std::size_t kCommandCount = 0
 [[nodiscard]] const CommandSpec* find_command(base::ByteView name);
 [[nodiscard]] const CommandSpec* find_subcommand(const CommandSpec& container, base::ByteView name);
 // What a request's words call, a subcommand too; null when there is no such command.
-[[nodiscard]] const CommandSpec* find_called(Arguments words);
+[[nodiscard]] const CommandSpec* resolve_command(Arguments args);
 [[nodiscard]] bool is_container(const CommandSpec& spec);
 [[nodiscard]] bool is_subcommand(const CommandSpec& spec);
 [[nodiscard]] std::span<const CommandSpec> subcommands_of(const CommandSpec& container);
 
 // Words separated by one space.
-[[nodiscard]] constexpr bool has_word(std::string_view words, std::string_view word) {
+[[nodiscard]] constexpr bool has_word(std::string_view args, std::string_view word) {
   std::size_t at = 0;
-  while (at < words.size()) {
-    const std::size_t end = std::min(words.find(' ', at), words.size());
-    if (words.substr(at, end - at) == word) {
+  while (at < args.size()) {
+    const std::size_t end = std::min(args.find(' ', at), args.size());
+    if (args.substr(at, end - at) == word) {
       return true;
     }
     at = end + 1;
@@ -83,10 +83,10 @@ inline constexpr std::size_t kCommandCount = 0
 [[nodiscard]] bool is_allowed_unauthenticated(CommandId id);
 // On hashes, sets and other collections, and on channels: from model::kClusterVersionCollections
 // on.
-[[nodiscard]] bool came_with_collections(CommandId id);
+[[nodiscard]] bool requires_collections_version(CommandId id);
 // In databases that are cut into shards all keys of the command have to be in one: a write, or a
 // read that combines what they hold.
-[[nodiscard]] bool needs_keys_together(CommandId id);
+[[nodiscard]] bool needs_same_shard(CommandId id);
 [[nodiscard]] bool arity_matches(const CommandSpec& spec, std::size_t arguments);
 
 // Words of the flags column that are Redis flags, and the access categories ("@read") in the order
@@ -99,13 +99,13 @@ struct KeyPositions {
   std::size_t first = 0;  // 0: no keys
   std::size_t last = 0;
   std::size_t step = 1;
-  bool counted_behind_first = false;  // ZUNIONSTORE: the number of keys stands behind the first one
+  bool numkeys_after_first = false;  // ZUNIONSTORE: the number of keys stands behind the first one
 
   [[nodiscard]] std::size_t next(std::size_t at) const {
-    return at + step + (counted_behind_first && at == first ? 1 : 0);
+    return at + step + (numkeys_after_first && at == first ? 1 : 0);
   }
 };
-[[nodiscard]] KeyPositions key_positions(const CommandSpec& spec, Arguments words);
+[[nodiscard]] KeyPositions key_positions(const CommandSpec& spec, Arguments args);
 [[nodiscard]] bool has_keys(const CommandSpec& spec);
 
 // ASCII only, as Redis does.

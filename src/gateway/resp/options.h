@@ -64,7 +64,7 @@ inline constexpr base::Duration kNeverSlow =
     base::Duration::nanoseconds(std::numeric_limits<std::int64_t>::max());
 
 // Redis' hash-max-listpack-entries and its kind, with their defaults: for CONFIG alone.
-struct Packing {
+struct EncodingLimits {
   std::int64_t hash_entries = 512;
   std::int64_t hash_value = 64;
   std::int64_t list_depth = 0;
@@ -93,7 +93,7 @@ struct Options {
   // Shared by all servers of a node: whoever loads it again changes them all.
   std::shared_ptr<auth::Users> users = std::make_shared<auth::Users>(command_catalog());
   // So many bytes that nobody can guess, for ACL GENPASS. None: it makes no passwords.
-  std::function<std::string(std::size_t)> draw_secret = {};
+  std::function<std::string(std::size_t)> generate_secret = {};
   // When the executor last stopped waiting: what lies before is no command's own time. None: all
   // time counts.
   std::function<base::Instant()> turn_began = {};
@@ -130,7 +130,7 @@ struct Options {
   std::size_t slow_log_entries_max = 128;
   // And those that take so long are events for LATENCY.
   base::Duration latency_event_from = kNeverSlow;
-  Packing packing;
+  EncodingLimits encoding_limits;
   std::uint64_t seed = 1;  // RANDOMKEY
 };
 

@@ -1,8 +1,8 @@
 #include "gateway/resp/server.h"
 
 #include "base/assert.h"
-#include "gateway/resp/connection/connection.h"
 #include "gateway/resp/blocking/blocked_command.h"
+#include "gateway/resp/connection/connection.h"
 
 #include <map>
 #include <utility>
@@ -54,29 +54,30 @@ class Server::Impl final : public ConnectionOwner {
         connection->kill();
       }
     };
-    context_.tell_stale = [this](std::uint64_t id, std::optional<base::ByteView> key) {
+    context_.send_invalidation = [this](std::uint64_t id, std::optional<base::ByteView> key) {
       const auto found = connections_.find(id);
       if (found != connections_.end()) {
-        found->second->tell_stale(key);
+        found->second->send_invalidation(key);
       }
       return found != connections_.end();
     };
     context_.pause.on_over = [this] {
       each_connection([](Connection& connection) { connection.end_pause(); });
     };
-    look_at_databases();
+    refresh_databases();
   }
 
-  void look_at_databases() {
+  void refresh_databases() {
     if (context_.options.cluster != nullptr) {
       return;  // its keyspace is named, not numbered
     }
-    const DatabaseMoves::News news = context_.moves.look(context_.router, context_.executor.now());
-    if (news == DatabaseMoves::News::none) {
+    const DatabaseMigrations::MigrationEvent news =
+        context_.moves.look(context_.router, context_.executor.now());
+    if (news == DatabaseMigrations::MigrationEvent::none) {
       return;
     }
     context_.pause.ask_always();
-    if (news == DatabaseMoves::News::of_places) {
+    if (news == DatabaseMigrations::MigrationEvent::of_places) {
       context_.tracking.on_all_written();
     }
     each_connection([](Connection& connection) { connection.on_databases_changed(); });
@@ -249,7 +250,7 @@ void Server::drain(base::Instant until, port::Closure on_drained) {
 
 void Server::retire() { impl_->retire(); }
 
-void Server::look_at_databases() { impl_->look_at_databases(); }
+void Server::refresh_databases() { impl_->refresh_databases(); }
 
 void Server::change_password(std::string password) { impl_->change_password(std::move(password)); }
 

@@ -48,7 +48,7 @@ class Server {
   void retire();
 
   // Whenever the router may say something else of databases 0 to 15 than before.
-  void look_at_databases();
+  void refresh_databases();
   // Of AUTH and HELLO from now on; who is authenticated stays so.
   void change_password(std::string password);
 

@@ -33,14 +33,14 @@ struct Statistics {
   std::array<CommandStatistics, kCommandCount> commands;
   std::uint64_t unknown_commands = 0;
   std::uint64_t protocol_errors = 0;
-  std::uint64_t keys_found = 0;  // by reads: internal/found_keys.h
-  std::uint64_t keys_missed = 0;
+  std::uint64_t keyspace_hits = 0;  // by reads: internal/found_keys.h
+  std::uint64_t keyspace_misses = 0;
   std::uint64_t error_replies = 0;  // those within the reply of EXEC included
   // The same by their first word (ERR, WRONGPASS, …). Only this program's texts: bounded.
   std::map<std::string, std::uint64_t, std::less<>> errors_by_prefix;
   std::uint64_t connections_accepted = 0;
   std::uint64_t connections_refused = 0;  // clients_max
-  std::uint64_t connections_cut = 0;      // time-outs and output limits
+  std::uint64_t connections_dropped = 0;  // time-outs and output limits
   std::uint64_t connections_open = 0;
   std::uint64_t commands_in_flight = 0;
   std::uint64_t bytes_in = 0;

@@ -2,12 +2,12 @@
 
 #include "base/assert.h"
 #include "base/planted_bug.h"
-#include "codec/log/configuration.h"
 #include "codec/cluster/directory.h"
 #include "codec/command/result_value.h"
-#include "kv/state/checksum_scan.h"
+#include "codec/log/configuration.h"
 #include "kv/reshard/merge.h"
 #include "kv/reshard/split.h"
+#include "kv/state/checksum_scan.h"
 #include "kv/state/state_hash.h"
 #include "model/replication_descriptor.h"
 
@@ -29,12 +29,12 @@ base::Status Applier::apply(std::span<const port::LogEntry> entries, ApplyListen
   if (!state_.buffer.is_writing()) {
     OSTRAKA_TRY(state_.buffer.settle());
   }
-  OSTRAKA_TRY(make_room());  // nothing new while the engine does not take what waits
+  OSTRAKA_TRY(flush_if_full());  // nothing new while the engine does not take what waits
   for (const port::LogEntry& entry : entries) {
     OSTRAKA_TRY(apply_one(entry, listener));
     if (state_.buffer.is_write_due()) {
       deliver(listener);
-      OSTRAKA_TRY(make_room());
+      OSTRAKA_TRY(flush_if_full());
     }
   }
   deliver(listener);
@@ -42,7 +42,7 @@ base::Status Applier::apply(std::span<const port::LogEntry> entries, ApplyListen
 }
 
 // The reactor waits for the engine when as much again has come meanwhile.
-base::Status Applier::make_room() {
+base::Status Applier::flush_if_full() {
   const std::size_t limit = state_.options.write_behind_bytes;
   if (!state_.buffer.is_write_due()) {
     return {};
@@ -105,18 +105,18 @@ base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& lis
   if (header.type == codec::EntryType::merge_shards) {
     OSTRAKA_TRY(prepare_merge(reader, listener));
   }
-  if (state_.past.is_kept() && state_.claims.seal().has_value() &&
+  if (state_.mvcc.is_kept() && state_.locks.shard_lock().has_value() &&
       header.type == codec::EntryType::commands) [[unlikely]] {
     OSTRAKA_TRY(prepare_flush(reader, entry.meta.index, listener));
   }
   state_.meta.applied.log_time = std::max(state_.meta.applied.log_time, header.log_time);
-  state_.begin_moment();
+  state_.begin_timestamp();
   sessions_.expire();
   state_.begin_entry();
   switch (header.type) {
     case codec::EntryType::commands:
       OSTRAKA_TRY(apply_commands(header, reader, entry.meta.index));
-      OSTRAKA_TRY(state_.buffer.former.status());
+      OSTRAKA_TRY(state_.buffer.old_versions.status());
       break;
     case codec::EntryType::register_session:
       if (!header.session.is_none()) {
@@ -124,7 +124,7 @@ base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& lis
         reply_.clear();
         codec::ResultWriter(reply_).ok();
         arena_.append(reply_);
-        tell_reply(header.session, header.first_serial);
+        queue_result(header.session, header.first_serial);
       }
       break;
     case codec::EntryType::raise_cluster_version:
@@ -151,7 +151,7 @@ base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& lis
   if (header.type == codec::EntryType::consistency_check) [[unlikely]] {
     return begin_check(reader, entry.meta.index);
   }
-  return header.type == codec::EntryType::state_hash ? tell_hash(entry.meta.index, listener)
+  return header.type == codec::EntryType::state_hash ? report_state_hash(entry.meta.index, listener)
                                                      : base::Status();
 }
 
@@ -229,11 +229,11 @@ base::Status Applier::prepare_flush(const codec::EntryReader& reader, model::Log
                                     ApplyListener& listener) {
   deliver(listener);
   for (;;) {
-    OSTRAKA_ASSIGN(const bool is_done, kept_flush_.step(reader, index));
+    OSTRAKA_ASSIGN(const bool is_done, mvcc_flush_.step(reader, index));
     if (is_done) {
       return {};
     }
-    if (listener.lets_pause()) {
+    if (listener.allows_yield()) {
       return base::fail(base::ErrorCode::busy, "the keys of a flush are being kept");
     }
   }
@@ -254,7 +254,7 @@ base::Status Applier::merge_shards(codec::EntryReader& reader, model::LogIndex i
   return {};
 }
 
-base::Status Applier::tell_hash(model::LogIndex index, ApplyListener& listener) {
+base::Status Applier::report_state_hash(model::LogIndex index, ApplyListener& listener) {
   const base::Status written = state_.write();
   if (!written.has_value()) {
     // This replica has nothing to compare while its engine stalls.
@@ -293,12 +293,12 @@ base::Status Applier::apply_commands(const codec::EntryHeader& header, codec::En
                                      model::LogIndex index) {
   if (!header.session.is_none()) {
     SessionHead* head = sessions_.find(header.session, header.first_serial.value());
-    if (head == nullptr && state_.options.bridges_gaps) {
+    if (head == nullptr && state_.options.tolerates_log_gaps) {
       sessions_.add(header.session);
       head = sessions_.find(header.session, header.first_serial.value());
     }
     if (head == nullptr) {
-      tell_all(header, base::ErrorCode::session_expired);
+      fail_all_commands(header, base::ErrorCode::session_expired);
       return {};
     }
     return apply_in_session(header, *head, reader, index);
@@ -311,7 +311,7 @@ base::Status Applier::apply_commands(const codec::EntryHeader& header, codec::En
     }
     OSTRAKA_TRY(execute(command, index));
     arena_.append(reply_);
-    tell_reply(header.session, header.first_serial + i);
+    queue_result(header.session, header.first_serial + i);
   }
 }
 
@@ -319,14 +319,15 @@ base::Status Applier::apply_in_session(const codec::EntryHeader& header, Session
                                        codec::EntryReader& reader, model::LogIndex index) {
   // What its owner has had answers for and is not here was lost in a takeover, and never comes.
   if (header.first_serial.value() > head.last + 1 &&
-      (state_.options.bridges_gaps || (model::descriptor_of(state_.shard).may_acknowledge_early &&
-                                       header.first_serial <= header.acknowledged.next()))) {
+      (state_.options.tolerates_log_gaps ||
+       (model::descriptor_of(state_.shard).may_acknowledge_early &&
+        header.first_serial <= header.acknowledged.next()))) {
     head.last = header.first_serial.value() - 1;
     head.floor = head.last;  // no replies are known there
   }
   const bool gap = header.first_serial.value() > head.last + 1;
   if (gap) {
-    tell_all(header, base::ErrorCode::sequence_gap);
+    fail_all_commands(header, base::ErrorCode::sequence_gap);
   }
   const bool forgets = planted(base::PlantedBug::kv_done_again_behind_split) &&
                        state_.meta.extent.bounds().has_value() &&
@@ -343,11 +344,11 @@ base::Status Applier::apply_in_session(const codec::EntryHeader& header, Session
     if (serial.value() <= head.last && forgets) {
       OSTRAKA_TRY(execute(command, index));
       arena_.append(reply_);
-      tell_reply(header.session, serial);
+      queue_result(header.session, serial);
       continue;
     }
     if (serial.value() <= head.last) {
-      OSTRAKA_TRY(tell_again(header, head, serial));
+      OSTRAKA_TRY(replay_result(header, head, serial));
       continue;
     }
     if (!open) {
@@ -357,7 +358,7 @@ base::Status Applier::apply_in_session(const codec::EntryHeader& header, Session
     OSTRAKA_TRY(execute(command, index));
     sessions_.add_reply(arena_, reply_);
     head.last = serial.value();
-    tell_reply(header.session, serial);
+    queue_result(header.session, serial);
   }
   if (!open) {
     sessions_.open_record(arena_);
@@ -376,38 +377,39 @@ base::Status Applier::execute(base::ByteView command, model::LogIndex index) {
   return steps_.execute(decoded_, index + state_.meta.merge.version_offset, out);
 }
 
-base::Status Applier::tell_again(const codec::EntryHeader& header, const SessionHead& head,
-                                 model::Serial serial) {
+base::Status Applier::replay_result(const codec::EntryHeader& header, const SessionHead& head,
+                                    model::Serial serial) {
   OSTRAKA_ASSIGN(const bool known,
                  sessions_.stored_reply(header.session, head, serial.value(), reply_));
   if (!known) {
-    told_.push_back(
+    notifications_.push_back(
         {.session = header.session, .serial = serial, .error = base::ErrorCode::unknown_outcome});
     return {};
   }
   arena_.append(reply_);
-  tell_reply(header.session, serial);
+  queue_result(header.session, serial);
   return {};
 }
 
-void Applier::tell_all(const codec::EntryHeader& header, base::ErrorCode error) {
+void Applier::fail_all_commands(const codec::EntryHeader& header, base::ErrorCode error) {
   for (std::uint64_t i = 0; i < header.command_count; ++i) {
-    told_.push_back({.session = header.session, .serial = header.first_serial + i, .error = error});
+    notifications_.push_back(
+        {.session = header.session, .serial = header.first_serial + i, .error = error});
   }
 }
 
-void Applier::tell_reply(model::SessionId session, model::Serial serial) {
-  Told told{.session = session, .serial = serial, .error = {}};
+void Applier::queue_result(model::SessionId session, model::Serial serial) {
+  Notification told{.session = session, .serial = serial, .error = {}};
   if (reply_.empty()) {
     told.error = base::ErrorCode::malformed;
   }
   told.offset = arena_.size() - reply_.size();
   told.size = reply_.size();
-  told_.push_back(told);
+  notifications_.push_back(told);
 }
 
 void Applier::deliver(ApplyListener& listener) {
-  for (const Told& told : told_) {
+  for (const Notification& told : notifications_) {
     if (told.error.has_value()) {
       listener.on_result(told.session, told.serial, base::fail(*told.error));
     } else {
@@ -419,7 +421,7 @@ void Applier::deliver(ApplyListener& listener) {
   if (state_.awaited.has_written()) {
     listener.on_awaited(state_.awaited.take_written());
   }
-  if (state_.claims.take_news()) {
+  if (state_.locks.take_changed()) {
     listener.on_awaited({kAwaitedByTransactions});
   }
   if (state_.changes.has_any()) {
@@ -428,7 +430,7 @@ void Applier::deliver(ApplyListener& listener) {
 }
 
 void Applier::drop() {
-  told_.clear();
+  notifications_.clear();
   arena_.clear();
   if (arena_.capacity() > kArenaKept) {
     arena_.shrink_to_fit();

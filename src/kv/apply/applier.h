@@ -4,10 +4,10 @@
 #pragma once
 
 #include "base/result.h"
-#include "codec/log/entry.h"
 #include "codec/command/operation.h"
-#include "kv/mvcc/mvcc_flush.h"
+#include "codec/log/entry.h"
 #include "kv/apply/sessions.h"
+#include "kv/mvcc/mvcc_flush.h"
 #include "kv/state/shard_state.h"
 #include "kv/txn/steps.h"
 #include "port/log_store.h"
@@ -22,20 +22,20 @@ namespace ostraka::kv {
 
 class Applier {
  public:
-  Applier(ShardState& state, Steps& steps, Sessions& sessions)
-      : state_(state), steps_(steps), sessions_(sessions), kept_flush_(state) {}
+  Applier(ShardState& state, TxnParticipant& steps, Sessions& sessions)
+      : state_(state), steps_(steps), sessions_(sessions), mvcc_flush_(state) {}
 
   [[nodiscard]] base::Status apply(std::span<const port::LogEntry> entries,
                                    ApplyListener& listener);
   // Forgets results that have not been told, and what was begun for an entry.
   void reset() {
     drop();
-    kept_flush_.reset();
+    mvcc_flush_.reset();
   }
 
  private:
   // A result that is told behind those before it.
-  struct Told {
+  struct Notification {
     model::SessionId session;
     model::Serial serial;
     std::optional<base::ErrorCode> error;
@@ -64,26 +64,26 @@ class Applier {
                                           ApplyListener& listener);
   // Executes one command into reply_; empty when it cannot be decoded.
   [[nodiscard]] base::Status execute(base::ByteView command, model::LogIndex index);
-  [[nodiscard]] base::Status tell_again(const codec::EntryHeader& header, const SessionHead& head,
-                                        model::Serial serial);
-  void tell_all(const codec::EntryHeader& header, base::ErrorCode error);
+  [[nodiscard]] base::Status replay_result(const codec::EntryHeader& header,
+                                           const SessionHead& head, model::Serial serial);
+  void fail_all_commands(const codec::EntryHeader& header, base::ErrorCode error);
   // reply_ lies at the end of the arena.
-  void tell_reply(model::SessionId session, model::Serial serial);
+  void queue_result(model::SessionId session, model::Serial serial);
   // Hands what waits to the engine when it is more than its bound.
-  [[nodiscard]] base::Status make_room();
-  [[nodiscard]] base::Status tell_hash(model::LogIndex index, ApplyListener& listener);
+  [[nodiscard]] base::Status flush_if_full();
+  [[nodiscard]] base::Status report_state_hash(model::LogIndex index, ApplyListener& listener);
   [[nodiscard]] base::Status begin_check(codec::EntryReader& reader, model::LogIndex index);
   void deliver(ApplyListener& listener);
   void drop();
 
   ShardState& state_;
-  Steps& steps_;
+  TxnParticipant& steps_;
   Sessions& sessions_;
-  KeptFlush kept_flush_;
+  MvccFlush mvcc_flush_;
   std::vector<codec::Operation> decoded_;
   std::string reply_;
   std::string arena_;  // of results that are not told yet
-  std::vector<Told> told_;
+  std::vector<Notification> notifications_;
 };
 
 }  // namespace ostraka::kv

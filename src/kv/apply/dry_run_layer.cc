@@ -7,8 +7,8 @@
 
 namespace ostraka::kv {
 
-TrialLayer::TrialLayer(ShardState& state, Steps& steps, const Sessions& sessions,
-                       const std::uint64_t& loads, base::WallTime log_time)
+DryRunLayer::DryRunLayer(ShardState& state, TxnParticipant& steps, const Sessions& sessions,
+                         const std::uint64_t& loads, base::WallTime log_time)
     : state_(state),
       steps_(steps),
       sessions_(sessions),
@@ -17,11 +17,11 @@ TrialLayer::TrialLayer(ShardState& state, Steps& steps, const Sessions& sessions
       applied_(state.meta.applied.index),
       index_(state.meta.applied.index),
       overlay_(state),
-      refusals_(state.claims.refusals),
+      refusals_(state.locks.refusals),
       log_time_(std::max(state.meta.applied.log_time, log_time)) {}
 
-std::optional<model::Serial> TrialLayer::begin_entry(model::SessionId session, model::Serial first,
-                                                     std::uint32_t count) {
+std::optional<model::Serial> DryRunLayer::begin_entry(model::SessionId session, model::Serial first,
+                                                      std::uint32_t count) {
   index_ = index_.next();
   {
     const Overlay::Turn turn(overlay_, log_time_);
@@ -43,30 +43,30 @@ std::optional<model::Serial> TrialLayer::begin_entry(model::SessionId session, m
   return last;
 }
 
-base::Status TrialLayer::execute(base::ByteView command, std::string& results) {
+base::Status DryRunLayer::execute(base::ByteView command, std::string& results) {
   OSTRAKA_TRY(state_.buffer.check_epoch());
   if (loads_now_ != loads_ || state_.meta.applied.index != applied_) {
     return base::fail(base::ErrorCode::stale_epoch, "the shard's state has moved on");
   }
   OSTRAKA_ASSIGN(const bool understood, decode_command(command, decoded_));
-  if (!understood || codec::changes_claims(command)) {  // claims have no overlay
+  if (!understood || codec::changes_locks(command)) {  // claims have no overlay
     return base::fail(base::ErrorCode::malformed, "command");
   }
   codec::ResultWriter out(results);
-  if (empties_piece()) {
+  if (flushes_shard()) {
     out.failure(codec::Failure::wrong_shard);
     return {};
   }
   const Overlay::Turn turn(overlay_, log_time_);
-  std::swap(state_.claims.refusals, refusals_);
+  std::swap(state_.locks.refusals, refusals_);
   base::Status status = steps_.execute(decoded_, index_ + state_.meta.merge.version_offset, out);
-  std::swap(state_.claims.refusals, refusals_);
+  std::swap(state_.locks.refusals, refusals_);
   return status;
 }
 
 // A shard that is a piece of a keyspace forgets at once what waits for the engine. No command needs
 // that here: the keyspace is emptied by all of its shards.
-bool TrialLayer::empties_piece() const {
+bool DryRunLayer::flushes_shard() const {
   return state_.meta.extent.bounds().has_value() &&
          std::ranges::find(decoded_, codec::OpCode::flush_keyspace, &codec::Operation::code) !=
              decoded_.end();

@@ -6,8 +6,8 @@
 #include "kv/apply/overlay.h"
 #include "kv/apply/sessions.h"
 #include "kv/state/shard_state.h"
-#include "kv/txn/steps.h"
 #include "kv/trial.h"
+#include "kv/txn/steps.h"
 
 #include <map>
 #include <string>
@@ -15,11 +15,11 @@
 
 namespace ostraka::kv {
 
-class TrialLayer final : public Trial {
+class DryRunLayer final : public DryRun {
  public:
   // `loads` counts how often the state was loaded.
-  TrialLayer(ShardState& state, Steps& steps, const Sessions& sessions, const std::uint64_t& loads,
-             base::WallTime log_time);
+  DryRunLayer(ShardState& state, TxnParticipant& steps, const Sessions& sessions,
+              const std::uint64_t& loads, base::WallTime log_time);
 
   [[nodiscard]] std::optional<model::Serial> begin_entry(model::SessionId session,
                                                          model::Serial first,
@@ -27,10 +27,10 @@ class TrialLayer final : public Trial {
   [[nodiscard]] base::Status execute(base::ByteView command, std::string& results) override;
 
  private:
-  [[nodiscard]] bool empties_piece() const;
+  [[nodiscard]] bool flushes_shard() const;
 
   ShardState& state_;
-  Steps& steps_;
+  TxnParticipant& steps_;
   const Sessions& sessions_;
   const std::uint64_t& loads_now_;
   const std::uint64_t loads_;
@@ -39,7 +39,7 @@ class TrialLayer final : public Trial {
   std::map<model::SessionId, model::Serial> tried_;  // the last serials
   std::vector<codec::Operation> decoded_;
   Overlay overlay_;
-  Refusals refusals_;  // exchanged with those of the state
+  LockConflicts refusals_;  // exchanged with those of the state
   const base::WallTime log_time_;
 };
 

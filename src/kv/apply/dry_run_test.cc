@@ -1,10 +1,9 @@
 // A trial says what the next entries will do, and leaves nothing behind.
-#include "kv/trial.h"
-
 #include "base/prng.h"
 #include "codec/types/collection.h"
 #include "codec/types/score.h"
 #include "kv/test_world.h"
+#include "kv/trial.h"
 
 #include <gtest/gtest.h>
 
@@ -23,66 +22,67 @@ constexpr std::uint64_t kSession = 7;
 
 base::WallTime at(std::int64_t ms) { return base::WallTime::from_milliseconds(ms); }
 
-std::string tried(Trial& trial, const std::string& command) {
+std::string tried(DryRun& dry_run, const std::string& command) {
   std::string results;
-  const base::Status status = trial.execute(command, results);
+  const base::Status status = dry_run.execute(command, results);
   return status.has_value() ? text_of(results)
                             : "error " + std::string(name_of(status.error().code));
 }
 
-class Trials : public ::testing::Test {
+class DryRuns : public ::testing::Test {
  protected:
-  Trials() { replica.register_session(kSession); }
-  std::unique_ptr<Trial> begin() {
-    return replica.machine().begin_trial(at(replica.now_ms)).value();
+  DryRuns() { replica.register_session(kSession); }
+  std::unique_ptr<DryRun> begin() {
+    return replica.machine().begin_dry_run(at(replica.now_ms)).value();
   }
 
   World world;
   Replica replica{world, model::ShardId(1), {}, {}};
 };
 
-TEST_F(Trials, SeesItsOwnWritesAndNobodyElseDoes) {
+TEST_F(DryRuns, SeesItsOwnWritesAndNobodyElseDoes) {
   replica.run(op(OpCode::set, "a", "1"));
-  const auto trial = begin();
-  EXPECT_EQ(trial->begin_entry(model::SessionId(kSession), model::Serial(1), 1), model::Serial(0));
-  EXPECT_EQ(tried(*trial, command({op(OpCode::append, "a", "2")})), "2");
+  const auto dry_run = begin();
+  EXPECT_EQ(dry_run->begin_entry(model::SessionId(kSession), model::Serial(1), 1),
+            model::Serial(0));
+  EXPECT_EQ(tried(*dry_run, command({op(OpCode::append, "a", "2")})), "2");
   EXPECT_EQ(replica.read(op(OpCode::get, "a")), "\"1\"");
-  EXPECT_EQ(tried(*trial, command({op(OpCode::get, "a")})), "\"12\"");
-  EXPECT_EQ(tried(*trial, command({op(OpCode::flush_keyspace)})), "ok");
-  EXPECT_EQ(tried(*trial, command({op(OpCode::get, "a")})), "nil");
+  EXPECT_EQ(tried(*dry_run, command({op(OpCode::get, "a")})), "\"12\"");
+  EXPECT_EQ(tried(*dry_run, command({op(OpCode::flush_keyspace)})), "ok");
+  EXPECT_EQ(tried(*dry_run, command({op(OpCode::get, "a")})), "nil");
   EXPECT_EQ(replica.read(op(OpCode::get, "a")), "\"1\"");
   EXPECT_EQ(replica.run(op(OpCode::get, "a")), "\"1\"");
 }
 
-TEST_F(Trials, EndsWhenTheStateMovesOn) {
-  const auto trial = begin();
-  EXPECT_TRUE(trial->begin_entry(model::SessionId(kSession), model::Serial(1), 1).has_value());
+TEST_F(DryRuns, EndsWhenTheStateMovesOn) {
+  const auto dry_run = begin();
+  EXPECT_TRUE(dry_run->begin_entry(model::SessionId(kSession), model::Serial(1), 1).has_value());
   replica.run(op(OpCode::touch));
-  EXPECT_EQ(tried(*trial, command({op(OpCode::get, "a")})), "error stale_epoch");
+  EXPECT_EQ(tried(*dry_run, command({op(OpCode::get, "a")})), "error stale_epoch");
 }
 
-TEST_F(Trials, KnowsWhichCommandsOfASessionWillBeExecuted) {
+TEST_F(DryRuns, KnowsWhichCommandsOfASessionWillBeExecuted) {
   const model::SessionId session(kSession);
   replica.run_in(kSession, 1, {command({op(OpCode::touch)}), command({op(OpCode::touch)})});
-  const auto trial = begin();
-  EXPECT_EQ(trial->begin_entry(session, model::Serial(2), 3), model::Serial(2));
-  EXPECT_EQ(trial->begin_entry(session, model::Serial(5), 1), model::Serial(4));
-  EXPECT_EQ(trial->begin_entry(session, model::Serial(7), 1), std::nullopt);  // a gap
-  EXPECT_EQ(trial->begin_entry(model::SessionId(99), model::Serial(1), 1), std::nullopt);
+  const auto dry_run = begin();
+  EXPECT_EQ(dry_run->begin_entry(session, model::Serial(2), 3), model::Serial(2));
+  EXPECT_EQ(dry_run->begin_entry(session, model::Serial(5), 1), model::Serial(4));
+  EXPECT_EQ(dry_run->begin_entry(session, model::Serial(7), 1), std::nullopt);  // a gap
+  EXPECT_EQ(dry_run->begin_entry(model::SessionId(99), model::Serial(1), 1), std::nullopt);
   replica.now_ms += SessionLimits().expiry_ms;
   EXPECT_EQ(begin()->begin_entry(session, model::Serial(3), 1), std::nullopt);  // expires with it
 }
 
 // That takes tens of milliseconds, in which no script could run.
-TEST_F(Trials, SeesWhatTheEngineIsJustTaking) {
+TEST_F(DryRuns, SeesWhatTheEngineIsJustTaking) {
   world.hold_jobs();
   Replica busy(world, model::ShardId(2), {}, {.write_behind_bytes = 1000});
   busy.run({op(OpCode::set, "a", std::string(1000, '1')), op(OpCode::set, "b", "1"),
             op(OpCode::set, "c", "1"), op(OpCode::set, "d", "1")});
   busy.run({op(OpCode::set, "b", "2"), op(OpCode::remove, "c")});
-  const auto trial = busy.machine().begin_trial(at(0)).value();
+  const auto dry_run = busy.machine().begin_dry_run(at(0)).value();
   std::string results;
-  ASSERT_TRUE(trial
+  ASSERT_TRUE(dry_run
                   ->execute(command({op(OpCode::remove, "a"), op(OpCode::get, "b"),
                                      op(OpCode::get, "d"), op(OpCode::count)}),
                             results)
@@ -123,7 +123,7 @@ class Commands {
     operation.number = prng_.between(0, 5);
     std::string value = std::to_string(prng_.below(9));
     if (operation.code == OpCode::expire_at || operation.code == OpCode::set) {
-      operation.deadline_ms = prng_.chance(1, 2) ? now_ms + prng_.between(1, 4) : 0;
+      operation.expiry_ms = prng_.chance(1, 2) ? now_ms + prng_.between(1, 4) : 0;
     } else if (operation.code == OpCode::copy) {
       operation.flags = codec::kCopyReplace;
     } else if (operation.code >= OpCode::element_put || operation.code == OpCode::element_count ||
@@ -164,7 +164,7 @@ class Commands {
 };
 
 // One replica tries things between its entries, and is restarted; the other one does neither.
-TEST(TrialModel, WhatWasTriedIsWhatIsDoneAndNothingElseChanges) {
+TEST(DryRunModel, WhatWasTriedIsWhatIsDoneAndNothingElseChanges) {
   for (std::uint64_t seed = 1; seed <= 40 && !::testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
     base::Prng prng(seed);
@@ -180,22 +180,23 @@ TEST(TrialModel, WhatWasTriedIsWhatIsDoneAndNothingElseChanges) {
     for (int i = 0; i < 60; ++i) {
       steady.now_ms = trying.now_ms = trying.now_ms + prng.between(0, 2);
       {  // of no consequence
-        const auto trial = trying.machine().begin_trial(at(trying.now_ms + 3)).value();
-        static_cast<void>(trial->begin_entry(model::SessionId(kSession), model::Serial(serial), 5));
+        const auto dry_run = trying.machine().begin_dry_run(at(trying.now_ms + 3)).value();
+        static_cast<void>(
+            dry_run->begin_entry(model::SessionId(kSession), model::Serial(serial), 5));
         for (int n = 0; n < 5; ++n) {
-          tried(*trial, commands.draw(trying.now_ms));
+          tried(*dry_run, commands.draw(trying.now_ms));
         }
       }
       std::vector<std::vector<std::string>> entries(1 + prng.below(2));
       std::vector<std::string> expected;
-      const auto trial = trying.machine().begin_trial(at(trying.now_ms)).value();
+      const auto dry_run = trying.machine().begin_dry_run(at(trying.now_ms)).value();
       for (std::vector<std::string>& entry : entries) {
         entry.resize(1 + prng.below(3));
-        static_cast<void>(trial->begin_entry(model::SessionId(kSession), model::Serial(serial),
-                                             static_cast<std::uint32_t>(entry.size())));
+        static_cast<void>(dry_run->begin_entry(model::SessionId(kSession), model::Serial(serial),
+                                               static_cast<std::uint32_t>(entry.size())));
         for (std::string& command : entry) {
           command = commands.draw(trying.now_ms);
-          expected.push_back(tried(*trial, command));
+          expected.push_back(tried(*dry_run, command));
           if (prng.chance(1, 5)) {
             ASSERT_TRUE(trying.machine().write_out().has_value());
           } else if (prng.chance(1, 5)) {

@@ -16,7 +16,7 @@ inline constexpr std::size_t kEntryBytesMax = std::size_t{1} << 30;
 // everything else.
 inline constexpr std::uint64_t kElementsMax = 1'000'000;
 // What one answer may have of them.
-inline constexpr std::size_t kAnswerBytesMax = std::size_t{128} << 20;
+inline constexpr std::size_t kResultBytesMax = std::size_t{128} << 20;
 // Bounds of one scan, one count, one random_key.
 inline constexpr std::size_t kScanKeysMax = 1'000;
 inline constexpr std::size_t kScanBytesMax = std::size_t{1} << 20;

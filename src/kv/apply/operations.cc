@@ -2,11 +2,11 @@
 
 #include "base/assert.h"
 #include "base/planted_bug.h"
-#include "codec/types/collection.h"
 #include "codec/txn/transaction.h"
-#include "kv/reshard/migration_chunks.h"
+#include "codec/types/collection.h"
 #include "kv/mvcc/mvcc_operations.h"
 #include "kv/mvcc/mvcc_reads.h"
+#include "kv/reshard/migration_chunks.h"
 #include "kv/types/dump/value_operations.h"
 
 // Operations on collections are listed where they are.
@@ -20,14 +20,14 @@ using codec::OpCode;
 base::Status Operations::execute(std::span<const Operation> operations, model::LogIndex index,
                                  Writer& out) {
   if (!holds_all(operations)) {
-    out.failure(state_.meta.extent.refusal_of(operations));
+    out.failure(state_.meta.extent.rejection_of(operations));
     return {};
   }
-  OSTRAKA_ASSIGN(const bool passed, pass_guards(operations, out));
+  OSTRAKA_ASSIGN(const bool passed, check_guards(operations, out));
   return passed ? perform_all(operations, index, out) : base::Status();
 }
 
-base::Result<bool> Operations::pass_guards(std::span<const Operation> operations, Writer& out) {
+base::Result<bool> Operations::check_guards(std::span<const Operation> operations, Writer& out) {
   OSTRAKA_ASSIGN(const Operation* const guard, failing_guard(operations));
   if (guard != nullptr) {
     guard->code != OpCode::set_if_absent_all ? out.aborted() : out.integer(0);
@@ -55,7 +55,7 @@ base::Status Operations::perform_watched(std::span<const Operation> operations, 
   // over.
   const bool wants_ends = changes.wants(EventKind::expired) || changes.wants(EventKind::hash);
   const bool looks =
-      changes.wants(EventKind::created) || (wants_ends && state_.expired(state_.deadline_min));
+      changes.wants(EventKind::created) || (wants_ends && state_.expired(state_.expiry_min));
   for (const Operation& operation : operations) {
     const bool overwrites = operation.code == OpCode::set || operation.code == OpCode::set_for ||
                             operation.code == OpCode::combine_bits;
@@ -95,7 +95,7 @@ base::Result<const codec::Operation*> Operations::failing_guard(
       continue;
     }
     const bool by_version = operation.code == OpCode::check_version;
-    Live live;
+    LiveRecord live;
     OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
     OSTRAKA_ASSIGN(const std::uint64_t version,
                    key_operations_.version_of(operation, present, live));
@@ -120,7 +120,7 @@ base::Status Operations::perform(const Operation& operation, Writer& out) {
     case OpCode::string_length:
       return strings_.look_up(operation, out);
     case OpCode::exists:
-    case OpCode::deadline:
+    case OpCode::expiry_of:
     case OpCode::key_version:
       return key_operations_.look_up(operation, out);
     case OpCode::get_range:
@@ -168,9 +168,9 @@ base::Status Operations::perform(const Operation& operation, Writer& out) {
       return key_operations_.expire_at(absolute(OpCode::expire_at), index_, out);
     case OpCode::get_expire_in:
       return strings_.get_expire(absolute(OpCode::get_expire), index_, out);
-    case OpCode::set_gate:
-    case OpCode::pieces_of:
-    case OpCode::put_piece:
+    case OpCode::set_fence:
+    case OpCode::export_chunks:
+    case OpCode::import_chunk:
       return perform_migration(operation, out);
     case OpCode::check_version:
     case OpCode::check_element:
@@ -185,11 +185,11 @@ base::Status Operations::perform(const Operation& operation, Writer& out) {
 }
 
 base::Status Operations::perform_migration(const Operation& operation, Writer& out) {
-  if (operation.code == OpCode::set_gate) {
-    return fences_.set_gate(operation, scripts_.is_replaying(), out);
+  if (operation.code == OpCode::set_fence) {
+    return fences_.set_fence(operation, scripts_.is_replaying(), out);
   }
-  return operation.code == OpCode::pieces_of ? tell_pieces(keys_, operation, out)
-                                             : put_piece(keys_, operation, index_, out);
+  return operation.code == OpCode::export_chunks ? answer_export_chunks(keys_, operation, out)
+                                                 : import_chunk(keys_, operation, index_, out);
 }
 
 // On bits and collections, and what scripts did.
@@ -198,17 +198,17 @@ base::Status Operations::perform_other(const Operation& operation, Writer& out) 
     return scripts_.replay(operation, index_, out);
   }
   // The leader's replica runs the one, and the others have their places in a command (steps.h).
-  if (operation.code == OpCode::run_script || codec::is_step(operation.code) ||
-      PastReads::begins(operation.code)) {
+  if (operation.code == OpCode::run_script || codec::is_txn_step(operation.code) ||
+      MvccReads::begins(operation.code)) {
     out.failure(Failure::bad_arguments);
     return {};
   }
-  if (is_about_past(operation.code)) {
-    perform_about_past(state_, operation, out);
+  if (is_mvcc_operation(operation.code)) {
+    perform_mvcc_operation(state_, operation, out);
     return {};
   }
   if (operation.code == OpCode::value_of) {
-    return tell_value(keys_, operation, out);
+    return answer_value_of(keys_, operation, out);
   }
   if (operation.code == OpCode::put_value) {
     return put_value(keys_, operation, index_, out);
@@ -227,10 +227,10 @@ base::Status Operations::perform_other(const Operation& operation, Writer& out) 
   if (BitOperations::has(operation.code)) {
     return bits_.perform(operation, index_, out);
   }
-  if (RegisterOperations::has(operation.code)) {
+  if (HyperLogLogOperations::has(operation.code)) {
     return registers_.perform(operation, index_, out);
   }
-  if (SortedOperations::has(operation)) {
+  if (SortedSetOperations::has(operation)) {
     return sorted_.perform(operation, index_, out);
   }
   if (codec::is_on_lists(operation.code)) {

@@ -10,20 +10,20 @@
 #include "codec/command/result_value.h"
 #include "kv/apply/limits.h"
 #include "kv/apply/script_operations.h"
-#include "kv/types/bitmap/bitmap_operations.h"
-#include "kv/types/collection/collection_operations.h"
-#include "kv/types/list/list_operations.h"
-#include "kv/state/live_keys.h"
-#include "kv/types/hyperloglog/hyperloglog_operations.h"
-#include "kv/types/zset/sorted_set_operations.h"
-#include "kv/types/stream/stream_operations.h"
 #include "kv/key_count.h"
 #include "kv/keys/expiry.h"
 #include "kv/keys/key_operations.h"
 #include "kv/keys/key_transfers.h"
 #include "kv/keys/scan_operations.h"
 #include "kv/reshard/fence_operations.h"
+#include "kv/state/live_keys.h"
+#include "kv/types/bitmap/bitmap_operations.h"
+#include "kv/types/collection/collection_operations.h"
+#include "kv/types/hyperloglog/hyperloglog_operations.h"
+#include "kv/types/list/list_operations.h"
+#include "kv/types/stream/stream_operations.h"
 #include "kv/types/string/string_operations.h"
+#include "kv/types/zset/sorted_set_operations.h"
 #include "model/ids.h"
 
 #include <cstdint>
@@ -75,17 +75,17 @@ class Operations {
                                      model::LogIndex index, codec::ResultWriter& out);
   // The three parts of that. A guard that does not hold writes the answer of the whole command.
   [[nodiscard]] bool holds_all(std::span<const codec::Operation> operations) const;
-  [[nodiscard]] base::Result<bool> pass_guards(std::span<const codec::Operation> operations,
-                                               codec::ResultWriter& out);
+  [[nodiscard]] base::Result<bool> check_guards(std::span<const codec::Operation> operations,
+                                                codec::ResultWriter& out);
   [[nodiscard]] base::Status perform_all(std::span<const codec::Operation> operations,
                                          model::LogIndex index, codec::ResultWriter& out);
   // Whether the key, or a field of it, has a deadline.
   [[nodiscard]] base::Result<bool> may_expire(model::KeyspaceId keyspace, base::ByteView key) {
     return key_operations_.may_expire(keyspace, key);
   }
-  // What key_stamp says of the operation's key.
-  [[nodiscard]] base::Result<std::int64_t> stamp_of(const codec::Operation& operation) {
-    return key_operations_.stamp_of(operation);
+  // What key_read_version says of the operation's key.
+  [[nodiscard]] base::Result<std::int64_t> read_version_of(const codec::Operation& operation) {
+    return key_operations_.read_version_of(operation);
   }
   // One read (codec::is_read) of what the shard holds.
   [[nodiscard]] base::Status read(const codec::Operation& operation, codec::ResultWriter& out);
@@ -117,9 +117,9 @@ class Operations {
   ScriptOperations scripts_;
   FenceOperations fences_;
   BitOperations bits_;
-  RegisterOperations registers_;
+  HyperLogLogOperations registers_;
   CollectionOperations collections_;
-  SortedOperations sorted_;
+  SortedSetOperations sorted_;
   ListOperations lists_;
   StreamOperations streams_;
   model::LogIndex index_;

@@ -12,24 +12,24 @@ namespace {
 
 class Operations : public ::testing::Test {
  protected:
-  std::string set(base::ByteView key, base::ByteView value, std::int64_t deadline_ms = 0,
+  std::string set(base::ByteView key, base::ByteView value, std::int64_t expiry_ms = 0,
                   std::uint32_t flags = 0) {
     Operation operation = op(OpCode::set, key, value);
-    operation.deadline_ms = deadline_ms;
+    operation.expiry_ms = expiry_ms;
     operation.flags = flags;
     return replica.run(operation);
   }
   std::string get(base::ByteView key) { return replica.read(op(OpCode::get, key)); }
-  std::string deadline(base::ByteView key) { return replica.read(op(OpCode::deadline, key)); }
+  std::string deadline(base::ByteView key) { return replica.read(op(OpCode::expiry_of, key)); }
   std::string numbered(OpCode code, base::ByteView key, std::int64_t number,
                        base::ByteView value = {}) {
     Operation operation = op(code, key, value);
     operation.number = number;
     return replica.run(operation);
   }
-  std::string expire(base::ByteView key, std::int64_t deadline_ms, std::uint32_t flags = 0) {
+  std::string expire(base::ByteView key, std::int64_t expiry_ms, std::uint32_t flags = 0) {
     Operation operation = op(OpCode::expire_at, key);
-    operation.deadline_ms = deadline_ms;
+    operation.expiry_ms = expiry_ms;
     operation.flags = flags;
     return replica.run(operation);
   }
@@ -74,15 +74,15 @@ TEST_F(Operations, SetGetTellsTheOldValue) {
   EXPECT_EQ(get("b"), "nil");
 }
 
-TEST_F(Operations, SetDropsTheDeadlineUnlessItKeepsIt) {
+TEST_F(Operations, SetDropsTheExpiryUnlessItKeepsIt) {
   set("a", "1", now() + 100);
-  EXPECT_EQ(set("a", "2", 0, codec::kSetKeepDeadline), "ok");
+  EXPECT_EQ(set("a", "2", 0, codec::kSetKeepTtl), "ok");
   EXPECT_EQ(deadline("a"), std::to_string(now() + 100));
   set("a", "3");
   EXPECT_EQ(deadline("a"), "-1");
 }
 
-TEST_F(Operations, SetWithADeadlineThatHasPassedRemoves) {
+TEST_F(Operations, SetWithAnExpiryThatHasPassedRemoves) {
   set("a", "1");
   EXPECT_EQ(set("a", "2", now()), "ok");
   EXPECT_EQ(get("a"), "nil");
@@ -90,14 +90,14 @@ TEST_F(Operations, SetWithADeadlineThatHasPassedRemoves) {
   EXPECT_EQ(get("b"), "nil");
 }
 
-TEST_F(Operations, DeadlinesFromNowCountFromTheLogTimeOfTheEntry) {
+TEST_F(Operations, ExpiriesFromNowCountFromTheLogTimeOfTheEntry) {
   Operation operation = op(OpCode::set_for, "a");
   operation.value = "1";
-  operation.deadline_ms = 100;
+  operation.expiry_ms = 100;
   EXPECT_EQ(replica.run(operation), "ok");
   EXPECT_EQ(deadline("a"), std::to_string(now() + 100));
   operation = op(OpCode::expire_in, "a");
-  operation.deadline_ms = 50;
+  operation.expiry_ms = 50;
   operation.flags = codec::kExpireIfGreater;
   EXPECT_EQ(replica.run(operation), "0");
   operation.flags = 0;
@@ -105,16 +105,16 @@ TEST_F(Operations, DeadlinesFromNowCountFromTheLogTimeOfTheEntry) {
   EXPECT_EQ(deadline("a"), std::to_string(now() + 50));
   operation = op(OpCode::get_expire_in, "a");
   operation.flags = codec::kGetExpireSet;
-  operation.deadline_ms = std::numeric_limits<std::int64_t>::max();
+  operation.expiry_ms = std::numeric_limits<std::int64_t>::max();
   EXPECT_EQ(replica.run(operation), "\"1\"");
   EXPECT_EQ(deadline("a"), std::to_string(std::numeric_limits<std::int64_t>::max()));
   operation = op(OpCode::expire_in, "a");
-  operation.deadline_ms = -1;
+  operation.expiry_ms = -1;
   EXPECT_EQ(replica.run(operation), "1");
   EXPECT_EQ(get("a"), "nil");
 }
 
-TEST_F(Operations, AKeyExpiresExactlyAtItsDeadline) {
+TEST_F(Operations, AKeyExpiresExactlyAtItsExpiry) {
   set("a", "1", now() + 10);
   replica.advance_time(9);
   EXPECT_EQ(get("a"), "\"1\"");
@@ -166,7 +166,7 @@ TEST_F(Operations, IncrementRefusesWhatIsNotExactlyAnInteger) {
   }
 }
 
-TEST_F(Operations, IncrementKeepsTheDeadline) {
+TEST_F(Operations, IncrementKeepsTheExpiry) {
   set("n", "1", now() + 100);
   EXPECT_EQ(numbered(OpCode::increment, "n", 1), "2");
   EXPECT_EQ(deadline("n"), std::to_string(now() + 100));
@@ -231,9 +231,9 @@ TEST_F(Operations, ExpireConditions) {
 }
 
 TEST_F(Operations, ExpireInThePastRemovesAtOnce) {
-  for (const std::int64_t past : {now(), std::int64_t{0}, std::int64_t{-1}}) {
+  for (const std::int64_t mvcc : {now(), std::int64_t{0}, std::int64_t{-1}}) {
     set("a", "1");
-    EXPECT_EQ(expire("a", past), "1");
+    EXPECT_EQ(expire("a", mvcc), "1");
     EXPECT_EQ(get("a"), "nil");
   }
 }
@@ -252,7 +252,7 @@ TEST_F(Operations, GetExpire) {
   const auto getex = [&](std::uint32_t flags, std::int64_t when) {
     Operation operation = op(OpCode::get_expire, "a");
     operation.flags = flags;
-    operation.deadline_ms = when;
+    operation.expiry_ms = when;
     return replica.run(operation);
   };
   EXPECT_EQ(getex(0, 0), "nil");
@@ -349,7 +349,7 @@ TEST_F(Operations, KeyspacesAreSwappedWithAllThatTheyHave) {
   replica.run(in(2, op(OpCode::flush_keyspace)));
   EXPECT_EQ(values(), "\"2\"nil\"1\"");
   Operation expiring = in(3, op(OpCode::expire_at, "k"));
-  expiring.deadline_ms = replica.now_ms + 10;
+  expiring.expiry_ms = replica.now_ms + 10;
   replica.run(expiring);
   const std::string expired =
       replica.machine().expired_command(base::WallTime::from_milliseconds(replica.now_ms + 10), 9);
@@ -410,7 +410,7 @@ TEST_F(Operations, ACommandThatCannotBeDecodedDoesNothingAndIsToldSo) {
 
 // Each look at the clock takes a millisecond here. Some keys are examined whatever the time;
 // entries do not ask for it.
-TEST(Walks, AStepThatIsReadEndsInTime) {
+TEST(Scans, AStepThatIsReadEndsInTime) {
   std::int64_t now_ms = 0;
   StateMachineOptions options = written_at_once();
   options.now = [&now_ms] { return base::Instant() + base::Duration::milliseconds(++now_ms); };

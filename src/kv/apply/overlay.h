@@ -13,7 +13,7 @@ namespace ostraka::kv {
 
 // Of keys that a transaction has written and not committed: above every index, and the same each
 // time that it looks, so that its own guards hold.
-inline constexpr model::LogIndex kTriedVersion{std::uint64_t{1} << 61};
+inline constexpr model::LogIndex kDryRunVersion{std::uint64_t{1} << 61};
 
 class Overlay {
  public:
@@ -39,11 +39,11 @@ class Overlay {
   ShardState& state_;
   // What is exchanged with that of the state.
   Pending pending_;
-  Elements::Tried elements_;
+  Elements::DryRunWrites elements_;
   Orphans orphans_;
   Keyspaces keyspaces_;
   std::unique_ptr<port::WriteBatch> batch_;  // of flushes; nobody writes it
-  std::int64_t deadline_min_;
+  std::int64_t expiry_min_;
   std::uint64_t expired_keys_ = 0;
   base::WallTime log_time_;
 };

@@ -14,7 +14,7 @@ constexpr std::size_t kReplyBytesKept = std::size_t{16} << 10;
 
 void UnwrittenReplies::add(model::SessionId session, std::uint64_t first, base::ByteView record,
                            std::uint64_t floor) {
-  OfSession& own = sessions_[session];
+  SessionReplies& own = sessions_[session];
   own.records.push_back({.first = first, .bytes = record.size()});
   own.arena.append(record);
   bytes_ += record.size();
@@ -33,7 +33,7 @@ void UnwrittenReplies::add(model::SessionId session, std::uint64_t first, base::
 }
 
 void UnwrittenReplies::remove(model::SessionId session, std::uint64_t from, std::uint64_t upto) {
-  OfSession& own = sessions_[session];
+  SessionReplies& own = sessions_[session];
   own.removed_from = own.removed_from == 0 ? from : own.removed_from;
   own.removed_upto = upto;
 }

@@ -41,7 +41,7 @@ class UnwrittenReplies {
     std::uint64_t first = 0;
     std::size_t bytes = 0;
   };
-  struct OfSession {
+  struct SessionReplies {
     std::vector<Record> records;
     std::string arena;  // has them one behind the other
     // The first ones, which are forgotten and have not been cut off yet.
@@ -52,7 +52,7 @@ class UnwrittenReplies {
   };
 
   model::ShardId shard_;
-  std::map<model::SessionId, OfSession> sessions_;
+  std::map<model::SessionId, SessionReplies> sessions_;
   std::size_t bytes_ = 0;  // of the arenas
   std::string key_;
   std::string upper_;

@@ -1,7 +1,7 @@
 #include "kv/changes/event_names.h"
 
-#include "codec/types/collection.h"
 #include "codec/command/write_reason.h"
+#include "codec/types/collection.h"
 #include "kv/apply/operation_flags.h"
 
 #include <algorithm>
@@ -33,8 +33,8 @@ constexpr Row kRows[] = {
     {OpCode::set_bit, {EventKind::string, "setbit"}},
     {OpCode::write_fields, {EventKind::string, "setbit"}},
     {OpCode::combine_bits, {EventKind::string, "set"}},
-    {OpCode::raise_registers, {EventKind::string, "pfadd"}},
-    {OpCode::merge_registers, {EventKind::string, "pfadd"}},
+    {OpCode::hll_add, {EventKind::string, "pfadd"}},
+    {OpCode::hll_merge, {EventKind::string, "pfadd"}},
     {OpCode::expire_at, {EventKind::generic, "expire"}},
     {OpCode::expire_in, {EventKind::generic, "expire"}},
     {OpCode::persist, {EventKind::generic, "persist"}},

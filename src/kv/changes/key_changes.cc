@@ -1,8 +1,8 @@
 #include "kv/changes/key_changes.h"
 
+#include "codec/command/write_reason.h"
 #include "codec/types/collection.h"
 #include "codec/types/field_expiry.h"
-#include "codec/command/write_reason.h"
 #include "kv/changes/event_names.h"
 #include "versioned/key.h"
 
@@ -21,7 +21,7 @@ constexpr std::string_view kExpired = "expired";
 constexpr std::string_view kCreated = "new";
 
 // What is there is replaced as if it had been removed first.
-bool makes_anew(const Operation& operation) {
+bool recreates_key(const Operation& operation) {
   const OpCode code = code_of_whole(operation);
   return code == OpCode::rename || code == OpCode::copy;
 }
@@ -70,13 +70,13 @@ void KeyChanges::end_operation(const Operation& operation) {
   if (!touched_.empty() && !is_repeated_) {
     if (wishes_.changes) {
       for (const Touched& touched : touched_) {
-        told_.push_back({.keyspace = keyspace_of(touched),
-                         .key = std::string(key_of(touched)),
-                         .writer = writer_});
+        notifications_.push_back({.keyspace = keyspace_of(touched),
+                                  .key = std::string(key_of(touched)),
+                                  .writer = writer_});
       }
     }
     if (wishes_.events != 0) {
-      name_events(operation);
+      emit_events(operation);
     }
   }
   has_cleared_ = operation.code == OpCode::remove &&
@@ -84,7 +84,7 @@ void KeyChanges::end_operation(const Operation& operation) {
                  !touched_.empty() && touched_.front().before == Before::live;
   touched_.clear();
   expired_fields_ = false;
-  past_deadline_ = false;
+  has_elapsed_expiry_ = false;
 }
 
 model::KeyspaceId KeyChanges::keyspace_of(const Touched& touched) const {
@@ -107,11 +107,12 @@ const KeyChanges::Touched* KeyChanges::find(model::KeyspaceId keyspace, base::By
 void KeyChanges::add_event(model::KeyspaceId keyspace, base::ByteView key, EventKind kind,
                            std::string_view name) {
   if (wants(kind) && !name.empty()) {
-    told_.push_back({.keyspace = keyspace, .key = std::string(key), .kind = kind, .name = name});
+    notifications_.push_back(
+        {.keyspace = keyspace, .key = std::string(key), .kind = kind, .name = name});
   }
 }
 
-void KeyChanges::name_events(const Operation& operation) {
+void KeyChanges::emit_events(const Operation& operation) {
   for (const Touched& touched : touched_) {
     const model::KeyspaceId keyspace = keyspace_of(touched);
     if (touched.before == Before::expired) {
@@ -127,39 +128,39 @@ void KeyChanges::name_events(const Operation& operation) {
     const codec::Reason reason = codec::reason_of(operation);
     const bool replaces =
         has_cleared_ && reason != codec::Reason::itself && reason != codec::Reason::restore;
-    const bool is_new = (touched.before != Before::live && !replaces) || makes_anew(operation);
+    const bool is_new = (touched.before != Before::live && !replaces) || recreates_key(operation);
     if (touched.is_there && is_new && code_of_whole(operation) != OpCode::swap_keyspaces) {
       add_event(keyspace, key_of(touched), EventKind::created, kCreated);
     }
   }
   if (codec::has_second_key(operation.code) && operation.code != OpCode::sorted_range_store) {
-    name_pair(operation);
+    emit_two_key_events(operation);
     return;
   }
   for (const Touched& touched : touched_) {
-    name_one(operation, touched);
+    emit_key_event(operation, touched);
   }
 }
 
 // What has become of their deadlines.
-void KeyChanges::name_fields(const Operation& operation) {
-  if ((operation.flags & codec::kFieldTimed) != 0) {
+void KeyChanges::emit_field_events(const Operation& operation) {
+  if ((operation.flags & codec::kFieldSetsExpiry) != 0) {
     add_event(operation.keyspace, operation.key, EventKind::hash,
-              past_deadline_ ? "hdel" : "hexpire");
+              has_elapsed_expiry_ ? "hdel" : "hexpire");
   } else if (operation.code == OpCode::field_expire) {
     add_event(operation.keyspace, operation.key, EventKind::hash, "hpersist");
   }
 }
 
 // Something goes from one key to another.
-void KeyChanges::name_pair(const Operation& operation) {
+void KeyChanges::emit_two_key_events(const Operation& operation) {
   const model::KeyspaceId from = operation.keyspace;
   const model::KeyspaceId to = operation.keyspace2.is_none() ? from : operation.keyspace2;
   const auto flag = [&](std::uint32_t which) { return (operation.flags & which) != 0; };
   const auto tell = [&](bool of_source, EventKind kind, std::string_view name) {
     add_event(of_source ? from : to, of_source ? operation.key : operation.key2, kind, name);
   };
-  const auto tell_if_emptied = [&] {
+  const auto notify_if_emptied = [&] {
     const Touched* const source = find(from, operation.key);
     if (source != nullptr && !source->is_there) {
       tell(true, EventKind::generic, kRemoved);
@@ -176,17 +177,17 @@ void KeyChanges::name_pair(const Operation& operation) {
   } else if (operation.code == OpCode::list_move) {
     tell(false, EventKind::list, flag(codec::kListToLeft) ? "lpush" : "rpush");
     tell(true, EventKind::list, flag(codec::kListLeft) ? "lpop" : "rpop");
-    tell_if_emptied();
+    notify_if_emptied();
   } else if (operation.code == OpCode::set_move) {
     tell(true, EventKind::set, "srem");
-    tell_if_emptied();
+    notify_if_emptied();
     if (find(to, operation.key2) != nullptr) {
       tell(false, EventKind::set, "sadd");
     }
   }
 }
 
-void KeyChanges::name_one(const Operation& operation, const Touched& touched) {
+void KeyChanges::emit_key_event(const Operation& operation, const Touched& touched) {
   const model::KeyspaceId keyspace = keyspace_of(touched);
   const base::ByteView key = key_of(touched);
   if (operation.code == OpCode::remove_expired) {
@@ -198,15 +199,15 @@ void KeyChanges::name_one(const Operation& operation, const Touched& touched) {
     add_event(keyspace, key, event.kind, event.name);
   }
   if (operation.code == OpCode::field_expire || operation.code == OpCode::field_put) {
-    name_fields(operation);
+    emit_field_events(operation);
   }
   if (operation.code == OpCode::stream_add && trimmed_) {
     add_event(keyspace, key, EventKind::stream, "xtrim");
   }
-  if (sets && operation.deadline_ms != 0) {
+  if (sets && operation.expiry_ms != 0) {
     add_event(keyspace, key, EventKind::generic, "expire");
   }
-  const bool has_moved_away = makes_anew(operation) && operation.value.empty();
+  const bool has_moved_away = recreates_key(operation) && operation.value.empty();
   if (touched.is_there || has_moved_away ||
       codec::reason_of(operation) == codec::Reason::part_of_another) {
     return;
@@ -219,8 +220,8 @@ void KeyChanges::name_one(const Operation& operation, const Touched& touched) {
 }
 
 void KeyChanges::tell() {
-  const std::vector<Told> told = std::exchange(told_, {});
-  for (const Told& each : told) {
+  const std::vector<Notification> told = std::exchange(notifications_, {});
+  for (const Notification& each : told) {
     if (each.name.empty()) {
       watcher_->on_change(shard_,
                           {.keyspace = each.keyspace, .key = each.key, .writer = each.writer});

@@ -7,9 +7,9 @@
 
 #include "base/bytes.h"
 #include "codec/command/operation.h"
+#include "kv/key_watcher.h"
 #include "kv/state/extent.h"
 #include "kv/state/keyspaces.h"
-#include "kv/key_watcher.h"
 #include "model/ids.h"
 
 #include <cstdint>
@@ -51,14 +51,14 @@ class KeyChanges {
   void note_trimmed(bool trimmed) { trimmed_ = trimmed; }
   // It has removed fields that had expired; or some to which it gave a deadline that has passed.
   void note_expired_fields() { expired_fields_ = is_on_; }
-  void note_past_deadline() { past_deadline_ = is_on_; }
+  void note_elapsed_expiry() { has_elapsed_expiry_ = is_on_; }
   void end_operation(const codec::Operation& operation);
   void note_all() { all_changed_ = all_changed_ || is_on_; }
   // The state is what the engine holds: what is applied again is not told again, and a snapshot may
   // have changed everything.
   void reload();
 
-  [[nodiscard]] bool has_any() const { return all_changed_ || !told_.empty(); }
+  [[nodiscard]] bool has_any() const { return all_changed_ || !notifications_.empty(); }
   void tell();
 
  private:
@@ -67,7 +67,7 @@ class KeyChanges {
     Before before;
     bool is_there;
   };
-  struct Told {
+  struct Notification {
     model::KeyspaceId keyspace;
     std::string key;
     std::int64_t writer = 0;
@@ -77,10 +77,10 @@ class KeyChanges {
 
   void add_event(model::KeyspaceId keyspace, base::ByteView key, EventKind kind,
                  std::string_view name);
-  void name_events(const codec::Operation& operation);
-  void name_fields(const codec::Operation& operation);
-  void name_pair(const codec::Operation& operation);
-  void name_one(const codec::Operation& operation, const Touched& touched);
+  void emit_events(const codec::Operation& operation);
+  void emit_field_events(const codec::Operation& operation);
+  void emit_two_key_events(const codec::Operation& operation);
+  void emit_key_event(const codec::Operation& operation, const Touched& touched);
   [[nodiscard]] model::KeyspaceId keyspace_of(const Touched& touched) const;
   [[nodiscard]] base::ByteView key_of(const Touched& touched) const;
   // Null: the operation has not changed it.
@@ -90,19 +90,19 @@ class KeyChanges {
   KeyWatcher* const watcher_;
   const Keyspaces& keyspaces_;
   const Extent& extent_;
-  KeyWatcher::Wishes wishes_;
+  KeyWatcher::Subscription wishes_;
   bool is_on_ = false;
   bool all_changed_ = false;
   bool trimmed_ = false;
   bool expired_fields_ = false;
   bool has_cleared_ = false;  // the last operation removed a key for the next one to fill
-  bool past_deadline_ = false;
+  bool has_elapsed_expiry_ = false;
   bool is_repeated_ = false;  // the command was told before
   std::uint64_t version_ = 0;
   std::uint64_t repeated_until_ = 0;
   std::int64_t writer_ = 0;
-  std::vector<Touched> touched_;  // by the operation, each key once
-  std::vector<Told> told_;        // not yet
+  std::vector<Touched> touched_;             // by the operation, each key once
+  std::vector<Notification> notifications_;  // not yet
 };
 
 }  // namespace ostraka::kv

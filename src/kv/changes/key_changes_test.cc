@@ -1,7 +1,7 @@
 // Whoever wants to know is told which keys apply has changed, and what Redis calls it.
+#include "codec/command/write_reason.h"
 #include "codec/types/collection.h"
 #include "codec/types/field_expiry.h"
-#include "codec/command/write_reason.h"
 #include "kv/key_watcher.h"
 #include "kv/test_world.h"
 
@@ -18,7 +18,7 @@ constexpr std::uint16_t kAllKinds = 0xffff;
 
 class Listener final : public KeyWatcher {
  public:
-  Wishes wishes(model::ShardId /*shard*/) override { return wanted; }
+  Subscription wishes(model::ShardId /*shard*/) override { return wanted; }
   void on_change(model::ShardId /*shard*/, const KeyChange& change) override {
     told += std::string(change.key) +
             (change.writer != 0 ? "/" + std::to_string(change.writer) : "") + " ";
@@ -29,7 +29,7 @@ class Listener final : public KeyWatcher {
   void on_all_changed(model::ShardId /*shard*/) override { told += "all "; }
   std::string take() { return std::exchange(told, {}); }
 
-  Wishes wanted;
+  Subscription wanted;
   std::string told;
 };
 
@@ -128,12 +128,12 @@ TEST_F(Watched, EventsHaveTheNamesOfRedis) {
 TEST_F(Watched, AKeyThatHasExpiredIsToldOfWhoeverRemovesIt) {
   listener_.wanted.events = kAllKinds;
   Operation brief = op(OpCode::set, "k", "1");
-  brief.deadline_ms = replica_.now_ms + 10;
+  brief.expiry_ms = replica_.now_ms + 10;
   EXPECT_EQ(events(brief), "new:k set:k expire:k ");
   replica_.advance_time(10);
   EXPECT_EQ(events(op(OpCode::remove_expired, "k")), "expired:k ");
   EXPECT_EQ(events(op(OpCode::remove_expired, "k")), "");
-  brief.deadline_ms = replica_.now_ms + 10;
+  brief.expiry_ms = replica_.now_ms + 10;
   replica_.run(brief);
   listener_.take();
   replica_.advance_time(10);
@@ -143,7 +143,7 @@ TEST_F(Watched, AKeyThatHasExpiredIsToldOfWhoeverRemovesIt) {
 TEST_F(Watched, OnlyTheWantedKindsAreTold) {
   listener_.wanted.events = static_cast<std::uint16_t>(EventKind::expired);
   Operation brief = op(OpCode::set, "k", "1");
-  brief.deadline_ms = replica_.now_ms + 10;
+  brief.expiry_ms = replica_.now_ms + 10;
   EXPECT_EQ(events(brief), "");
   replica_.advance_time(10);
   EXPECT_EQ(events(op(OpCode::set, "k", "2")), "expired:k ");
@@ -153,8 +153,8 @@ TEST_F(Watched, FieldsThatHaveExpiredAreToldByWhoeverRemovesThem) {
   const auto put = [&](base::ByteView name, std::int64_t for_ms) {
     return events({.code = OpCode::field_put,
                    .keyspace = kSpace,
-                   .flags = codec::kFieldTimed | codec::kFieldFromNow,
-                   .deadline_ms = for_ms,
+                   .flags = codec::kFieldSetsExpiry | codec::kFieldFromNow,
+                   .expiry_ms = for_ms,
                    .key = "h",
                    .value = items({name, "v"})});
   };

@@ -4,7 +4,7 @@
 
 namespace ostraka::kv {
 
-bool may_change_deadline(std::uint32_t flags, std::int64_t old_ms, std::int64_t new_ms) {
+bool may_change_expiry(std::uint32_t flags, std::int64_t old_ms, std::int64_t new_ms) {
   const auto has = [&](std::uint32_t flag) { return (flags & flag) != 0; };
   if (old_ms == 0) {
     return !has(codec::kExpireIfSome) && !has(codec::kExpireIfGreater);
@@ -17,20 +17,20 @@ codec::Operation with_absolute_expiry(const ShardState& state, const codec::Oper
                                       codec::OpCode code) {
   codec::Operation absolute = operation;
   absolute.code = code;
-  if (__builtin_add_overflow(operation.deadline_ms, state.meta.applied.log_time.as_milliseconds(),
-                             &absolute.deadline_ms)) {
-    absolute.deadline_ms = operation.deadline_ms < 0 ? std::numeric_limits<std::int64_t>::min()
-                                                     : std::numeric_limits<std::int64_t>::max();
+  if (__builtin_add_overflow(operation.expiry_ms, state.meta.applied.log_time.as_milliseconds(),
+                             &absolute.expiry_ms)) {
+    absolute.expiry_ms = operation.expiry_ms < 0 ? std::numeric_limits<std::int64_t>::min()
+                                                 : std::numeric_limits<std::int64_t>::max();
   }
   return absolute;
 }
 
 // Zero is a time like others here, and has passed: stored deadlines are never zero.
-void set_key_expiry(LiveKeys& keys, Slot& slot, std::int64_t deadline_ms, model::LogIndex index) {
-  if (deadline_ms == 0 || keys.state().expired(deadline_ms)) {
+void set_key_expiry(LiveKeys& keys, Slot& slot, std::int64_t expiry_ms, model::LogIndex index) {
+  if (expiry_ms == 0 || keys.state().expired(expiry_ms)) {
     keys.remove(slot);
   } else {
-    keys.written(slot, index, deadline_ms);
+    keys.written(slot, index, expiry_ms);
   }
 }
 

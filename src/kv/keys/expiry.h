@@ -10,8 +10,7 @@
 namespace ostraka::kv {
 
 // Whether the conditions kExpireIf* hold for a key or a field; without a deadline `old_ms` is 0.
-[[nodiscard]] bool may_change_deadline(std::uint32_t flags, std::int64_t old_ms,
-                                       std::int64_t new_ms);
+[[nodiscard]] bool may_change_expiry(std::uint32_t flags, std::int64_t old_ms, std::int64_t new_ms);
 
 // The operation with op code `code` and its TTL converted to an absolute time, counted from the
 // log time of the entry.
@@ -20,6 +19,6 @@ namespace ostraka::kv {
                                                     codec::OpCode code);
 
 // Sets the key's expiry; a time in the past removes the key.
-void set_key_expiry(LiveKeys& keys, Slot& slot, std::int64_t deadline_ms, model::LogIndex index);
+void set_key_expiry(LiveKeys& keys, Slot& slot, std::int64_t expiry_ms, model::LogIndex index);
 
 }  // namespace ostraka::kv

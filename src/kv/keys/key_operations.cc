@@ -2,9 +2,9 @@
 
 #include "base/assert.h"
 #include "codec/types/collection.h"
-#include "kv/types/collection/collection.h"
-#include "kv/state/lifetime.h"
 #include "kv/keys/expiry.h"
+#include "kv/state/lifetime.h"
+#include "kv/types/collection/collection.h"
 
 #include <algorithm>
 #include <limits>
@@ -15,7 +15,7 @@ using codec::Failure;
 using codec::OpCode;
 
 base::Result<std::uint64_t> KeyOperations::version_of(const Operation& operation, bool present,
-                                                      const Live& live) {
+                                                      const LiveRecord& live) {
   if (!present) {
     return 0;
   }
@@ -27,14 +27,14 @@ base::Result<std::uint64_t> KeyOperations::version_of(const Operation& operation
 }
 
 base::Result<bool> KeyOperations::may_expire(model::KeyspaceId keyspace, base::ByteView key) {
-  Live live;
+  LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(keyspace, key, live));
   return present && lifetime_of(live).due_ms != 0;
 }
 
 // A key that has expired has its version until it is removed.
-base::Result<std::int64_t> KeyOperations::stamp_of(const Operation& operation) {
-  Live live;
+base::Result<std::int64_t> KeyOperations::read_version_of(const Operation& operation) {
+  LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
   if (!present) {
     const std::uint64_t removal = state_.last_removal(keys_.selected_hash());
@@ -56,12 +56,12 @@ base::Result<std::int64_t> KeyOperations::stamp_of(const Operation& operation) {
 
 // What one key tells about itself.
 base::Status KeyOperations::look_up(const Operation& operation, Writer& out) {
-  Live live;
+  LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
   if (operation.code == OpCode::exists) {
     out.integer(present ? 1 : 0);
-  } else if (operation.code == OpCode::deadline) {
-    const std::int64_t deadline = live.deadline_ms == 0 ? -1 : live.deadline_ms;
+  } else if (operation.code == OpCode::expiry_of) {
+    const std::int64_t deadline = live.expiry_ms == 0 ? -1 : live.expiry_ms;
     out.integer(present ? deadline : -2);
   } else {
     OSTRAKA_ASSERT(operation.code == OpCode::key_version, "a read of key metadata");
@@ -73,7 +73,7 @@ base::Status KeyOperations::look_up(const Operation& operation, Writer& out) {
 
 // An error of the command itself, which is told only where the key would have been looked at.
 base::Status KeyOperations::refuse(const Operation& operation, Writer& out) {
-  Live live;
+  LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
   if (present && live.type != static_cast<std::uint8_t>(codec::type_in(operation.flags))) {
     out.failure(Failure::wrong_type);
@@ -98,11 +98,10 @@ base::Status KeyOperations::remove(const Operation& operation, Writer& out) {
 base::Status KeyOperations::expire_at(const Operation& operation, model::LogIndex index,
                                       Writer& out) {
   OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
-  const bool stopped =
-      !keys_.is_live(*slot) ||
-      !may_change_deadline(operation.flags, slot->deadline_ms, operation.deadline_ms);
+  const bool stopped = !keys_.is_live(*slot) ||
+                       !may_change_expiry(operation.flags, slot->expiry_ms, operation.expiry_ms);
   if (!stopped) {
-    set_key_expiry(keys_, *slot, operation.deadline_ms, index);
+    set_key_expiry(keys_, *slot, operation.expiry_ms, index);
   }
   out.integer(stopped ? 0 : 1);
   return {};
@@ -111,7 +110,7 @@ base::Status KeyOperations::expire_at(const Operation& operation, model::LogInde
 base::Status KeyOperations::persist(const Operation& operation, model::LogIndex index,
                                     Writer& out) {
   OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
-  const bool changes = keys_.is_live(*slot) && slot->deadline_ms != 0;
+  const bool changes = keys_.is_live(*slot) && slot->expiry_ms != 0;
   if (changes) {
     keys_.written(*slot, index, 0);
   }
@@ -122,9 +121,9 @@ base::Status KeyOperations::persist(const Operation& operation, model::LogIndex 
 void KeyOperations::flush_keyspace(const Operation& operation, Writer& out) {
   if (state_.meta.extent.bounds().has_value()) {
     state_.remove_all_keys();
-    state_.gates.note_emptied(operation.keyspace);
+    state_.fences.note_emptied(operation.keyspace);
   } else {
-    state_.keep_keyspaces();
+    state_.save_old_keyspaces();
     state_.keyspaces.flush(state_.shard, operation.keyspace, *state_.buffer.batch);
   }
   state_.note_removals();
@@ -135,7 +134,7 @@ void KeyOperations::flush_keyspace(const Operation& operation, Writer& out) {
 
 void KeyOperations::swap_keyspaces(const Operation& operation, model::LogIndex index, Writer& out) {
   if (operation.keyspace != operation.keyspace2) {
-    state_.keep_keyspaces();
+    state_.save_old_keyspaces();
     state_.keyspaces.swap(state_.shard, {operation.keyspace, operation.keyspace2}, index.value(),
                           *state_.buffer.batch);
     state_.note_removals();
@@ -148,7 +147,7 @@ void KeyOperations::swap_keyspaces(const Operation& operation, model::LogIndex i
 base::Status KeyOperations::remove_expired(const Operation& operation, model::LogIndex index,
                                            Writer& out) {
   // What is staged will be done at the time when it was tried, and the key may have lived then.
-  if (state_.claims.is_staged(operation.key)) {
+  if (state_.locks.is_prepared(operation.key)) {
     out.integer(0);
     return {};
   }

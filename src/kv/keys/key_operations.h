@@ -27,9 +27,9 @@ class KeyOperations {
   [[nodiscard]] base::Status refuse(const Operation& operation, Writer& out);
   // The version that WATCH and read-set checks see; 0 if the key is absent.
   [[nodiscard]] base::Result<std::uint64_t> version_of(const Operation& operation, bool present,
-                                                       const Live& live);
-  // The result of the op code key_stamp.
-  [[nodiscard]] base::Result<std::int64_t> stamp_of(const Operation& operation);
+                                                       const LiveRecord& live);
+  // The result of the op code key_read_version.
+  [[nodiscard]] base::Result<std::int64_t> read_version_of(const Operation& operation);
   // Whether the key or one of its fields has an expiry.
   [[nodiscard]] base::Result<bool> may_expire(model::KeyspaceId keyspace, base::ByteView key);
 

@@ -49,7 +49,7 @@ base::Status KeyTransfers::rename(const Operation& operation, model::LogIndex in
   keys_.release(*to);
   to->type = std::exchange(from->type, 0);  // what has moved is not released
   to->value = std::move(value);
-  keys_.written(*to, index, from->deadline_ms);
+  keys_.written(*to, index, from->expiry_ms);
   keys_.remove(*from);
   if_absent ? out.integer(1) : out.ok();
   return {};
@@ -85,7 +85,7 @@ base::Status KeyTransfers::copy(const Operation& operation, model::LogIndex inde
   keys_.release(*to);
   to->type = from->type;
   to->value = std::move(value);
-  keys_.written(*to, index, from->deadline_ms);
+  keys_.written(*to, index, from->expiry_ms);
   if ((operation.flags & codec::kCopyMove) != 0) {
     keys_.remove(*from);
   }
@@ -98,20 +98,20 @@ base::Status KeyTransfers::copy(const Operation& operation, model::LogIndex inde
 // of copy_value().
 base::Result<bool> KeyTransfers::move_value(const Operation& operation, Slot& from, const Slot& to,
                                             std::string& value) {
-  if (from.type == 0 || !is_spread(from.value)) {
+  if (from.type == 0 || !is_row_encoded(from.value)) {
     value.swap(from.value);
     return true;
   }
   const auto& bounds = state_.meta.extent.bounds();
   if (bounds.has_value() &&
-      !codec::stay_together(bounds->partition, operation.key, operation.key2)) {
+      !codec::are_colocated(bounds->partition, operation.key, operation.key2)) {
     OSTRAKA_ASSIGN(const bool copied, copy_value(from, to, value));
     if (copied) {
       keys_.release(from);
     }
     return copied;
   }
-  OSTRAKA_ASSIGN(Root root, decode_root(from.value));
+  OSTRAKA_ASSIGN(CollectionHeader root, decode_collection_header(from.value));
   std::string owner;
   append_rows_of(owner, from.key, root);
   owner.push_back(static_cast<char>(Part::owner));
@@ -120,17 +120,17 @@ base::Result<bool> KeyTransfers::move_value(const Operation& operation, Slot& fr
   } else {
     state_.buffer.elements.put(owner, position_of(to));
   }
-  encode_root(root, value);
+  encode_collection_header(root, value);
   return true;
 }
 
 // `value` is what a record of the key `to` has to say. False: more than one entry may write.
 base::Result<bool> KeyTransfers::copy_value(const Slot& from, const Slot& to, std::string& value) {
-  if (from.type == 0 || !is_spread(from.value)) {
+  if (from.type == 0 || !is_row_encoded(from.value)) {
     value = from.value;
     return true;
   }
-  OSTRAKA_ASSIGN(Root root, decode_root(from.value));
+  OSTRAKA_ASSIGN(CollectionHeader root, decode_collection_header(from.value));
   if (root.size > kElementsMax) {
     return false;
   }
@@ -150,12 +150,12 @@ base::Result<bool> KeyTransfers::copy_value(const Slot& from, const Slot& to, st
   do {  // piece by piece, since writing ends a walk
     constexpr std::size_t kPieceRows = 1024;
     piece.clear();
-    const auto walk =
-        state_.buffer.elements.walk({.lower = first, .upper = last}, Elements::Kept::no);
-    for (; walk->valid() && piece.size() < kPieceRows; walk->step()) {
-      piece.emplace_back(walk->key(), walk->value());
+    const auto iter =
+        state_.buffer.elements.iter({.lower = first, .upper = last}, Elements::Kept::no);
+    for (; iter->valid() && piece.size() < kPieceRows; iter->step()) {
+      piece.emplace_back(iter->key(), iter->value());
     }
-    OSTRAKA_TRY(walk->status());
+    OSTRAKA_TRY(iter->status());
     for (const auto& [row, element] : piece) {
       state_.buffer.elements.put(rows + row.substr(skipped), element);
     }
@@ -163,7 +163,7 @@ base::Result<bool> KeyTransfers::copy_value(const Slot& from, const Slot& to, st
       first = piece.back().first + '\0';
     }
   } while (!piece.empty());
-  encode_root(root, value);
+  encode_collection_header(root, value);
   return true;
 }
 

@@ -28,18 +28,18 @@ int byte_at(base::ByteView key, std::size_t i) { return static_cast<unsigned cha
 
 Cursor::Gaps gaps_of(bool timed) { return timed ? Cursor::Gaps::shown : Cursor::Gaps::passed; }
 
-bool is_wanted(const codec::Operation& walk, base::ByteView key, const Live& live) {
-  return ((walk.flags & codec::kScanOfType) == 0 || live.type == walk.number2) &&
-         (walk.value.empty() || base::glob_matches(walk.value, key));
+bool is_wanted(const codec::Operation& iter, base::ByteView key, const LiveRecord& live) {
+  return ((iter.flags & codec::kScanOfType) == 0 || live.type == iter.number2) &&
+         (iter.value.empty() || base::glob_matches(iter.value, key));
 }
 
 // Releases the engine's iterator when a walk ends.
-class Walk {
+class Scan {
  public:
-  explicit Walk(Cursor& cursor) : cursor_(cursor) {}
-  Walk(const Walk&) = delete;
-  Walk& operator=(const Walk&) = delete;
-  ~Walk() { cursor_.release(); }
+  explicit Scan(Cursor& cursor) : cursor_(cursor) {}
+  Scan(const Scan&) = delete;
+  Scan& operator=(const Scan&) = delete;
+  ~Scan() { cursor_.release(); }
 
  private:
   Cursor& cursor_;
@@ -78,7 +78,7 @@ bool ScanOperations::is_timed(const Operation& operation, std::size_t keys_max) 
 // An upwards walk goes on at the first key that was not examined; a downwards walk below the last
 // one that was.
 base::Status ScanOperations::scan(const Operation& operation, Writer& out) {
-  const Walk walk(cursor_);
+  const Scan iter(cursor_);
   const bool forward = operation.code == codec::OpCode::scan;
   const bool with_values = (operation.flags & codec::kScanWithValues) != 0;
   const auto keys_max = static_cast<std::size_t>(
@@ -98,7 +98,7 @@ base::Status ScanOperations::scan(const Operation& operation, Writer& out) {
   for (std::size_t i = 0;
        i < keys_max && bytes < kScanBytesMax && cursor_.valid() && !time.is_over(i); ++i) {
     const base::ByteView key = cursor_.user_key();
-    Live live;
+    LiveRecord live;
     OSTRAKA_ASSIGN(const bool present, cursor_.read(live));
     bytes += key.size() + live.value.size();
     if (present && is_wanted(operation, key, live)) {
@@ -130,11 +130,11 @@ base::Status ScanOperations::scan(const Operation& operation, Writer& out) {
 // The range was one step of a walk. One that has doubled since has changed, by all odds, and must
 // not hold up the log.
 base::Result<bool> ScanOperations::has_keys(const Operation& check) {
-  const Walk walk(cursor_);
+  const Scan iter(cursor_);
   cursor_.seek_forward(check.keyspace, check.key, check.key2, Cursor::Gaps::passed);
   std::uint64_t weight = 0;
   for (std::size_t i = 0; i < 2 * kCountKeysMax && cursor_.valid(); ++i, cursor_.advance()) {
-    Live live;
+    LiveRecord live;
     OSTRAKA_ASSIGN(const bool present, cursor_.read(live));
     if (present && is_wanted(check, cursor_.user_key(), live)) {
       weight += codec::weight_of_key(check, cursor_.user_key());
@@ -146,7 +146,7 @@ base::Result<bool> ScanOperations::has_keys(const Operation& check) {
 
 base::Result<std::size_t> ScanOperations::count_keys(model::KeyspaceId keyspace, std::string& next,
                                                      CountLimits limits, KeyCount& count) {
-  const Walk walk(cursor_);
+  const Scan iter(cursor_);
   const std::int64_t now_ms = state_.meta.applied.log_time.as_milliseconds();
   cursor_.seek_forward(keyspace, next, limits.end, gaps_of(limits.timed));
   std::size_t examined = 0;
@@ -155,13 +155,13 @@ base::Result<std::size_t> ScanOperations::count_keys(model::KeyspaceId keyspace,
   for (;
        examined < limits.keys && bytes < limits.bytes && cursor_.valid() && !time.is_over(examined);
        ++examined) {
-    Live live;
+    LiveRecord live;
     OSTRAKA_ASSIGN(const bool present, cursor_.read(live));
     bytes += cursor_.user_key().size() + live.value.size();
     count.keys += present ? 1 : 0;
-    if (present && live.deadline_ms != 0) {
+    if (present && live.expiry_ms != 0) {
       ++count.expiring;
-      count.remaining_ms_sum += static_cast<double>(live.deadline_ms - now_ms);
+      count.remaining_ms_sum += static_cast<double>(live.expiry_ms - now_ms);
     }
     cursor_.advance();
   }
@@ -193,13 +193,13 @@ base::Status ScanOperations::count(const Operation& operation, Writer& out) {
   if (next.empty()) {
     next = state_.meta.extent.behind(end);
   }
-  const bool with_deadlines = (operation.flags & codec::kCountDeadlines) != 0;
-  if (!next.empty() || with_deadlines) {
-    out.array(with_deadlines ? 4 : 2);
+  const bool with_expiries = (operation.flags & codec::kCountExpiries) != 0;
+  if (!next.empty() || with_expiries) {
+    out.array(with_expiries ? 4 : 2);
     out.bytes(next);
   }
   out.integer(static_cast<std::int64_t>(count.keys));
-  if (with_deadlines) {
+  if (with_expiries) {
     out.integer(static_cast<std::int64_t>(count.expiring));
     out.integer(static_cast<std::int64_t>(count.mean_remaining_ms()));
   }
@@ -251,7 +251,7 @@ base::Status ScanOperations::random_descent(model::KeyspaceId keyspace, std::uin
 base::Result<bool> ScanOperations::first_live(model::KeyspaceId keyspace, std::string& key) {
   cursor_.seek_forward(keyspace, key, {});
   for (std::size_t i = 0; i < kRandomStepsMax && cursor_.valid(); ++i) {
-    Live live;
+    LiveRecord live;
     OSTRAKA_ASSIGN(const bool present, cursor_.read(live));
     if (present) {
       key.assign(cursor_.position());
@@ -264,7 +264,7 @@ base::Result<bool> ScanOperations::first_live(model::KeyspaceId keyspace, std::s
 }
 
 base::Status ScanOperations::random_key(const Operation& operation, Writer& out) {
-  const Walk walk(cursor_);
+  const Scan iter(cursor_);
   std::string key;
   OSTRAKA_TRY(
       random_descent(operation.keyspace, static_cast<std::uint64_t>(operation.number), key));

@@ -7,8 +7,8 @@
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
 #include "kv/apply/limits.h"
-#include "kv/state/cursor.h"
 #include "kv/key_count.h"
+#include "kv/state/cursor.h"
 #include "model/ids.h"
 
 #include <cstddef>

@@ -10,41 +10,41 @@
 namespace ostraka::kv {
 namespace {
 
-bool has_formers(port::Family family) {
-  return family == port::Family::data || family == kFormerFamily;
+bool has_old_versions(port::Family family) {
+  return family == port::Family::data || family == kOldVersionFamily;
 }
 
-Former former_kind_of(port::Family family) {
-  return family == port::Family::data ? Former::record : Former::element;
+OldVersionKind old_version_kind_of(port::Family family) {
+  return family == port::Family::data ? OldVersionKind::record : OldVersionKind::element;
 }
 
-class PastRowIterator final : public port::EngineIterator {
+class MvccRowIterator final : public port::EngineIterator {
  public:
-  PastRowIterator(port::Engine& engine, const port::FamilyRange& range, codec::Moment moment,
-                  std::size_t passed_max)
-      : kind_(former_kind_of(range.family)),
-        shows_gaps_(range.shows_gaps),
-        moment_(moment),
-        passed_left_(passed_max),
+  MvccRowIterator(port::Engine& engine, const port::FamilyRange& range, codec::Timestamp timestamp,
+                  std::size_t skipped_max)
+      : kind_(old_version_kind_of(range.family)),
+        yields_at_tombstones_(range.yields_at_tombstones),
+        timestamp_(timestamp),
+        skips_left_(skipped_max),
         present_(engine.iterate(range)) {
-    auto [lower, upper] = former_interval(kind_, range.lower, range.upper);
-    formers_ = engine.iterate(
-        {.family = kFormerFamily, .lower = std::move(lower), .upper = std::move(upper)});
+    auto [lower, upper] = old_version_interval(kind_, range.lower, range.upper);
+    version_prefix_ = engine.iterate(
+        {.family = kOldVersionFamily, .lower = std::move(lower), .upper = std::move(upper)});
   }
 
   void seek(base::ByteView key) override {
     present_->seek(key);
-    formers_->seek(formers_of(kind_, key));
+    version_prefix_->seek(old_version_prefix(kind_, key));
     begin(true);
   }
   void seek_first() override {
     present_->seek_first();
-    formers_->seek_first();
+    version_prefix_->seek_first();
     begin(true);
   }
   void seek_last() override {
     present_->seek_last();
-    formers_->seek_last();
+    version_prefix_->seek_last();
     begin(false);
   }
   void next() override { step(true); }
@@ -54,7 +54,7 @@ class PastRowIterator final : public port::EngineIterator {
     return at_ == At::present ? present_->key() : base::ByteView(key_);
   }
   [[nodiscard]] base::ByteView value() const override {
-    return at_ == At::present ? present_->value() : decode_former(value_).value_or("");
+    return at_ == At::present ? present_->value() : decode_old_version(value_).value_or("");
   }
   [[nodiscard]] bool is_gap() const override {
     return at_ == At::gap || (at_ == At::present && present_->is_gap());
@@ -62,11 +62,11 @@ class PastRowIterator final : public port::EngineIterator {
   [[nodiscard]] base::Status status() const override {
     OSTRAKA_TRY(status_);
     OSTRAKA_TRY(present_->status());
-    return formers_->status();
+    return version_prefix_->status();
   }
 
  private:
-  enum class At : std::uint8_t { nothing, present, former, gap };
+  enum class At : std::uint8_t { nothing, present, old_versions, gap };
 
   void begin(bool forward) {
     forward_ = forward;
@@ -91,16 +91,17 @@ class PastRowIterator final : public port::EngineIterator {
   }
 
   base::Result<At> find() {
-    for (;; --passed_left_) {
-      if (passed_left_ == 0) {
+    for (;; --skips_left_) {
+      if (skips_left_ == 0) {
         return base::fail(base::ErrorCode::too_large, "what was written to it since that time");
       }
-      if (!changed_.has_value() && formers_->valid()) {
-        OSTRAKA_ASSIGN(const FormerKey former, decode_former_key(formers_->key()));
-        OSTRAKA_ASSIGN(changed_, key_of_formers(former.formers));
+      if (!changed_.has_value() && version_prefix_->valid()) {
+        OSTRAKA_ASSIGN(const OldVersionKey old_versions,
+                       decode_old_version_key(version_prefix_->key()));
+        OSTRAKA_ASSIGN(changed_, key_of_version_prefix(old_versions.version_prefix));
       }
       OSTRAKA_TRY(present_->status());
-      OSTRAKA_TRY(formers_->status());
+      OSTRAKA_TRY(version_prefix_->status());
       if (!changed_.has_value()) {
         return present_->valid() ? At::present : At::nothing;
       }
@@ -109,55 +110,57 @@ class PastRowIterator final : public port::EngineIterator {
         return At::present;
       }
       key_ = *std::exchange(changed_, std::nullopt);
-      const bool is_former = take_former();
-      if (is_both && !is_former) {
+      const bool is_old_version = take_old_version();
+      if (is_both && !is_old_version) {
         return At::present;
       }
       if (is_both) {
         step_present();
       }
-      if (is_former && decode_former(value_).has_value()) {
-        return At::former;
+      if (is_old_version && decode_old_version(value_).has_value()) {
+        return At::old_versions;
       }
-      if (shows_gaps_) {
+      if (yields_at_tombstones_) {
         return At::gap;
       }
     }
   }
 
   // Leaves the former rows of key_. True: one of them says what was there, and is in value_.
-  bool take_former() {
-    const std::string formers = formers_of(kind_, key_);
-    const auto is_at = [&] { return formers_->valid() && formers_->key().starts_with(formers); };
-    const std::string wanted = formers_behind(formers, moment_);
-    if (!forward_ || formers_->key() < wanted) {
-      formers_->seek(wanted);
+  bool take_old_version() {
+    const std::string version_prefix = old_version_prefix(kind_, key_);
+    const auto is_at = [&] {
+      return version_prefix_->valid() && version_prefix_->key().starts_with(version_prefix);
+    };
+    const std::string wanted = old_versions_after(version_prefix, timestamp_);
+    if (!forward_ || version_prefix_->key() < wanted) {
+      version_prefix_->seek(wanted);
     }
     const bool is_found = is_at();
     if (is_found) {
-      value_.assign(formers_->value());
+      value_.assign(version_prefix_->value());
     }
     if (!forward_) {
-      formers_->seek(formers);
-      if (formers_->valid()) {
-        formers_->prev();
+      version_prefix_->seek(version_prefix);
+      if (version_prefix_->valid()) {
+        version_prefix_->prev();
       }
     } else if (is_found) {
-      formers_->next();  // most have one, and a step costs less than a search
+      version_prefix_->next();  // most have one, and a step costs less than a search
       if (is_at()) {
-        formers_->seek(formers_end(formers));
+        version_prefix_->seek(old_versions_end(version_prefix));
       }
     }
     return is_found;
   }
 
-  const Former kind_;
-  const bool shows_gaps_;
-  const codec::Moment moment_;
-  std::size_t passed_left_;
+  const OldVersionKind kind_;
+  const bool yields_at_tombstones_;
+  const codec::Timestamp timestamp_;
+  std::size_t skips_left_;
   std::unique_ptr<port::EngineIterator> present_;
-  std::unique_ptr<port::EngineIterator> formers_;
-  std::optional<std::string> changed_;  // the key at whose former rows formers_ stands
+  std::unique_ptr<port::EngineIterator> version_prefix_;
+  std::optional<std::string> changed_;  // the key at whose former rows version_prefix_ stands
   bool forward_ = true;
   At at_ = At::nothing;
   std::string key_;
@@ -167,29 +170,30 @@ class PastRowIterator final : public port::EngineIterator {
 
 }  // namespace
 
-base::Result<bool> PastEngine::get(port::Family family, base::ByteView key, std::string& value,
+base::Result<bool> MvccEngine::get(port::Family family, base::ByteView key, std::string& value,
                                    const port::EngineSnapshot* /*snapshot*/) {
-  if (!has_formers(family)) {
+  if (!has_old_versions(family)) {
     return false;
   }
   OSTRAKA_ASSIGN(const bool is_present, engine().get(family, key, value));
   std::string encoded;
   OSTRAKA_ASSIGN(const bool has_changed,
-                 find_former(engine(), formers_of(former_kind_of(family), key), moment_, encoded));
+                 find_old_version(engine(), old_version_prefix(old_version_kind_of(family), key),
+                                  timestamp_, encoded));
   if (!has_changed) {
     return is_present;
   }
-  const std::optional<base::ByteView> former = decode_former(encoded);
-  value.assign(former.value_or(""));
-  return former.has_value();
+  const std::optional<base::ByteView> old_versions = decode_old_version(encoded);
+  value.assign(old_versions.value_or(""));
+  return old_versions.has_value();
 }
 
-std::unique_ptr<port::EngineIterator> PastEngine::iterate(
+std::unique_ptr<port::EngineIterator> MvccEngine::iterate(
     const port::FamilyRange& range, const port::EngineSnapshot* /*snapshot*/) {
-  if (!has_formers(range.family) || (!range.upper.empty() && range.lower >= range.upper)) {
+  if (!has_old_versions(range.family) || (!range.upper.empty() && range.lower >= range.upper)) {
     return engine().iterate({.family = range.family, .lower = "-", .upper = "-"});
   }
-  return std::make_unique<PastRowIterator>(engine(), range, moment_, passed_max_);
+  return std::make_unique<MvccRowIterator>(engine(), range, timestamp_, skipped_max_);
 }
 
 }  // namespace ostraka::kv

@@ -13,14 +13,14 @@
 
 namespace ostraka::kv {
 
-class PastEngine final : public ReadOnlyEngine {
+class MvccEngine final : public ReadOnlyEngine {
  public:
-  // A walk that shows no gaps fails with too_large when it has passed `passed_max` rows that came
+  // A walk that shows no gaps fails with too_large when it has passed `skipped_max` rows that came
   // later.
-  PastEngine(port::Engine& engine, std::size_t passed_max)
-      : ReadOnlyEngine(engine), passed_max_(passed_max) {}
+  MvccEngine(port::Engine& engine, std::size_t skipped_max)
+      : ReadOnlyEngine(engine), skipped_max_(skipped_max) {}
 
-  void set_moment(codec::Moment moment) { moment_ = moment; }
+  void set_timestamp(codec::Timestamp timestamp) { timestamp_ = timestamp; }
 
   base::Result<bool> get(port::Family family, base::ByteView key, std::string& value,
                          const port::EngineSnapshot* snapshot) override;
@@ -28,8 +28,8 @@ class PastEngine final : public ReadOnlyEngine {
                                                 const port::EngineSnapshot* snapshot) override;
 
  private:
-  const std::size_t passed_max_;
-  codec::Moment moment_ = 0;
+  const std::size_t skipped_max_;
+  codec::Timestamp timestamp_ = 0;
 };
 
 }  // namespace ostraka::kv

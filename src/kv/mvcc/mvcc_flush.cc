@@ -14,24 +14,24 @@ constexpr std::size_t kFlushCopiedBytes = std::size_t{512} << 10;
 
 }  // namespace
 
-codec::Moment KeptFlush::moment_in(codec::EntryReader commands) const {
-  constexpr std::uint32_t kFlushes = codec::kSealEnds | codec::kReleaseCommitted;
-  const std::optional<KeyClaim>& seal = state_.claims.seal();
-  for (base::ByteView command; seal.has_value() && commands.next(command).value_or(false);) {
+codec::Timestamp MvccFlush::flush_timestamp_in(codec::EntryReader commands) const {
+  constexpr std::uint32_t kFlushes = codec::kShardLockEnds | codec::kResolveCommitted;
+  const std::optional<KeyLock>& shard_lock = state_.locks.shard_lock();
+  for (base::ByteView command; shard_lock.has_value() && commands.next(command).value_or(false);) {
     codec::Operation first;
     if (codec::CommandReader(command).next(first).value_or(false) &&
-        first.code == codec::OpCode::seal && (first.flags & kFlushes) == kFlushes &&
-        first.key2 == seal->name.view() && !seal->writes.empty()) {
-      return Past::bounded(first.number);
+        first.code == codec::OpCode::shard_lock && (first.flags & kFlushes) == kFlushes &&
+        first.key2 == shard_lock->name.view() && !shard_lock->writes.empty()) {
+      return MvccState::bounded(first.number);
     }
   }
   return 0;
 }
 
 // Should the entry not do it, being sent out of turn, a later one will, at the same moment.
-base::Result<bool> KeptFlush::step(codec::EntryReader commands, model::LogIndex index) {
-  const codec::Moment moment = moment_in(commands);
-  if (moment <= codec::kTimeless || !state_.meta.extent.bounds().has_value()) {
+base::Result<bool> MvccFlush::step(codec::EntryReader commands, model::LogIndex index) {
+  const codec::Timestamp timestamp = flush_timestamp_in(commands);
+  if (timestamp <= codec::kUnorderedTimestamp || !state_.meta.extent.bounds().has_value()) {
     return true;
   }
   OSTRAKA_TRY(state_.write());
@@ -44,8 +44,10 @@ base::Result<bool> KeptFlush::step(codec::EntryReader commands, model::LogIndex 
   const auto batch = state_.engine.new_batch();
   const std::uint64_t version = index.value() + state_.meta.merge.version_offset;
   for (it->seek_first(); it->valid() && batch->bytes() < kFlushCopiedBytes; it->next()) {
-    batch->put(kFormerFamily, former_key(formers_of(Former::record, it->key()), moment, version, 0),
-               encode_former(it->value()));
+    batch->put(kOldVersionFamily,
+               old_version_key(old_version_prefix(OldVersionKind::record, it->key()), timestamp,
+                               version, 0),
+               encode_old_version(it->value()));
   }
   OSTRAKA_TRY(it->status());
   OSTRAKA_TRY(state_.engine.write(*batch));

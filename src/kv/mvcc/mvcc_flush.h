@@ -15,9 +15,9 @@
 
 namespace ostraka::kv {
 
-class KeptFlush {
+class MvccFlush {
  public:
-  explicit KeptFlush(ShardState& state) : state_(state) {}
+  explicit MvccFlush(ShardState& state) : state_(state) {}
 
   // Before the commands of the entry at `index` of a shard that is sealed. False: there is more to
   // do. Errors: those of the engine.
@@ -26,7 +26,7 @@ class KeptFlush {
 
  private:
   // Of the flush that the entry releases; 0: there is none.
-  [[nodiscard]] codec::Moment moment_in(codec::EntryReader commands) const;
+  [[nodiscard]] codec::Timestamp flush_timestamp_in(codec::EntryReader commands) const;
 
   ShardState& state_;
   model::LogIndex index_;  // for which it is under way

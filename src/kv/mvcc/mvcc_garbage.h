@@ -15,9 +15,9 @@
 
 namespace ostraka::kv {
 
-class PastGarbage {
+class MvccGarbageCollector {
  public:
-  explicit PastGarbage(ShardState& state) : state_(state) {}
+  explicit MvccGarbageCollector(ShardState& state) : state_(state) {}
 
   void reset();
   // One step, if any is due; the removals go into `batch`. True when there is more. Errors:
@@ -27,12 +27,12 @@ class PastGarbage {
  private:
   [[nodiscard]] bool is_due();
   // Both move the walk on, and count that against the budget.
-  void remove_all(port::EngineIterator& walk, base::ByteView upper, port::WriteBatch& batch);
-  [[nodiscard]] base::Status remove_old(port::EngineIterator& walk, port::WriteBatch& batch);
+  void remove_all(port::EngineIterator& iter, base::ByteView upper, port::WriteBatch& batch);
+  [[nodiscard]] base::Status remove_old(port::EngineIterator& iter, port::WriteBatch& batch);
 
   ShardState& state_;
-  std::optional<std::string> from_;  // where the look goes on; none: there is none under way
-  codec::Moment looked_since_ = 0;   // what was kept when the last one began
+  std::optional<std::string> from_;         // where the look goes on; none: there is none under way
+  codec::Timestamp last_gc_threshold_ = 0;  // what was kept when the last one began
   bool may_have_rows_ = true;
   std::size_t spent_ = 0;  // in this step
 };

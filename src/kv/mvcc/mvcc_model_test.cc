@@ -18,24 +18,24 @@
 #include <string>
 #include <vector>
 
-namespace ostraka::kv::testing::past {
+namespace ostraka::kv::testing::mvcc {
 namespace {
 
 using codec::DataType;
 using namespace std::string_literals;
 
 // With a common tag a large collection is renamed where it lies.
-const std::array kPastKeys = {""s, "a"s, "a\0"s, "a\0b"s, "p"s, "{t}1"s, "{t}2"s};
+const std::array kMvccKeys = {""s, "a"s, "a\0"s, "a\0b"s, "p"s, "{t}1"s, "{t}2"s};
 
-class PastHistory {
+class MvccHistory {
  public:
-  PastHistory(std::uint64_t seed, bool in_pieces)
+  MvccHistory(std::uint64_t seed, bool in_pieces)
       : prng_(seed),
         spaces_(in_pieces ? std::vector{kInPieces} : std::vector{kSpace, model::KeyspaceId(2)}) {
     if (in_pieces) {
       first_->define(all_keys());
     }
-    set_policy(*first_, kKeptMs);
+    set_retention(*first_, kKeptMs);
   }
 
   void step() {
@@ -50,23 +50,23 @@ class PastHistory {
   }
 
   void check(int times) {
-    each_shard([this](Replica& shard) { close(shard, codec::last_moment_of(now_ms_)); });
+    each_shard([this](Replica& shard) { close(shard, codec::last_timestamp_of(now_ms_)); });
     for (int i = 0; i < times; ++i) {
       const auto& [ms, then] = *some_picture();
-      ASSERT_EQ(picture(codec::last_moment_of(ms)), then) << "as of " << ms << " at " << now_ms_;
+      ASSERT_EQ(picture(codec::last_timestamp_of(ms)), then) << "as of " << ms << " at " << now_ms_;
     }
   }
 
   // The rows are asked for once; a dump of them as of any time is as a dump of the engine.
   void check_rows() {
-    const codec::Moment moment = codec::last_moment_of(now_ms_);
-    const codec::Moment after = codec::last_moment_of(now_ms_ - kKeptMs + 1);
-    each_shard([moment](Replica& shard) { close(shard, moment); });
+    const codec::Timestamp timestamp = codec::last_timestamp_of(now_ms_);
+    const codec::Timestamp after = codec::last_timestamp_of(now_ms_ - kKeptMs + 1);
+    each_shard([timestamp](Replica& shard) { close(shard, timestamp); });
     write_at(now_ms_ + 1, 30);  // must not be among them
     World copy;
-    copy_rows(moment, after, copy.engine());
+    copy_rows(timestamp, after, copy.engine());
     for (int i = 0; i < 6; ++i) {
-      const codec::Moment at = codec::last_moment_of(some_picture()->first);
+      const codec::Timestamp at = codec::last_timestamp_of(some_picture()->first);
       const std::string original = dump_of(world_.engine(), at);
       ASSERT_EQ(dump_of(copy.engine(), at), original) << at;
       dumped_bytes += original.size();
@@ -74,9 +74,9 @@ class PastHistory {
   }
 
   void forget_all() {
-    each_shard([](Replica& shard) { set_policy(shard, 0); });
+    each_shard([](Replica& shard) { set_retention(shard, 0); });
     for (const model::KeyspaceId space : spaces_) {
-      for (const std::string& key : kPastKeys) {
+      for (const std::string& key : kMvccKeys) {
         owner(key).run({.code = OpCode::set, .keyspace = space, .key = key});
       }
     }
@@ -104,7 +104,7 @@ class PastHistory {
     const auto first = pictures_.lower_bound(now_ms_ - kKeptMs + 2);
     return std::next(first, prng_.between(0, std::distance(first, pictures_.end()) - 1));
   }
-  const std::string& some_key() { return kPastKeys.at(prng_.below(kPastKeys.size())); }
+  const std::string& some_key() { return kMvccKeys.at(prng_.below(kMvccKeys.size())); }
 
   void write_at(std::int64_t ms, int count) {
     each_shard([ms](Replica& shard) { shard.now_ms = ms; });
@@ -147,7 +147,7 @@ class PastHistory {
         break;
       case 2:
         set(OpCode::expire_in);
-        op.deadline_ms = prng_.between(1, 9000);
+        op.expiry_ms = prng_.between(1, 9000);
         break;
       case 3:
         set(prng_.below(2) == 0 ? OpCode::rename : OpCode::copy);
@@ -180,7 +180,7 @@ class PastHistory {
   void disturb() {
     const std::uint64_t kind = prng_.below(40);
     if (kind == 0 && in_pieces()) {
-      each_shard([this](Replica& shard) { flush_piece(shard, now_ms_ * codec::kMomentsPerMs); });
+      each_shard([this](Replica& shard) { flush_piece(shard, now_ms_ * codec::kTimestampsPerMs); });
     } else if (kind == 0) {
       first_->run({.code = OpCode::flush_keyspace, .keyspace = kSpace});
     } else if (kind < 4 && !in_pieces()) {
@@ -210,11 +210,11 @@ class PastHistory {
     world_.checkpoint();
   }
 
-  static std::string read(Replica& shard, std::optional<codec::Moment> at, const Operation& op) {
+  static std::string read(Replica& shard, std::optional<codec::Timestamp> at, const Operation& op) {
     return at.has_value() ? read_as_of(shard, *at, op) : results_of(shard, {op});
   }
 
-  std::string keys_in(model::KeyspaceId space, std::optional<codec::Moment> at, OpCode code) {
+  std::string keys_in(model::KeyspaceId space, std::optional<codec::Timestamp> at, OpCode code) {
     std::string text;
     Page page;
     do {
@@ -224,9 +224,9 @@ class PastHistory {
           second_ == nullptr ||
           (forward ? page.next < bound() : !page.next.empty() && page.next <= bound());
       Replica& shard = is_in_first ? *first_ : *second_;
-      Operation walk{.code = code, .keyspace = space, .number = 2};
-      (forward ? walk.key : walk.key2) = page.next;
-      page = page_of(read(shard, at, walk));
+      Operation iter{.code = code, .keyspace = space, .number = 2};
+      (forward ? iter.key : iter.key2) = page.next;
+      page = page_of(read(shard, at, iter));
       for (const std::string& key : page.keys) {
         text += key + ",";
       }
@@ -237,11 +237,11 @@ class PastHistory {
     return first_->machine().bounds().value_or(all_keys()).upper;
   }
 
-  std::string picture(std::optional<codec::Moment> at) {
+  std::string picture(std::optional<codec::Timestamp> at) {
     std::string text;
     for (const model::KeyspaceId space : spaces_) {
       text += keys_in(space, at, OpCode::scan) + keys_in(space, at, OpCode::scan_reverse);
-      for (const std::string& key : kPastKeys) {
+      for (const std::string& key : kMvccKeys) {
         const Operation whole{.code = OpCode::value_of, .keyspace = space, .key = key};
         Operation last = whole;  // is found from the other end
         last.code = OpCode::list_range;
@@ -255,19 +255,19 @@ class PastHistory {
     return text;
   }
 
-  void copy_rows(codec::Moment moment, codec::Moment after, port::Engine& to) {
+  void copy_rows(codec::Timestamp timestamp, codec::Timestamp after, port::Engine& to) {
     std::string position;
     std::string cursor;
     std::pair<codec::RowKind, std::string> last;
     const auto batch = to.new_batch();
     do {
-      const std::string results = results_of(owner(position), {{.code = OpCode::past_rows,
+      const std::string results = results_of(owner(position), {{.code = OpCode::mvcc_rows,
                                                                 .keyspace = spaces_.front(),
-                                                                .number = moment,
+                                                                .number = timestamp,
                                                                 .number2 = after,
                                                                 .key = position,
                                                                 .key2 = cursor}});
-      const std::optional<codec::PastRows> rows = codec::read_past_rows(results);
+      const std::optional<codec::MvccRows> rows = codec::read_mvcc_rows(results);
       ASSERT_TRUE(rows.has_value()) << text_of(results);
       for (base::Reader in(rows->rows); in.remaining() > 0;) {
         const base::ByteView key = in.bytes();
@@ -283,7 +283,7 @@ class PastHistory {
     ASSERT_TRUE(to.write(*batch).has_value());
   }
 
-  std::string dump_of(port::Engine& engine, codec::Moment at) {
+  std::string dump_of(port::Engine& engine, codec::Timestamp at) {
     each_shard([](Replica& shard) { ASSERT_TRUE(shard.machine().write_out().has_value()); });
     if (!in_pieces()) {  // of_rows() knows the table of keyspaces by former ones alone
       first_->run({.code = OpCode::flush_keyspace, .keyspace = model::KeyspaceId(9)});
@@ -313,11 +313,11 @@ class PastHistory {
   std::map<std::int64_t, std::string> pictures_;  // by log time
 };
 
-TEST(PastModel, WhatWasReadIsReadAsOfThen) {
+TEST(MvccModel, WhatWasReadIsReadAsOfThen) {
   std::size_t dumped_bytes = 0;
   for (std::uint64_t seed = 1; seed <= 6; ++seed) {
     SCOPED_TRACE(seed);
-    PastHistory history(seed, seed % 2 == 0);
+    MvccHistory history(seed, seed % 2 == 0);
     for (int step = 1; step <= 160; ++step) {
       ASSERT_NO_FATAL_FAILURE(history.step());
       ASSERT_NO_FATAL_FAILURE(history.check(step % 4 == 0 ? 3 : 0));
@@ -330,4 +330,4 @@ TEST(PastModel, WhatWasReadIsReadAsOfThen) {
 }
 
 }  // namespace
-}  // namespace ostraka::kv::testing::past
+}  // namespace ostraka::kv::testing::mvcc

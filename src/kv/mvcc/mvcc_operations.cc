@@ -8,63 +8,65 @@
 namespace ostraka::kv {
 namespace {
 
-void tell_past_status(const ShardState& state, codec::ResultWriter& out) {
+void answer_mvcc_status(const ShardState& state, codec::ResultWriter& out) {
   const std::optional<model::ShardBounds>& bounds = state.meta.extent.bounds();
-  codec::write_past_status({.upper = bounds.has_value() ? bounds->upper : std::string(),
-                            .now = state.past.now(),
-                            .since = state.past.since(),
-                            .held_ms = state.past.held_ms(state.log_time_of_read()),
-                            .policy_ms = state.past.policy_ms()},
+  codec::write_mvcc_status({.upper = bounds.has_value() ? bounds->upper : std::string(),
+                            .now = state.mvcc.now(),
+                            .since = state.mvcc.since(),
+                            .held_ms = state.mvcc.held_ms(state.log_time_of_read()),
+                            .retention_ms = state.mvcc.retention_ms()},
                            out);
 }
 
-void hold_past(ShardState& state, const codec::Operation& operation) {
-  state.past.hold(operation.number2, operation.number,
+void hold_history(ShardState& state, const codec::Operation& operation) {
+  state.mvcc.hold(operation.number2, operation.number,
                   operation.key2.empty() ? 0 : base::hash64(operation.key2));
 }
 
-void keep_past(ShardState& state, const codec::Operation& operation, codec::ResultWriter& out) {
-  const codec::Moment closed = Past::bounded(operation.deadline_ms);
-  if ((operation.flags & codec::kPastAnyDistance) == 0 && !state.past.is_near(closed)) {
+void retain_history(ShardState& state, const codec::Operation& operation,
+                    codec::ResultWriter& out) {
+  const codec::Timestamp closed = MvccState::bounded(operation.expiry_ms);
+  if ((operation.flags & codec::kRetainAnySkew) == 0 && !state.mvcc.is_near(closed)) {
     out.failure(codec::Failure::clocks_differ);
     return;
   }
-  if ((operation.flags & codec::kPastPolicy) != 0) {
-    state.past.set_policy(operation.number);
+  if ((operation.flags & codec::kRetainByPolicy) != 0) {
+    state.mvcc.set_retention(operation.number);
   } else {
-    hold_past(state, operation);
+    hold_history(state, operation);
   }
-  state.past.reach(closed + 1);
-  tell_past_status(state, out);
+  state.mvcc.reach(closed + 1);
+  answer_mvcc_status(state, out);
 }
 
-// The shards of other keyspaces are sealed meanwhile: `deadline_ms` is the latest moment of those.
-void fix_moment(ShardState& state, const codec::Operation& operation, codec::ResultWriter& out) {
-  hold_past(state, operation);
-  codec::FixedMoment fixed{.since = state.past.since()};
-  if ((operation.flags & codec::kPastRenews) == 0) {
-    fixed.moment = std::max(state.past.now(), Past::bounded(operation.deadline_ms));
-    state.past.reach(fixed.moment + 1);
+// The shards of other keyspaces are sealed meanwhile: `expiry_ms` is the latest moment of those.
+void choose_snapshot_timestamp(ShardState& state, const codec::Operation& operation,
+                               codec::ResultWriter& out) {
+  hold_history(state, operation);
+  codec::SnapshotTimestamp fixed{.since = state.mvcc.since()};
+  if ((operation.flags & codec::kRetainRenewOnly) == 0) {
+    fixed.timestamp = std::max(state.mvcc.now(), MvccState::bounded(operation.expiry_ms));
+    state.mvcc.reach(fixed.timestamp + 1);
   }
-  codec::write_fixed_moment(fixed, out);
+  codec::write_snapshot_timestamp(fixed, out);
 }
 
 }  // namespace
 
-void perform_about_past(ShardState& state, const codec::Operation& operation,
-                        codec::ResultWriter& out) {
-  if (operation.code == codec::OpCode::past_status) {
-    tell_past_status(state, out);
+void perform_mvcc_operation(ShardState& state, const codec::Operation& operation,
+                            codec::ResultWriter& out) {
+  if (operation.code == codec::OpCode::mvcc_status) {
+    answer_mvcc_status(state, out);
     return;
   }
   // The past has no overlay. And only its router can fix a moment of a keyspace that is cut.
-  const bool fixes = operation.code == codec::OpCode::fix_moment;
-  if (state.is_trying() || (fixes && state.options.learns_bounds)) {
+  const bool fixes = operation.code == codec::OpCode::choose_snapshot_timestamp;
+  if (state.is_dry_run() || (fixes && state.options.learns_bounds)) {
     out.failure(codec::Failure::bad_arguments);
     return;
   }
-  fixes ? fix_moment(state, operation, out) : keep_past(state, operation, out);
-  state.write_at(state.past.now());
+  fixes ? choose_snapshot_timestamp(state, operation, out) : retain_history(state, operation, out);
+  state.write_at(state.mvcc.now());
 }
 
 }  // namespace ostraka::kv

@@ -9,12 +9,12 @@
 
 namespace ostraka::kv {
 
-[[nodiscard]] constexpr bool is_about_past(codec::OpCode code) {
-  return code == codec::OpCode::past_status || code == codec::OpCode::keep_past ||
-         code == codec::OpCode::fix_moment;
+[[nodiscard]] constexpr bool is_mvcc_operation(codec::OpCode code) {
+  return code == codec::OpCode::mvcc_status || code == codec::OpCode::retain_history ||
+         code == codec::OpCode::choose_snapshot_timestamp;
 }
 
-void perform_about_past(ShardState& state, const codec::Operation& operation,
-                        codec::ResultWriter& out);
+void perform_mvcc_operation(ShardState& state, const codec::Operation& operation,
+                            codec::ResultWriter& out);
 
 }  // namespace ostraka::kv

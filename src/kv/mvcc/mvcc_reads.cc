@@ -1,8 +1,8 @@
 #include "kv/mvcc/mvcc_reads.h"
 
 #include "base/planted_bug.h"
-#include "codec/types/collection.h"
 #include "codec/txn/transaction.h"
+#include "codec/types/collection.h"
 #include "kv/apply/operations.h"
 #include "kv/mvcc/mvcc_rows.h"
 #include "kv/mvcc/mvcc_view.h"
@@ -15,43 +15,43 @@ namespace ostraka::kv {
 namespace {
 
 // Elements that came since, which one walk passes: some tenths of a second.
-constexpr std::size_t kPassedRowsMax = 200'000;
+constexpr std::size_t kSkippedRowsMax = 200'000;
 
-bool can_be_of_past(const codec::Operation& operation) {
+bool supports_mvcc_read(const codec::Operation& operation) {
   return codec::is_read(operation.code) && operation.code != codec::OpCode::as_of &&
-         !codec::is_about_shard(operation.code);
+         !codec::is_shard_operation(operation.code);
 }
 
 }  // namespace
 
-struct PastReads::Reader {
-  explicit Reader(const ShardState& of) : view(of.engine, of.options, kPassedRowsMax) {}
+struct MvccReads::Reader {
+  explicit Reader(const ShardState& of) : view(of.engine, of.options, kSkippedRowsMax) {}
 
   base::Status answer(std::span<const codec::Operation> command, codec::ResultWriter& out) {
-    if (command.front().code == codec::OpCode::past_rows) {
-      return tell_past_rows(view, command.front(), out);
+    if (command.front().code == codec::OpCode::mvcc_rows) {
+      return answer_mvcc_rows(view, command.front(), out);
     }
     out.ok();
-    Steps::Reading reading;
+    TxnParticipant::Reading reading;
     for (const codec::Operation& operation : command.subspan(1)) {
       OSTRAKA_TRY(steps.read(operation, reading, out));
-      if (out.size() > kAnswerBytesMax * 2) {
+      if (out.size() > kResultBytesMax * 2) {
         return base::fail(base::ErrorCode::too_large, "the answer to one command");
       }
     }
     return {};
   }
 
-  PastView view;
+  MvccView view;
   Operations operations{view.state};
-  Steps steps{view.state, operations};
+  TxnParticipant steps{view.state, operations};
 };
 
-PastReads::PastReads(ShardState& state) : state_(state) {}
+MvccReads::MvccReads(ShardState& state) : state_(state) {}
 
-PastReads::~PastReads() = default;
+MvccReads::~MvccReads() = default;
 
-base::Status PastReads::read(const codec::Operation& first, codec::CommandReader& rest,
+base::Status MvccReads::read(const codec::Operation& first, codec::CommandReader& rest,
                              std::string& results) {
   std::vector<codec::Operation> command = {first};
   for (codec::Operation operation;; command.push_back(operation)) {
@@ -64,46 +64,46 @@ base::Status PastReads::read(const codec::Operation& first, codec::CommandReader
   if (!admits(command, out)) {
     return {};
   }
-  if (state_.buffer.former.is_unwritten(first.number)) {
+  if (state_.buffer.old_versions.is_unwritten(first.number)) {
     OSTRAKA_TRY(state_.write());
-    state_.buffer.former.note_written();
+    state_.buffer.old_versions.note_written();
   }
   if (reader_ == nullptr) {
     reader_ = std::make_unique<Reader>(state_);
   }
   OSTRAKA_TRY(reader_->view.show(state_.meta.extent.bounds(), state_.keyspaces, first.number));
   reader_->view.state.meta.applied.log_time = base::WallTime::from_milliseconds(
-      first.deadline_ms > 0 ? first.deadline_ms : first.number / codec::kMomentsPerMs);
+      first.expiry_ms > 0 ? first.expiry_ms : first.number / codec::kTimestampsPerMs);
   reader_->view.state.begin_read(nullptr);
   base::Status status = reader_->answer(command, out);
   static_cast<void>(reader_->view.state.end_read());
   return status;
 }
 
-bool PastReads::admits(std::span<const codec::Operation> operations,
+bool MvccReads::admits(std::span<const codec::Operation> operations,
                        codec::ResultWriter& out) const {
   const codec::Operation& first = operations.front();
-  const codec::Moment moment = first.number;
-  const bool is_of_rows = first.code == codec::OpCode::past_rows;
-  const codec::Moment earliest =
-      is_of_rows && first.number2 > 0 ? std::min(first.number2, moment) : moment;
-  const bool is_closed =
-      moment < state_.past.now() || (planted(base::PlantedBug::kv_read_time_forgotten) &&
-                                     moment < Past::moment_of(state_.log_time_of_read()));
+  const codec::Timestamp timestamp = first.number;
+  const bool is_of_rows = first.code == codec::OpCode::mvcc_rows;
+  const codec::Timestamp earliest =
+      is_of_rows && first.number2 > 0 ? std::min(first.number2, timestamp) : timestamp;
+  const bool is_closed = timestamp < state_.mvcc.now() ||
+                         (planted(base::PlantedBug::kv_read_time_forgotten) &&
+                          timestamp < MvccState::timestamp_of(state_.log_time_of_read()));
   const auto any = [operations](auto is) { return std::ranges::any_of(operations, is); };
-  if (!std::ranges::all_of(operations.subspan(1), can_be_of_past) ||
+  if (!std::ranges::all_of(operations.subspan(1), supports_mvcc_read) ||
       (is_of_rows && operations.size() > 1)) {
     out.failure(codec::Failure::bad_arguments);
   } else if (state_.meta.extent.frozen() || any([this](const codec::Operation& each) {
                return !state_.meta.extent.holds(each);
              })) {
-    out.failure(state_.meta.extent.refusal_of(operations));
-  } else if (!state_.past.is_kept() || earliest < state_.past.since()) {
+    out.failure(state_.meta.extent.rejection_of(operations));
+  } else if (!state_.mvcc.is_kept() || earliest < state_.mvcc.since()) {
     out.failure(codec::Failure::past_is_gone);
   } else if (!is_closed) {
     out.failure(codec::Failure::not_closed);
-  } else if (any([&](const codec::Operation& each) { return is_undecided(each, moment); })) {
-    codec::write_refusal({.refusals = state_.claims.refusals.count(), .key = {}}, out);
+  } else if (any([&](const codec::Operation& each) { return is_undecided(each, timestamp); })) {
+    codec::write_lock_conflict({.refusals = state_.locks.refusals.count(), .key = {}}, out);
   } else {
     return true;
   }
@@ -111,24 +111,24 @@ bool PastReads::admits(std::span<const codec::Operation> operations,
 }
 
 // A transaction has no earlier moment than its stages, so what is staged later is no matter.
-bool PastReads::is_undecided(const codec::Operation& operation, codec::Moment moment) const {
-  const Claims& claims = state_.claims;
-  if (!claims.has_claims() || codec::has_no_key(operation.code) ||
+bool MvccReads::is_undecided(const codec::Operation& operation, codec::Timestamp timestamp) const {
+  const LockTable& locks = state_.locks;
+  if (!locks.has_locks() || codec::has_no_key(operation.code) ||
       planted(base::PlantedBug::kv_past_ignores_staged)) {
     return false;
   }
-  const auto may_write = [moment](const KeyClaim& claim) {
-    return !claim.writes.empty() && claim.moment <= moment;
+  const auto may_write = [timestamp](const KeyLock& lock) {
+    return !lock.writes.empty() && lock.timestamp <= timestamp;
   };
-  if (claims.seal().has_value() && may_write(*claims.seal())) {
+  if (locks.shard_lock().has_value() && may_write(*locks.shard_lock())) {
     return true;
   }
-  if (codec::is_about_many(operation.code)) {
-    return std::ranges::any_of(claims.queues().all(),
+  if (codec::is_range_operation(operation.code)) {
+    return std::ranges::any_of(locks.queues().all(),
                                [&](const auto& row) { return may_write(row->value.front()); });
   }
   return !codec::visit_keys(operation, [&](model::KeyspaceId /*keyspace*/, base::ByteView key) {
-    const ClaimQueue* const queue = claims.find(key);
+    const LockQueue* const queue = locks.find(key);
     return queue == nullptr || !may_write(queue->front());
   });
 }

@@ -14,15 +14,15 @@
 
 namespace ostraka::kv {
 
-class PastReads {
+class MvccReads {
  public:
-  explicit PastReads(ShardState& state);
-  PastReads(const PastReads&) = delete;
-  PastReads& operator=(const PastReads&) = delete;
-  ~PastReads();
+  explicit MvccReads(ShardState& state);
+  MvccReads(const MvccReads&) = delete;
+  MvccReads& operator=(const MvccReads&) = delete;
+  ~MvccReads();
 
   [[nodiscard]] static bool begins(codec::OpCode code) {
-    return code == codec::OpCode::as_of || code == codec::OpCode::past_rows;
+    return code == codec::OpCode::as_of || code == codec::OpCode::mvcc_rows;
   }
   // Answers `first` and all that `rest` has, or gives one failure for all. Errors: as
   // StateMachine::read(); busy.
@@ -35,7 +35,8 @@ class PastReads {
   // False, with the failure in `out`.
   [[nodiscard]] bool admits(std::span<const codec::Operation> operations,
                             codec::ResultWriter& out) const;
-  [[nodiscard]] bool is_undecided(const codec::Operation& operation, codec::Moment moment) const;
+  [[nodiscard]] bool is_undecided(const codec::Operation& operation,
+                                  codec::Timestamp timestamp) const;
 
   ShardState& state_;
   std::unique_ptr<Reader> reader_;  // made by the first of them

@@ -18,15 +18,15 @@ using codec::RowKind;
 using RowInterval = std::pair<std::string, std::string>;
 
 // Clients wait behind each answer: a fraction of a millisecond of the reactor.
-constexpr std::size_t kToldRowsMax = 500;
-constexpr std::size_t kToldBytesMax = std::size_t{64} << 10;
+constexpr std::size_t kPageRowsMax = 500;
+constexpr std::size_t kRowPageBytesMax = std::size_t{64} << 10;
 
-bool is_former(RowKind kind) { return kind >= RowKind::former_record; }
+bool is_old_version(RowKind kind) { return kind >= RowKind::old_record; }
 
 RowInterval interval_of(RowKind kind, const model::ShardBounds& bounds) {
-  if (is_former(kind)) {
-    return former_interval(kind == RowKind::former_record ? Former::record : Former::element,
-                           bounds);
+  if (is_old_version(kind)) {
+    return old_version_interval(
+        kind == RowKind::old_record ? OldVersionKind::record : OldVersionKind::element, bounds);
   }
   return kind == RowKind::record ? stored_interval(bounds) : element_interval(bounds);
 }
@@ -39,18 +39,18 @@ RowInterval interval_of(RowKind kind, versioned::KeyPrefix prefix) {
     versioned::append_prefix_end(interval.second, prefix);
     return interval;
   }
-  const char letter = kind == RowKind::element         ? kElementRow
-                      : kind == RowKind::former_record ? static_cast<char>(Former::record)
-                                                       : static_cast<char>(Former::element);
+  const char letter = kind == RowKind::element      ? kElementRow
+                      : kind == RowKind::old_record ? static_cast<char>(OldVersionKind::record)
+                                                    : static_cast<char>(OldVersionKind::element);
   return {interval.first + letter, interval.first + static_cast<char>(letter + 1)};
 }
 
-class RowTeller {
+class RowPageBuilder {
  public:
-  RowTeller(PastView& view, const codec::Operation& operation, RowKind kind)
+  RowPageBuilder(MvccView& view, const codec::Operation& operation, RowKind kind)
       : view_(view),
-        moment_(operation.number),
-        after_(operation.number2 <= 0 ? moment_ : std::min(operation.number2, moment_)),
+        timestamp_(operation.number),
+        after_(operation.number2 <= 0 ? timestamp_ : std::min(operation.number2, timestamp_)),
         kind_(kind),
         from_(operation.key2.substr(std::min<std::size_t>(operation.key2.size(), 1))),
         position_(operation.key) {}
@@ -58,14 +58,14 @@ class RowTeller {
   base::Status tell(codec::ResultWriter& out) {
     const std::optional<model::ShardBounds>& bounds = view_.state.meta.extent.bounds();
     OSTRAKA_ASSIGN(const bool has_more,
-                   bounds.has_value() ? add_of_piece(*bounds) : add_of_whole());
+                   bounds.has_value() ? add_sharded_intervals(*bounds) : add_of_unsharded());
     std::string cursor = static_cast<char>(kind_) + from_;
     if (!has_more) {
       position_.clear();
       const std::optional<RowKind> next = next_kind();
       cursor = next.has_value() ? std::string(1, static_cast<char>(*next)) : std::string();
     }
-    codec::write_past_rows({.kind = kind_, .rows = rows_, .position = position_, .cursor = cursor},
+    codec::write_mvcc_rows({.kind = kind_, .rows = rows_, .position = position_, .cursor = cursor},
                            out);
     return {};
   }
@@ -75,16 +75,16 @@ class RowTeller {
     if (kind_ == RowKind::record) {
       return RowKind::element;
     }
-    if (kind_ < RowKind::former_element && after_ < moment_) {
-      return kind_ == RowKind::element ? RowKind::former_record : RowKind::former_element;
+    if (kind_ < RowKind::old_element && after_ < timestamp_) {
+      return kind_ == RowKind::element ? RowKind::old_record : RowKind::old_element;
     }
-    return kind_ == RowKind::former_keyspaces || view_.state.options.learns_bounds
+    return kind_ == RowKind::old_keyspaces || view_.state.options.learns_bounds
                ? std::nullopt
-               : std::optional(RowKind::former_keyspaces);
+               : std::optional(RowKind::old_keyspaces);
   }
 
   // All of these say whether there may be more rows of the kind.
-  base::Result<bool> add_of_piece(const model::ShardBounds& bounds) {
+  base::Result<bool> add_sharded_intervals(const model::ShardBounds& bounds) {
     OSTRAKA_ASSIGN(const bool has_more, add(interval_of(kind_, bounds)));
     if (!has_more) {
       position_ = bounds.upper;
@@ -92,8 +92,8 @@ class RowTeller {
     return has_more || !bounds.upper.empty();
   }
 
-  base::Result<bool> add_of_whole() {
-    if (kind_ == RowKind::former_keyspaces) {
+  base::Result<bool> add_of_unsharded() {
+    if (kind_ == RowKind::old_keyspaces) {
       return add_keyspaces();
     }
     OSTRAKA_ASSIGN(const std::optional<versioned::KeyPrefix> prefix, next_prefix());
@@ -121,7 +121,7 @@ class RowTeller {
       return versioned::decode_key(from_)->prefix;
     }
     for (const auto& [lower, upper] : view_.state.meta.extent.stored()) {
-      for (const port::Family family : {port::Family::data, kFormerFamily}) {
+      for (const port::Family family : {port::Family::data, kOldVersionFamily}) {
         const auto it = view_.real_engine.iterate(
             {.family = family, .lower = std::max(lower, from_), .upper = upper});
         it->seek_first();
@@ -137,28 +137,28 @@ class RowTeller {
 
   // The last one says what the table was at the moment itself.
   base::Result<bool> add_keyspaces() {
-    const std::string formers = formers_of_keyspaces(view_.state.options.keyspace_first);
-    OSTRAKA_ASSIGN(const bool has_more,
-                   add({formers_behind(formers, after_), formers_behind(formers, moment_)}));
+    const std::string version_prefix = old_keyspaces_prefix(view_.state.options.keyspace_first);
+    OSTRAKA_ASSIGN(const bool has_more, add({old_versions_after(version_prefix, after_),
+                                             old_versions_after(version_prefix, timestamp_)}));
     if (!has_more) {
-      add_row(former_key(formers, moment_ + 1, 0, 0),
-              encode_former(view_.state.keyspaces.encode()));
+      add_row(old_version_key(version_prefix, timestamp_ + 1, 0, 0),
+              encode_old_version(view_.state.keyspaces.encode()));
     }
     return has_more;
   }
 
   base::Result<bool> add(const RowInterval& interval) {
     from_ = std::max(from_, interval.first);
-    port::Engine& engine = is_former(kind_) ? view_.real_engine : view_.engine;
+    port::Engine& engine = is_old_version(kind_) ? view_.real_engine : view_.engine;
     const auto it =
-        engine.iterate({.family = kind_ == RowKind::record ? port::Family::data : kFormerFamily,
+        engine.iterate({.family = kind_ == RowKind::record ? port::Family::data : kOldVersionFamily,
                         .lower = from_,
                         .upper = interval.second,
-                        .shows_gaps = true});
+                        .yields_at_tombstones = true});
     constexpr std::size_t kRowsOfGap = 16;
     std::size_t examined = 0;
     for (it->seek_first(); it->valid(); it->next()) {
-      if (examined >= kToldRowsMax || bytes_ >= kToldBytesMax) {
+      if (examined >= kPageRowsMax || bytes_ >= kRowPageBytesMax) {
         from_ = it->key();
         return true;
       }
@@ -174,9 +174,9 @@ class RowTeller {
 
   base::Status consider(base::ByteView key, base::ByteView value) {
     bytes_ += key.size() + value.size();
-    if (is_former(kind_)) {
-      OSTRAKA_ASSIGN(const FormerKey former, decode_former_key(key));
-      if (former.moment <= after_ || former.moment > moment_) {
+    if (is_old_version(kind_)) {
+      OSTRAKA_ASSIGN(const OldVersionKey old_versions, decode_old_version_key(key));
+      if (old_versions.timestamp <= after_ || old_versions.timestamp > timestamp_) {
         return {};
       }
     }
@@ -190,9 +190,9 @@ class RowTeller {
     writer.bytes(value);
   }
 
-  PastView& view_;
-  const codec::Moment moment_;
-  const codec::Moment after_;
+  MvccView& view_;
+  const codec::Timestamp timestamp_;
+  const codec::Timestamp after_;
   const RowKind kind_;
   std::string from_;
   std::string position_;
@@ -202,16 +202,16 @@ class RowTeller {
 
 }  // namespace
 
-base::Status tell_past_rows(PastView& view, const codec::Operation& operation,
-                            codec::ResultWriter& out) {
+base::Status answer_mvcc_rows(MvccView& view, const codec::Operation& operation,
+                              codec::ResultWriter& out) {
   const auto kind = static_cast<std::uint8_t>(operation.key2.empty() ? 0 : operation.key2.front());
   const RowKind last =
-      view.state.options.learns_bounds ? RowKind::former_element : RowKind::former_keyspaces;
+      view.state.options.learns_bounds ? RowKind::old_element : RowKind::old_keyspaces;
   if (kind > static_cast<std::uint8_t>(last)) {
     out.failure(codec::Failure::bad_arguments);
     return {};
   }
-  return RowTeller(view, operation, static_cast<RowKind>(kind)).tell(out);
+  return RowPageBuilder(view, operation, static_cast<RowKind>(kind)).tell(out);
 }
 
 }  // namespace ostraka::kv

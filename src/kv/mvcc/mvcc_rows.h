@@ -10,8 +10,8 @@
 
 namespace ostraka::kv {
 
-// Answers past_rows; `view` shows its moment. Errors: io_error, corruption.
-[[nodiscard]] base::Status tell_past_rows(PastView& view, const codec::Operation& operation,
-                                          codec::ResultWriter& out);
+// Answers mvcc_rows; `view` shows its moment. Errors: io_error, corruption.
+[[nodiscard]] base::Status answer_mvcc_rows(MvccView& view, const codec::Operation& operation,
+                                            codec::ResultWriter& out);
 
 }  // namespace ostraka::kv

@@ -12,13 +12,13 @@ namespace {
 // Beyond, two become one, which keeps more than either asked for.
 constexpr std::size_t kHoldsMax = 16;
 
-codec::Moment span_of(std::int64_t ms) {
-  return std::clamp<std::int64_t>(ms, 0, codec::kPastMsMax) * codec::kMomentsPerMs;
+codec::Timestamp span_of(std::int64_t ms) {
+  return std::clamp<std::int64_t>(ms, 0, codec::kRetentionMsMax) * codec::kTimestampsPerMs;
 }
 
 }  // namespace
 
-void Past::advance_in_detail() {
+void MvccState::advance_slow_path() {
   now_ = std::max(log_, lead_);
   if (lead_ != 0 && now_ == log_) {
     lead_ = 0;
@@ -30,46 +30,46 @@ void Past::advance_in_detail() {
   set_since();
 }
 
-void Past::set_since() {
-  Moment since = 0;
-  if (policy_ms_ != 0 || !holds_.empty() || !owned_.empty()) {
+void MvccState::set_since() {
+  Timestamp since = 0;
+  if (retention_ms_ != 0 || !holds_.empty() || !owned_.empty()) {
     // By the log time: a moment far ahead, which a wrong clock has brought, must drop nothing.
-    Moment wanted =
-        std::min(log_ - span_of(policy_ms_), holds_.empty() ? now_ : holds_.front().from);
+    Timestamp wanted =
+        std::min(log_ - span_of(retention_ms_), holds_.empty() ? now_ : holds_.front().from);
     for (const auto& [owner, hold] : owned_) {
       wanted = std::min(wanted, hold.from);
     }
-    since = is_kept() ? std::max(since_, wanted) : std::max<Moment>(now_, 1);
+    since = is_kept() ? std::max(since_, wanted) : std::max<Timestamp>(now_, 1);
   }
   is_dirty_ |= since != since_;
   since_ = since;
 }
 
-void Past::reach(Moment moment) {
-  if (bounded(moment) > now_) {
-    now_ = bounded(moment);
+void MvccState::reach(Timestamp timestamp) {
+  if (bounded(timestamp) > now_) {
+    now_ = bounded(timestamp);
     lead_ = now_;
     is_dirty_ = true;
   }
 }
 
-bool Past::is_near(Moment moment) const {
-  return moment <= now_ + codec::kMomentsApartMax ||
+bool MvccState::is_near(Timestamp timestamp) const {
+  return timestamp <= now_ + codec::kTimestampSkewMax ||
          planted(base::PlantedBug::kv_merges_any_moment);
 }
 
-std::int64_t Past::held_ms(base::WallTime log_time) const {
-  const Moment left = holds_.empty() ? 0 : holds_.back().until - moment_of(log_time);
-  return std::max<Moment>(left, 0) / codec::kMomentsPerMs;
+std::int64_t MvccState::held_ms(base::WallTime log_time) const {
+  const Timestamp left = holds_.empty() ? 0 : holds_.back().until - timestamp_of(log_time);
+  return std::max<Timestamp>(left, 0) / codec::kTimestampsPerMs;
 }
 
-void Past::set_policy(std::int64_t ms) {
-  policy_ms_ = span_of(ms) / codec::kMomentsPerMs;
+void MvccState::set_retention(std::int64_t ms) {
+  retention_ms_ = span_of(ms) / codec::kTimestampsPerMs;
   is_dirty_ = true;
   set_since();
 }
 
-void Past::hold(Moment from, std::int64_t ms, std::uint64_t owner) {
+void MvccState::hold(Timestamp from, std::int64_t ms, std::uint64_t owner) {
   is_dirty_ |= owned_.erase(owner) > 0;
   if (ms > 0) {
     add_hold(owner, {.from = from <= 0 ? now_ : std::min(from, now_), .until = log_ + span_of(ms)});
@@ -78,7 +78,7 @@ void Past::hold(Moment from, std::int64_t ms, std::uint64_t owner) {
 }
 
 // One too many counts as nobody's: it cannot be ended before its time.
-void Past::add_hold(std::uint64_t owner, const Hold& added) {
+void MvccState::add_hold(std::uint64_t owner, const Hold& added) {
   if (owner == 0 || owned_.size() >= kHoldsMax) {
     add_hold(added);
     return;
@@ -88,7 +88,7 @@ void Past::add_hold(std::uint64_t owner, const Hold& added) {
   is_dirty_ = true;
 }
 
-void Past::add_hold(const Hold& added) {
+void MvccState::add_hold(const Hold& added) {
   const auto covers = [](const Hold& a, const Hold& b) {
     return a.from <= b.from && a.until >= b.until;
   };
@@ -111,19 +111,19 @@ void Past::add_hold(const Hold& added) {
   is_dirty_ = true;
 }
 
-void Past::begin_anew() {
+void MvccState::begin_anew() {
   if (is_kept()) {
-    since_ = std::max<Moment>(now_, 1);
+    since_ = std::max<Timestamp>(now_, 1);
     is_dirty_ = true;
   }
 }
 
-void Past::absorb(const Past& other, base::WallTime log_time) {
+void MvccState::absorb(const MvccState& other, base::WallTime log_time) {
   advance(log_time);
   reach(other.lead_);
   const bool is_whole = is_kept() && other.is_kept();
   since_ = is_whole ? std::max(since_, other.since_) : 0;
-  policy_ms_ = std::max(policy_ms_, other.policy_ms_);
+  retention_ms_ = std::max(retention_ms_, other.retention_ms_);
   for (const Hold& hold : other.holds_) {
     add_hold(hold);
   }
@@ -134,11 +134,11 @@ void Past::absorb(const Past& other, base::WallTime log_time) {
   set_since();
 }
 
-base::Status Past::load(port::Engine& engine, model::ShardId shard, base::WallTime log_time) {
+base::Status MvccState::load(port::Engine& engine, model::ShardId shard, base::WallTime log_time) {
   *this = {};
   std::string value;
   OSTRAKA_ASSIGN(const bool present,
-                 engine.get(port::Family::meta, meta_key(shard, MetaKind::past), value));
+                 engine.get(port::Family::meta, meta_key(shard, MetaKind::mvcc), value));
   base::Reader in(value);
   if (present && in.u8() != kMetaFormatVersion && in.ok()) {
     return base::fail(base::ErrorCode::format_unknown, "record of the past");
@@ -146,10 +146,10 @@ base::Status Past::load(port::Engine& engine, model::ShardId shard, base::WallTi
   if (present) {
     lead_ = bounded(in.i64());
     since_ = bounded(in.i64());
-    policy_ms_ = span_of(in.i64()) / codec::kMomentsPerMs;
+    retention_ms_ = span_of(in.i64()) / codec::kTimestampsPerMs;
     while (in.ok() && in.remaining() > 0) {
-      const Moment from = bounded(in.i64());
-      const Hold hold{.from = from, .until = std::max<Moment>(in.i64(), 0)};
+      const Timestamp from = bounded(in.i64());
+      const Hold hold{.from = from, .until = std::max<Timestamp>(in.i64(), 0)};
       if (const std::uint64_t owner = in.u64(); owner == 0) {
         holds_.push_back(hold);
       } else {
@@ -160,12 +160,12 @@ base::Status Past::load(port::Engine& engine, model::ShardId shard, base::WallTi
       return base::fail(base::ErrorCode::corruption, "record of the past");
     }
   }
-  log_ = moment_of(log_time);
+  log_ = timestamp_of(log_time);
   now_ = std::max(log_, lead_);
   return {};
 }
 
-std::string Past::encode() const {
+std::string MvccState::encode() const {
   std::string out;
   if (lead_ == 0 && !is_kept()) {
     return out;
@@ -174,7 +174,7 @@ std::string Past::encode() const {
   writer.u8(kMetaFormatVersion);
   writer.i64(lead_);
   writer.i64(since_);
-  writer.i64(policy_ms_);
+  writer.i64(retention_ms_);
   const auto write = [&writer](const Hold& hold, std::uint64_t owner) {
     writer.i64(hold.from);
     writer.i64(hold.until);
@@ -189,29 +189,29 @@ std::string Past::encode() const {
   return out;
 }
 
-void Past::emit(port::WriteBatch& batch, model::ShardId shard) {
+void MvccState::emit(port::WriteBatch& batch, model::ShardId shard) {
   if (!std::exchange(is_dirty_, false)) {
     return;
   }
   const std::string record = encode();
-  const std::string key = meta_key(shard, MetaKind::past);
+  const std::string key = meta_key(shard, MetaKind::mvcc);
   record.empty() ? batch.remove(port::Family::meta, key)
                  : batch.put(port::Family::meta, key, record);
 }
 
-Past Past::clock_alone() const {
-  Past clock;
+MvccState MvccState::without_retention() const {
+  MvccState clock;
   clock.lead_ = lead_;
   return clock;
 }
 
-void Past::copy_to(port::WriteBatch& batch, model::ShardId shard) const {
-  Past heir = *this;
+void MvccState::copy_to(port::WriteBatch& batch, model::ShardId shard) const {
+  MvccState heir = *this;
   if (planted(base::PlantedBug::kv_moment_lost_in_split)) {
     heir.lead_ = 0;
   }
   if (const std::string record = heir.encode(); !record.empty()) {
-    batch.put(port::Family::meta, meta_key(shard, MetaKind::past), record);
+    batch.put(port::Family::meta, meta_key(shard, MetaKind::mvcc), record);
   }
 }
 

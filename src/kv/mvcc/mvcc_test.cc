@@ -8,36 +8,37 @@
 #include <memory>
 #include <string>
 
-namespace ostraka::kv::testing::past {
+namespace ostraka::kv::testing::mvcc {
 namespace {
 
 using ::testing::StartsWith;
 
-class PastTest : public ::testing::Test {
+class MvccTest : public ::testing::Test {
  protected:
-  PastTest() { shard->define(all_keys()); }
+  MvccTest() { shard->define(all_keys()); }
 
   static Operation on(OpCode code, base::ByteView key, base::ByteView value = {}) {
     return {.code = code, .keyspace = kInPieces, .key = key, .value = value};
   }
-  [[nodiscard]] codec::Moment now() const { return shard->now_ms * codec::kMomentsPerMs; }
-  std::string get(codec::Moment moment, base::ByteView key, Replica* other = nullptr) {
-    return text_of(read_as_of(other == nullptr ? *shard : *other, moment, on(OpCode::get, key)));
+  [[nodiscard]] codec::Timestamp now() const { return shard->now_ms * codec::kTimestampsPerMs; }
+  std::string get(codec::Timestamp timestamp, base::ByteView key, Replica* other = nullptr) {
+    return text_of(read_as_of(other == nullptr ? *shard : *other, timestamp, on(OpCode::get, key)));
   }
-  void hold(std::int64_t ms, codec::Moment from = 0) {
-    shard->run({.code = OpCode::keep_past, .keyspace = kInPieces, .number = ms, .number2 = from});
+  void hold(std::int64_t ms, codec::Timestamp from = 0) {
+    shard->run(
+        {.code = OpCode::retain_history, .keyspace = kInPieces, .number = ms, .number2 = from});
   }
-  void stage(base::ByteView key, base::ByteView value) {
-    shard->run({{.code = OpCode::stage, .keyspace = kInPieces, .key2 = name},
+  void prepare(base::ByteView key, base::ByteView value) {
+    shard->run({{.code = OpCode::prepare, .keyspace = kInPieces, .key2 = name},
                 on(OpCode::set, key, value)});
   }
-  void release(base::ByteView key, codec::Moment moment) {
+  void release(base::ByteView key, codec::Timestamp timestamp) {
     Operation step = on(OpCode::release, key, id);
-    step.flags = codec::kReleaseCommitted;
-    step.number = moment;
+    step.flags = codec::kResolveCommitted;
+    step.number = timestamp;
     shard->run(step);
   }
-  std::string commit(codec::Moment latest, codec::Moment earliest, std::uint32_t flags = 0) {
+  std::string commit(codec::Timestamp latest, codec::Timestamp earliest, std::uint32_t flags = 0) {
     return shard->run({{.code = OpCode::commit,
                         .keyspace = kInPieces,
                         .flags = flags,
@@ -59,25 +60,25 @@ class PastTest : public ::testing::Test {
   std::unique_ptr<Replica> shard = open_shard(world, 2);
   const std::string id = std::string(codec::kTransactionIdBytes, '1');
   const std::string name =
-      codec::encode_name({.id = id, .anchor = {kInPieces, "a"}, .deadline_ms = 9'000'000});
+      codec::encode_txn_meta({.id = id, .primary_key = {kInPieces, "a"}, .expiry_ms = 9'000'000});
 };
 
-TEST_F(PastTest, NothingIsKeptUnlessSomebodyAsks) {
+TEST_F(MvccTest, NothingIsKeptUnlessSomebodyAsks) {
   shard->run(on(OpCode::set, "k", "1"));
   shard->advance_time(5);
   shard->run(on(OpCode::set, "k", "2"));
   EXPECT_EQ(get(now() - 1, "k"), "!past_is_gone");
   ASSERT_TRUE(shard->machine().write_out().has_value());
   EXPECT_EQ(rows_in_history(world), 0U);
-  set_policy(*shard, kHourMs);
+  set_retention(*shard, kHourMs);
   EXPECT_EQ(get(now() - 1, "k"), "!past_is_gone");
   EXPECT_EQ(shard->machine().history_ms(), kHourMs);
 }
 
-TEST_F(PastTest, AMomentIsReadOnlyWhenTheLogHasClosedIt) {
-  set_policy(*shard, kHourMs);
+TEST_F(MvccTest, ATimestampIsReadOnlyWhenTheLogHasClosedIt) {
+  set_retention(*shard, kHourMs);
   shard->run(on(OpCode::set, "k", "1"));
-  const codec::Moment ahead = now() + 700;
+  const codec::Timestamp ahead = now() + 700;
   EXPECT_EQ(get(now(), "k"), "!not_closed");
   close(*shard, ahead);
   EXPECT_EQ(get(ahead, "k"), "\"1\"");
@@ -92,11 +93,11 @@ TEST_F(PastTest, AMomentIsReadOnlyWhenTheLogHasClosedIt) {
   EXPECT_EQ(get(ahead + 9000, "k"), "\"2\"");
 }
 
-TEST_F(PastTest, AMergeKeepsOnlyWhatBothHave) {
+TEST_F(MvccTest, AMergeKeepsOnlyWhatBothHave) {
   std::unique_ptr<Replica> child;
   split_off(world, *shard, child, 3, "j");
-  set_policy(*shard, kHourMs);
-  const codec::Moment before = now();
+  set_retention(*shard, kHourMs);
+  const codec::Timestamp before = now();
   shard->advance_time(10);
   EXPECT_EQ(get(before, "a"), "nil");
   merge_into(*shard, 2, *child, 3);
@@ -104,44 +105,45 @@ TEST_F(PastTest, AMergeKeepsOnlyWhatBothHave) {
   EXPECT_EQ(status_of(*shard).since, now());
 }
 
-TEST_F(PastTest, ATransactionIsSeenFromItsMomentOnAndAwaitedUntilThatIsKnown) {
-  set_policy(*shard, kHourMs);
+TEST_F(MvccTest, ATransactionIsSeenFromItsTimestampOnAndAwaitedUntilThatIsKnown) {
+  set_retention(*shard, kHourMs);
   shard->run(on(OpCode::set, "k", "old"));
   shard->advance_time(1);
-  const codec::Moment staged = now();
-  stage("k", "new");
+  const codec::Timestamp prepared = now();
+  prepare("k", "new");
   shard->advance_time(50);
-  EXPECT_EQ(get(staged - 1, "k"), "\"old\"");
-  EXPECT_THAT(get(staged, "k"), StartsWith("!claimed"));
-  EXPECT_THAT(text_of(read_as_of(*shard, staged, on(OpCode::count, ""))), StartsWith("!claimed"));
-  EXPECT_EQ(get(staged, "other"), "nil");
+  EXPECT_EQ(get(prepared - 1, "k"), "\"old\"");
+  EXPECT_THAT(get(prepared, "k"), StartsWith("!claimed"));
+  EXPECT_THAT(text_of(read_as_of(*shard, prepared, on(OpCode::count, ""))), StartsWith("!claimed"));
+  EXPECT_EQ(get(prepared, "other"), "nil");
   shard->run(on(OpCode::remove_expired, "k"));
-  release("k", staged + 5000);
-  EXPECT_EQ(get(staged + 4999, "k"), "\"old\"");
-  EXPECT_EQ(get(staged + 5000, "k"), "\"new\"");
+  release("k", prepared + 5000);
+  EXPECT_EQ(get(prepared + 4999, "k"), "\"old\"");
+  EXPECT_EQ(get(prepared + 5000, "k"), "\"new\"");
 }
 
 // Both values have the entry's version. A transaction on a snapshot between them must not write
 // over the second one, which it has not seen.
-TEST_F(PastTest, WhatAnEntryMakesAndReplacesAtALaterMomentPassesNoGuard) {
+TEST_F(MvccTest, WhatAnEntryMakesAndReplacesAtALaterTimestampPassesNoGuard) {
   const std::unique_ptr<Replica> home = open_shard(world, 1);
-  set_policy(*home, kHourMs);
+  set_retention(*home, kHourMs);
   const model::KeyspaceId other(2);
   const Operation set = op(OpCode::set, "k", "v");
   const Operation swap{.code = OpCode::swap_keyspaces, .keyspace = kSpace, .keyspace2 = other};
-  const auto write_as_of = [&](codec::Moment moment) {
-    close(*home, moment);
+  const auto write_as_of = [&](codec::Timestamp timestamp) {
+    close(*home, timestamp);
     Operation guard = op(OpCode::check_version, "k");
-    guard.number = std::stoll(text_of(read_as_of(*home, moment, op(OpCode::key_stamp, "k"))));
+    guard.number =
+        std::stoll(text_of(read_as_of(*home, timestamp, op(OpCode::key_read_version, "k"))));
     return home->run({guard, set});
   };
   for (const std::string& first : {command({set}), command({swap})}) {
     for (const std::string& second :
          {command({set}), command({swap}), command({op(OpCode::flush_keyspace), set})}) {
       home->run({set, {.code = OpCode::set, .keyspace = other, .key = "k"}});
-      const codec::Moment between = status_of(*home).now;
+      const codec::Timestamp between = status_of(*home).now;
       const Operation closing{
-          .code = OpCode::keep_past, .keyspace = kSpace, .deadline_ms = between};
+          .code = OpCode::retain_history, .keyspace = kSpace, .expiry_ms = between};
       home->apply({}, {first, command({closing}), second});
       EXPECT_EQ(write_as_of(between), "aborted");
       EXPECT_EQ(write_as_of(between + 1), "nil ok");
@@ -149,10 +151,10 @@ TEST_F(PastTest, WhatAnEntryMakesAndReplacesAtALaterMomentPassesNoGuard) {
   }
 }
 
-TEST_F(PastTest, WritesBehindATransactionHaveNoEarlierMoment) {
-  set_policy(*shard, kHourMs);
-  stage("k", "staged");
-  const codec::Moment ahead = now() + 2'000'000;
+TEST_F(MvccTest, WritesBehindATransactionHaveNoEarlierTimestamp) {
+  set_retention(*shard, kHourMs);
+  prepare("k", "staged");
+  const codec::Timestamp ahead = now() + 2'000'000;
   release("k", ahead);
   shard->advance_time(1000);
   shard->run(on(OpCode::set, "k", "later"));
@@ -162,48 +164,48 @@ TEST_F(PastTest, WritesBehindATransactionHaveNoEarlierMoment) {
 }
 
 // As when a clock that was behind is put right, or a leader with a better one comes.
-TEST_F(PastTest, AStepOfTheLogTimeCarriesNoMomentAhead) {
-  set_policy(*shard, kHourMs);
-  close(*shard, now() + (kHourMs * codec::kMomentsPerMs), codec::kPastAnyDistance);
+TEST_F(MvccTest, AStepOfTheLogTimeCarriesNoTimestampAhead) {
+  set_retention(*shard, kHourMs);
+  close(*shard, now() + (kHourMs * codec::kTimestampsPerMs), codec::kRetainAnySkew);
   shard->advance_time(kHourMs + 1);
   EXPECT_EQ(status_of(*shard).now, now());
 }
 
-TEST_F(PastTest, AMomentFarAheadDoesNotAgeTheHistory) {
-  set_policy(*shard, kHourMs);
+TEST_F(MvccTest, ATimestampFarAheadDoesNotAgeTheHistory) {
+  set_retention(*shard, kHourMs);
   shard->run(on(OpCode::set, "k", "then"));
-  const codec::Moment then = now();
-  close(*shard, then + (2 * kHourMs * codec::kMomentsPerMs), codec::kPastAnyDistance);
+  const codec::Timestamp then = now();
+  close(*shard, then + (2 * kHourMs * codec::kTimestampsPerMs), codec::kRetainAnySkew);
   shard->run(on(OpCode::set, "k", "since"));
   EXPECT_EQ(get(then, "k"), "\"then\"");
 }
 
-TEST_F(PastTest, AMomentFarAheadIsNotTakenOver) {
-  const codec::Moment far = now() + codec::kMomentsApartMax + 1;
+TEST_F(MvccTest, ATimestampFarAheadIsNotTakenOver) {
+  const codec::Timestamp far = now() + codec::kTimestampSkewMax + 1;
   EXPECT_EQ(close(*shard, far), "!clocks_differ");
-  EXPECT_EQ(commit(far, far, codec::kNeedsMoment), "!clocks_differ");
+  EXPECT_EQ(commit(far, far, codec::kNeedsTimestamp), "!clocks_differ");
   EXPECT_EQ(commit(far, far), "ok 1 ok");  // nobody keeps a past: it needs no moment
-  set_policy(*shard, kHourMs);
+  set_retention(*shard, kHourMs);
   EXPECT_EQ(commit(far, far), "!clocks_differ");
-  EXPECT_EQ(commit(now(), now() - codec::kMomentsApartMax - 1), "!clocks_differ");
+  EXPECT_EQ(commit(now(), now() - codec::kTimestampSkewMax - 1), "!clocks_differ");
   EXPECT_EQ(status_of(*shard).now, now());
   EXPECT_EQ(commit(now() + 7, now()), "ok " + std::to_string(now() + 7) + " ok");
-  close(*shard, far, codec::kPastAnyDistance);
+  close(*shard, far, codec::kRetainAnySkew);
   EXPECT_EQ(status_of(*shard).now, far + 1);
 }
 
-TEST_F(PastTest, ATransactionWithoutAMomentEndsAPastThatWasBegunMeanwhile) {
-  stage("k", "new");
-  set_policy(*shard, kHourMs);
-  const codec::Moment between = now();
+TEST_F(MvccTest, ATransactionWithoutATimestampEndsAHistoryThatWasBegunMeanwhile) {
+  prepare("k", "new");
+  set_retention(*shard, kHourMs);
+  const codec::Timestamp between = now();
   shard->advance_time(10);
-  release("k", codec::kTimeless);
+  release("k", codec::kUnorderedTimestamp);
   EXPECT_EQ(get(between, "k"), "!past_is_gone");
 }
 
-TEST_F(PastTest, AHoldKeepsItsMomentForItsTimeAndNoLonger) {
+TEST_F(MvccTest, AHoldKeepsItsTimestampForItsTimeAndNoLonger) {
   hold(10'000);
-  const codec::Moment first = now();
+  const codec::Timestamp first = now();
   // More than a shard keeps apart.
   for (int i = 0; i < 99; ++i) {
     shard->advance_time(100);
@@ -223,13 +225,14 @@ TEST_F(PastTest, AHoldKeepsItsMomentForItsTimeAndNoLonger) {
   EXPECT_EQ(rows_in_history(world), 0U);
 }
 
-TEST_F(PastTest, AnOwnerEndsItsOwnHoldAndNoOther) {
+TEST_F(MvccTest, AnOwnerEndsItsOwnHoldAndNoOther) {
   const auto hold_for = [this](base::ByteView owner, std::int64_t ms) {
-    shard->run({.code = OpCode::keep_past, .keyspace = kInPieces, .number = ms, .key2 = owner});
+    shard->run(
+        {.code = OpCode::retain_history, .keyspace = kInPieces, .number = ms, .key2 = owner});
   };
   hold_for("first", kHourMs);
   shard->advance_time(10);
-  const codec::Moment second = now();
+  const codec::Timestamp second = now();
   hold_for("second", 1000);
   crash();
   hold_for("first", 0);
@@ -238,17 +241,17 @@ TEST_F(PastTest, AnOwnerEndsItsOwnHoldAndNoOther) {
   EXPECT_EQ(status_of(*shard).since, 0);
 }
 
-TEST_F(PastTest, AHoldReachesBackAsFarAsThePolicyHasKept) {
-  set_policy(*shard, 1000);
+TEST_F(MvccTest, AHoldReachesBackAsFarAsThePolicyHasKept) {
+  set_retention(*shard, 1000);
   shard->advance_time(5000);
   hold(kHourMs, 1);
-  const codec::Moment since = now() - 1'000'000;
+  const codec::Timestamp since = now() - 1'000'000;
   shard->advance_time(5000);
   EXPECT_EQ(status_of(*shard).since, since);
 }
 
-TEST_F(PastTest, FormerRowsOfAHotKeyGoWithTheirTime) {
-  set_policy(*shard, 6000);
+TEST_F(MvccTest, OldVersionsOfAHotKeyGoWithTheirTime) {
+  set_retention(*shard, 6000);
   for (int i = 0; i < 3000; ++i) {
     shard->now_ms += 10;
     shard->run(on(OpCode::set, "hot", std::to_string(i)));
@@ -258,12 +261,12 @@ TEST_F(PastTest, FormerRowsOfAHotKeyGoWithTheirTime) {
   EXPECT_EQ(get(now() - 6'000'000, "hot"), "\"2399\"");
 }
 
-TEST_F(PastTest, TheKeysOfALargeFlushAreKeptSomeAtATime) {
+TEST_F(MvccTest, TheKeysOfALargeFlushAreKeptSomeAtATime) {
   const std::string value(100'000, 'v');
   for (int i = 0; i < 20; ++i) {
     shard->run(on(OpCode::set, std::to_string(i), value));
   }
-  set_policy(*shard, kHourMs);
+  set_retention(*shard, kHourMs);
   shard->advance_time(1);
   ASSERT_TRUE(shard->machine().write_out().has_value());
   world.checkpoint();
@@ -277,30 +280,30 @@ TEST_F(PastTest, TheKeysOfALargeFlushAreKeptSomeAtATime) {
   EXPECT_EQ(text_of(read_as_of(*shard, now() - 1000, on(OpCode::count, ""))), "0");
 }
 
-TEST_F(PastTest, AFlushWithoutASealEndsThePast) {
-  set_policy(*shard, kHourMs);
+TEST_F(MvccTest, AFlushWithoutAShardLockEndsTheHistory) {
+  set_retention(*shard, kHourMs);
   shard->advance_time(5);
   shard->run(on(OpCode::flush_keyspace, ""));
   EXPECT_EQ(get(now() - 1, "k"), "!past_is_gone");
 }
 
-TEST_F(PastTest, WhatIsOnlyTriedLeavesNoFormerRow) {
-  set_policy(*shard, kHourMs);
-  shard->run({{.code = OpCode::stage, .keyspace = kInPieces, .key2 = name},
+TEST_F(MvccTest, WhatIsOnlyADryRunLeavesNoOldVersion) {
+  set_retention(*shard, kHourMs);
+  shard->run({{.code = OpCode::prepare, .keyspace = kInPieces, .key2 = name},
               on(OpCode::append, "k", "tried")});
   ASSERT_TRUE(shard->machine().write_out().has_value());
   EXPECT_EQ(rows_in_history(world), 0U);
 }
 
-TEST_F(PastTest, KeysExpireByTheLogTimeHoweverFarAMomentIsAhead) {
-  set_policy(*shard, kHourMs);
+TEST_F(MvccTest, KeysExpireByTheLogTimeHoweverFarATimestampIsAhead) {
+  set_retention(*shard, kHourMs);
   Operation set = on(OpCode::set_for, "k", "lives");
-  set.deadline_ms = 600'000;
+  set.expiry_ms = 600'000;
   shard->run(set);
-  const codec::Moment ahead = now() + (kHourMs * codec::kMomentsPerMs);
-  close(*shard, ahead, codec::kPastAnyDistance);
+  const codec::Timestamp ahead = now() + (kHourMs * codec::kTimestampsPerMs);
+  close(*shard, ahead, codec::kRetainAnySkew);
   const Operation as_of{
-      .code = OpCode::as_of, .keyspace = kInPieces, .number = ahead, .deadline_ms = shard->now_ms};
+      .code = OpCode::as_of, .keyspace = kInPieces, .number = ahead, .expiry_ms = shard->now_ms};
   EXPECT_EQ(text_of(results_of(*shard, {as_of, on(OpCode::get, "k")})), "ok \"lives\"");
   std::string bytes;
   rdb::FileWriter file([&bytes](base::ByteView more) {
@@ -314,9 +317,9 @@ TEST_F(PastTest, KeysExpireByTheLogTimeHoweverFarAMomentIsAhead) {
   EXPECT_THAT(bytes, ::testing::HasSubstr("lives"));
 }
 
-TEST_F(PastTest, AShardThatIsRecoveredByForceHasNoPast) {
-  set_policy(*shard, kHourMs);
-  const codec::Moment read = now();
+TEST_F(MvccTest, AShardThatIsRecoveredByForceHasNoHistory) {
+  set_retention(*shard, kHourMs);
+  const codec::Timestamp read = now();
   close(*shard, read + 5);
   ASSERT_TRUE(shard->machine().succeed(model::ShardId(3), nullptr).has_value());
   const std::unique_ptr<Replica> successor = open_shard(world, 3);
@@ -324,16 +327,16 @@ TEST_F(PastTest, AShardThatIsRecoveredByForceHasNoPast) {
   EXPECT_EQ(status_of(*successor).now, read + 6);
 }
 
-TEST_F(PastTest, WrongQuestionsAreRefused) {
-  set_policy(*shard, kHourMs);
-  const codec::Moment then = now();
+TEST_F(MvccTest, WrongQuestionsAreRefused) {
+  set_retention(*shard, kHourMs);
+  const codec::Timestamp then = now();
   shard->advance_time(1);
   EXPECT_EQ(text_of(read_as_of(*shard, then, on(OpCode::set, "k"))), "!bad_arguments");
   EXPECT_EQ(text_of(read_as_of(*shard, then, op(OpCode::get, "k"))), "!wrong_shard");
   EXPECT_EQ(get(-5, "k"), "!past_is_gone");
   EXPECT_EQ(shard->run(on(OpCode::as_of, "")), "!bad_arguments");
-  EXPECT_EQ(shard->run(on(OpCode::fix_moment, "")), "!bad_arguments");
-  Operation rows{.code = OpCode::past_rows, .keyspace = kInPieces, .number = then, .key2 = "\x09"};
+  EXPECT_EQ(shard->run(on(OpCode::choose_snapshot_timestamp, "")), "!bad_arguments");
+  Operation rows{.code = OpCode::mvcc_rows, .keyspace = kInPieces, .number = then, .key2 = "\x09"};
   EXPECT_EQ(shard->read(rows), "!bad_arguments");
   rows.key2 = {};
   rows.number2 = then - 1;
@@ -341,4 +344,4 @@ TEST_F(PastTest, WrongQuestionsAreRefused) {
 }
 
 }  // namespace
-}  // namespace ostraka::kv::testing::past
+}  // namespace ostraka::kv::testing::mvcc

@@ -7,48 +7,49 @@
 namespace ostraka::kv {
 
 base::Result<Keyspaces> keyspaces_at(port::Engine& engine, const StateMachineOptions& options,
-                                     const Keyspaces& present, codec::Moment moment) {
+                                     const Keyspaces& present, codec::Timestamp timestamp) {
   if (options.learns_bounds) {
     return present;
   }
   std::string encoded;
   OSTRAKA_ASSIGN(
       const bool has_changed,
-      find_former(engine, formers_of_keyspaces(options.keyspace_first), moment, encoded));
-  return has_changed ? Keyspaces::decode(decode_former(encoded).value_or("")) : present;
+      find_old_version(engine, old_keyspaces_prefix(options.keyspace_first), timestamp, encoded));
+  return has_changed ? Keyspaces::decode(decode_old_version(encoded).value_or("")) : present;
 }
 
-PastView::PastView(port::Engine& real, const StateMachineOptions& options, std::size_t passed_max)
+MvccView::MvccView(port::Engine& real, const StateMachineOptions& options, std::size_t skipped_max)
     : real_engine(real),
-      engine(real, passed_max),
-      state(model::kHomeShard, engine, {},
+      engine(real, skipped_max),
+      state(model::kMetaShard, engine, {},
             {.keyspace_first = options.keyspace_first,
              .keyspace_last = options.keyspace_last,
              .learns_bounds = options.learns_bounds,
              .cache_bytes = 0,
              .now = options.now}) {}
 
-base::Status PastView::show(const std::optional<model::ShardBounds>& bounds,
-                            const Keyspaces& present, codec::Moment moment) {
-  engine.set_moment(moment);
+base::Status MvccView::show(const std::optional<model::ShardBounds>& bounds,
+                            const Keyspaces& present, codec::Timestamp timestamp) {
+  engine.set_timestamp(timestamp);
   if (!state.buffer.check_epoch().has_value()) {
     OSTRAKA_TRY(state.load());  // of nothing: it takes up the engine's epoch
   }
-  state.is_changed_later = [this, moment](base::ByteView key,
-                                          std::uint64_t version) -> base::Result<bool> {
+  state.is_changed_later = [this, timestamp](base::ByteView key,
+                                             std::uint64_t version) -> base::Result<bool> {
     OSTRAKA_ASSIGN(std::uint64_t later,
-                   version_behind(real_engine, formers_of(Former::record, key), moment));
+                   first_version_after(real_engine, old_version_prefix(OldVersionKind::record, key),
+                                       timestamp));
     if (later != version && !state.options.learns_bounds) {  // or by a flush or a swap
       OSTRAKA_ASSIGN(
-          later,
-          version_behind(real_engine, formers_of_keyspaces(state.options.keyspace_first), moment));
+          later, first_version_after(
+                     real_engine, old_keyspaces_prefix(state.options.keyspace_first), timestamp));
     }
     return later == version;
   };
-  state.rests = true;
+  state.is_memory_released = true;
   state.buffer.clear_caches();
   state.meta.extent.set_bounds(bounds);
-  OSTRAKA_ASSIGN(state.keyspaces, keyspaces_at(real_engine, state.options, present, moment));
+  OSTRAKA_ASSIGN(state.keyspaces, keyspaces_at(real_engine, state.options, present, timestamp));
   return {};
 }
 

@@ -6,8 +6,8 @@
 
 #include "base/result.h"
 #include "codec/txn/mvcc.h"
-#include "kv/state/keyspaces.h"
 #include "kv/mvcc/mvcc_engine.h"
+#include "kv/state/keyspaces.h"
 #include "kv/state/shard_state.h"
 
 #include <cstddef>
@@ -19,19 +19,20 @@ namespace ostraka::kv {
 // all former tables. Errors: io_error, corruption.
 [[nodiscard]] base::Result<Keyspaces> keyspaces_at(port::Engine& engine,
                                                    const StateMachineOptions& options,
-                                                   const Keyspaces& present, codec::Moment moment);
+                                                   const Keyspaces& present,
+                                                   codec::Timestamp timestamp);
 
-struct PastView {
-  // `options` are those of the shard; `passed_max` as of PastEngine.
-  PastView(port::Engine& real, const StateMachineOptions& options, std::size_t passed_max);
+struct MvccView {
+  // `options` are those of the shard; `skipped_max` as of MvccEngine.
+  MvccView(port::Engine& real, const StateMachineOptions& options, std::size_t skipped_max);
 
   // Nothing has expired in it until `state.meta.applied.log_time` says so: a moment may be far
   // ahead of the log time. Errors: as keyspaces_at().
   [[nodiscard]] base::Status show(const std::optional<model::ShardBounds>& bounds,
-                                  const Keyspaces& present, codec::Moment moment);
+                                  const Keyspaces& present, codec::Timestamp timestamp);
 
   port::Engine& real_engine;
-  PastEngine engine;
+  MvccEngine engine;
   ShardState state;
 };
 

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-namespace ostraka::kv::testing::past {
+namespace ostraka::kv::testing::mvcc {
 
 inline constexpr model::KeyspaceId kInPieces = model::kPartitionedFirst;
 inline constexpr std::int64_t kHourMs = 3'600'000;
@@ -34,17 +34,17 @@ inline Operation about(Replica& shard, OpCode code) {
           .key = bounds.has_value() ? base::ByteView(bounds->lower) : base::ByteView()};
 }
 
-inline void set_policy(Replica& shard, std::int64_t ms) {
-  Operation keep = about(shard, OpCode::keep_past);
-  keep.flags = codec::kPastPolicy;
+inline void set_retention(Replica& shard, std::int64_t ms) {
+  Operation keep = about(shard, OpCode::retain_history);
+  keep.flags = codec::kRetainByPolicy;
   keep.number = ms;
   shard.run(keep);
 }
 
-inline std::string close(Replica& shard, codec::Moment moment, std::uint32_t flags = 0) {
-  Operation keep = about(shard, OpCode::keep_past);
+inline std::string close(Replica& shard, codec::Timestamp timestamp, std::uint32_t flags = 0) {
+  Operation keep = about(shard, OpCode::retain_history);
   keep.flags = flags;
-  keep.deadline_ms = moment;
+  keep.expiry_ms = timestamp;
   return shard.run(keep);
 }
 
@@ -55,15 +55,16 @@ inline std::string results_of(Replica& shard, const std::vector<Operation>& oper
   return results;
 }
 
-inline codec::PastStatus status_of(Replica& shard) {
-  return codec::read_past_status(results_of(shard, {about(shard, OpCode::past_status)})).value();
+inline codec::MvccStatus status_of(Replica& shard) {
+  return codec::read_mvcc_status(results_of(shard, {about(shard, OpCode::mvcc_status)})).value();
 }
 
 // Without the `ok` of as_of.
-inline std::string read_as_of(Replica& shard, codec::Moment moment, const Operation& operation) {
+inline std::string read_as_of(Replica& shard, codec::Timestamp timestamp,
+                              const Operation& operation) {
   const std::string results = results_of(
       shard,
-      {{.code = OpCode::as_of, .keyspace = operation.keyspace, .number = moment}, operation});
+      {{.code = OpCode::as_of, .keyspace = operation.keyspace, .number = timestamp}, operation});
   return results.starts_with(static_cast<char>(codec::ValueKind::ok)) ? results.substr(1) : results;
 }
 
@@ -96,15 +97,17 @@ inline int run_patiently(Replica& shard, const Operation& operation) {
   return busy;
 }
 
-inline int flush_piece(Replica& shard, codec::Moment moment) {
-  const std::string name = codec::encode_name(
-      {.id = std::string(codec::kTransactionIdBytes, 'f'), .anchor = {kSpace, {}}, .seals = true});
-  Operation seal = about(shard, OpCode::seal);
-  seal.key2 = name;
-  shard.run(seal);
-  seal.flags = codec::kSealEnds | codec::kReleaseCommitted;
-  seal.number = moment;
-  return run_patiently(shard, seal);
+inline int flush_piece(Replica& shard, codec::Timestamp timestamp) {
+  const std::string name =
+      codec::encode_txn_meta({.id = std::string(codec::kTransactionIdBytes, 'f'),
+                              .primary_key = {kSpace, {}},
+                              .locks_shards = true});
+  Operation shard_lock = about(shard, OpCode::shard_lock);
+  shard_lock.key2 = name;
+  shard.run(shard_lock);
+  shard_lock.flags = codec::kShardLockEnds | codec::kResolveCommitted;
+  shard_lock.number = timestamp;
+  return run_patiently(shard, shard_lock);
 }
 
 inline void split_off(World& world, Replica& parent, std::unique_ptr<Replica>& child,
@@ -130,4 +133,4 @@ inline void merge_into(Replica& left, std::uint64_t left_id, Replica& right,
               .version = frozen.newest_version()});
 }
 
-}  // namespace ostraka::kv::testing::past
+}  // namespace ostraka::kv::testing::mvcc

@@ -24,15 +24,15 @@
 
 namespace ostraka::kv {
 
-class FormerRows {
+class OldVersionWriter {
  public:
   // `batch` outlives it.
-  explicit FormerRows(const std::unique_ptr<port::WriteBatch>& batch) : batch_(batch) {}
+  explicit OldVersionWriter(const std::unique_ptr<port::WriteBatch>& batch) : batch_(batch) {}
 
   [[nodiscard]] bool is_on() const { return is_on_; }
   bool exchange_on(bool is_on) { return std::exchange(is_on_, is_on); }
   // Of the writes from here on; 0: they leave nothing. `version` is that of their entry.
-  void write_at(codec::Moment moment, std::uint64_t version);
+  void write_at(codec::Timestamp timestamp, std::uint64_t version);
 
   // Operations change a slot where it is, and say only afterwards that they have.
   void may_change(const Slot& slot);
@@ -42,7 +42,7 @@ class FormerRows {
   void note_element(base::ByteView row, std::optional<base::ByteView> value);
   // The rows that begin so are those of a collection that no former record names.
   void note_new_collection(const std::string& rows) { new_collection_ = rows; }
-  void note_keyspaces(const std::string& formers, base::ByteView table);
+  void note_keyspaces(const std::string& version_prefix, base::ByteView table);
   // All keys are removed unseen.
   void note_flush() {
     records_.clear();
@@ -56,19 +56,21 @@ class FormerRows {
   }
 
   // Whether the engine may lack writes up to the moment, or something that readers of it need.
-  [[nodiscard]] bool is_unwritten(codec::Moment moment) const { return unwritten_ <= moment; }
-  void note_written() { unwritten_ = std::numeric_limits<codec::Moment>::max(); }
+  [[nodiscard]] bool is_unwritten(codec::Timestamp timestamp) const {
+    return unwritten_ <= timestamp;
+  }
+  void note_written() { unwritten_ = std::numeric_limits<codec::Timestamp>::max(); }
   // Whether there may be former rows that the last call did not say so of.
-  [[nodiscard]] bool take_news() { return std::exchange(has_news_, false); }
-  void note_news() { has_news_ = true; }
+  [[nodiscard]] bool take_changed() { return std::exchange(has_changes_, false); }
+  void note_update() { has_changes_ = true; }
   void reset();
 
  private:
-  void put(base::ByteView formers, base::ByteView encoded);
+  void put(base::ByteView version_prefix, base::ByteView encoded);
 
   const std::unique_ptr<port::WriteBatch>& batch_;
   bool is_on_ = false;
-  codec::Moment moment_ = 0;
+  codec::Timestamp timestamp_ = 0;
   std::uint64_t version_ = 0;
   std::uint32_t count_ = 0;
   // By stored key, of this entry and moment; none: it is written.
@@ -76,8 +78,8 @@ class FormerRows {
   std::set<std::string, std::less<>> elements_;
   std::string new_collection_;
   std::optional<base::Error> failure_;
-  codec::Moment unwritten_ = std::numeric_limits<codec::Moment>::max();
-  bool has_news_ = true;
+  codec::Timestamp unwritten_ = std::numeric_limits<codec::Timestamp>::max();
+  bool has_changes_ = true;
 };
 
 }  // namespace ostraka::kv

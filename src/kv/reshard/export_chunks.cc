@@ -1,9 +1,9 @@
 // One page of pieces: of all keys, or of what the marks of a round name. Each piece says how things
 // are now, whatever was written when the mark was made.
 #include "codec/cluster/migration_fence.h"
-#include "kv/types/collection/collection.h"
-#include "kv/state/cursor.h"
 #include "kv/reshard/migration_chunks.h"
+#include "kv/state/cursor.h"
+#include "kv/types/collection/collection.h"
 #include "versioned/terminated.h"
 
 #include <algorithm>
@@ -18,10 +18,10 @@ constexpr std::size_t kPageBytesMax = std::size_t{256} << 10;
 constexpr std::size_t kLookBytes = 128;
 // Of a long string so many times a page goes at once: each part writes all of it again.
 constexpr std::size_t kPagesOfPart = 128;
-constexpr char kBehindRows = '\xff';
+constexpr char kRowsEnd = '\xff';
 
 // Where a page begins.
-struct PagePlace {
+struct MigrationCursor {
   std::string at;  // a position, or a mark
   // From here on: its record has been told, and that is not all of it.
   bool is_inside = false;
@@ -29,7 +29,7 @@ struct PagePlace {
   std::string row = {};
 };
 
-std::string encode_place(const PagePlace& place) {
+std::string encode_migration_cursor(const MigrationCursor& place) {
   std::string cursor;
   base::Writer out(cursor);
   out.bytes(place.at);
@@ -39,22 +39,23 @@ std::string encode_place(const PagePlace& place) {
   return cursor;
 }
 
-std::optional<PagePlace> decode_place(base::ByteView cursor) {
+std::optional<MigrationCursor> decode_migration_cursor(base::ByteView cursor) {
   if (cursor.empty()) {
-    return PagePlace();
+    return MigrationCursor();
   }
   base::Reader in(cursor);
-  PagePlace place{.at = std::string(in.bytes()),
-                  .is_inside = in.u8() != 0,
-                  .offset = in.varint(),
-                  .row = std::string(in.bytes())};
+  MigrationCursor place{.at = std::string(in.bytes()),
+                        .is_inside = in.u8() != 0,
+                        .offset = in.varint(),
+                        .row = std::string(in.bytes())};
   return in.finished() ? std::optional(std::move(place)) : std::nullopt;
 }
 
 // Its functions say whether they have come to their end: false, the page is full.
-class PageMaker {
+class MigrationPageBuilder {
  public:
-  PageMaker(LiveKeys& keys, model::KeyspaceId keyspace, std::size_t bytes_max, PagePlace place)
+  MigrationPageBuilder(LiveKeys& keys, model::KeyspaceId keyspace, std::size_t bytes_max,
+                       MigrationCursor place)
       : keys_(keys),
         state_(keys.state()),
         keyspace_(keyspace),
@@ -70,11 +71,12 @@ class PageMaker {
       if (!go_to(cursor.position())) {
         return false;
       }
-      Live live;
+      LiveRecord live;
       OSTRAKA_ASSIGN(const bool is_live, cursor.read(live));
-      OSTRAKA_ASSIGN(const bool is_done, is_stored(is_live, live)
-                                             ? add_key(cursor.user_key(), live, PieceKind::anew)
-                                             : true);
+      OSTRAKA_ASSIGN(const bool is_done,
+                     is_stored(is_live, live)
+                         ? add_key(cursor.user_key(), live, MigrationChunkKind::anew)
+                         : true);
       if (!is_done) {
         return false;
       }
@@ -84,16 +86,16 @@ class PageMaker {
   }
 
   [[nodiscard]] base::Result<bool> add_marked(std::uint64_t round) {
-    const std::string first = state_.gates.marks_of(keyspace_, round);
+    const std::string first = state_.fences.dirty_marks_prefix(keyspace_, round);
     const auto marks =
         state_.engine.iterate({.family = port::Family::meta,
                                .lower = first + place_.at,
-                               .upper = state_.gates.marks_of(keyspace_, round + 1)});
+                               .upper = state_.fences.dirty_marks_prefix(keyspace_, round + 1)});
     for (marks->seek_first(); marks->valid();) {
       if (!go_to(marks->key().substr(first.size()))) {
         return false;
       }
-      const bool is_record = place_.at.starts_with(kRecordMark);
+      const bool is_record = place_.at.starts_with(kDirtyRecordMark);
       OSTRAKA_ASSIGN(const bool is_done,
                      is_record ? add_marked_record() : add_marked_collection(*marks, first));
       if (!is_done) {
@@ -109,11 +111,11 @@ class PageMaker {
 
   void write(bool is_last, codec::ResultWriter& out) const {
     const auto& bounds = state_.meta.extent.bounds();
-    const std::string cursor = is_last ? std::string() : encode_place(place_);
-    codec::write_piece_page({.upper = bounds.has_value() ? bounds->upper : base::ByteView(),
-                             .cursor = cursor,
-                             .keys = keys_begun_},
-                            list_, out);
+    const std::string cursor = is_last ? std::string() : encode_migration_cursor(place_);
+    codec::write_migration_page({.upper = bounds.has_value() ? bounds->upper : base::ByteView(),
+                                 .cursor = cursor,
+                                 .keys = keys_begun_},
+                                list_, out);
   }
 
  private:
@@ -130,7 +132,8 @@ class PageMaker {
     return has_room();
   }
 
-  void add(base::ByteView key, PieceKind kind, base::ByteView head, base::ByteView rest = {}) {
+  void add(base::ByteView key, MigrationChunkKind kind, base::ByteView head,
+           base::ByteView rest = {}) {
     content_.assign(1, static_cast<char>(kind));
     content_.append(head).append(rest);
     codec::append_piece(list_, {.key = key, .content = content_});
@@ -145,75 +148,77 @@ class PageMaker {
 
   void end_rows(base::ByteView key) {
     if (!rows_.empty()) {
-      add(key, PieceKind::rows, rows_);
+      add(key, MigrationChunkKind::rows, rows_);
       rows_.clear();
     }
   }
 
   // A key that changes between two of its pages has been marked, and goes again.
-  [[nodiscard]] base::Result<bool> add_key(base::ByteView key, const Live& live, PieceKind kind) {
+  [[nodiscard]] base::Result<bool> add_key(base::ByteView key, const LiveRecord& live,
+                                           MigrationChunkKind kind) {
     const std::size_t part = live.type == 0 ? bytes_max_ * kPagesOfPart : live.value.size();
     std::string head;
     base::Writer out(head);
     if (!std::exchange(place_.is_inside, true)) {
       out.u8(live.type);
-      out.i64(live.deadline_ms);
+      out.i64(live.expiry_ms);
       add(key, kind, head, live.value.substr(0, part));
       ++keys_begun_;
       place_.offset = part;
       place_.row.assign(1, static_cast<char>(Part::members));  // behind the owner's row
     } else if (live.type == 0 && place_.offset < live.value.size()) {
       out.varint(place_.offset);
-      add(key, PieceKind::more, head, live.value.substr(place_.offset, part));
+      add(key, MigrationChunkKind::more, head, live.value.substr(place_.offset, part));
       place_.offset += part;
     }
     if (live.type == 0) {
       return place_.offset >= live.value.size();
     }
-    return kind == PieceKind::anew && is_spread(live.value) ? add_rows(key, live) : true;
+    return kind == MigrationChunkKind::anew && is_row_encoded(live.value) ? add_rows(key, live)
+                                                                          : true;
   }
 
-  [[nodiscard]] base::Result<bool> add_rows(base::ByteView key, const Live& live) {
-    OSTRAKA_ASSIGN(const Root root, decode_root(live.value));
+  [[nodiscard]] base::Result<bool> add_rows(base::ByteView key, const LiveRecord& live) {
+    OSTRAKA_ASSIGN(const CollectionHeader root, decode_collection_header(live.value));
     std::string rows;
     append_rows_of(rows, prefix_, root);
-    const auto walk = state_.buffer.elements.walk(
-        {.lower = rows + place_.row, .upper = rows + kBehindRows}, Elements::Kept::no);
+    const auto iter = state_.buffer.elements.iter(
+        {.lower = rows + place_.row, .upper = rows + kRowsEnd}, Elements::Kept::no);
     // One row at least: the page may have begun here.
-    for (; walk->valid() && (rows_.empty() || has_room()); walk->step()) {
-      add_row(walk->key().substr(rows.size()), walk->value());
+    for (; iter->valid() && (rows_.empty() || has_room()); iter->step()) {
+      add_row(iter->key().substr(rows.size()), iter->value());
     }
-    OSTRAKA_TRY(walk->status());
+    OSTRAKA_TRY(iter->status());
     end_rows(key);
-    if (walk->valid()) {
-      place_.row = walk->key().substr(rows.size());
+    if (iter->valid()) {
+      place_.row = iter->key().substr(rows.size());
     }
-    return !walk->valid();
+    return !iter->valid();
   }
 
   [[nodiscard]] base::Result<bool> add_marked_record() {
     const base::ByteView key = state_.meta.extent.key_at(base::ByteView(place_.at).substr(1));
-    Live live;
+    LiveRecord live;
     OSTRAKA_ASSIGN(const bool is_live, keys_.find(keyspace_, key, live));
     if (is_stored(is_live, live)) {
-      return add_key(key, live, PieceKind::record);
+      return add_key(key, live, MigrationChunkKind::record);
     }
-    add(key, PieceKind::absent, {});
+    add(key, MigrationChunkKind::absent, {});
     return true;
   }
 
   // The key that has the collection now; false: none has.
   [[nodiscard]] base::Result<bool> find_owner(const std::string& rows, std::string home,
-                                              std::string& key, Live& live) {
+                                              std::string& key, LiveRecord& live) {
     std::string renamed;
     OSTRAKA_ASSIGN(const bool was_renamed,
                    state_.buffer.elements.get(rows + static_cast<char>(Part::owner), renamed));
     key = state_.meta.extent.key_at(was_renamed ? renamed : home);
     OSTRAKA_ASSIGN(const bool is_live, keys_.find(keyspace_, key, live));
-    if (!is_stored(is_live, live) || live.type == 0 || !is_spread(live.value)) {
+    if (!is_stored(is_live, live) || live.type == 0 || !is_row_encoded(live.value)) {
       return false;
     }
-    OSTRAKA_ASSIGN(const Root root, decode_root(live.value));
+    OSTRAKA_ASSIGN(const CollectionHeader root, decode_collection_header(live.value));
     home.clear();
     append_rows_of(home, prefix_, root);
     return home == rows;
@@ -235,13 +240,14 @@ class PageMaker {
     const std::string rows = prefix_ + name;
     const std::string own_marks = first + name;
     std::string key;
-    Live live;
+    LiveRecord live;
     OSTRAKA_ASSIGN(const bool is_owned, find_owner(rows, std::move(home), key, live));
     if (is_owned && !has_come) {
       return add_marked_rows(marks, own_marks, rows, key);
     }
-    OSTRAKA_ASSIGN(const bool is_done, is_owned ? add_key(key, live, PieceKind::anew) : true);
-    marks.seek(own_marks + kBehindRows + kBehindRows);
+    OSTRAKA_ASSIGN(const bool is_done,
+                   is_owned ? add_key(key, live, MigrationChunkKind::anew) : true);
+    marks.seek(own_marks + kRowsEnd + kRowsEnd);
     return is_done;
   }
 
@@ -264,7 +270,7 @@ class PageMaker {
   ShardState& state_;
   const model::KeyspaceId keyspace_;
   const std::size_t bytes_max_;
-  PagePlace place_;
+  MigrationCursor place_;
   std::string prefix_;  // of stored keys
   std::string list_;
   std::string rows_;  // of the piece that is being made
@@ -275,32 +281,32 @@ class PageMaker {
 
 }  // namespace
 
-base::Status tell_pieces(LiveKeys& keys, const codec::Operation& operation,
-                         codec::ResultWriter& out) {
+base::Status answer_export_chunks(LiveKeys& keys, const codec::Operation& operation,
+                                  codec::ResultWriter& out) {
   ShardState& state = keys.state();
-  const codec::PiecesWish wish = codec::read_pieces_wish(operation);
-  std::optional<PagePlace> place = decode_place(wish.cursor);
+  const codec::MigrationPageRequest wish = codec::read_migration_page_request(operation);
+  std::optional<MigrationCursor> place = decode_migration_cursor(wish.cursor);
   // Where pages end depends on what the engine has collected: that is nothing for an entry.
   if (!state.is_reading() || !place.has_value() || wish.bytes == 0) {
     out.failure(codec::Failure::bad_arguments);
     return {};
   }
-  const Gate* const gate = state.gates.find(operation.keyspace);
-  if (gate == nullptr || !gate->marks() || gate->epoch != wish.epoch ||
-      gate->round != wish.pass + 1 || state.gates.is_spoiled(operation.keyspace, *gate)) {
+  const MigrationFence* const fence = state.fences.find(operation.keyspace);
+  if (fence == nullptr || !fence->marks() || fence->epoch != wish.epoch ||
+      fence->round != wish.pass + 1 || state.fences.is_invalidated(operation.keyspace, *fence)) {
     out.nil();
     return {};
   }
-  if (state.buffer.stored_index < state.gates.changed_at()) {
+  if (state.buffer.stored_index < state.fences.changed_at()) {
     OSTRAKA_TRY(state.write());  // marks are read from the engine
   }
-  PageMaker page(keys, operation.keyspace, std::min<std::size_t>(wish.bytes, kPageBytesMax),
-                 *std::move(place));
+  MigrationPageBuilder page(keys, operation.keyspace,
+                            std::min<std::size_t>(wish.bytes, kPageBytesMax), *std::move(place));
   // A key whose time is just over by the clock must not send the read back.
-  const ShardState::Observers observers = state.begin_trying();
+  const ShardState::Observers observers = state.enter_dry_run();
   const base::Result<bool> is_last =
       wish.pass == 0 ? page.add_all_keys() : page.add_marked(wish.pass);
-  state.end_trying(observers);
+  state.leave_dry_run(observers);
   OSTRAKA_TRY(is_last);
   page.write(*is_last, out);
   return {};

@@ -18,12 +18,12 @@ namespace {
 
 using codec::DataType;
 
-class GateModel : public ::testing::TestWithParam<std::uint64_t> {
+class FenceModel : public ::testing::TestWithParam<std::uint64_t> {
  protected:
   static constexpr std::uint64_t kKeys = 7;
 
-  GateModel() {
-    cut_.define(
+  FenceModel() {
+    sharded_.define(
         {.keyspace = model::kPartitionedFirst,
          .partition = GetParam() % 2 == 0 ? model::Partition::slots : model::Partition::range,
          .lower = {},
@@ -68,7 +68,8 @@ class GateModel : public ::testing::TestWithParam<std::uint64_t> {
          .key2 = group,
          .value = first});
     std::string reader;
-    for (const std::string& word : {group, group, codec::make_mark(codec::StreamMark::group)}) {
+    for (const std::string& word :
+         {group, group, codec::make_stream_start(codec::StreamStart::group)}) {
       codec::append_item(reader, word);
     }
     run({.code = OpCode::stream_read_group, .number = 3, .key = key, .key2 = reader});
@@ -86,8 +87,8 @@ class GateModel : public ::testing::TestWithParam<std::uint64_t> {
            .key = key,
            .value = draw_list(false, false)});
       run({.code = OpCode::field_expire,
-           .flags = codec::kFieldTimed | codec::kFieldFromNow,
-           .deadline_ms = 1 + below(300),
+           .flags = codec::kFieldSetsExpiry | codec::kFieldFromNow,
+           .expiry_ms = 1 + below(300),
            .key = key,
            .value = draw_list(false, false)});
     } else if (kind == 2) {
@@ -112,7 +113,7 @@ class GateModel : public ::testing::TestWithParam<std::uint64_t> {
       run({.code = OpCode::copy, .flags = codec::kCopyReplace, .key = key, .key2 = other});
     } else if (kind < 29) {
       run({.code = kind == 27 ? OpCode::expire_in : OpCode::persist,
-           .deadline_ms = 1 + below(60),
+           .expiry_ms = 1 + below(60),
            .key = key});
     } else if (kind < 32) {
       run({.code = OpCode::remove, .key = key});
@@ -145,14 +146,14 @@ class GateModel : public ::testing::TestWithParam<std::uint64_t> {
     }
   }
 
-  void set_gates(std::uint64_t pass) {
+  void set_fences(std::uint64_t pass) {
     from_.expect_set(
-        {.state = GateState::leaving, .epoch = epoch_, .attempt = attempt_, .round = pass + 1});
-    to_.expect_set({.state = GateState::filling, .epoch = epoch_, .attempt = attempt_});
+        {.state = FenceState::leaving, .epoch = epoch_, .attempt = attempt_, .round = pass + 1});
+    to_.expect_set({.state = FenceState::filling, .epoch = epoch_, .attempt = attempt_});
   }
 
   void copy_pass(std::uint64_t pass, bool is_served) {
-    set_gates(pass);
+    set_fences(pass);
     std::string saved;
     for (std::string cursor;;) {
       const auto page =
@@ -164,12 +165,12 @@ class GateModel : public ::testing::TestWithParam<std::uint64_t> {
       }
       if (is_served && below(3) == 0) {
         change();
-        tend(home_world_, home_);
-        tend(cut_world_, cut_);
+        tend(meta_shard_world_, home_);
+        tend(sharded_world_, sharded_);
       }
       if (dies) {
         ++epoch_;
-        set_gates(pass);
+        set_fences(pass);
         cursor = saved;
       } else if (page->cursor.empty()) {
         return;
@@ -180,7 +181,7 @@ class GateModel : public ::testing::TestWithParam<std::uint64_t> {
     }
   }
 
-  static std::vector<std::string> content_of(const GatedPlace& place) {
+  static std::vector<std::string> content_of(const FencedPlace& place) {
     std::vector<std::string> content;
     for (std::uint64_t number = 0; number < kKeys; ++number) {
       const std::string key = key_of(number);
@@ -198,12 +199,12 @@ class GateModel : public ::testing::TestWithParam<std::uint64_t> {
       change();
     }
     // Whichever clock is ahead, the copy expires nothing that the source has not.
-    from_.replica->now_ms = std::max(home_.now_ms, cut_.now_ms);
+    from_.replica->now_ms = std::max(home_.now_ms, sharded_.now_ms);
     from_.replica->advance_time(0);
     const std::vector<std::string> expected = content_of(from_);
-    from_.expect_set({.state = GateState::closed, .epoch = epoch_, .attempt = attempt_});
+    from_.expect_set({.state = FenceState::closed, .epoch = epoch_, .attempt = attempt_});
     ASSERT_NO_FATAL_FAILURE(copy_pass(pass, false));
-    to_.expect_set({.state = GateState::open,
+    to_.expect_set({.state = FenceState::open,
                     .epoch = epoch_,
                     .attempt = attempt_,
                     .log_time_ms = from_.replica->now_ms});
@@ -212,25 +213,25 @@ class GateModel : public ::testing::TestWithParam<std::uint64_t> {
       ASSERT_TRUE(found[i] == expected[i]) << key_of(i / 2);
     }
     to_.replica->now_ms = from_.replica->now_ms;
-    from_.expect_set({.state = GateState::vacated, .epoch = epoch_, .attempt = attempt_});
+    from_.expect_set({.state = FenceState::vacated, .epoch = epoch_, .attempt = attempt_});
     std::swap(from_, to_);
   }
 
   static constexpr model::KeyspaceId kOther{2};
   base::Prng prng_{GetParam()};
-  World home_world_;
-  World cut_world_;
-  Replica home_{home_world_, model::kHomeShard, {}, {.write_behind_bytes = 20'000}};
-  Replica cut_{
-      cut_world_, model::ShardId(2), {}, {.learns_bounds = true, .write_behind_bytes = 20'000}};
-  GatedPlace from_{.replica = &home_, .keyspace = kSpace};
-  GatedPlace to_{.replica = &cut_, .keyspace = model::kPartitionedFirst};
+  World meta_shard_world_;
+  World sharded_world_;
+  Replica home_{meta_shard_world_, model::kMetaShard, {}, {.write_behind_bytes = 20'000}};
+  Replica sharded_{
+      sharded_world_, model::ShardId(2), {}, {.learns_bounds = true, .write_behind_bytes = 20'000}};
+  FencedPlace from_{.replica = &home_, .keyspace = kSpace};
+  FencedPlace to_{.replica = &sharded_, .keyspace = model::kPartitionedFirst};
   std::uint64_t epoch_ = 0;
   std::uint64_t attempt_ = 0;
   std::uint64_t writes_ = 0;
 };
 
-TEST_P(GateModel, TheCopyHoldsWhatTheSourceHolds) {
+TEST_P(FenceModel, TheCopyHoldsWhatTheSourceHolds) {
   for (int way = 0; way < 2; ++way) {
     for (int i = 0; i < 40; ++i) {
       change();
@@ -239,7 +240,7 @@ TEST_P(GateModel, TheCopyHoldsWhatTheSourceHolds) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, GateModel, ::testing::Range<std::uint64_t>(0, 24));
+INSTANTIATE_TEST_SUITE_P(Seeds, FenceModel, ::testing::Range<std::uint64_t>(0, 24));
 
 }  // namespace
 }  // namespace ostraka::kv::testing

@@ -7,8 +7,8 @@
 #include "base/result.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
-#include "kv/state/shard_state.h"
 #include "kv/keys/key_operations.h"
+#include "kv/state/shard_state.h"
 
 namespace ostraka::kv {
 
@@ -21,7 +21,7 @@ class FenceOperations {
       : state_(state), key_operations_(key_operations) {}
 
   // Rejected within a script.
-  [[nodiscard]] base::Status set_gate(const Operation& operation, bool in_script, Writer& out);
+  [[nodiscard]] base::Status set_fence(const Operation& operation, bool in_script, Writer& out);
 
  private:
   ShardState& state_;

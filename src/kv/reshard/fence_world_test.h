@@ -14,18 +14,20 @@
 
 namespace ostraka::kv::testing {
 
-using codec::GateState;
+using codec::FenceState;
 
 // A keyspace in one shard.
-struct GatedPlace {
+struct FencedPlace {
   Replica* replica = nullptr;
   model::KeyspaceId keyspace;
   std::string position = {};
 
-  [[nodiscard]] std::string set(const codec::GateOrder& order) const {
-    return replica->apply({}, {codec::set_gate_command(keyspace, position, order)}).at(0);
+  [[nodiscard]] std::string set(const codec::FenceRequest& order) const {
+    return replica->apply({}, {codec::set_fence_command(keyspace, position, order)}).at(0);
   }
-  void expect_set(const codec::GateOrder& order) const { EXPECT_TRUE(set(order).starts_with('[')); }
+  void expect_set(const codec::FenceRequest& order) const {
+    EXPECT_TRUE(set(order).starts_with('['));
+  }
   [[nodiscard]] std::string run(Operation operation) const {
     operation.keyspace = keyspace;
     return replica->run(operation);
@@ -42,12 +44,13 @@ struct CopiedPage {
 };
 
 // None: the gate refuses.
-inline std::optional<CopiedPage> read_page(const GatedPlace& from, const codec::PiecesWish& wish) {
+inline std::optional<CopiedPage> read_page(const FencedPlace& from,
+                                           const codec::MigrationPageRequest& wish) {
   std::string results;
   EXPECT_TRUE(from.replica->machine()
-                  .read(codec::pieces_of_command(from.keyspace, from.position, wish), results)
+                  .read(codec::export_chunks_command(from.keyspace, from.position, wish), results)
                   .has_value());
-  const std::optional<codec::PiecePage> page = codec::read_piece_page(results);
+  const std::optional<codec::MigrationPage> page = codec::read_migration_page(results);
   if (!page.has_value()) {
     return std::nullopt;
   }
@@ -58,9 +61,9 @@ inline std::optional<CopiedPage> read_page(const GatedPlace& from, const codec::
   return copied;
 }
 
-inline std::string put_one(const GatedPlace& to, std::uint64_t epoch,
+inline std::string put_one(const FencedPlace& to, std::uint64_t epoch,
                            const std::pair<std::string, std::string>& piece) {
-  return to.run(codec::put_piece_operation(to.keyspace, epoch, {piece.first, piece.second}));
+  return to.run(codec::import_chunk_operation(to.keyspace, epoch, {piece.first, piece.second}));
 }
 
 }  // namespace ostraka::kv::testing

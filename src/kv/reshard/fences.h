@@ -19,48 +19,49 @@ namespace ostraka::kv {
 
 class ShardState;
 
-struct Gate {
-  codec::GateState state = codec::GateState::open;
+struct MigrationFence {
+  codec::FenceState state = codec::FenceState::open;
   std::uint64_t epoch = 0;
   std::uint64_t attempt = 0;
   std::uint64_t round = 0;
   versioned::KeyPrefix marked = {};  // of the stored keys when the attempt began
-  bool is_spoiled = false;
+  bool is_invalidated = false;
 
   [[nodiscard]] bool marks() const {
-    return state == codec::GateState::leaving || state == codec::GateState::closed;
+    return state == codec::FenceState::leaving || state == codec::FenceState::closed;
   }
-  [[nodiscard]] bool lets_in() const {
-    return state == codec::GateState::open || state == codec::GateState::leaving;
+  [[nodiscard]] bool admits_clients() const {
+    return state == codec::FenceState::open || state == codec::FenceState::leaving;
   }
 };
 
 // What the mark of a record has in front of the position. That of a row has kElementRow there.
-inline constexpr char kRecordMark = 'k';
+inline constexpr char kDirtyRecordMark = 'k';
 
-class Gates {
+class MigrationFences {
  public:
-  explicit Gates(ShardState& state) : state_(state) {}
+  explicit MigrationFences(ShardState& state) : state_(state) {}
 
   // Errors: io_error, corruption, format_unknown.
   [[nodiscard]] base::Status load();
   // Null: there never was one.
-  [[nodiscard]] const Gate* find(model::KeyspaceId keyspace) const;
+  [[nodiscard]] const MigrationFence* find(model::KeyspaceId keyspace) const;
   // In the batch at once.
-  void set(model::KeyspaceId keyspace, const Gate& gate);
+  void set(model::KeyspaceId keyspace, const MigrationFence& fence);
   // The entry of the last set().
   [[nodiscard]] model::LogIndex changed_at() const { return changed_at_; }
   // Marks do not tell of a flush, nor of a swap.
-  [[nodiscard]] bool is_spoiled(model::KeyspaceId keyspace, const Gate& gate) const;
+  [[nodiscard]] bool is_invalidated(model::KeyspaceId keyspace, const MigrationFence& fence) const;
   // Of a shard with bounds, which has no generations.
   void note_emptied(model::KeyspaceId keyspace);
 
   // Whether writes have to be marked: the one comparison that each of them pays.
   [[nodiscard]] bool marks() const { return marks_; }
-  void mark_record(base::ByteView stored_key);
+  void mark_record_dirty(base::ByteView stored_key);
   // What the marks of a round begin with, in the family `meta`.
-  [[nodiscard]] std::string marks_of(model::KeyspaceId keyspace, std::uint64_t round) const;
-  void drop_marks_before(model::KeyspaceId keyspace, std::uint64_t round);
+  [[nodiscard]] std::string dirty_marks_prefix(model::KeyspaceId keyspace,
+                                               std::uint64_t round) const;
+  void drop_dirty_marks_before(model::KeyspaceId keyspace, std::uint64_t round);
 
   // Marks stay with their shard, and the mover knows it by its bounds.
   [[nodiscard]] bool allows_split() const { return !marks_; }
@@ -74,7 +75,7 @@ class Gates {
   void publish();
 
   ShardState& state_;
-  std::map<model::KeyspaceId, Gate> gates_;
+  std::map<model::KeyspaceId, MigrationFence> fences_;
   bool marks_ = false;
   model::LogIndex changed_at_;
 };

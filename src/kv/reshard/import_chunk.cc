@@ -1,7 +1,7 @@
 // A piece becomes part of a keyspace that is being filled.
-#include "kv/types/collection/collection.h"
-#include "kv/reshard/migration_chunks.h"
 #include "kv/apply/operations.h"
+#include "kv/reshard/migration_chunks.h"
+#include "kv/types/collection/collection.h"
 
 #include <string>
 #include <utility>
@@ -10,31 +10,31 @@ namespace ostraka::kv {
 namespace {
 
 bool holds_rows(const Slot& slot) {
-  return slot.present && slot.type != 0 && is_spread(slot.value);
+  return slot.present && slot.type != 0 && is_row_encoded(slot.value);
 }
 
 // Its functions say whether the piece is well formed.
-class PieceTaker {
+class ChunkImporter {
  public:
-  PieceTaker(LiveKeys& keys, const codec::Operation& operation, model::LogIndex index)
+  ChunkImporter(LiveKeys& keys, const codec::Operation& operation, model::LogIndex index)
       : keys_(keys), state_(keys.state()), operation_(operation), index_(index) {}
 
   [[nodiscard]] base::Result<bool> take() {
     base::Reader in(operation_.value);
-    const auto kind = static_cast<PieceKind>(in.u8());
+    const auto kind = static_cast<MigrationChunkKind>(in.u8());
     if (!in.ok()) {
       return false;
     }
     switch (kind) {
-      case PieceKind::absent:
+      case MigrationChunkKind::absent:
         keys_.remove(keys_.overwrite(operation_.keyspace, operation_.key));
         return true;
-      case PieceKind::record:
-      case PieceKind::anew:
-        return take_record(in, kind == PieceKind::anew);
-      case PieceKind::rows:
+      case MigrationChunkKind::record:
+      case MigrationChunkKind::anew:
+        return take_record(in, kind == MigrationChunkKind::anew);
+      case MigrationChunkKind::rows:
         return take_rows(in);
-      case PieceKind::more:
+      case MigrationChunkKind::more:
         return take_more(in);
     }
     return false;
@@ -43,13 +43,14 @@ class PieceTaker {
  private:
   [[nodiscard]] base::Result<bool> take_record(base::Reader& in, bool is_anew) {
     const std::uint8_t type = in.u8();
-    const std::int64_t deadline_ms = in.i64();
+    const std::int64_t expiry_ms = in.i64();
     const base::ByteView value = in.rest();
     if (!in.ok() || type > static_cast<std::uint8_t>(codec::DataType::stream)) {
       return false;
     }
-    if (type != 0 && is_spread(value)) {
-      return take_root({.value = value, .deadline_ms = deadline_ms, .type = type}, is_anew);
+    if (type != 0 && is_row_encoded(value)) {
+      return take_collection_header({.value = value, .expiry_ms = expiry_ms, .type = type},
+                                    is_anew);
     }
     if (type != 0 && !packed::check(value).has_value()) {
       return false;
@@ -58,21 +59,21 @@ class PieceTaker {
     keys_.release(slot);
     slot.type = type;
     slot.value.assign(value);
-    keys_.written(slot, index_, deadline_ms);
+    keys_.written(slot, index_, expiry_ms);
     return true;
   }
 
   // Its identity is one of this shard, and its rows lie with its key: nothing says that it was ever
   // renamed.
-  [[nodiscard]] base::Result<bool> take_root(const Live& given, bool is_anew) {
-    base::Result<Root> root = decode_root(given.value);
+  [[nodiscard]] base::Result<bool> take_collection_header(const LiveRecord& given, bool is_anew) {
+    base::Result<CollectionHeader> root = decode_collection_header(given.value);
     if (!root.has_value()) {
       return false;
     }
     OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation_.keyspace, operation_.key));
     root->home = base::ByteView(slot->key).substr(versioned::kKeyPrefixBytes);
     if (!is_anew && holds_rows(*slot)) {
-      OSTRAKA_ASSIGN(const Root own, decode_root(slot->value));
+      OSTRAKA_ASSIGN(const CollectionHeader own, decode_collection_header(slot->value));
       root->serial = own.serial;
     } else {
       keys_.release(*slot);
@@ -83,8 +84,8 @@ class PieceTaker {
       state_.buffer.elements.fence(rows);
     }
     slot->type = given.type;
-    encode_root(*root, slot->value);
-    keys_.written(*slot, index_, given.deadline_ms);
+    encode_collection_header(*root, slot->value);
+    keys_.written(*slot, index_, given.expiry_ms);
     return true;
   }
 
@@ -93,7 +94,7 @@ class PieceTaker {
     if (!holds_rows(*slot)) {
       return true;  // the collection has come to the key since, and will go as a whole
     }
-    OSTRAKA_ASSIGN(const Root root, decode_root(slot->value));
+    OSTRAKA_ASSIGN(const CollectionHeader root, decode_collection_header(slot->value));
     std::string row;
     append_rows_of(row, slot->key, root);
     const std::size_t common = row.size();
@@ -121,7 +122,7 @@ class PieceTaker {
     if (slot->present && slot->type == 0 && offset <= slot->value.size()) {
       slot->value.resize(offset);
       slot->value.append(in.rest());
-      keys_.written(*slot, index_, slot->deadline_ms);
+      keys_.written(*slot, index_, slot->expiry_ms);
     }
     return true;
   }
@@ -134,21 +135,21 @@ class PieceTaker {
 
 }  // namespace
 
-base::Status put_piece(LiveKeys& keys, const codec::Operation& operation, model::LogIndex index,
-                       codec::ResultWriter& out) {
+base::Status import_chunk(LiveKeys& keys, const codec::Operation& operation, model::LogIndex index,
+                          codec::ResultWriter& out) {
   ShardState& state = keys.state();
-  const Gate* const gate = state.gates.find(operation.keyspace);
-  if (gate == nullptr || gate->state != codec::GateState::filling ||
-      gate->epoch != static_cast<std::uint64_t>(operation.number)) {
+  const MigrationFence* const fence = state.fences.find(operation.keyspace);
+  if (fence == nullptr || fence->state != codec::FenceState::filling ||
+      fence->epoch != static_cast<std::uint64_t>(operation.number)) {
     out.nil();
     return {};
   }
   // Nobody is told, and it happens before all deadlines: the source may yet take one away.
-  const ShardState::Observers observers = state.begin_trying();
+  const ShardState::Observers observers = state.enter_dry_run();
   const base::WallTime present = std::exchange(state.meta.applied.log_time, base::WallTime());
-  const base::Result<bool> is_taken = PieceTaker(keys, operation, index).take();
+  const base::Result<bool> is_taken = ChunkImporter(keys, operation, index).take();
   state.meta.applied.log_time = present;
-  state.end_trying(observers);
+  state.leave_dry_run(observers);
   OSTRAKA_TRY(is_taken);
   *is_taken ? out.ok() : out.failure(codec::Failure::bad_arguments);
   return {};

@@ -3,8 +3,8 @@
 #include "base/assert.h"
 #include "codec/cluster/directory.h"
 #include "kv/state/meta_record.h"
-#include "kv/state/stored_keys.h"
 #include "kv/state/shard_part.h"
+#include "kv/state/stored_keys.h"
 #include "model/cluster_version.h"
 
 #include <algorithm>
@@ -18,7 +18,7 @@ namespace {
 
 void freeze(ShardState& state, const codec::ShardMerge& merge, model::LogIndex index) {
   // The neighbour adopts write intents, but could not take over a lock on the whole shard.
-  OSTRAKA_ASSERT(!state.meta.extent.frozen() && !state.claims.seal().has_value(),
+  OSTRAKA_ASSERT(!state.meta.extent.frozen() && !state.locks.shard_lock().has_value(),
                  "only a serving, unsealed shard is frozen");
   MergeRecord now = state.meta.merge;
   now.freeze = {.left = merge.other, .left_epoch = merge.epoch, .at = index, .absorbed = false};
@@ -50,7 +50,7 @@ base::Status absorb(ShardState& state, const codec::ShardMerge& merge, model::Lo
       "a serving shard absorbs its right neighbour");
   // Else a pending range deletion or write could reach the engine after it, and hit the new keys.
   OSTRAKA_ASSERT(
-      state.buffer.stored_index == state.meta.applied.index && !state.buffer.engine_is_void(),
+      state.buffer.stored_index == state.meta.applied.index && !state.buffer.is_engine_cleared(),
       "the engine holds everything before the merge");
   state.buffer.clear_caches();  // what they say of these keys may be from before a split
   state.orphans.reset();
@@ -78,12 +78,12 @@ void build_index_from(ShardState& state, std::string position) {
   encode_unindexed(position, record);
   state.buffer.batch->put(port::Family::meta, meta_key(state.shard, MetaKind::unindexed), record);
   state.meta.unindexed = std::move(position);
-  state.deadline_min = std::numeric_limits<std::int64_t>::min();
+  state.expiry_min = std::numeric_limits<std::int64_t>::min();
 }
 
 void refuse_followers(ShardState& state) {
   if (state.meta.applied.cluster_version >= model::kClusterVersionPipelineOrder) {
-    state.claims.refusals.note_all(state.claims.refusals.add());
+    state.locks.refusals.note_all(state.locks.refusals.add());
   }
 }
 
@@ -94,16 +94,16 @@ bool is_due(const ShardState& state, const codec::ShardMerge& merge) {
     return false;
   }
   // Its bounds have to stay.
-  const bool is_sealed = state.claims.seal().has_value() || !state.gates.allows_merge();
+  const bool is_shard_locked = state.locks.shard_lock().has_value() || !state.fences.allows_merge();
   switch (merge.step) {
     case codec::MergeStep::freeze:
-      return !frozen.has_value() && !is_sealed && !own->lower.empty();
+      return !frozen.has_value() && !is_shard_locked && !own->lower.empty();
     case codec::MergeStep::thaw:
       return frozen.has_value() && !frozen->absorbed && frozen->at == merge.frozen_at;
     case codec::MergeStep::renounce:
       return !frozen.has_value() && own->epoch == merge.epoch;
     case codec::MergeStep::absorb:
-      return !frozen.has_value() && !is_sealed && own->epoch == merge.epoch &&
+      return !frozen.has_value() && !is_shard_locked && own->epoch == merge.epoch &&
              !own->upper.empty() && own->keyspace == merge.bounds.keyspace &&
              own->upper == merge.bounds.lower &&
              state.meta.applied.configuration_index == merge.configuration;

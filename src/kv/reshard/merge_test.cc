@@ -110,7 +110,7 @@ TEST_F(Merge, AFrozenShardDoesNothingAndStillKnowsWhatItDidBefore) {
 }
 
 // The router retries the first write, which the second one must not overtake.
-TEST_F(Merge, AfterAThawWhatFollowsARefusedWriteIsTurnedAwayFromVersionFourOn) {
+TEST_F(Merge, AfterAThawWhatFollowsARefusedWriteIsRejectedFromVersionFourOn) {
   for (const std::uint64_t version : {3U, 4U}) {
     std::string body;
     base::Writer(body).varint(version);
@@ -131,7 +131,7 @@ TEST_F(Merge, AfterAThawWhatFollowsARefusedWriteIsTurnedAwayFromVersionFourOn) {
 
 TEST_F(Merge, AThawedShardGoesOnAndOnlyItsOwnFreezeIsTakenBack) {
   Operation set = at(OpCode::set, "t", "1");
-  set.deadline_ms = right->now_ms + 10;
+  set.expiry_ms = right->now_ms + 10;
   right->run(set);
   right->merge(freeze(*left));
   const model::LogIndex frozen_at = right->last();
@@ -229,12 +229,12 @@ TEST_F(Merge, VersionsOfKeysGoOnRising) {
   EXPECT_GT(std::stoi(child->read(at(OpCode::key_version, "y"))), after);
 }
 
-TEST_F(Merge, WhatHadExpiredDoesNotComeBackAndWhatHasADeadlineExpires) {
+TEST_F(Merge, WhatHadExpiredDoesNotComeBackAndWhatHasAnExpiryExpires) {
   Operation set = at(OpCode::set, "t", "1");
-  set.deadline_ms = right->now_ms + 10;
+  set.expiry_ms = right->now_ms + 10;
   right->run(set);
   set.key = "u";
-  set.deadline_ms = right->now_ms + 100;
+  set.expiry_ms = right->now_ms + 100;
   right->run(set);
   right->advance_time(20);
   EXPECT_EQ(right->read(at(OpCode::get, "t")), "nil");
@@ -272,12 +272,12 @@ TEST_F(Merge, WhatIsLeftOfTheRightOneIsDeletedWithoutTheKeys) {
   ASSERT_TRUE(right->machine().erase().has_value());
   EXPECT_EQ(left->read(all()), "[nil, [\"a\", \"1\", \"z\", \"1\"]]");
   EXPECT_EQ(shards_in(world.engine()).value(), std::vector<model::ShardId>{kLeft});
-  EXPECT_TRUE(is_buried(world.engine(), kRight).value());
-  EXPECT_FALSE(is_buried(world.engine(), kLeft).value());
+  EXPECT_TRUE(has_replica_tombstone(world.engine(), kRight).value());
+  EXPECT_FALSE(has_replica_tombstone(world.engine(), kLeft).value());
   const auto batch = world.engine().new_batch();
-  remove_grave(*batch, kRight);
+  remove_replica_tombstone(*batch, kRight);
   ASSERT_TRUE(world.engine().write(*batch).has_value());
-  EXPECT_FALSE(is_buried(world.engine(), kRight).value());
+  EXPECT_FALSE(has_replica_tombstone(world.engine(), kRight).value());
 }
 
 // Replicas that have merged have the same hash as those that have not yet.

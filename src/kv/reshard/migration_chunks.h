@@ -16,7 +16,7 @@
 namespace ostraka::kv {
 
 // Numbers are stored: never re-used.
-enum class PieceKind : std::uint8_t {
+enum class MigrationChunkKind : std::uint8_t {
   absent = 0,
   record = 1,  // a large collection keeps the rows that it has
   anew = 2,    // the same, and it begins without rows
@@ -25,14 +25,14 @@ enum class PieceKind : std::uint8_t {
 };
 
 // LiveKeys and Cursor tell what an expired key holds, too; one that is absent has no end.
-[[nodiscard]] inline bool is_stored(bool is_live, const Live& live) {
-  return is_live || live.deadline_ms != 0 || live.type != 0;
+[[nodiscard]] inline bool is_stored(bool is_live, const LiveRecord& live) {
+  return is_live || live.expiry_ms != 0 || live.type != 0;
 }
 
-// pieces_of
-[[nodiscard]] base::Status tell_pieces(LiveKeys& keys, const codec::Operation& operation,
-                                       codec::ResultWriter& out);
-[[nodiscard]] base::Status put_piece(LiveKeys& keys, const codec::Operation& operation,
-                                     model::LogIndex index, codec::ResultWriter& out);
+// export_chunks
+[[nodiscard]] base::Status answer_export_chunks(LiveKeys& keys, const codec::Operation& operation,
+                                                codec::ResultWriter& out);
+[[nodiscard]] base::Status import_chunk(LiveKeys& keys, const codec::Operation& operation,
+                                        model::LogIndex index, codec::ResultWriter& out);
 
 }  // namespace ostraka::kv

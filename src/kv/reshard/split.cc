@@ -12,13 +12,13 @@ bool split_shard(ShardState& state, const codec::ShardSplit& split, model::LogIn
   const bool is_late =
       split.epoch != model::Epoch() && present.has_value() && split.epoch != present->epoch;
   // Who has sealed the shard knows it by its bounds.
-  if (!present.has_value() || is_late || state.claims.seal().has_value() ||
+  if (!present.has_value() || is_late || state.locks.shard_lock().has_value() ||
       state.meta.extent.frozen() || split.at <= present->lower ||
       (!present->upper.empty() && split.at >= present->upper) || split.child == state.shard ||
-      split.child <= model::kHomeShard) {
+      split.child <= model::kMetaShard) {
     return false;
   }
-  if (!state.gates.allows_split()) {
+  if (!state.fences.allows_split()) {
     return false;
   }
   // Keys of the child that wait for the engine go in front of its records: later this shard does
@@ -36,8 +36,8 @@ bool split_shard(ShardState& state, const codec::ShardSplit& split, model::LogIn
   return true;
 }
 
-void put_successor(ShardState& state, model::ShardId successor,
-                   const std::shared_ptr<const model::Configuration>& members) {
+void put_recovered_shard(ShardState& state, model::ShardId successor,
+                         const std::shared_ptr<const model::Configuration>& members) {
   OSTRAKA_ASSERT(state.meta.extent.bounds().has_value(), "only a key range is handed over");
   state.emit_pending();
   for (const port::FamilyRange& range : snapshot_ranges({.shard = state.shard})) {

@@ -20,7 +20,7 @@ namespace ostraka::kv {
 
 // Into the batch: all keys are `successor`'s, which begins with these members, and nothing is left
 // of this shard. Requires bounds.
-void put_successor(ShardState& state, model::ShardId successor,
-                   const std::shared_ptr<const model::Configuration>& members);
+void put_recovered_shard(ShardState& state, model::ShardId successor,
+                         const std::shared_ptr<const model::Configuration>& members);
 
 }  // namespace ostraka::kv

@@ -136,7 +136,7 @@ TEST_F(Split, APositionThatIsNotInsideAnyMoreChangesNothing) {
     EXPECT_EQ(parent->machine().bounds(), bounds);
   }
   parent->split(kParent, "b");
-  parent->split(model::kHomeShard, "b");
+  parent->split(model::kMetaShard, "b");
   EXPECT_EQ(parent->machine().bounds(), bounds);
   EXPECT_EQ(parent->told.splits, std::vector<model::ShardId>{kChild});
 }
@@ -153,7 +153,7 @@ TEST_F(Split, AFlushBehindTheSplitLeavesTheOtherPart) {
 TEST_F(Split, KeysOfTheNewShardExpireThoughNothingWasCopied) {
   for (const std::string key : {"p", "q", "r"}) {
     Operation set = at(OpCode::set, key, "1");
-    set.deadline_ms = parent->now_ms + 10;
+    set.expiry_ms = parent->now_ms + 10;
     parent->run(set);
   }
   parent->split(kChild, "m");

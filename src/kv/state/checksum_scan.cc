@@ -4,11 +4,11 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
-#include "kv/types/collection/collection.h"
 #include "kv/mvcc/old_version_key.h"
 #include "kv/state/lifetime.h"
-#include "kv/state/stored_keys.h"
 #include "kv/state/shard_part.h"
+#include "kv/state/stored_keys.h"
+#include "kv/types/collection/collection.h"
 #include "versioned/record.h"
 
 #include <deque>
@@ -39,7 +39,7 @@ class SnapshotChecksum final : public ChecksumScan {
         snapshot_(state.engine.snapshot()),
         keyspaces_(state.keyspaces),
         log_time_ms_(state.meta.applied.log_time.as_milliseconds()),
-        history_since_(state.past.since()) {
+        history_since_(state.mvcc.since()) {
     sum_.frozen = state.meta.extent.frozen();
     ChecksumPlan plan;
     for (const ShardPart* part : shard_parts(PartOrder::hash)) {
@@ -95,7 +95,7 @@ class SnapshotChecksum final : public ChecksumScan {
             .rest = {.family = family,
                      .lower = std::move(lower),
                      .upper = std::move(upper),
-                     .shows_gaps = true}};
+                     .yields_at_tombstones = true}};
   }
 
   void enqueue(Rows rows, const std::vector<port::FamilyRange>& ranges) {
@@ -194,11 +194,11 @@ class SnapshotChecksum final : public ChecksumScan {
     fold(sum_.keys, key);
     fold(sum_.keys, value);
     if (!stored.has_value() || !record.has_value() || record->header.type == 0 ||
-        !is_spread(record->value)) {
+        !is_row_encoded(record->value)) {
       return std::nullopt;
     }
     // Elements are reached through their key: those of deleted collections are garbage.
-    const base::Result<Root> root = decode_root(record->value);
+    const base::Result<CollectionHeader> root = decode_collection_header(record->value);
     if (!root.has_value()) {
       return std::nullopt;
     }
@@ -214,8 +214,8 @@ class SnapshotChecksum final : public ChecksumScan {
         key[versioned::kKeyPrefixBytes] == kElementRow) {
       return;
     }
-    const base::Result<FormerKey> former = decode_former_key(key);
-    if (!former.has_value() || former->moment > history_since_) {
+    const base::Result<OldVersionKey> old_versions = decode_old_version_key(key);
+    if (!old_versions.has_value() || old_versions->timestamp > history_since_) {
       fold(sum_.history, key);
       fold(sum_.history, value);
     }
@@ -225,7 +225,7 @@ class SnapshotChecksum final : public ChecksumScan {
   const std::unique_ptr<port::EngineSnapshot> snapshot_;
   const Keyspaces keyspaces_;
   const std::int64_t log_time_ms_;
-  const codec::Moment history_since_;
+  const codec::Timestamp history_since_;
   std::map<model::SessionId, std::uint64_t> floors_;
   std::deque<Range> todo_;
   Checksum sum_;

@@ -1,8 +1,8 @@
 // Creates the scan of kv/checksum.h. Threads: the shard's reactor.
 #pragma once
 
-#include "kv/checksum.h"
 #include "kv/apply/sessions.h"
+#include "kv/checksum.h"
 #include "kv/state/shard_state.h"
 
 #include <memory>

@@ -38,18 +38,20 @@ void Cursor::seek_reverse(model::KeyspaceId keyspace, base::ByteView lower, base
 void Cursor::seek(model::KeyspaceId keyspace, base::ByteView from, base::ByteView to, Gaps gaps) {
   const versioned::KeyPrefix prefix = state_.prefix(keyspace);
   const auto [lower, upper] = state_.meta.extent.clamp(from, to);
-  port::FamilyRange range{
-      .family = port::Family::data, .lower = {}, .upper = {}, .shows_gaps = gaps == Gaps::shown};
+  port::FamilyRange range{.family = port::Family::data,
+                          .lower = {},
+                          .upper = {},
+                          .yields_at_tombstones = gaps == Gaps::shown};
   versioned::append_key(range.lower, prefix, lower);
   if (upper.empty()) {
     versioned::append_prefix_end(range.upper, prefix);
   } else {
     versioned::append_key(range.upper, prefix, upper);
   }
-  Pending::visible({&state_.buffer.pending, &state_.buffer.leaving, &state_.buffer.below_trial},
+  Pending::visible({&state_.buffer.pending, &state_.buffer.leaving, &state_.buffer.below_dry_run},
                    range.lower, range.upper, slots_);
   std::ranges::make_heap(slots_, Later{forward_});
-  if (state_.buffer.engine_is_void()) {
+  if (state_.buffer.is_engine_cleared()) {
     range.upper = range.lower;
   }
   engine_ = state_.engine.iterate(range);
@@ -105,7 +107,7 @@ base::ByteView Cursor::position() const {
   return stored.substr(versioned::kKeyPrefixBytes);
 }
 
-base::Result<bool> Cursor::read(Live& live) const {
+base::Result<bool> Cursor::read(LiveRecord& live) const {
   if (source_ == Source::engine && engine_->is_gap()) {
     live = {};
     return false;
@@ -113,13 +115,13 @@ base::Result<bool> Cursor::read(Live& live) const {
   if (source_ == Source::engine) {
     OSTRAKA_ASSIGN(const versioned::Record record, versioned::decode_record(engine_->value()));
     live = {.value = record.value,
-            .deadline_ms = record.header.deadline_ms,
+            .expiry_ms = record.header.expiry_ms,
             .version = record.header.version.high,
             .type = record.header.type};
   } else {
     const Slot* slot = pending_slot();
     live = {.value = slot->value,
-            .deadline_ms = slot->deadline_ms,
+            .expiry_ms = slot->expiry_ms,
             .version = slot->version,
             .type = slot->type};
   }

@@ -36,7 +36,7 @@ class Cursor {
   [[nodiscard]] base::ByteView position() const;
   [[nodiscard]] base::ByteView user_key() const { return state_.meta.extent.key_at(position()); }
   // False when the key has expired. Errors: corruption.
-  [[nodiscard]] base::Result<bool> read(Live& live) const;
+  [[nodiscard]] base::Result<bool> read(LiveRecord& live) const;
   // Errors: what ended the walk (io_error, corruption).
   [[nodiscard]] base::Status status() const { return engine_->status(); }
   // Gives the engine's iterator back: it may pin what it sees.

@@ -1,8 +1,8 @@
 #include "kv/state/extent.h"
 
 #include "base/planted_bug.h"
-#include "codec/types/collection.h"
 #include "codec/txn/transaction.h"
+#include "codec/types/collection.h"
 #include "kv/mvcc/old_version_key.h"
 #include "versioned/key.h"
 #include "versioned/terminated.h"
@@ -29,42 +29,43 @@ constexpr model::KeyspaceId kWholeLast{model::kPartitionedFirst.value() - 1};
 
 // What is about the shard, and the ends of transactions. The home shard decides those of others
 // under the name of database 0, wherever that is.
-bool passes_gates(const codec::Operation& operation) {
+bool bypasses_fences(const codec::Operation& operation) {
   const OpCode code = operation.code;
-  if (code == OpCode::seal) {
-    return (operation.flags & codec::kSealEnds) != 0;
+  if (code == OpCode::shard_lock) {
+    return (operation.flags & codec::kShardLockEnds) != 0;
   }
-  return codec::has_no_key(code) || codec::is_about_shard(code) || code == OpCode::put_piece ||
-         code == OpCode::release || code == OpCode::settle || code == OpCode::forget ||
-         code == OpCode::has_turn ||
+  return codec::has_no_key(code) || codec::is_shard_operation(code) ||
+         code == OpCode::import_chunk || code == OpCode::release || code == OpCode::settle ||
+         code == OpCode::forget || code == OpCode::has_turn ||
          (code == OpCode::commit && !model::is_partitioned(operation.keyspace));
 }
 
 }  // namespace
 
-Extent::Extent(const StateMachineOptions& options) : options_(options) { set_barred({}); }
+Extent::Extent(const StateMachineOptions& options) : options_(options) { set_fenced({}); }
 
-void Extent::set_barred(std::vector<model::KeyspaceId> barred) {
-  barred_ = std::move(barred);
+void Extent::set_fenced(std::vector<model::KeyspaceId> barred) {
+  fenced_ = std::move(barred);
   const model::KeyspaceId last = std::min(options_.keyspace_last, kWholeLast);
-  const bool has_usual =
-      !options_.learns_bounds && options_.keyspace_first <= last && barred_.empty();
-  usual_first_ = options_.keyspace_first.value();
-  usual_count_ = has_usual ? last.value() - usual_first_ + 1 : 0;
+  const bool has_fast_path =
+      !options_.learns_bounds && options_.keyspace_first <= last && fenced_.empty();
+  fast_path_first_ = options_.keyspace_first.value();
+  fast_path_count_ = has_fast_path ? last.value() - fast_path_first_ + 1 : 0;
 }
 
-bool Extent::is_barred(model::KeyspaceId keyspace) const {
-  return std::ranges::find(barred_, keyspace) != barred_.end();
+bool Extent::is_fenced(model::KeyspaceId keyspace) const {
+  return std::ranges::find(fenced_, keyspace) != fenced_.end();
 }
 
-bool Extent::meets_gate(const codec::Operation& operation) const {
-  return (is_barred(operation.keyspace) || is_barred(operation.keyspace2)) &&
-         !passes_gates(operation);
+bool Extent::is_blocked_by_fence(const codec::Operation& operation) const {
+  return (is_fenced(operation.keyspace) || is_fenced(operation.keyspace2)) &&
+         !bypasses_fences(operation);
 }
 
-codec::Failure Extent::refusal_of(std::span<const codec::Operation> command) const {
-  return std::ranges::any_of(command, [this](const auto& each) { return meets_gate(each); })
-             ? codec::Failure::gate_closed
+codec::Failure Extent::rejection_of(std::span<const codec::Operation> command) const {
+  return std::ranges::any_of(command,
+                             [this](const auto& each) { return is_blocked_by_fence(each); })
+             ? codec::Failure::fence_closed
              : codec::Failure::wrong_shard;
 }
 
@@ -73,13 +74,13 @@ bool Extent::holds_whole(model::KeyspaceId keyspace) const {
          !model::is_partitioned(keyspace);
 }
 
-bool Extent::holds_part_of(model::KeyspaceId keyspace) const {
+bool Extent::overlaps_keyspace(model::KeyspaceId keyspace) const {
   return options_.learns_bounds ? bounds_.has_value() && !frozen_ && keyspace == bounds_->keyspace
                                 : holds_whole(keyspace);
 }
 
 bool Extent::holds(model::KeyspaceId keyspace, base::ByteView position) const {
-  return holds_part_of(keyspace) && (!bounds_.has_value() || bounds_->holds(position));
+  return overlaps_keyspace(keyspace) && (!bounds_.has_value() || bounds_->holds(position));
 }
 
 bool Extent::holds_key(base::ByteView key) const {
@@ -96,12 +97,13 @@ bool Extent::holds_key(base::ByteView key) const {
   return bounds_->holds(position);
 }
 
-bool Extent::holds_in_detail(const codec::Operation& operation) const {
+bool Extent::holds_slow_path(const codec::Operation& operation) const {
   if (codec::has_no_key(operation.code) || operation.code == OpCode::script_done) {
     return true;  // of no keyspace, or its commands are judged one by one
   }
-  return (barred_.empty() || !meets_gate(operation)) && holds_part_of(operation.keyspace) &&
-         (operation.keyspace2.is_none() || holds_part_of(operation.keyspace2)) &&
+  return (fenced_.empty() || !is_blocked_by_fence(operation)) &&
+         overlaps_keyspace(operation.keyspace) &&
+         (operation.keyspace2.is_none() || overlaps_keyspace(operation.keyspace2)) &&
          (!bounds_.has_value() || holds_positions(operation));
 }
 
@@ -110,7 +112,7 @@ bool Extent::holds_positions(const codec::Operation& operation) const {
     return true;  // of the shard's own keys
   }
   if (operation.code == OpCode::scan || operation.code == OpCode::count ||
-      codec::is_about_shard(operation.code)) {
+      codec::is_shard_operation(operation.code)) {
     return bounds_->holds(operation.key);
   }
   if (operation.code == OpCode::scan_reverse) {  // begins below key2
@@ -164,7 +166,7 @@ std::vector<std::pair<std::string, std::string>> Extent::stored() const {
   return intervals;
 }
 
-std::vector<std::pair<std::string, std::string>> Extent::stored_elements() const {
+std::vector<std::pair<std::string, std::string>> Extent::element_ranges() const {
   std::vector<std::pair<std::string, std::string>> intervals = stored();
   if (bounds_.has_value() && !intervals.empty()) {
     return {element_interval(*bounds_)};
@@ -172,9 +174,10 @@ std::vector<std::pair<std::string, std::string>> Extent::stored_elements() const
   return intervals;  // whole keyspaces, whatever their rows begin with
 }
 
-std::vector<std::pair<std::string, std::string>> Extent::stored_formers() const {
+std::vector<std::pair<std::string, std::string>> Extent::old_version_ranges() const {
   if (bounds_.has_value() && !absorbed_) {
-    return {former_interval(Former::record, *bounds_), former_interval(Former::element, *bounds_)};
+    return {old_version_interval(OldVersionKind::record, *bounds_),
+            old_version_interval(OldVersionKind::element, *bounds_)};
   }
   return stored();
 }

@@ -1,13 +1,13 @@
 // What a shard holds: whole keyspaces, as configured, or the interval of one keyspace's positions
 // that its log has told it.
 //
-// A *position* is what stands behind the prefix of a stored key (codec/cluster/position.h). Where keyspaces
-// are whole it is the user key, so that walks need to know one order only. Threads: none.
+// A *position* is what stands behind the prefix of a stored key (codec/cluster/position.h). Where
+// keyspaces are whole it is the user key, so that walks need to know one order only. Threads: none.
 #pragma once
 
 #include "base/bytes.h"
-#include "codec/command/operation.h"
 #include "codec/cluster/position.h"
+#include "codec/command/operation.h"
 #include "codec/command/result_value.h"
 #include "kv/state_machine.h"
 #include "model/shard.h"
@@ -39,18 +39,18 @@ class Extent {
   }
   [[nodiscard]] bool frozen() const { return frozen_; }
   // Keyspaces whose gates let no client in (gates.h): holds() says no to all that does not pass.
-  void set_barred(std::vector<model::KeyspaceId> barred);
-  [[nodiscard]] bool is_barred(model::KeyspaceId keyspace) const;
+  void set_fenced(std::vector<model::KeyspaceId> barred);
+  [[nodiscard]] bool is_fenced(model::KeyspaceId keyspace) const;
   // The answer to a command of which holds() has refused an operation.
-  [[nodiscard]] codec::Failure refusal_of(std::span<const codec::Operation> command) const;
+  [[nodiscard]] codec::Failure rejection_of(std::span<const codec::Operation> command) const;
 
   // Whether all that the operation looks at or changes is here.
   [[nodiscard]] bool holds(const codec::Operation& operation) const {
-    const bool in_usual = operation.keyspace.value() - usual_first_ < usual_count_;
-    return (in_usual && operation.keyspace2.is_none()) || holds_in_detail(operation);
+    const bool in_usual = operation.keyspace.value() - fast_path_first_ < fast_path_count_;
+    return (in_usual && operation.keyspace2.is_none()) || holds_slow_path(operation);
   }
   // Whether any key of the keyspace may be here.
-  [[nodiscard]] bool holds_part_of(model::KeyspaceId keyspace) const;
+  [[nodiscard]] bool overlaps_keyspace(model::KeyspaceId keyspace) const;
   // Of a stored key.
   [[nodiscard]] bool holds(model::KeyspaceId keyspace, base::ByteView position) const;
 
@@ -78,13 +78,13 @@ class Extent {
   // Stored keys of the family `data`: [first, second).
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> stored() const;
   // Rows of the elements of its collections (collection.h).
-  [[nodiscard]] std::vector<std::pair<std::string, std::string>> stored_elements() const;
-  // Former rows (former_key.h). Of whole keyspaces they lie among the elements.
-  [[nodiscard]] std::vector<std::pair<std::string, std::string>> stored_formers() const;
+  [[nodiscard]] std::vector<std::pair<std::string, std::string>> element_ranges() const;
+  // Former rows (old_version_key.h). Of whole keyspaces they lie among the elements.
+  [[nodiscard]] std::vector<std::pair<std::string, std::string>> old_version_ranges() const;
 
  private:
-  [[nodiscard]] bool holds_in_detail(const codec::Operation& operation) const;
-  [[nodiscard]] bool meets_gate(const codec::Operation& operation) const;
+  [[nodiscard]] bool holds_slow_path(const codec::Operation& operation) const;
+  [[nodiscard]] bool is_blocked_by_fence(const codec::Operation& operation) const;
   [[nodiscard]] bool holds_whole(model::KeyspaceId keyspace) const;
   // Both require bounds.
   [[nodiscard]] bool holds_positions(const codec::Operation& operation) const;
@@ -95,10 +95,10 @@ class Extent {
   bool by_slot_ = false;
   bool frozen_ = false;
   bool absorbed_ = false;
-  std::vector<model::KeyspaceId> barred_;
+  std::vector<model::KeyspaceId> fenced_;
   // Keyspaces that are whole and here: the answer for nearly every operation, by one comparison.
-  std::uint32_t usual_first_ = 0;
-  std::uint32_t usual_count_ = 0;
+  std::uint32_t fast_path_first_ = 0;
+  std::uint32_t fast_path_count_ = 0;
 };
 
 // Of a shard with these bounds.

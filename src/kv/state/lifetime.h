@@ -15,16 +15,16 @@
 namespace ostraka::kv {
 
 // The attributes of a hash; they are empty while no field has a deadline.
-struct DeadlineSummary {
+struct FieldExpirySummary {
   std::uint64_t count = 0;  // of fields with a deadline, expired ones too
   std::int64_t first_ms = 0;
   std::int64_t last_ms = 0;  // none is later; exact when all fields have one
   // Of the fields that end at first_ms, those with a smaller hash of their name are removed.
   std::uint64_t removed_below = 0;
 };
-[[nodiscard]] std::string encode_summary(const DeadlineSummary& summary);
+[[nodiscard]] std::string encode_summary(const FieldExpirySummary& summary);
 // Requires that there are attributes. Errors: corruption.
-[[nodiscard]] base::Result<DeadlineSummary> decode_summary(base::ByteView attributes);
+[[nodiscard]] base::Result<FieldExpirySummary> decode_summary(base::ByteView attributes);
 
 struct Lifetime {
   std::int64_t end_ms = 0;  // from then on the key is absent
@@ -32,14 +32,14 @@ struct Lifetime {
 };
 
 // A damaged record counts as one without deadlines of fields: who opens the hash tells of it.
-[[nodiscard]] Lifetime lifetime_of_hash(base::ByteView record, std::int64_t deadline_ms);
+[[nodiscard]] Lifetime lifetime_of_hash(base::ByteView record, std::int64_t expiry_ms);
 
-// Of whatever has the type, the value and the deadline_ms of a key.
+// Of whatever has the type, the value and the expiry_ms of a key.
 template <typename Key>
 [[nodiscard]] Lifetime lifetime_of(const Key& key) {
   return key.type == static_cast<std::uint8_t>(codec::DataType::hash)
-             ? lifetime_of_hash(key.value, key.deadline_ms)
-             : Lifetime{.end_ms = key.deadline_ms, .due_ms = key.deadline_ms};
+             ? lifetime_of_hash(key.value, key.expiry_ms)
+             : Lifetime{.end_ms = key.expiry_ms, .due_ms = key.expiry_ms};
 }
 [[nodiscard]] Lifetime lifetime_of(const versioned::Record& record);
 

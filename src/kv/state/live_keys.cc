@@ -3,8 +3,8 @@
 #include "base/hash.h"
 #include "base/planted_bug.h"
 #include "codec/types/collection.h"
-#include "kv/types/collection/collection.h"
 #include "kv/state/lifetime.h"
+#include "kv/types/collection/collection.h"
 #include "versioned/record.h"
 
 #include <algorithm>
@@ -29,7 +29,7 @@ base::Result<bool> LiveKeys::load(CachedRecord& record) {
   if (state_.buffer.cache.find(key_, hash_, record)) {
     return true;
   }
-  if (state_.buffer.engine_is_void()) {
+  if (state_.buffer.is_engine_cleared()) {
     return false;
   }
   OSTRAKA_ASSIGN(const bool present, state_.engine.get(port::Family::data, key_, record_));
@@ -38,16 +38,17 @@ base::Result<bool> LiveKeys::load(CachedRecord& record) {
   }
   OSTRAKA_ASSIGN(const versioned::Record stored, versioned::decode_record(record_));
   record = {.value = stored.value,
-            .deadline_ms = stored.header.deadline_ms,
+            .expiry_ms = stored.header.expiry_ms,
             .version = stored.header.version.high,
             .type = stored.header.type};
-  if (!state_.rests) {
+  if (!state_.is_memory_released) {
     state_.buffer.cache.put(key_, hash_, record);
   }
   return true;
 }
 
-base::Result<bool> LiveKeys::find(model::KeyspaceId keyspace, base::ByteView key, Live& live) {
+base::Result<bool> LiveKeys::find(model::KeyspaceId keyspace, base::ByteView key,
+                                  LiveRecord& live) {
   select(keyspace, key);
   const Slot* slot = state_.buffer.pending.find(key_, hash_);
   if (slot == nullptr) {
@@ -55,7 +56,7 @@ base::Result<bool> LiveKeys::find(model::KeyspaceId keyspace, base::ByteView key
   }
   if (slot != nullptr) {
     live = {.value = slot->value,
-            .deadline_ms = slot->deadline_ms,
+            .expiry_ms = slot->expiry_ms,
             .version = slot->version,
             .type = slot->type};
     return is_live(*slot);
@@ -63,7 +64,7 @@ base::Result<bool> LiveKeys::find(model::KeyspaceId keyspace, base::ByteView key
   CachedRecord record;
   OSTRAKA_ASSIGN(const bool present, load(record));
   live = {.value = record.value,
-          .deadline_ms = record.deadline_ms,
+          .expiry_ms = record.expiry_ms,
           .version = record.version,
           .type = record.type};
   return present && !state_.expired(lifetime_of(live).end_ms);
@@ -75,7 +76,7 @@ base::Result<Slot*> LiveKeys::slot_of(model::KeyspaceId keyspace, base::ByteView
     return slot;
   }
   if (const Slot* leaving = state_.buffer.find_older(key_, hash_); leaving != nullptr) {
-    return &state_.buffer.pending.add_behind(*leaving);
+    return &state_.buffer.pending.add_over_in_flight(*leaving);
   }
   CachedRecord record;
   OSTRAKA_ASSIGN(const bool present, load(record));
@@ -85,7 +86,7 @@ base::Result<Slot*> LiveKeys::slot_of(model::KeyspaceId keyspace, base::ByteView
   slot.stored_present = present;
   if (present) {
     slot.value.assign(record.value);
-    slot.deadline_ms = record.deadline_ms;
+    slot.expiry_ms = record.expiry_ms;
     const Lifetime lifetime = lifetime_of(record);
     slot.end_ms = lifetime.end_ms;
     slot.stored_due_ms = lifetime.due_ms;
@@ -95,34 +96,35 @@ base::Result<Slot*> LiveKeys::slot_of(model::KeyspaceId keyspace, base::ByteView
   return &slot;
 }
 
-base::Result<Slot*> LiveKeys::edit_keeping(model::KeyspaceId keyspace, base::ByteView key) {
+base::Result<Slot*> LiveKeys::edit_saving_old_version(model::KeyspaceId keyspace,
+                                                      base::ByteView key) {
   OSTRAKA_ASSIGN(Slot* const slot, slot_of(keyspace, key));
-  state_.buffer.former.may_change(*slot);
+  state_.buffer.old_versions.may_change(*slot);
   return slot;
 }
 
 Slot& LiveKeys::overwrite(model::KeyspaceId keyspace, base::ByteView key) {
-  if (state_.buffer.former.is_on()) [[unlikely]] {
-    const base::Result<Slot*> slot = edit_keeping(keyspace, key);
+  if (state_.buffer.old_versions.is_on()) [[unlikely]] {
+    const base::Result<Slot*> slot = edit_saving_old_version(keyspace, key);
     if (slot.has_value()) {
       return **slot;
     }
-    state_.buffer.former.fail(slot.error());
+    state_.buffer.old_versions.fail(slot.error());
   }
   select(keyspace, key);
   if (Slot* slot = state_.buffer.pending.find(key_, hash_); slot != nullptr) {
     return *slot;
   }
   if (const Slot* leaving = state_.buffer.find_older(key_, hash_); leaving != nullptr) {
-    return state_.buffer.pending.add_behind(*leaving);
+    return state_.buffer.pending.add_over_in_flight(*leaving);
   }
-  state_.orphans.doubt(state_.meta.applied.index.next());
+  state_.orphans.request_sweep(state_.meta.applied.index.next());
   return state_.buffer.pending.add(key_, hash_);
 }
 
-void LiveKeys::written(Slot& slot, model::LogIndex index, std::int64_t deadline_ms) {
+void LiveKeys::written(Slot& slot, model::LogIndex index, std::int64_t expiry_ms) {
   const Lifetime lifetime =
-      lifetime_of(Live{.value = slot.value, .deadline_ms = deadline_ms, .type = slot.type});
+      lifetime_of(LiveRecord{.value = slot.value, .expiry_ms = expiry_ms, .type = slot.type});
   if (state_.expired(lifetime.end_ms)) {
     remove(slot);
     return;
@@ -133,29 +135,29 @@ void LiveKeys::written(Slot& slot, model::LogIndex index, std::int64_t deadline_
   if (!slot.dirty || !planted(base::PlantedBug::kv_version_of_first_write)) {
     slot.version = index.value();
   }
-  if (state_.buffer.former.is_on()) [[unlikely]] {
-    state_.buffer.former.has_changed(slot);
+  if (state_.buffer.old_versions.is_on()) [[unlikely]] {
+    state_.buffer.old_versions.has_changed(slot);
   }
   slot.present = true;
   slot.dirty = true;
   slot.emitted = false;
-  slot.deadline_ms = deadline_ms;
+  slot.expiry_ms = expiry_ms;
   slot.end_ms = lifetime.end_ms;
   if (lifetime.due_ms != 0) {
-    state_.deadline_min = std::min(state_.deadline_min, lifetime.due_ms);
+    state_.expiry_min = std::min(state_.expiry_min, lifetime.due_ms);
   }
   state_.buffer.pending.note_change(slot);
   state_.awaited.note(slot.key);
-  if (state_.gates.marks()) [[unlikely]] {
-    state_.gates.mark_record(slot.key);
+  if (state_.fences.marks()) [[unlikely]] {
+    state_.fences.mark_record_dirty(slot.key);
   }
 }
 
 void LiveKeys::release(const Slot& slot) {
-  if (slot.type == 0 || !slot.present || !is_spread(slot.value)) {
+  if (slot.type == 0 || !slot.present || !is_row_encoded(slot.value)) {
     return;
   }
-  if (const auto root = decode_root(slot.value); root.has_value()) {
+  if (const auto root = decode_collection_header(slot.value); root.has_value()) {
     std::string rows;
     append_rows_of(rows, slot.key, *root);
     state_.orphans.add(std::move(rows), state_.meta.applied.index.next());
@@ -164,7 +166,7 @@ void LiveKeys::release(const Slot& slot) {
 
 void LiveKeys::note_change(const Slot& before, bool is_there) {
   using Before = KeyChanges::Before;
-  const Before ended = before.end_ms == before.deadline_ms ? Before::expired : Before::emptied;
+  const Before ended = before.end_ms == before.expiry_ms ? Before::expired : Before::emptied;
   const Before was = is_live(before) ? Before::live : ended;
   state_.changes.note(before.key, before.present ? was : Before::absent, is_there);
 }
@@ -173,8 +175,8 @@ void LiveKeys::remove(Slot& slot) {
   if (state_.changes.is_on()) [[unlikely]] {
     note_change(slot, false);
   }
-  if (state_.buffer.former.is_on()) [[unlikely]] {
-    state_.buffer.former.has_changed(slot);
+  if (state_.buffer.old_versions.is_on()) [[unlikely]] {
+    state_.buffer.old_versions.has_changed(slot);
   }
   release(slot);
   state_.awaited.note(slot.key);  // consumers of a stream that is gone wait in vain
@@ -187,12 +189,12 @@ void LiveKeys::remove(Slot& slot) {
     slot.value.shrink_to_fit();
   }
   slot.type = 0;
-  slot.deadline_ms = 0;
+  slot.expiry_ms = 0;
   slot.end_ms = 0;
   slot.version = 0;
   state_.buffer.pending.note_change(slot);
-  if (state_.gates.marks() && !planted(base::PlantedBug::kv_change_unmarked)) [[unlikely]] {
-    state_.gates.mark_record(slot.key);
+  if (state_.fences.marks() && !planted(base::PlantedBug::kv_change_unmarked)) [[unlikely]] {
+    state_.fences.mark_record_dirty(slot.key);
   }
 }
 

@@ -15,9 +15,9 @@
 namespace ostraka::kv {
 
 // A key that is there and has not expired.
-struct Live {
+struct LiveRecord {
   base::ByteView value;
-  std::int64_t deadline_ms = 0;
+  std::int64_t expiry_ms = 0;
   std::uint64_t version = 0;
   std::uint8_t type = 0;  // codec::DataType
 };
@@ -27,11 +27,13 @@ class LiveKeys {
   explicit LiveKeys(ShardState& state) : state_(state) {}
 
   // False when the key is absent or expired. Errors: io_error, corruption.
-  [[nodiscard]] base::Result<bool> find(model::KeyspaceId keyspace, base::ByteView key, Live& live);
+  [[nodiscard]] base::Result<bool> find(model::KeyspaceId keyspace, base::ByteView key,
+                                        LiveRecord& live);
   // The slot of a key with what the engine holds; use is_live() before looking into it. Errors as
   // above.
   [[nodiscard]] base::Result<Slot*> edit(model::KeyspaceId keyspace, base::ByteView key) {
-    return state_.buffer.former.is_on() ? edit_keeping(keyspace, key) : slot_of(keyspace, key);
+    return state_.buffer.old_versions.is_on() ? edit_saving_old_version(keyspace, key)
+                                              : slot_of(keyspace, key);
   }
   // The slot of a key that will be written or removed whatever it holds: nothing is read,
   // unless the past is kept.
@@ -42,7 +44,7 @@ class LiveKeys {
   }
   // The slot's value has been set: makes it a write of this entry. A deadline that has passed
   // removes the key at once; so do those of all fields of a hash.
-  void written(Slot& slot, model::LogIndex index, std::int64_t deadline_ms);
+  void written(Slot& slot, model::LogIndex index, std::int64_t expiry_ms);
   void remove(Slot& slot);
   // A string is about to be written into the slot, whatever it holds.
   void begin_string(Slot& slot) {
@@ -64,7 +66,8 @@ class LiveKeys {
   // What operations speak of from now on.
   void select(model::KeyspaceId keyspace, base::ByteView key);
   [[nodiscard]] base::Result<Slot*> slot_of(model::KeyspaceId keyspace, base::ByteView key);
-  [[nodiscard]] base::Result<Slot*> edit_keeping(model::KeyspaceId keyspace, base::ByteView key);
+  [[nodiscard]] base::Result<Slot*> edit_saving_old_version(model::KeyspaceId keyspace,
+                                                            base::ByteView key);
   void note_change(const Slot& before, bool is_there);
   // What the cache or the engine has of the selected key; false when it is absent.
   [[nodiscard]] base::Result<bool> load(CachedRecord& record);

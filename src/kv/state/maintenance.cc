@@ -1,9 +1,9 @@
 #include "kv/state/maintenance.h"
 
 #include "codec/command/operation.h"
+#include "kv/mvcc/mvcc_view.h"
 #include "kv/state/lifetime.h"
 #include "kv/state/meta_record.h"
-#include "kv/mvcc/mvcc_view.h"
 #include "kv/state/stored_keys.h"
 #include "versioned/record.h"
 
@@ -42,34 +42,35 @@ std::string removal_of(const std::vector<DueKey>& keys, std::size_t fields_max) 
   return command.take();
 }
 
-base::Result<std::int64_t> deadline_at(const port::EngineIterator& index) {
+base::Result<std::int64_t> expiry_at(const port::EngineIterator& index) {
   if (index.key().size() < kExpiryPrefixBytes) {
     return base::fail(base::ErrorCode::corruption, "expiry index key");
   }
-  return deadline_of(index.key());
+  return expiry_of(index.key());
 }
 
 }  // namespace
 
-std::unique_ptr<port::EngineIterator> Maintenance::walk_index(const std::string& from) const {
-  auto walk = state_.engine.iterate({.family = port::Family::expiry,
+std::unique_ptr<port::EngineIterator> Maintenance::scan_expiry_index(
+    const std::string& from) const {
+  auto iter = state_.engine.iterate({.family = port::Family::expiry,
                                      .lower = from,
                                      .upper = shard_end(state_.shard),
-                                     .shows_gaps = true});
-  walk->seek_first();
-  return walk;
+                                     .yields_at_tombstones = true});
+  iter->seek_first();
+  return iter;
 }
 
-void Maintenance::note_indexed(std::int64_t deadline_ms) {
+void Maintenance::note_indexed(std::int64_t expiry_ms) {
   if (front_.empty()) {
     expiry_key(front_, state_.shard, std::numeric_limits<std::int64_t>::min(), {});
-  } else if (deadline_ms <= deadline_of(front_)) {
-    expiry_key(front_, state_.shard, deadline_ms, {});
+  } else if (expiry_ms <= expiry_of(front_)) {
+    expiry_key(front_, state_.shard, expiry_ms, {});
   }
 }
 
 base::Status Maintenance::find_front() {
-  const auto it = walk_index(front_);
+  const auto it = scan_expiry_index(front_);
   for (std::size_t gaps = 0; gaps < kGapsToFront && it->valid() && it->is_gap(); ++gaps) {
     it->next();
   }
@@ -78,50 +79,51 @@ base::Status Maintenance::find_front() {
     expiry_key(front_, state_.shard, std::numeric_limits<std::int64_t>::max(), {});
     return {};
   }
-  OSTRAKA_TRY(deadline_at(*it));
+  OSTRAKA_TRY(expiry_at(*it));
   front_ = it->key();
   return {};
 }
 
-base::Result<Maintenance::Ending> Maintenance::ending_at(base::ByteView index_key) {
+base::Result<Maintenance::ExpiryTarget> Maintenance::expiry_target_at(base::ByteView index_key) {
   const base::ByteView stored = index_key.substr(kExpiryPrefixBytes);
   OSTRAKA_ASSIGN(const versioned::StoredKey key, versioned::decode_key(stored));
   if (key.prefix.generation != state_.keyspaces.generation(key.prefix.keyspace) ||
       !state_.meta.extent.holds(key.prefix.keyspace, key.user_key)) {
-    return Ending::nothing;
+    return ExpiryTarget::nothing;
   }
   OSTRAKA_ASSIGN(const bool present, state_.engine.get(port::Family::data, stored, record_));
   if (!present) {
-    return Ending::nothing;
+    return ExpiryTarget::nothing;
   }
   OSTRAKA_ASSIGN(const versioned::Record record, versioned::decode_record(record_));
   const Lifetime lifetime = lifetime_of(record);
-  if (lifetime.due_ms != deadline_of(index_key)) {
-    return Ending::nothing;
+  if (lifetime.due_ms != expiry_of(index_key)) {
+    return ExpiryTarget::nothing;
   }
-  return lifetime.due_ms == lifetime.end_ms ? Ending::key : Ending::fields;
+  return lifetime.due_ms == lifetime.end_ms ? ExpiryTarget::key : ExpiryTarget::fields;
 }
 
 // Stale entries count against the bound too, but are gone afterwards.
 base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::size_t max) {
   constexpr std::size_t kStalePerKey = 4;
   constexpr std::size_t kFieldsPerKey = 4;
-  if (max == 0 || state_.claims.seal().has_value() || now.as_milliseconds() < state_.deadline_min) {
+  if (max == 0 || state_.locks.shard_lock().has_value() ||
+      now.as_milliseconds() < state_.expiry_min) {
     return std::string();
   }
   OSTRAKA_TRY(state_.write());  // the index is read from the engine
   note_indexed(state_.buffer.take_first_indexed());
   OSTRAKA_TRY(find_front());
-  state_.deadline_min = deadline_of(front_);
-  if (now.as_milliseconds() < state_.deadline_min) {
+  state_.expiry_min = expiry_of(front_);
+  if (now.as_milliseconds() < state_.expiry_min) {
     return std::string();
   }
   const std::size_t examined_max = max * kStalePerKey;
   std::vector<DueKey> due;
-  const auto it = walk_index(std::max(front_, std::exchange(passed_over_, {})));
+  const auto it = scan_expiry_index(std::max(front_, std::exchange(expiry_resume_key_, {})));
   std::size_t examined = 0;
   for (; it->valid() && due.size() < max && examined < examined_max; it->next()) {
-    OSTRAKA_ASSIGN(const std::int64_t deadline, deadline_at(*it));
+    OSTRAKA_ASSIGN(const std::int64_t deadline, expiry_at(*it));
     if (deadline > now.as_milliseconds()) {
       break;
     }
@@ -129,24 +131,24 @@ base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::
     if (it->is_gap()) {
       continue;
     }
-    OSTRAKA_ASSIGN(const Ending ending, ending_at(it->key()));
-    if (ending == Ending::nothing) {
+    OSTRAKA_ASSIGN(const ExpiryTarget ending, expiry_target_at(it->key()));
+    if (ending == ExpiryTarget::nothing) {
       batch_->remove(port::Family::expiry, it->key());
       continue;
     }
     OSTRAKA_ASSIGN(const versioned::StoredKey key,
                    versioned::decode_key(it->key().substr(kExpiryPrefixBytes)));
-    if (state_.claims.is_staged(state_.meta.extent.key_at(key.user_key)) ||
-        state_.meta.extent.is_barred(state_.keyspaces.seen_as(key.prefix.keyspace))) {
+    if (state_.locks.is_prepared(state_.meta.extent.key_at(key.user_key)) ||
+        state_.meta.extent.is_fenced(state_.keyspaces.seen_as(key.prefix.keyspace))) {
       continue;  // it would be proposed again and again, in vain
     }
     due.push_back({.keyspace = state_.keyspaces.seen_as(key.prefix.keyspace),
                    .key = std::string(state_.meta.extent.key_at(key.user_key)),
-                   .loses_fields = ending == Ending::fields});
+                   .loses_fields = ending == ExpiryTarget::fields});
   }
   OSTRAKA_TRY(it->status());
   if (due.empty() && examined >= examined_max && it->valid()) {
-    passed_over_ = it->key();
+    expiry_resume_key_ = it->key();
   }
   OSTRAKA_TRY(write());
   return due.empty() ? std::string() : removal_of(due, max * kFieldsPerKey);
@@ -155,12 +157,12 @@ base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::
 // What waits for the engine goes on waiting when there is nothing to do: handed over here, it would
 // be a pause of the reactor at every call.
 base::Result<bool> Maintenance::collect_garbage(std::size_t max_keys) {
-  OSTRAKA_ASSIGN(const bool more_formers, past_.collect(*batch_));
+  OSTRAKA_ASSIGN(const bool more_old_versions, mvcc_gc_.collect(*batch_));
   OSTRAKA_TRY(write());
   OSTRAKA_ASSIGN(const bool more_elements, collect_elements());
   OSTRAKA_ASSIGN(const bool any, has_garbage());
   if (!any) {
-    return more_elements || more_formers;
+    return more_elements || more_old_versions;
   }
   // It may belong to a generation that is collected now, or to a key whose entry is looked at.
   OSTRAKA_TRY(state_.write());
@@ -169,7 +171,7 @@ base::Result<bool> Maintenance::collect_garbage(std::size_t max_keys) {
   std::size_t budget = max_keys;
   OSTRAKA_ASSIGN(const bool more, sweep_index(budget));
   OSTRAKA_TRY(write());
-  return more || more_elements || more_formers || state_.meta.unindexed.has_value();
+  return more || more_elements || more_old_versions || state_.meta.unindexed.has_value();
 }
 
 base::Result<bool> Maintenance::collect_elements() {
@@ -209,7 +211,7 @@ base::Status Maintenance::build_index(std::size_t budget) {
     if (deadline != 0) {
       expiry_key(entry, state_.shard, deadline, it->key());
       batch_->put(port::Family::expiry, entry, {});
-      state_.deadline_min = std::min(state_.deadline_min, deadline);
+      state_.expiry_min = std::min(state_.expiry_min, deadline);
       note_indexed(deadline);
     }
   }
@@ -235,11 +237,11 @@ base::Result<std::vector<versioned::KeyPrefix>> Maintenance::old_generations() c
       found.push_back({.keyspace = keyspace, .generation = state.generation});
     }
   }
-  if (found.empty() || !state_.past.is_kept()) {
+  if (found.empty() || !state_.mvcc.is_kept()) {
     return found;
   }
   OSTRAKA_ASSIGN(const Keyspaces first, keyspaces_at(state_.engine, state_.options,
-                                                     state_.keyspaces, state_.past.since()));
+                                                     state_.keyspaces, state_.mvcc.since()));
   for (versioned::KeyPrefix& each : found) {
     each.generation = first.generation(each.keyspace);
   }
@@ -255,10 +257,10 @@ base::Result<bool> Maintenance::has_garbage() {
     return true;
   }
   note_indexed(state_.buffer.take_first_indexed());
-  if (state_.expired(deadline_of(front_))) {
+  if (state_.expired(expiry_of(front_))) {
     OSTRAKA_TRY(find_front());
   }
-  return state_.expired(deadline_of(front_)) || !sweep_from_.empty() ||
+  return state_.expired(expiry_of(front_)) || !sweep_from_.empty() ||
          state_.meta.unindexed.has_value();
 }
 
@@ -288,9 +290,9 @@ base::Status Maintenance::collect_generations() {
 // Entries of keys that have expired but still wait for the leader's command are passed over.
 base::Result<bool> Maintenance::sweep_index(std::size_t& budget) {
   note_indexed(state_.buffer.take_first_indexed());
-  const auto it = walk_index(std::max(front_, sweep_from_));
+  const auto it = scan_expiry_index(std::max(front_, sweep_from_));
   for (; it->valid(); it->next()) {
-    OSTRAKA_ASSIGN(const std::int64_t deadline, deadline_at(*it));
+    OSTRAKA_ASSIGN(const std::int64_t deadline, expiry_at(*it));
     if (!state_.expired(deadline)) {
       break;
     }
@@ -302,8 +304,8 @@ base::Result<bool> Maintenance::sweep_index(std::size_t& budget) {
     if (it->is_gap()) {
       continue;
     }
-    OSTRAKA_ASSIGN(const Ending ending, ending_at(it->key()));
-    if (ending == Ending::nothing) {
+    OSTRAKA_ASSIGN(const ExpiryTarget ending, expiry_target_at(it->key()));
+    if (ending == ExpiryTarget::nothing) {
       batch_->remove(port::Family::expiry, it->key());
     }
   }

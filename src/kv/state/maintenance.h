@@ -9,9 +9,9 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "kv/types/collection/element_garbage.h"
 #include "kv/mvcc/mvcc_garbage.h"
 #include "kv/state/shard_state.h"
+#include "kv/types/collection/element_garbage.h"
 
 #include <cstdint>
 #include <memory>
@@ -23,7 +23,7 @@ namespace ostraka::kv {
 class Maintenance {
  public:
   explicit Maintenance(ShardState& state)
-      : state_(state), elements_(state), past_(state), batch_(state.engine.new_batch()) {}
+      : state_(state), elements_(state), mvcc_gc_(state), batch_(state.engine.new_batch()) {}
 
   [[nodiscard]] base::Result<std::string> expired_command(base::WallTime now, std::size_t max);
   // True when there is more to do.
@@ -33,16 +33,17 @@ class Maintenance {
     batch_ = state_.engine.new_batch();
     sweep_from_.clear();
     front_.clear();
-    passed_over_.clear();
+    expiry_resume_key_.clear();
     elements_.reset();
-    past_.reset();
+    mvcc_gc_.reset();
   }
 
  private:
   // The expiry index from there on, with gaps.
-  [[nodiscard]] std::unique_ptr<port::EngineIterator> walk_index(const std::string& from) const;
+  [[nodiscard]] std::unique_ptr<port::EngineIterator> scan_expiry_index(
+      const std::string& from) const;
   // Moves front_ back to that time, unless it is earlier.
-  void note_indexed(std::int64_t deadline_ms);
+  void note_indexed(std::int64_t expiry_ms);
   // Moves front_ on to the first entry, or some thousand removed ones towards it.
   [[nodiscard]] base::Status find_front();
   // Whether there may be something to collect, asked of what the engine has.
@@ -57,13 +58,13 @@ class Maintenance {
   [[nodiscard]] base::Status build_index(std::size_t budget);
   [[nodiscard]] base::Result<bool> sweep_index(std::size_t& budget);
   // What ends at the time of an entry of the expiry index; nothing: the entry is stale.
-  enum class Ending : std::uint8_t { nothing, key, fields };
-  [[nodiscard]] base::Result<Ending> ending_at(base::ByteView index_key);
+  enum class ExpiryTarget : std::uint8_t { nothing, key, fields };
+  [[nodiscard]] base::Result<ExpiryTarget> expiry_target_at(base::ByteView index_key);
   [[nodiscard]] base::Status write();
 
   ShardState& state_;
-  ElementGarbage elements_;
-  PastGarbage past_;
+  ElementGarbageCollector elements_;
+  MvccGarbageCollector mvcc_gc_;
   std::unique_ptr<port::WriteBatch> batch_;
   std::string sweep_from_;  // where the next sweep of the index goes on; empty = at the beginning
   // The engine has no entry of the index in front of it. Keys that expire or get a new deadline
@@ -71,7 +72,7 @@ class Maintenance {
   std::string front_;
   // Where the next look for expired keys begins, when the last one met none that may go: those of a
   // database that moves would else hide all others.
-  std::string passed_over_;
+  std::string expiry_resume_key_;
   std::string record_;
 };
 

@@ -19,7 +19,7 @@ constexpr std::size_t kBytesKept = std::size_t{8} << 20;
 void Slot::reset() {
   key.clear();
   value.clear();
-  deadline_ms = 0;
+  expiry_ms = 0;
   end_ms = 0;
   version = 0;
   type = 0;
@@ -71,10 +71,10 @@ Slot& Pending::add(base::ByteView stored_key, std::uint64_t hash) {
   return slot;
 }
 
-Slot& Pending::add_behind(const Slot& leaving) {
+Slot& Pending::add_over_in_flight(const Slot& leaving) {
   Slot& slot = add(leaving.key, leaving.hash);
   slot.value = leaving.value;
-  slot.deadline_ms = leaving.deadline_ms;
+  slot.expiry_ms = leaving.expiry_ms;
   slot.end_ms = leaving.end_ms;
   slot.version = leaving.version;
   slot.type = leaving.type;

@@ -18,7 +18,7 @@ namespace ostraka::kv {
 struct Slot {
   std::string key;    // stored key
   std::string value;  // user value; meaningful while present
-  std::int64_t deadline_ms = 0;
+  std::int64_t expiry_ms = 0;
   std::int64_t end_ms = 0;    // of its Lifetime, as it was read or last written
   std::uint64_t version = 0;  // log index of the last write
   std::uint8_t type = 0;      // codec::DataType
@@ -47,7 +47,7 @@ class Pending {
   Slot& add(base::ByteView stored_key, std::uint64_t hash);
   // The same for a key whose last write is on its way to the engine: the new slot begins with what
   // that one says, and the engine will hold it.
-  Slot& add_behind(const Slot& leaving);
+  Slot& add_over_in_flight(const Slot& leaving);
   // Counts a slot whose value changed.
   void note_change(Slot& slot);
 

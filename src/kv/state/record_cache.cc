@@ -18,17 +18,17 @@ constexpr std::size_t kRecordsPerChunkMin = 4;
 constexpr std::size_t kEntriesMin = 16;
 // Given back at a time: when a chunk is full, and by a timer. The latter is less than a
 // millisecond.
-constexpr std::size_t kShedWriting = 2;
-constexpr std::size_t kShedAtOnce = 64;
+constexpr std::size_t kEvictOnWrite = 2;
+constexpr std::size_t kEvictAtOnce = 64;
 // A read from the engine costs about as much as to put so many records here.
 constexpr std::size_t kWritesPerRead = 8;
 // What entries can point to.
 constexpr std::size_t kBytesMax = kAlignment * std::numeric_limits<std::uint32_t>::max();
 
-constexpr std::uint64_t kPlaceMask = 0xffff'ffff;
+constexpr std::uint64_t kLocationMask = 0xffff'ffff;
 
 // Where the search for an entry begins; the part was chosen by the upper bits of the hash.
-std::size_t home_of(std::uint64_t entry, std::size_t mask) { return (entry >> 32U) & mask; }
+std::size_t ideal_bucket(std::uint64_t entry, std::size_t mask) { return (entry >> 32U) & mask; }
 
 }  // namespace
 
@@ -48,7 +48,7 @@ RecordCache::Header RecordCache::header_at(const char* at) {
 }
 
 char* RecordCache::at(Entry entry) const {
-  const std::size_t offset = ((entry & kPlaceMask) - 1) * kAlignment;
+  const std::size_t offset = ((entry & kLocationMask) - 1) * kAlignment;
   return chunks_[offset / chunk_bytes_].data.get() + offset % chunk_bytes_;
 }
 
@@ -59,9 +59,9 @@ RecordCache::Entry* RecordCache::locate(base::ByteView key, std::uint64_t hash) 
   }
   const std::size_t mask = part.entries.size() - 1;
   const std::uint64_t tag = hash << 32U;
-  for (std::size_t i = home_of(tag, mask); part.entries[i] != 0; i = (i + 1) & mask) {
+  for (std::size_t i = ideal_bucket(tag, mask); part.entries[i] != 0; i = (i + 1) & mask) {
     Entry& entry = part.entries[i];
-    if ((entry & ~kPlaceMask) != tag) {
+    if ((entry & ~kLocationMask) != tag) {
       continue;
     }
     const char* record = at(entry);
@@ -75,7 +75,7 @@ RecordCache::Entry* RecordCache::locate(base::ByteView key, std::uint64_t hash) 
 
 RecordCache::Entry* RecordCache::locate(Part& part, Entry entry) {
   const std::size_t mask = part.entries.size() - 1;
-  for (std::size_t i = home_of(entry, mask); part.entries[i] != 0; i = (i + 1) & mask) {
+  for (std::size_t i = ideal_bucket(entry, mask); part.entries[i] != 0; i = (i + 1) & mask) {
     if (part.entries[i] == entry) {
       return &part.entries[i];
     }
@@ -97,7 +97,7 @@ bool RecordCache::find(base::ByteView key, std::uint64_t hash, CachedRecord& rec
     std::memcpy(from, &header, sizeof header);
   }
   record = {.value = {from + sizeof header + header.key_bytes, header.value_bytes},
-            .deadline_ms = header.deadline_ms,
+            .expiry_ms = header.expiry_ms,
             .version = header.version,
             .type = header.type};
   return true;
@@ -122,8 +122,8 @@ void RecordCache::remove(std::uint64_t hash) {
   }
   const std::size_t mask = part.entries.size() - 1;
   const std::uint64_t tag = hash << 32U;
-  for (std::size_t i = home_of(tag, mask); part.entries[i] != 0;) {
-    if ((part.entries[i] & ~kPlaceMask) == tag) {
+  for (std::size_t i = ideal_bucket(tag, mask); part.entries[i] != 0;) {
+    if ((part.entries[i] & ~kLocationMask) == tag) {
       erase(part, i);  // another one may be there now
     } else {
       i = (i + 1) & mask;
@@ -149,14 +149,14 @@ void RecordCache::written(base::ByteView key, std::uint64_t hash, const CachedRe
 void RecordCache::expect(std::uint64_t hash) const {
   const Part& part = parts_[hash >> 58U];
   if (part.size != 0) {
-    __builtin_prefetch(&part.entries[home_of(hash << 32U, part.entries.size() - 1)]);
+    __builtin_prefetch(&part.entries[ideal_bucket(hash << 32U, part.entries.size() - 1)]);
   }
 }
 
 void RecordCache::clear() {
   std::vector<Chunk>().swap(chunks_);
   newest_ = 0;
-  given_back_ = 0;
+  released_chunks_ = 0;
   parts_ = {};
   status_.bytes = 0;
   share_.hold(0);
@@ -165,13 +165,13 @@ void RecordCache::clear() {
 
 void RecordCache::give_back() {
   const std::uint64_t reads = status_.hits + status_.misses;
-  const bool is_read = std::exchange(reads_at_look_, reads) != reads;
+  const bool is_read = std::exchange(reads_at_last_trim_, reads) != reads;
   if (!share_.others_ask() || is_read) {
-    shed(limit(), kShedAtOnce);
+    evict_chunks(limit(), kEvictAtOnce);
     return;
   }
-  shed(0, kShedAtOnce);
-  if (chunks_.size() - given_back_ == 1) {
+  evict_chunks(0, kEvictAtOnce);
+  if (chunks_.size() - released_chunks_ == 1) {
     const std::size_t written = written_bytes_;
     clear();
     written_bytes_ = written;  // else the next writes would fill it again, for nobody
@@ -184,7 +184,7 @@ bool RecordCache::overwrite(char* to, const CachedRecord& record) {
     return false;
   }
   header.version = record.version;
-  header.deadline_ms = record.deadline_ms;
+  header.expiry_ms = record.expiry_ms;
   header.type = record.type;
   std::memcpy(to, &header, sizeof header);
   std::memcpy(to + sizeof header + header.key_bytes, record.value.data(), record.value.size());
@@ -207,7 +207,7 @@ void RecordCache::append(base::ByteView key, std::uint64_t hash, const CachedRec
   Chunk& chunk = chunks_[newest_];
   char* to = chunk.data.get() + chunk.filled;
   const Header header{.version = record.version,
-                      .deadline_ms = record.deadline_ms,
+                      .expiry_ms = record.expiry_ms,
                       .key_bytes = static_cast<std::uint16_t>(key.size()),
                       .value_bytes = static_cast<std::uint16_t>(record.value.size()),
                       .type = record.type};
@@ -220,7 +220,7 @@ void RecordCache::append(base::ByteView key, std::uint64_t hash, const CachedRec
 
 void RecordCache::insert(Part& part, Entry entry) {
   const std::size_t mask = part.entries.size() - 1;
-  std::size_t i = home_of(entry, mask);
+  std::size_t i = ideal_bucket(entry, mask);
   while (part.entries[i] != 0) {
     i = (i + 1) & mask;
   }
@@ -240,15 +240,16 @@ void RecordCache::grow(Part& part) {
   }
   status_.bytes += (part.entries.size() - old.size()) * sizeof(Entry);
   share_.hold(status_.bytes);
-  shed(bytes_max_, chunks_.size());
+  evict_chunks(bytes_max_, chunks_.size());
 }
 
-void RecordCache::shed(std::size_t most, std::size_t chunks_max) {
-  for (; chunks_max > 0 && status_.bytes > most && chunks_.size() > given_back_ + 1; --chunks_max) {
-    const std::size_t oldest = behind_newest(1 + given_back_);
+void RecordCache::evict_chunks(std::size_t most, std::size_t chunks_max) {
+  for (; chunks_max > 0 && status_.bytes > most && chunks_.size() > released_chunks_ + 1;
+       --chunks_max) {
+    const std::size_t oldest = chunk_after_newest(1 + released_chunks_);
     sweep(oldest, oldest, 0);
     chunks_[oldest].data.reset();
-    ++given_back_;
+    ++released_chunks_;
     status_.bytes -= chunk_bytes_;
   }
   share_.hold(status_.bytes);
@@ -258,7 +259,7 @@ void RecordCache::shed(std::size_t most, std::size_t chunks_max) {
 void RecordCache::erase(Part& part, std::size_t free) {
   const std::size_t mask = part.entries.size() - 1;
   for (std::size_t i = (free + 1) & mask; part.entries[i] != 0; i = (i + 1) & mask) {
-    const std::size_t distance = (i - home_of(part.entries[i], mask)) & mask;
+    const std::size_t distance = (i - ideal_bucket(part.entries[i], mask)) & mask;
     if (distance >= ((i - free) & mask)) {
       part.entries[free] = part.entries[i];
       free = i;
@@ -277,10 +278,10 @@ bool RecordCache::turn() {
     share_.ask();
   }
   const bool is_last = chunks_.empty() || newest_ + 1 == chunks_.size();
-  if (fits && (given_back_ > 0 || is_last)) {
-    if (given_back_ > 0) {
-      newest_ = behind_newest(1);
-      --given_back_;
+  if (fits && (released_chunks_ > 0 || is_last)) {
+    if (released_chunks_ > 0) {
+      newest_ = chunk_after_newest(1);
+      --released_chunks_;
     } else {
       newest_ = chunks_.size();
       chunks_.emplace_back();
@@ -293,9 +294,9 @@ bool RecordCache::turn() {
   if (chunks_.empty()) {
     return false;
   }
-  shed(most, kShedWriting);
-  const std::size_t oldest = behind_newest(1 + given_back_);
-  newest_ = behind_newest(1);
+  evict_chunks(most, kEvictOnWrite);
+  const std::size_t oldest = chunk_after_newest(1 + released_chunks_);
+  newest_ = chunk_after_newest(1);
   sweep(oldest, newest_, chunk_bytes_ / 2);
   return true;
 }

@@ -35,7 +35,7 @@ namespace ostraka::kv {
 
 struct CachedRecord {
   base::ByteView value;  // valid until the next put() or clear()
-  std::int64_t deadline_ms = 0;
+  std::int64_t expiry_ms = 0;
   std::uint64_t version = 0;
   std::uint8_t type = 0;
 };
@@ -70,7 +70,7 @@ class RecordCache {
   // In front of each record; key and value follow.
   struct Header {
     std::uint64_t version = 0;
-    std::int64_t deadline_ms = 0;
+    std::int64_t expiry_ms = 0;
     std::uint16_t key_bytes = 0;
     std::uint16_t value_bytes = 0;
     std::uint8_t type = 0;
@@ -106,11 +106,11 @@ class RecordCache {
   // Makes `newest_` a chunk with room. False: there is no memory for the first one.
   [[nodiscard]] bool turn();
   // Gives the oldest chunks back, up to so many, while it holds more than `most`; one stays.
-  void shed(std::size_t most, std::size_t chunks_max);
+  void evict_chunks(std::size_t most, std::size_t chunks_max);
   [[nodiscard]] std::size_t limit() const { return std::min(bytes_max_, share_.allowance()); }
   // Keeps what was used, at most `keep_max` bytes of it. The chunk's memory is that of `to` then.
   void sweep(std::size_t chunk, std::size_t to, std::size_t keep_max);
-  [[nodiscard]] std::size_t behind_newest(std::size_t chunks) const {
+  [[nodiscard]] std::size_t chunk_after_newest(std::size_t chunks) const {
     return (newest_ + chunks) % chunks_.size();
   }
 
@@ -118,14 +118,14 @@ class RecordCache {
   base::BudgetShare share_;  // of status_.bytes
   std::size_t chunk_bytes_;
   std::vector<Chunk> chunks_;
-  std::size_t newest_ = 0;      // records are appended there; the oldest are behind it
-  std::size_t given_back_ = 0;  // chunks without memory; they follow the newest one
+  std::size_t newest_ = 0;           // records are appended there; the oldest are behind it
+  std::size_t released_chunks_ = 0;  // chunks without memory; they follow the newest one
   std::array<Part, kParts> parts_;
   CacheStatus status_;
   bool takes_writes_ = false;
-  std::uint64_t reads_before_ = 0;   // the last begin_writes()
-  std::uint64_t reads_at_look_ = 0;  // the last give_back()
-  std::size_t written_bytes_ = 0;    // taken since the cache was empty
+  std::uint64_t reads_before_ = 0;        // the last begin_writes()
+  std::uint64_t reads_at_last_trim_ = 0;  // the last give_back()
+  std::size_t written_bytes_ = 0;         // taken since the cache was empty
 };
 
 }  // namespace ostraka::kv

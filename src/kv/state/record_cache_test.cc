@@ -22,7 +22,7 @@ std::string key_of(std::uint64_t i) { return "key" + std::to_string(i); }
 
 void put(RecordCache& cache, const std::string& key, const std::string& value,
          std::uint64_t version = 1) {
-  cache.put(key, base::hash64(key), {.value = value, .deadline_ms = 0, .version = version});
+  cache.put(key, base::hash64(key), {.value = value, .expiry_ms = 0, .version = version});
 }
 
 // "-" when it is not there.
@@ -39,10 +39,10 @@ TEST(RecordCache, KeepsTheNewestOfAKeyWhateverItsLength) {
     put(cache, "b", "other");
     EXPECT_EQ(get(cache, "a"), value);
   }
-  cache.put("a", base::hash64("a"), {.value = "short", .deadline_ms = 7, .version = 9});
+  cache.put("a", base::hash64("a"), {.value = "short", .expiry_ms = 7, .version = 9});
   CachedRecord record;
   ASSERT_TRUE(cache.find("a", base::hash64("a"), record));
-  EXPECT_EQ(record.deadline_ms, 7);
+  EXPECT_EQ(record.expiry_ms, 7);
   EXPECT_EQ(record.version, 9U);
   cache.remove(base::hash64("a"));
   EXPECT_EQ(get(cache, "a"), "-");
@@ -93,7 +93,7 @@ TEST(RecordCache, WritesGoInUntilItWasFullOnceAndThenWhileItIsRead) {
   RecordCache cache(kBound);
   const auto write = [&](const std::string& key, const std::string& value) {
     cache.begin_writes(1);
-    cache.written(key, base::hash64(key), {.value = value, .deadline_ms = 0, .version = 1});
+    cache.written(key, base::hash64(key), {.value = value, .expiry_ms = 0, .version = 1});
   };
   write("a", "first");
   EXPECT_EQ(get(cache, "a"), "first");
@@ -144,7 +144,7 @@ TEST(RecordCache, WhoIsNotReadGivesBackWhatOthersNeedAndTakesNoWritesForIt) {
     for (std::uint64_t i = 0; i < 10'000; ++i) {
       cache.begin_writes(1);
       cache.written(key_of(i), base::hash64(key_of(i)),
-                    {.value = std::string(256, 'v'), .deadline_ms = 0, .version = 1});
+                    {.value = std::string(256, 'v'), .expiry_ms = 0, .version = 1});
     }
   };
   write(idle);

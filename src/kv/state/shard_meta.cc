@@ -1,8 +1,8 @@
 #include "kv/state/shard_meta.h"
 
 #include "base/assert.h"
-#include "codec/log/configuration.h"
 #include "codec/cluster/directory.h"
+#include "codec/log/configuration.h"
 #include "kv/state/stored_keys.h"
 
 #include <utility>

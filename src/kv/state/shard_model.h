@@ -21,7 +21,7 @@ namespace ostraka::kv::testing {
 
 struct Item {
   std::string value;
-  std::int64_t deadline_ms = 0;
+  std::int64_t expiry_ms = 0;
 };
 
 // What a walk gives: keys, or how many.
@@ -114,17 +114,17 @@ class ShardModel {
 
  private:
   [[nodiscard]] bool is_live(const Item& item) const {
-    return item.deadline_ms == 0 || item.deadline_ms > now_ms;
+    return item.expiry_ms == 0 || item.expiry_ms > now_ms;
   }
   Item* live(base::ByteView key) {
     const auto found = items_.find(position(key));
     return found != items_.end() && is_live(found->second) ? &found->second : nullptr;
   }
-  void put(base::ByteView key, std::string value, std::int64_t deadline_ms) {
-    if (deadline_ms != 0 && deadline_ms <= now_ms) {
+  void put(base::ByteView key, std::string value, std::int64_t expiry_ms) {
+    if (expiry_ms != 0 && expiry_ms <= now_ms) {
       items_.erase(position(key));
     } else {
-      items_[position(key)] = {std::move(value), deadline_ms};
+      items_[position(key)] = {std::move(value), expiry_ms};
     }
   }
 
@@ -153,12 +153,12 @@ class ShardModel {
       case OpCode::get:
         return item == nullptr ? "nil" : '"' + item->value + '"';
       case OpCode::set:
-        put(operation.key, std::string(operation.value), operation.deadline_ms);
+        put(operation.key, std::string(operation.value), operation.expiry_ms);
         return "ok";
       case OpCode::append: {
         const std::string value =
             (item == nullptr ? "" : item->value) + std::string(operation.value);
-        put(operation.key, value, item == nullptr ? 0 : item->deadline_ms);
+        put(operation.key, value, item == nullptr ? 0 : item->expiry_ms);
         return std::to_string(value.size());
       }
       case OpCode::remove:
@@ -191,7 +191,7 @@ class ShardModel {
     }
     if (operation.key != operation.key2) {
       const Item moved = *item;
-      put(operation.key2, moved.value, moved.deadline_ms);
+      put(operation.key2, moved.value, moved.expiry_ms);
       items_.erase(position(operation.key));
     }
     return "ok";

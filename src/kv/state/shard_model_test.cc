@@ -37,9 +37,9 @@ struct Piece {
   std::vector<std::string> expected = {};  // what the shaken one has to tell
 };
 
-class Trial {
+class DryRun {
  public:
-  explicit Trial(std::uint64_t seed) : prng_(seed) {
+  explicit DryRun(std::uint64_t seed) : prng_(seed) {
     partition_ = prng_.chance(1, 2) ? model::Partition::range : model::Partition::slots;
     if (prng_.chance(2, 3)) {
       shaken_world_.hold_jobs();
@@ -111,11 +111,11 @@ class Trial {
         agree("read", piece.shaken->read(operation), expected);
       }
     }
-    walk();
+    iter();
   }
 
   // What was not as it should be, first of all.
-  [[nodiscard]] const std::string& complaint() const { return complaint_; }
+  [[nodiscard]] const std::string& error_message() const { return complaint_; }
 
  private:
   template <typename T>
@@ -174,7 +174,7 @@ class Trial {
     operation.key = key(piece);
     switch (operation.code) {
       case OpCode::set:
-        operation.deadline_ms = prng_.chance(1, 2) ? piece.model.now_ms + prng_.between(0, 4) : 0;
+        operation.expiry_ms = prng_.chance(1, 2) ? piece.model.now_ms + prng_.between(0, 4) : 0;
         [[fallthrough]];
       case OpCode::append:
         operation.value = prng_.chance(1, 2) ? "1" : "text";
@@ -309,18 +309,18 @@ class Trial {
   }
 
   // As whoever asks for all keys does: from shard to shard, without knowing of them.
-  void walk() {
+  void iter() {
     const std::string from = prng_.chance(1, 2) ? "" : place();
     const std::string to = prng_.chance(1, 2) ? "" : place();
     std::vector<std::string> expected;
     for (const Piece& piece : pieces_) {
       std::ranges::copy(piece.model.keys(from, to), std::back_inserter(expected));
     }
-    const Page up = walk(OpCode::scan, from, to);
+    const Page up = iter(OpCode::scan, from, to);
     agree("scan", up.keys, expected);
-    agree("count", walk(OpCode::count, from, to).count, static_cast<std::int64_t>(expected.size()));
+    agree("count", iter(OpCode::count, from, to).count, static_cast<std::int64_t>(expected.size()));
     std::ranges::reverse(expected);
-    agree("scan downwards", walk(OpCode::scan_reverse, from, to).keys, expected);
+    agree("scan downwards", iter(OpCode::scan_reverse, from, to).keys, expected);
     for (Piece& piece : pieces_) {
       KeyCount count;
       std::string next;
@@ -337,7 +337,7 @@ class Trial {
     }
   }
 
-  Page walk(OpCode code, const std::string& from, const std::string& to) {
+  Page iter(OpCode code, const std::string& from, const std::string& to) {
     const bool down = code == OpCode::scan_reverse;
     Page all;
     std::string at = down ? to : from;
@@ -383,16 +383,16 @@ class Trial {
 // The first difference, or nothing.
 std::string difference(std::uint64_t seeds) {
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
-    Trial trial(seed);
-    for (int i = 0; i < 150 && trial.complaint().empty(); ++i) {
-      trial.step();
+    DryRun dry_run(seed);
+    for (int i = 0; i < 150 && dry_run.error_message().empty(); ++i) {
+      dry_run.step();
       if (i % 25 == 24) {
-        trial.compare();
+        dry_run.compare();
       }
     }
-    trial.finish();
-    if (!trial.complaint().empty()) {
-      return "seed " + std::to_string(seed) + ": " + trial.complaint();
+    dry_run.finish();
+    if (!dry_run.error_message().empty()) {
+      return "seed " + std::to_string(seed) + ": " + dry_run.error_message();
     }
   }
   return {};

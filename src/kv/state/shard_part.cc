@@ -2,12 +2,12 @@
 
 #include "base/assert.h"
 #include "base/planted_bug.h"
-#include "codec/log/configuration.h"
 #include "codec/cluster/directory.h"
+#include "codec/log/configuration.h"
+#include "kv/apply/sessions.h"
 #include "kv/mvcc/old_version_key.h"
 #include "kv/reshard/merge.h"
 #include "kv/state/meta_record.h"
-#include "kv/apply/sessions.h"
 #include "kv/state/shard_state.h"
 #include "kv/state/state_hash.h"
 #include "kv/state/stored_keys.h"
@@ -28,7 +28,7 @@ port::FamilyRange shard_range(port::Family family, model::ShardId shard) {
 
 port::FamilyRange fence_range(model::ShardId shard) {
   return {.family = port::Family::meta,
-          .lower = meta_key(shard, MetaKind::gate),
+          .lower = meta_key(shard, MetaKind::fence),
           .upper = meta_key(shard, MetaKind::mark) + '\xff'};
 }
 
@@ -311,44 +311,44 @@ class MvccPart final : public ShardPart {
   std::string_view name() const override { return "mvcc"; }
 
   base::Status load(ShardState& state, Sessions*) const override {
-    state.buffer.former.reset();
+    state.buffer.old_versions.reset();
     state.flush_copied_for = {};
-    return state.past.load(state.engine, state.shard, state.meta.applied.log_time);
+    return state.mvcc.load(state.engine, state.shard, state.meta.applied.log_time);
   }
 
   void split(ShardState& state, const NewShard& child) const override {
-    state.past.copy_to(*state.buffer.batch, child.id);
+    state.mvcc.copy_to(*state.buffer.batch, child.id);
   }
 
   // Only the clock: writes at timestamps that were read may be lost, so those timestamps must not
   // be read again.
   void recover(ShardState& state, const NewShard& successor) const override {
-    state.past.clock_alone().copy_to(*state.buffer.batch, successor.id);
+    state.mvcc.without_retention().copy_to(*state.buffer.batch, successor.id);
   }
 
   base::Status merge(ShardState& state, const codec::ShardMerge& right,
                      model::LogIndex) const override {
-    Past other;
+    MvccState other;
     OSTRAKA_TRY(other.load(state.engine, right.other, right.log_time));
-    state.past.absorb(other, state.meta.applied.log_time);
-    state.buffer.former.note_news();
+    state.mvcc.absorb(other, state.meta.applied.log_time);
+    state.buffer.old_versions.note_update();
     return {};
   }
 
   void snapshot(const SnapshotScope& scope, Ranges& ranges) const override {
-    append_ranges(kFormerFamily, scope.old_versions, ranges);
+    append_ranges(kOldVersionFamily, scope.old_versions, ranges);
   }
 
   // Without the old versions, which each replica collects at its own pace.
   base::Status hash(ShardState& state, Sessions&, StateHasher& hasher) const override {
-    base::Writer(hasher.header()).raw(state.past.encode());
+    base::Writer(hasher.header()).raw(state.mvcc.encode());
     return {};
   }
 
   void checksum(const ShardState& state, ChecksumPlan& plan) const override {
-    base::Writer(plan.fixed_metadata).bytes(state.past.encode());
-    if (!state.meta.extent.frozen() && state.past.is_kept()) {
-      append_ranges(kFormerFamily, state.meta.extent.stored_formers(), plan.old_versions);
+    base::Writer(plan.fixed_metadata).bytes(state.mvcc.encode());
+    if (!state.meta.extent.frozen() && state.mvcc.is_kept()) {
+      append_ranges(kOldVersionFamily, state.meta.extent.old_version_ranges(), plan.old_versions);
     }
   }
 };
@@ -359,7 +359,7 @@ class LocksPart final : public ShardPart {
   std::string_view name() const override { return "locks"; }
 
   base::Status load(ShardState& state, Sessions*) const override {
-    return state.claims.load(state.engine);
+    return state.locks.load(state.engine);
   }
 
   void split(ShardState& state, const NewShard& child) const override {
@@ -370,19 +370,19 @@ class LocksPart final : public ShardPart {
     };
     const model::ShardId heir =
         planted(base::PlantedBug::kv_claims_lost_in_split) ? state.shard : child.id;
-    state.claims.hand_over(*state.buffer.batch, heir, moves);
-    for (const auto& row : state.claims.queues().all()) {
+    state.locks.hand_over(*state.buffer.batch, heir, moves);
+    for (const auto& row : state.locks.queues().all()) {
       OSTRAKA_ASSERT(!moves(row->key), "write intents move with their keys");
     }
   }
 
   void recover(ShardState& state, const NewShard& successor) const override {
-    state.claims.copy_to(*state.buffer.batch, successor.id);
+    state.locks.copy_to(*state.buffer.batch, successor.id);
   }
 
   base::Status merge(ShardState& state, const codec::ShardMerge& right,
                      model::LogIndex) const override {
-    OSTRAKA_TRY(state.claims.adopt(state.engine, right.other));
+    OSTRAKA_TRY(state.locks.adopt(state.engine, right.other));
     refuse_followers(state);
     return {};
   }
@@ -391,14 +391,14 @@ class LocksPart final : public ShardPart {
   void snapshot(const SnapshotScope&, Ranges&) const override {}
 
   base::Status hash(ShardState& state, Sessions&, StateHasher& hasher) const override {
-    state.claims.visit_rows(
+    state.locks.visit_rows(
         [&hasher](base::ByteView key, base::ByteView value) { hasher.add_row(key, value); });
     return {};
   }
 
   void checksum(const ShardState& state, ChecksumPlan& plan) const override {
     plan.metadata.push_back({.family = port::Family::meta,
-                             .lower = meta_key(state.shard, MetaKind::claims),
+                             .lower = meta_key(state.shard, MetaKind::locks),
                              .upper = meta_key(state.shard, MetaKind::refusals) + '\0'});
   }
 };
@@ -408,14 +408,14 @@ class FencesPart final : public ShardPart {
  public:
   std::string_view name() const override { return "fences"; }
 
-  base::Status load(ShardState& state, Sessions*) const override { return state.gates.load(); }
+  base::Status load(ShardState& state, Sessions*) const override { return state.fences.load(); }
 
   void split(ShardState& state, const NewShard& child) const override {
-    state.gates.copy_to(child.id, /*has_lost=*/false);
+    state.fences.copy_to(child.id, /*has_lost=*/false);
   }
 
   void recover(ShardState& state, const NewShard& successor) const override {
-    state.gates.copy_to(successor.id, /*has_lost=*/true);
+    state.fences.copy_to(successor.id, /*has_lost=*/true);
   }
 
   // Nothing to adopt: shards merge only while all their fences are open.

@@ -1,8 +1,8 @@
 #include "kv/state/shard_state.h"
 
 #include "base/planted_bug.h"
-#include "kv/state/stored_keys.h"
 #include "kv/state/shard_part.h"
+#include "kv/state/stored_keys.h"
 
 #include <utility>
 
@@ -15,49 +15,50 @@ ShardState::ShardState(model::ShardId shard_in, port::Engine& engine_in, Session
 base::Status ShardState::load(Sessions* sessions) {
   buffer.reset();
   orphans.reset();
-  deadline_min = std::numeric_limits<std::int64_t>::min();
+  expiry_min = std::numeric_limits<std::int64_t>::min();
   for (const ShardPart* part : shard_parts(PartOrder::load)) {
     OSTRAKA_TRY(part->load(*this, sessions));
   }
   return {};
 }
 
-bool ShardState::is_over(std::int64_t deadline_ms) const {
+bool ShardState::is_over(std::int64_t expiry_ms) const {
   if (planted(base::PlantedBug::kv_expiry_by_local_clock) && options.local_clock) {
-    return deadline_ms <= options.local_clock().as_milliseconds();
+    return expiry_ms <= options.local_clock().as_milliseconds();
   }
-  if (deadline_ms <= meta.applied.log_time.as_milliseconds()) {
+  if (expiry_ms <= meta.applied.log_time.as_milliseconds()) {
     return true;
   }
-  met_overdue_ = met_overdue_ || (read_clock_ != nullptr &&
-                                  deadline_ms <= read_clock_->log_time().as_milliseconds());
+  saw_expired_key_ = saw_expired_key_ || (read_clock_ != nullptr &&
+                                          expiry_ms <= read_clock_->log_time().as_milliseconds());
   return false;
 }
 
-ShardState::Observers ShardState::begin_trying() {
-  is_trying_ = true;
+ShardState::Observers ShardState::enter_dry_run() {
+  is_dry_run_ = true;
   return {.clock = std::exchange(read_clock_, nullptr),
           .is_reading = std::exchange(reading_, false),
           .notes_changes = changes.exchange_on(false),
-          .keeps_former = buffer.former.exchange_on(false)};
+          .saves_old_versions = buffer.old_versions.exchange_on(false)};
 }
 
-void ShardState::end_trying(const Observers& observers) {
-  is_trying_ = false;
+void ShardState::leave_dry_run(const Observers& observers) {
+  is_dry_run_ = false;
   read_clock_ = observers.clock;
   reading_ = observers.is_reading;
   changes.exchange_on(observers.notes_changes);
-  buffer.former.exchange_on(observers.keeps_former);
+  buffer.old_versions.exchange_on(observers.saves_old_versions);
 }
 
-void ShardState::keep_keyspaces() {
-  if (buffer.former.is_on()) {
-    buffer.former.note_keyspaces(formers_of_keyspaces(options.keyspace_first), keyspaces.encode());
+void ShardState::save_old_keyspaces() {
+  if (buffer.old_versions.is_on()) {
+    buffer.old_versions.note_keyspaces(old_keyspaces_prefix(options.keyspace_first),
+                                       keyspaces.encode());
   }
 }
 
 void ShardState::note_removals() {
-  if (!is_trying_) {
+  if (!is_dry_run_) {
     removals_.fill(meta.applied.index.next().value() + meta.merge.version_offset);
   }
 }
@@ -68,16 +69,16 @@ void ShardState::remove_all_keys() {
   for (const auto& [lower, upper] : meta.extent.stored()) {
     buffer.batch->remove_range(port::Family::data, lower, upper);
   }
-  if (std::exchange(flush_copied_for, {}) == meta.applied.index.next() && past.is_kept()) {
+  if (std::exchange(flush_copied_for, {}) == meta.applied.index.next() && mvcc.is_kept()) {
     orphans.note_rows();  // former records name them
-    orphans.doubt(meta.applied.index.next());
+    orphans.request_sweep(meta.applied.index.next());
   } else {
-    past.begin_anew();
-    for (const auto& [lower, upper] : meta.extent.stored_elements()) {
+    mvcc.begin_anew();
+    for (const auto& [lower, upper] : meta.extent.element_ranges()) {
       buffer.batch->remove_range(kElementFamily, lower, upper);
     }
   }
-  buffer.former.note_flush();
+  buffer.old_versions.note_flush();
   buffer.batch->remove_range(port::Family::expiry, shard_begin(shard), shard_end(shard));
   buffer.note_all_keys_removed();
 }
@@ -99,7 +100,7 @@ void ShardState::set_merge(const MergeRecord& now) {
   }
 }
 
-void ShardState::let_go() {
+void ShardState::relinquish_keys() {
   meta.mark_absorbed();
   buffer.clear_caches();
   orphans.reset();  // rows there are the other shard's business
@@ -107,8 +108,8 @@ void ShardState::let_go() {
 
 void ShardState::emit_pending() {
   buffer.emit();
-  claims.emit(*buffer.batch);
-  past.emit(*buffer.batch, shard);
+  locks.emit(*buffer.batch);
+  mvcc.emit(*buffer.batch, shard);
   meta.emit_applied(*buffer.batch);
 }
 

@@ -8,15 +8,15 @@
 #include "base/planted_bug.h"
 #include "base/result.h"
 #include "kv/changes/awaited_keys.h"
-#include "kv/txn/locks.h"
-#include "kv/types/collection/elements.h"
-#include "kv/reshard/fences.h"
 #include "kv/changes/key_changes.h"
-#include "kv/state/keyspaces.h"
 #include "kv/mvcc/mvcc_state.h"
+#include "kv/reshard/fences.h"
+#include "kv/state/keyspaces.h"
 #include "kv/state/shard_meta.h"
 #include "kv/state/write_buffer.h"
 #include "kv/state_machine.h"
+#include "kv/txn/locks.h"
+#include "kv/types/collection/elements.h"
 #include "port/engine.h"
 #include "versioned/key.h"
 
@@ -63,21 +63,21 @@ class ShardState {
   }
   // Behind the log time of an entry. The past of a frozen shard stays as its neighbour will find
   // it.
-  void begin_moment() {
+  void begin_timestamp() {
     if (!meta.extent.frozen()) [[likely]] {
-      past.advance(meta.applied.log_time);
+      mvcc.advance(meta.applied.log_time);
     }
-    write_at(past.now());
+    write_at(mvcc.now());
   }
   // The moment of the entry's writes from here on.
-  void write_at(codec::Moment moment) {
-    if (past.is_kept() || buffer.former.is_on()) [[unlikely]] {
-      buffer.former.write_at(past.is_kept() ? moment : 0,
-                             meta.applied.index.next().value() + meta.merge.version_offset);
+  void write_at(codec::Timestamp timestamp) {
+    if (mvcc.is_kept() || buffer.old_versions.is_on()) [[unlikely]] {
+      buffer.old_versions.write_at(mvcc.is_kept() ? timestamp : 0,
+                                   meta.applied.index.next().value() + meta.merge.version_offset);
     }
   }
   // The table of whole keyspaces is about to change.
-  void keep_keyspaces();
+  void save_old_keyspaces();
   // The version that keys get from the entry; it rises with the log, and over cuts of the shard.
   void set_version(model::LogIndex version) { version_ = version; }
   // The identity of a collection that the entry makes: no other one ever has it.
@@ -89,13 +89,13 @@ class ShardState {
   void set_bounds(model::ShardBounds bounds);
   void set_merge(const MergeRecord& now);
   // The keys are another shard's from here on, by what the engine has, or will have first.
-  void let_go();
+  void relinquish_keys();
   // Removes every key of a shard with bounds: at once as anybody sees it, in the engine with the
   // batch. What is written afterwards stays.
   void remove_all_keys();
   // A key has expired iff its deadline is not later than the applied log time.
-  [[nodiscard]] bool expired(std::int64_t deadline_ms) const {
-    return deadline_ms != 0 && is_over(deadline_ms);
+  [[nodiscard]] bool expired(std::int64_t expiry_ms) const {
+    return expiry_ms != 0 && is_over(expiry_ms);
   }
   // Between the two, expired() also notes keys whose time is over by `clock` (may be null) alone.
   void begin_read(ReadClock* clock) {
@@ -106,7 +106,7 @@ class ShardState {
   [[nodiscard]] bool end_read() {
     read_clock_ = nullptr;
     reading_ = false;
-    return std::exchange(met_overdue_, false);
+    return std::exchange(saw_expired_key_, false);
   }
   [[nodiscard]] bool is_reading() const { return reading_; }
   // What a read takes for the log time.
@@ -119,18 +119,18 @@ class ShardState {
     ReadClock* clock;
     bool is_reading;
     bool notes_changes;
-    bool keeps_former;
+    bool saves_old_versions;
   };
-  [[nodiscard]] Observers begin_trying();
-  void end_trying(const Observers& observers);
-  [[nodiscard]] bool is_trying() const { return is_trying_; }
+  [[nodiscard]] Observers enter_dry_run();
+  void leave_dry_run(const Observers& observers);
+  [[nodiscard]] bool is_dry_run() const { return is_dry_run_; }
   // A version that the key with this hash has not been removed behind. No part of the state: by it
   // a reader knows that an absent key was not there in between.
   [[nodiscard]] std::uint64_t last_removal(std::uint64_t hash) const {
     return removals_[hash % removals_.size()];
   }
   void note_removal(std::uint64_t hash) {
-    if (!is_trying_) {
+    if (!is_dry_run_) {
       removals_[hash % removals_.size()] = version_.value();
     }
   }
@@ -150,27 +150,27 @@ class ShardState {
   WriteBuffer buffer{shard, engine, options};
   std::uint64_t expired_keys = 0;  // removed since the start; no part of the state
   Keyspaces keyspaces;
-  Past past;
+  MvccState mvcc;
   model::LogIndex flush_copied_for;  // the entry whose flush has its former rows (kept_flush.h)
-  Gates gates{*this};
+  MigrationFences fences{*this};
   Orphans orphans;
-  bool rests = false;  // keeps nothing of what is read
+  bool is_memory_released = false;  // keeps nothing of what is read
   // In a view of the past: whether the entry with this version has changed the stored key behind
   // the view's moment.
   std::function<base::Result<bool>(base::ByteView, std::uint64_t)> is_changed_later;
   AwaitedKeys awaited{keyspaces};
   KeyChanges changes{shard, options.watcher, keyspaces, meta.extent};
-  Claims claims{shard};
+  LockTable locks{shard};
   // No entry of the expiry index has an earlier deadline.
-  std::int64_t deadline_min = std::numeric_limits<std::int64_t>::min();
+  std::int64_t expiry_min = std::numeric_limits<std::int64_t>::min();
 
  private:
-  [[nodiscard]] bool is_over(std::int64_t deadline_ms) const;
+  [[nodiscard]] bool is_over(std::int64_t expiry_ms) const;
 
-  ReadClock* read_clock_ = nullptr;   // of the read that is under way
-  mutable bool met_overdue_ = false;  // by it
+  ReadClock* read_clock_ = nullptr;       // of the read that is under way
+  mutable bool saw_expired_key_ = false;  // by it
   bool reading_ = false;
-  bool is_trying_ = false;
+  bool is_dry_run_ = false;
   std::array<std::uint64_t, 64> removals_{};
   model::LogIndex version_;
   std::uint32_t serials_given_ = 0;

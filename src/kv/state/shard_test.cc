@@ -36,7 +36,7 @@ Operation at(OpCode code, base::ByteView key = {}, base::ByteView value = {}) {
   return {.code = code, .keyspace = kCut, .key = key, .value = value};
 }
 
-Operation walk(OpCode code, base::ByteView from = {}, base::ByteView to = {},
+Operation iter(OpCode code, base::ByteView from = {}, base::ByteView to = {},
                std::int64_t number = 100) {
   Operation operation = at(code, from);
   operation.key2 = to;
@@ -79,7 +79,7 @@ TEST_F(Shard, HoldsNothingBeforeItsLogSaysWhat) {
   EXPECT_EQ(replica.run(at(OpCode::set, "a", "1")), "!wrong_shard");
   EXPECT_EQ(replica.run(op(OpCode::set, "a", "1")), "!wrong_shard");
   EXPECT_EQ(get("a"), "!wrong_shard");
-  EXPECT_EQ(replica.read(walk(OpCode::scan)), "!wrong_shard");
+  EXPECT_EQ(replica.read(iter(OpCode::scan)), "!wrong_shard");
   EXPECT_EQ(replica.run(op(OpCode::touch)), "nil");
   EXPECT_FALSE(replica.machine().bounds().has_value());
   EXPECT_EQ(replica.machine().ranges().size(), 3U);  // no data
@@ -102,7 +102,7 @@ TEST_F(Shard, KeepsItsBoundsWhenAFailedApplyReloadsTheState) {
 TEST_F(Shard, BoundsThatWouldReachIntoAnotherShardStopApply) {
   model::ShardBounds whole = between("", "");
   whole.keyspace = kSpace;
-  Replica home(world, model::kHomeShard);
+  Replica home(world, model::kMetaShard);
   for (const auto& [shard, bounds] :
        {std::pair(&replica, whole), std::pair(&replica, between("m", "b")),
         std::pair(&home, between("", ""))}) {
@@ -186,27 +186,27 @@ TEST_F(Shard, KeysAreStoredInTheOrderOfTheirSlots) {
   versioned::append_key(bar, {.keyspace = kCut}, codec::slot_begin(5061) + "bar");
   EXPECT_EQ(keys_in(world, port::Family::data), (std::vector<std::string>{bar, foo}));
   EXPECT_EQ(get("foo"), "\"1\"");
-  EXPECT_EQ(read({walk(OpCode::scan)}), "[nil, [\"bar\", \"foo\"]]");
+  EXPECT_EQ(read({iter(OpCode::scan)}), "[nil, [\"bar\", \"foo\"]]");
 }
 
 // The caller goes on at the next shard without knowing of shards.
-TEST_F(Shard, AWalkGoesOnBehindTheShardUntilItsEndIsReached) {
+TEST_F(Shard, AScanGoesOnBehindTheShardUntilItsEndIsReached) {
   replica.define(between("c", "m"));
   replica.run({at(OpCode::set, "c", "1"), at(OpCode::set, "d", "1"), at(OpCode::set, "e", "1")});
-  EXPECT_EQ(read({walk(OpCode::scan, "c")}), "[\"m\", [\"c\", \"d\", \"e\"]]");
-  EXPECT_EQ(read({walk(OpCode::scan, "c", "z")}), "[\"m\", [\"c\", \"d\", \"e\"]]");
-  EXPECT_EQ(read({walk(OpCode::scan, "d", "m")}), "[nil, [\"d\", \"e\"]]");
-  EXPECT_EQ(read({walk(OpCode::scan, "c", "e", 1)}), "[\"d\", [\"c\"]]");
-  EXPECT_EQ(read({walk(OpCode::scan, "b")}), "!wrong_shard");
-  EXPECT_EQ(read({walk(OpCode::scan, "m")}), "!wrong_shard");
-  EXPECT_EQ(read({walk(OpCode::scan_reverse, "", "m")}), "[\"c\", [\"e\", \"d\", \"c\"]]");
-  EXPECT_EQ(read({walk(OpCode::scan_reverse, "c", "e")}), "[nil, [\"d\", \"c\"]]");
-  EXPECT_EQ(read({walk(OpCode::scan_reverse, "", "m", 1)}), "[\"e\", [\"e\"]]");
-  EXPECT_EQ(read({walk(OpCode::scan_reverse)}), "!wrong_shard");  // begins at the last key of all
-  EXPECT_EQ(read({walk(OpCode::scan_reverse, "", "c")}), "!wrong_shard");
-  EXPECT_EQ(read({walk(OpCode::count, "c")}), "[\"m\", 3]");
-  EXPECT_EQ(read({walk(OpCode::count, "c", "e")}), "2");
-  EXPECT_EQ(read({walk(OpCode::count, "c", "", 2)}), "[\"e\", 2]");
+  EXPECT_EQ(read({iter(OpCode::scan, "c")}), "[\"m\", [\"c\", \"d\", \"e\"]]");
+  EXPECT_EQ(read({iter(OpCode::scan, "c", "z")}), "[\"m\", [\"c\", \"d\", \"e\"]]");
+  EXPECT_EQ(read({iter(OpCode::scan, "d", "m")}), "[nil, [\"d\", \"e\"]]");
+  EXPECT_EQ(read({iter(OpCode::scan, "c", "e", 1)}), "[\"d\", [\"c\"]]");
+  EXPECT_EQ(read({iter(OpCode::scan, "b")}), "!wrong_shard");
+  EXPECT_EQ(read({iter(OpCode::scan, "m")}), "!wrong_shard");
+  EXPECT_EQ(read({iter(OpCode::scan_reverse, "", "m")}), "[\"c\", [\"e\", \"d\", \"c\"]]");
+  EXPECT_EQ(read({iter(OpCode::scan_reverse, "c", "e")}), "[nil, [\"d\", \"c\"]]");
+  EXPECT_EQ(read({iter(OpCode::scan_reverse, "", "m", 1)}), "[\"e\", [\"e\"]]");
+  EXPECT_EQ(read({iter(OpCode::scan_reverse)}), "!wrong_shard");  // begins at the last key of all
+  EXPECT_EQ(read({iter(OpCode::scan_reverse, "", "c")}), "!wrong_shard");
+  EXPECT_EQ(read({iter(OpCode::count, "c")}), "[\"m\", 3]");
+  EXPECT_EQ(read({iter(OpCode::count, "c", "e")}), "2");
+  EXPECT_EQ(read({iter(OpCode::count, "c", "", 2)}), "[\"e\", 2]");
 }
 
 TEST_F(Shard, CountsTheKeysOfASlot) {
@@ -215,8 +215,8 @@ TEST_F(Shard, CountsTheKeysOfASlot) {
       {at(OpCode::set, "foo", "1"), at(OpCode::set, "{foo}2", "1"), at(OpCode::set, "bar", "2")});
   const std::string begin = codec::slot_begin(12182);
   const std::string end = codec::slot_begin(12183);
-  EXPECT_EQ(read({walk(OpCode::count, begin, end)}), "2");
-  EXPECT_EQ(read({walk(OpCode::scan, begin, end)}), "[nil, [\"foo\", \"{foo}2\"]]");
+  EXPECT_EQ(read({iter(OpCode::count, begin, end)}), "2");
+  EXPECT_EQ(read({iter(OpCode::scan, begin, end)}), "[nil, [\"foo\", \"{foo}2\"]]");
 }
 
 TEST_F(Shard, AFlushRemovesItsIntervalAndNothingElse) {
@@ -225,12 +225,12 @@ TEST_F(Shard, AFlushRemovesItsIntervalAndNothingElse) {
   neighbour.run(at(OpCode::set, "m", "1"));
   replica.define(between("", "m"));
   Operation expiring = at(OpCode::set, "b", "1");
-  expiring.deadline_ms = replica.now_ms + 10;
+  expiring.expiry_ms = replica.now_ms + 10;
   replica.run({at(OpCode::set, "a", "1"), expiring});
   EXPECT_EQ(replica.run({at(OpCode::set, "c", "1"), at(OpCode::flush_keyspace),
-                         at(OpCode::exists, "a"), at(OpCode::set, "d", "1"), walk(OpCode::count)}),
+                         at(OpCode::exists, "a"), at(OpCode::set, "d", "1"), iter(OpCode::count)}),
             "ok ok 0 ok [\"m\", 1]");
-  EXPECT_EQ(read({walk(OpCode::scan)}), "[\"m\", [\"d\"]]");
+  EXPECT_EQ(read({iter(OpCode::scan)}), "[\"m\", [\"d\"]]");
   EXPECT_EQ(neighbour.read(at(OpCode::get, "m")), "\"1\"");
   EXPECT_EQ(keys_in(world, port::Family::data).size(), 2U);
   EXPECT_EQ(keys_in(world, port::Family::expiry).size(), 0U);
@@ -250,7 +250,7 @@ TEST_F(Shard, AFlushIsSeenBeforeTheEngineHasIt) {
     EXPECT_EQ(keys_in(own, port::Family::data).size(), 2U);
     const bool right = shard.read(at(OpCode::get, "a")) == "nil" &&
                        shard.run(at(OpCode::append, "b", "2")) == "1" &&
-                       shard.read(walk(OpCode::scan)) == "[nil, [\"b\"]]";
+                       shard.read(iter(OpCode::scan)) == "[nil, [\"b\"]]";
     EXPECT_EQ(right, bug == base::PlantedBug::none);
     ASSERT_TRUE(shard.machine().write_out().has_value());
     EXPECT_EQ(keys_in(own, port::Family::data).size(), right ? 1U : 0U);
@@ -268,13 +268,13 @@ TEST_F(Shard, AFlushRemovesWhatTheEngineRefusedBefore) {
   source.run({at(OpCode::set, "c", "1"), at(OpCode::flush_keyspace), at(OpCode::set, "b", "2")});
   ASSERT_TRUE(source.machine().erase().has_value());
   const std::span<const port::LogEntry> log(source.log());
-  Told told;
+  Notification told;
   ASSERT_TRUE(machine.apply(log.first(2), told).has_value());
   engine.error = base::ErrorCode::busy;
   EXPECT_FALSE(machine.write_out().has_value());
   ASSERT_TRUE(machine.apply(log.last(1), told).has_value());
   EXPECT_FALSE(machine.write_out().has_value());
-  const std::string all = command({walk(OpCode::scan)});
+  const std::string all = command({iter(OpCode::scan)});
   std::string results;
   ASSERT_TRUE(machine.read(all, results).has_value());
   EXPECT_EQ(text_of(results), "[nil, [\"b\"]]");
@@ -289,7 +289,7 @@ TEST_F(Shard, AFlushRemovesWhatTheEngineRefusedBefore) {
 TEST_F(Shard, TheLeaderFindsWhatHasExpiredByItsKey) {
   replica.define(slots(0, codec::kSlots - 1));
   Operation expiring = at(OpCode::set, "foo", "1");
-  expiring.deadline_ms = replica.now_ms + 10;
+  expiring.expiry_ms = replica.now_ms + 10;
   replica.run(expiring);
   replica.now_ms += 10;
   const auto now = base::WallTime::from_milliseconds(replica.now_ms);
@@ -298,8 +298,8 @@ TEST_F(Shard, TheLeaderFindsWhatHasExpiredByItsKey) {
   EXPECT_TRUE(keys_in(world, port::Family::data).empty());
 }
 
-TEST_F(Shard, TheHomeShardHasEverythingButKeyspacesThatAreCut) {
-  Replica home(world, model::kHomeShard);
+TEST_F(Shard, TheMetaShardHasEverythingButShardedKeyspaces) {
+  Replica home(world, model::kMetaShard);
   const auto set_in = [&](model::KeyspaceId keyspace) {
     Operation set = op(OpCode::set, "a", "1");
     set.keyspace = keyspace;
@@ -335,7 +335,7 @@ TEST_F(Shard, TheHomeShardHasEverythingButKeyspacesThatAreCut) {
   }
 }
 
-TEST_F(Shard, AnErasedCopyLeavesNothingAndNeighboursWhole) {
+TEST_F(Shard, AnErasedReplicaLeavesNothingAndNeighboursIntact) {
   Replica neighbour(world, model::ShardId(6), {}, learning());
   neighbour.define(between("m", ""));
   neighbour.register_session(1);
@@ -349,7 +349,7 @@ TEST_F(Shard, AnErasedCopyLeavesNothingAndNeighboursWhole) {
   replica.define(between("", "m"));
   replica.register_session(1);
   Operation expiring = at(OpCode::set, "b", "1");
-  expiring.deadline_ms = replica.now_ms + 10;
+  expiring.expiry_ms = replica.now_ms + 10;
   replica.run(expiring);
   ASSERT_TRUE(replica.machine().erase().has_value());
   std::size_t after = keys_in(world, port::Family::expiry).size();
@@ -364,10 +364,10 @@ TEST_F(Shard, AnErasedCopyLeavesNothingAndNeighboursWhole) {
   // A later copy of the same shard, with another log.
   Replica later(world, model::ShardId(5), {}, learning());
   later.define(between("c", "d"));
-  EXPECT_EQ(later.read(walk(OpCode::scan, "c")), "[\"d\", []]");
+  EXPECT_EQ(later.read(iter(OpCode::scan, "c")), "[\"d\", []]");
 }
 
-TEST_F(Shard, ASnapshotBringsBoundsAndKeysToACopyThatHasNone) {
+TEST_F(Shard, ASnapshotBringsBoundsAndKeysToAnEmptyReplica) {
   replica.define(between("", "m"));
   replica.run(at(OpCode::set, "a", "1"));
   const auto tables =

@@ -2,9 +2,9 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
-#include "kv/types/collection/collection.h"
 #include "kv/state/lifetime.h"
 #include "kv/state/shard_part.h"
+#include "kv/types/collection/collection.h"
 #include "versioned/record.h"
 
 #include <string>
@@ -16,7 +16,7 @@ namespace {
 // The elements of a collection that has rows of its own.
 base::Status add_elements(ShardState& state, base::ByteView stored_key, base::ByteView value,
                           StateHasher& hasher) {
-  OSTRAKA_ASSIGN(const Root root, decode_root(value));
+  OSTRAKA_ASSIGN(const CollectionHeader root, decode_collection_header(value));
   std::string rows;
   append_rows_of(rows, stored_key, root);
   return hash_rows(state.engine, {.family = kElementFamily, .lower = rows, .upper = rows + '\xff'},
@@ -36,14 +36,14 @@ base::Status add_keys(ShardState& state, const port::FamilyRange& range, StateHa
     base::Writer writer(piece);
     writer.u32(state.keyspaces.seen_as(key.prefix.keyspace).value());
     writer.u64(record.header.version.high);
-    writer.i64(record.header.deadline_ms);
+    writer.i64(record.header.expiry_ms);
     writer.bytes(key.user_key);
     writer.bytes(record.value);
     if (record.header.type != 0) {
       writer.u8(record.header.type);
     }
     hasher.add(piece);
-    if (record.header.type != 0 && is_spread(record.value)) {
+    if (record.header.type != 0 && is_row_encoded(record.value)) {
       OSTRAKA_TRY(add_elements(state, it->key(), record.value, hasher));
     }
   }

@@ -28,7 +28,7 @@ namespace {
 
 struct StoredValue {
   std::string value;
-  std::int64_t deadline_ms = 0;
+  std::int64_t expiry_ms = 0;
   std::uint64_t version = 0;
 };
 
@@ -62,19 +62,19 @@ class Model {
   using Key = std::pair<model::KeyspaceId, std::string>;
 
   bool is_live(const StoredValue& item) const {
-    return item.deadline_ms == 0 || item.deadline_ms > now_ms;
+    return item.expiry_ms == 0 || item.expiry_ms > now_ms;
   }
   StoredValue* live(model::KeyspaceId keyspace, base::ByteView key) {
     const auto found = items_.find({keyspace, std::string(key)});
     return found != items_.end() && is_live(found->second) ? &found->second : nullptr;
   }
   void put(model::KeyspaceId keyspace, base::ByteView key, std::string value,
-           std::int64_t deadline_ms) {
+           std::int64_t expiry_ms) {
     const Key at{keyspace, std::string(key)};
-    if (deadline_ms != 0 && deadline_ms <= now_ms) {
+    if (expiry_ms != 0 && expiry_ms <= now_ms) {
       items_.erase(at);
     } else {
-      items_[at] = {std::move(value), deadline_ms, index};
+      items_[at] = {std::move(value), expiry_ms, index};
     }
   }
   void erase(const Operation& operation) {
@@ -90,10 +90,8 @@ class Model {
         return item == nullptr ? "0" : "1";
       case OpCode::string_length:
         return std::to_string(item == nullptr ? 0 : item->value.size());
-      case OpCode::deadline:
-        return std::to_string(item == nullptr          ? -2
-                              : item->deadline_ms == 0 ? -1
-                                                       : item->deadline_ms);
+      case OpCode::expiry_of:
+        return std::to_string(item == nullptr ? -2 : item->expiry_ms == 0 ? -1 : item->expiry_ms);
       case OpCode::key_version:
         return std::to_string(item == nullptr ? 0 : item->version);
       case OpCode::scan:
@@ -140,10 +138,10 @@ class Model {
         ((operation.flags & codec::kSetIfPresent) != 0 && item == nullptr)) {
       return get ? old : "nil";
     }
-    const bool keep = (operation.flags & codec::kSetKeepDeadline) != 0;
-    const std::int64_t kept = item == nullptr ? 0 : item->deadline_ms;
+    const bool keep = (operation.flags & codec::kSetKeepTtl) != 0;
+    const std::int64_t kept = item == nullptr ? 0 : item->expiry_ms;
     put(operation.keyspace, operation.key, std::string(operation.value),
-        keep ? kept : operation.deadline_ms);
+        keep ? kept : operation.expiry_ms);
     return get ? old : "ok";
   }
 
@@ -158,7 +156,7 @@ class Model {
       return "!overflow";
     }
     put(operation.keyspace, operation.key, std::to_string(sum),
-        item == nullptr ? 0 : item->deadline_ms);
+        item == nullptr ? 0 : item->expiry_ms);
     return std::to_string(sum);
   }
 
@@ -174,15 +172,15 @@ class Model {
       value.replace(offset, operation.value.size(), operation.value);
     }
     const std::string size = std::to_string(value.size());
-    put(operation.keyspace, operation.key, value, item == nullptr ? 0 : item->deadline_ms);
+    put(operation.keyspace, operation.key, value, item == nullptr ? 0 : item->expiry_ms);
     return size;
   }
 
-  void set_deadline(const Operation& operation, const StoredValue& item, std::int64_t deadline_ms) {
-    if (deadline_ms <= now_ms && operation.code != OpCode::persist) {
+  void set_expiry(const Operation& operation, const StoredValue& item, std::int64_t expiry_ms) {
+    if (expiry_ms <= now_ms && operation.code != OpCode::persist) {
       erase(operation);
     } else {
-      put(operation.keyspace, operation.key, item.value, deadline_ms);
+      put(operation.keyspace, operation.key, item.value, expiry_ms);
     }
   }
 
@@ -191,15 +189,15 @@ class Model {
       return "0";
     }
     const std::int64_t never = std::numeric_limits<std::int64_t>::max();
-    const std::int64_t present = item->deadline_ms == 0 ? never : item->deadline_ms;
+    const std::int64_t present = item->expiry_ms == 0 ? never : item->expiry_ms;
     const auto has = [&](std::uint32_t flag) { return (operation.flags & flag) != 0; };
     if ((has(codec::kExpireIfNone) && present != never) ||
         (has(codec::kExpireIfSome) && present == never) ||
-        (has(codec::kExpireIfGreater) && operation.deadline_ms <= present) ||
-        (has(codec::kExpireIfLess) && operation.deadline_ms >= present)) {
+        (has(codec::kExpireIfGreater) && operation.expiry_ms <= present) ||
+        (has(codec::kExpireIfLess) && operation.expiry_ms >= present)) {
       return "0";
     }
-    set_deadline(operation, *item, operation.deadline_ms);
+    set_expiry(operation, *item, operation.expiry_ms);
     return "1";
   }
 
@@ -209,9 +207,9 @@ class Model {
     }
     const std::string value = in_quotes(item->value);
     if ((operation.flags & codec::kGetExpireSet) != 0) {
-      set_deadline(operation, *item, operation.deadline_ms);
-    } else if ((operation.flags & codec::kGetExpirePersist) != 0 && item->deadline_ms != 0) {
-      item->deadline_ms = 0;
+      set_expiry(operation, *item, operation.expiry_ms);
+    } else if ((operation.flags & codec::kGetExpirePersist) != 0 && item->expiry_ms != 0) {
+      item->expiry_ms = 0;
       item->version = index;
     }
     return value;
@@ -237,7 +235,7 @@ class Model {
       return "0";
     }
     const StoredValue moved = *item;
-    put(target, operation.key2, moved.value, moved.deadline_ms);
+    put(target, operation.key2, moved.value, moved.expiry_ms);
     if (rename) {
       erase(operation);
     }
@@ -269,10 +267,10 @@ class Model {
       case OpCode::expire_at:
         return expire(operation, item);
       case OpCode::persist:
-        if (item == nullptr || item->deadline_ms == 0) {
+        if (item == nullptr || item->expiry_ms == 0) {
           return "0";
         }
-        set_deadline(operation, *item, 0);
+        set_expiry(operation, *item, 0);
         return "1";
       case OpCode::get_expire:
         return get_expire(operation, item);
@@ -300,7 +298,7 @@ class Model {
 
 constexpr std::array kCodes = {
     OpCode::get,           OpCode::exists,        OpCode::string_length,
-    OpCode::deadline,      OpCode::scan,          OpCode::scan_reverse,
+    OpCode::expiry_of,     OpCode::scan,          OpCode::scan_reverse,
     OpCode::count,         OpCode::key_version,   OpCode::set,
     OpCode::set,           OpCode::set,           OpCode::set,
     OpCode::remove,        OpCode::increment,     OpCode::increment,
@@ -315,9 +313,9 @@ constexpr std::array<base::ByteView, 5> kValues = {"", "1", "-7", "9223372036854
 constexpr std::array<base::ByteView, 4> kPatterns = {"", "*", "a*", "[^a]"};
 
 // One trial: a replica that is never restarted, one that is, and the model.
-class Trial {
+class DryRun {
  public:
-  explicit Trial(std::uint64_t seed) : prng_(seed) {
+  explicit DryRun(std::uint64_t seed) : prng_(seed) {
     steady_.register_session(7);
     shaken_.register_session(7);
     if (prng_.chance(2, 3)) {
@@ -377,7 +375,7 @@ class Trial {
     operation.key = kKeys[prng_.below(kKeys.size())];
     operation.key2 = kKeys[prng_.below(kKeys.size())];
     operation.value = kValues[prng_.below(kValues.size())];
-    operation.deadline_ms = prng_.chance(1, 2) ? model_.now_ms + prng_.between(-1, 4) : 0;
+    operation.expiry_ms = prng_.chance(1, 2) ? model_.now_ms + prng_.between(-1, 4) : 0;
     draw_rest(operation);
     if (operation.code == OpCode::copy) {
       operation.keyspace2 = prng_.chance(1, 2) ? keyspace() : model::KeyspaceId();
@@ -494,9 +492,9 @@ class Trial {
     for (it->seek_first(); it->valid(); it->next()) {
       const auto record = versioned::decode_record(it->value()).value();
       const auto prefix = versioned::decode_key(it->key()).value().prefix;
-      if (record.header.deadline_ms != 0 &&
+      if (record.header.expiry_ms != 0 &&
           prefix.generation == keyspaces.generation(prefix.keyspace)) {
-        expiry_key(index_key, kShard, record.header.deadline_ms, it->key());
+        expiry_key(index_key, kShard, record.header.expiry_ms, it->key());
         EXPECT_TRUE(engine.get(port::Family::expiry, index_key, value).value());
       }
     }
@@ -535,14 +533,14 @@ class Trial {
 TEST(Model, RandomCommandsGiveWhatTheModelGives) {
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     SCOPED_TRACE(seed);
-    Trial trial(seed);
+    DryRun dry_run(seed);
     for (int i = 0; i < 150; ++i) {
-      trial.step();
+      dry_run.step();
       if (i % 25 == 0) {
-        trial.compare();
+        dry_run.compare();
       }
     }
-    trial.compare();
+    dry_run.compare();
     if (::testing::Test::HasFailure()) {
       break;
     }

@@ -22,15 +22,17 @@ enum class MetaKind : std::uint8_t {
   bounds = 3,
   unindexed = 4,  // only while the expiry index is being built
   merge = 5,      // what merging has left in the shard
-  grave = 6,      // nothing else is left of a shard that was merged: its log counts for nothing
-  claims = 7,     // of a key, by transactions over shards
-  decision = 8,   // of such a transaction
-  seal = 9,       // of all keys, by one that empties the keyspace
-  refusals = 10,  // of plain commands that met a claim
-  had_copy = 11,  // the shard goes on elsewhere, and what its copy here acknowledged is forgotten
-  past = 12,      // the hybrid clock, and what is kept of the past
-  gate = 13,      // of a database that moves
-  mark = 14,      // of what was written in it meanwhile
+  replica_tombstone =
+      6,           // nothing else is left of a shard that was merged: its log counts for nothing
+  locks = 7,       // of a key, by transactions over shards
+  decision = 8,    // of such a transaction
+  shard_lock = 9,  // of all keys, by one that empties the keyspace
+  refusals = 10,   // of plain commands that met a claim
+  had_replica =
+      11,      // the shard goes on elsewhere, and what its copy here acknowledged is forgotten
+  mvcc = 12,   // the hybrid clock, and what is kept of the past
+  fence = 13,  // of a database that moves
+  mark = 14,   // of what was written in it meanwhile
 };
 
 inline void append_u32(std::string& out, std::uint32_t value) {
@@ -75,23 +77,23 @@ inline std::string keyspace_key(model::ShardId shard, model::KeyspaceId keyspace
 // Deadlines are signed; the flipped sign bit makes bytewise order the numeric order.
 inline constexpr std::uint64_t kSignBit = std::uint64_t{1} << 63;
 
-inline void append_deadline(std::string& out, std::int64_t deadline_ms) {
-  append_u64(out, static_cast<std::uint64_t>(deadline_ms) ^ kSignBit);
+inline void append_expiry(std::string& out, std::int64_t expiry_ms) {
+  append_u64(out, static_cast<std::uint64_t>(expiry_ms) ^ kSignBit);
 }
 
 // Writes into `out`, which is cleared.
-inline void expiry_key(std::string& out, model::ShardId shard, std::int64_t deadline_ms,
+inline void expiry_key(std::string& out, model::ShardId shard, std::int64_t expiry_ms,
                        base::ByteView stored_key) {
   out.clear();
   append_u64(out, shard.value());
-  append_deadline(out, deadline_ms);
+  append_expiry(out, expiry_ms);
   out.append(stored_key);
 }
 
 inline constexpr std::size_t kExpiryPrefixBytes = kShardBytes + 8;
 
 // Requires kExpiryPrefixBytes.
-[[nodiscard]] inline std::int64_t deadline_of(base::ByteView expiry_key) {
+[[nodiscard]] inline std::int64_t expiry_of(base::ByteView expiry_key) {
   return static_cast<std::int64_t>(versioned::get_u64_be(expiry_key.data() + kShardBytes) ^
                                    kSignBit);
 }

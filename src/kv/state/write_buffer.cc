@@ -22,13 +22,13 @@ constexpr std::size_t kWaitingBytesMin = std::size_t{8} << 10;
 WriteBuffer::WriteBuffer(model::ShardId shard, port::Engine& engine,
                          const StateMachineOptions& options)
     : batch(engine.new_batch()),
-      elements(engine, former, options.cache_bytes / kCachePartOfRows, options.cache_budget),
+      elements(engine, old_versions, options.cache_bytes / kCachePartOfRows, options.cache_budget),
       replies(shard),
       cache(options.cache_bytes, options.cache_budget),
       shard_(shard),
       engine_(engine),
       options_(options),
-      leaving_batch_(engine.new_batch()) {}
+      in_flight_batch_(engine.new_batch()) {}
 
 void WriteBuffer::reset() {
   writing_.reset();
@@ -39,8 +39,8 @@ void WriteBuffer::reset() {
   cache.clear();
   epoch_ = engine_.epoch();
   batch = engine_.new_batch();  // the old ones may be of an earlier epoch of the engine
-  leaving_batch_ = engine_.new_batch();
-  set_void(false, false);
+  in_flight_batch_ = engine_.new_batch();
+  set_clears_engine(false, false);
 }
 
 base::Status WriteBuffer::check_epoch() const {
@@ -57,10 +57,10 @@ bool WriteBuffer::is_write_due() {
          (bytes > kWaitingBytesMin && bytes > waiting_share_.allowance());
 }
 
-void WriteBuffer::set_void(bool batch_is, bool leaving_is) {
-  batch_voids_ = batch_is;
-  leaving_voids_ = leaving_is;
-  elements.set_engine_is_void(engine_is_void());
+void WriteBuffer::set_clears_engine(bool batch_is, bool leaving_is) {
+  batch_clears_engine_ = batch_is;
+  in_flight_clears_engine_ = leaving_is;
+  elements.set_engine_cleared(is_engine_cleared());
 }
 
 void WriteBuffer::note_all_keys_removed() {
@@ -68,7 +68,7 @@ void WriteBuffer::note_all_keys_removed() {
   leaving.clear();
   elements.clear();
   cache.clear();
-  set_void(!planted(base::PlantedBug::kv_flush_seen_late), leaving_voids_);
+  set_clears_engine(!planted(base::PlantedBug::kv_flush_seen_late), in_flight_clears_engine_);
 }
 
 base::Status WriteBuffer::write(model::LogIndex applied) {
@@ -77,37 +77,37 @@ base::Status WriteBuffer::write(model::LogIndex applied) {
   pending.clear();
   elements.clear_pending();
   waiting_share_.hold(0);
-  set_void(false, leaving_voids_);
+  set_clears_engine(false, in_flight_clears_engine_);
   stored_index = applied;
   return {};
 }
 
 void WriteBuffer::begin_write(model::LogIndex applied) {
-  OSTRAKA_ASSERT(leaving_batch_->empty(), "one write at a time");
+  OSTRAKA_ASSERT(in_flight_batch_->empty(), "one write at a time");
   std::swap(pending, leaving);
   elements.leave();
   waiting_share_.hold(0);
-  std::swap(batch, leaving_batch_);
-  set_void(false, batch_voids_);
-  leaving_index_ = applied;
-  writing_ = engine_.begin_write(*leaving_batch_);
+  std::swap(batch, in_flight_batch_);
+  set_clears_engine(false, batch_clears_engine_);
+  in_flight_index_ = applied;
+  writing_ = engine_.begin_write(*in_flight_batch_);
 }
 
 base::Status WriteBuffer::settle() {
-  if (leaving_batch_->empty()) {
+  if (in_flight_batch_->empty()) {
     return {};
   }
   OSTRAKA_TRY(check_epoch());
   // What the engine refused before is tried again.
   const base::Status written =
-      writing_ != nullptr ? writing_->finish() : engine_.write(*leaving_batch_);
+      writing_ != nullptr ? writing_->finish() : engine_.write(*in_flight_batch_);
   writing_.reset();
   OSTRAKA_TRY(written);
-  leaving_batch_->clear();
+  in_flight_batch_->clear();
   leaving.clear();
-  elements.has_left();
-  set_void(batch_voids_, false);
-  stored_index = leaving_index_;
+  elements.finish_write();
+  set_clears_engine(batch_clears_engine_, false);
+  stored_index = in_flight_index_;
   return {};
 }
 
@@ -117,7 +117,7 @@ void WriteBuffer::release_memory() {
   replies.clear();
   clear_caches();
   batch = engine_.new_batch();
-  leaving_batch_ = engine_.new_batch();
+  in_flight_batch_ = engine_.new_batch();
   order_ = {};
   index_changes_ = {};
 }
@@ -153,13 +153,13 @@ void WriteBuffer::emit(Slot& slot) {
                              {.type = slot.type,
                               .tombstone = false,
                               .version = {.high = slot.version, .low = 0},
-                              .deadline_ms = slot.deadline_ms},
+                              .expiry_ms = slot.expiry_ms},
                              slot.value);
     batch->put(port::Family::data, slot.key, record_);
     if (!planted(base::PlantedBug::kv_cache_keeps_old)) {
       cache.written(slot.key, slot.hash,
                     {.value = slot.value,
-                     .deadline_ms = slot.deadline_ms,
+                     .expiry_ms = slot.expiry_ms,
                      .version = slot.version,
                      .type = slot.type});
     }
@@ -209,7 +209,7 @@ void WriteBuffer::emit_index_changes() {
 
 // What is on its way to the engine is told again: the caller cannot find it there yet.
 std::int64_t WriteBuffer::take_first_indexed() {
-  const bool has_arrived = batch->empty() && leaving_batch_->empty();
+  const bool has_arrived = batch->empty() && in_flight_batch_->empty();
   return has_arrived ? std::exchange(first_indexed_, std::numeric_limits<std::int64_t>::max())
                      : first_indexed_;
 }

@@ -7,12 +7,12 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "kv/types/collection/elements.h"
+#include "kv/apply/unwritten_replies.h"
 #include "kv/mvcc/old_version_writer.h"
 #include "kv/state/pending.h"
 #include "kv/state/record_cache.h"
-#include "kv/apply/unwritten_replies.h"
 #include "kv/state_machine.h"
+#include "kv/types/collection/elements.h"
 #include "model/ids.h"
 #include "port/engine.h"
 
@@ -51,7 +51,7 @@ class WriteBuffer {
   // The newest slot of the key that is older than `pending`; null: none waits.
   [[nodiscard]] const Slot* find_older(base::ByteView stored_key, std::uint64_t hash) const {
     const Slot* const slot = leaving.find(stored_key, hash);
-    return slot != nullptr ? slot : below_trial.find(stored_key, hash);
+    return slot != nullptr ? slot : below_dry_run.find(stored_key, hash);
   }
   // Frees the buffers and caches. Requires that everything is written.
   void release_memory();
@@ -71,14 +71,16 @@ class WriteBuffer {
   // No entry that went into the expiry index since the last call has an earlier deadline.
   [[nodiscard]] std::int64_t take_first_indexed();
   // The keys in the engine are removed by a batch that it has not taken.
-  [[nodiscard]] bool engine_is_void() const { return batch_voids_ || leaving_voids_; }
+  [[nodiscard]] bool is_engine_cleared() const {
+    return batch_clears_engine_ || in_flight_clears_engine_;
+  }
 
   model::LogIndex stored_index;  // the applied index that the engine holds
   Pending pending;
-  Pending leaving;      // older than `pending`: what the engine is taking, or refused
-  Pending below_trial;  // what is leaving while a trial has its turn (overlay.h); else empty
+  Pending leaving;        // older than `pending`: what the engine is taking, or refused
+  Pending below_dry_run;  // what is leaving while a trial has its turn (overlay.h); else empty
   std::unique_ptr<port::WriteBatch> batch;
-  FormerRows former{batch};
+  OldVersionWriter old_versions{batch};
   Elements elements;
   UnwrittenReplies replies;
   // What it says of a key holds when neither `pending` nor `leaving` has the key.
@@ -92,7 +94,7 @@ class WriteBuffer {
     std::uint32_t position = 0;  // in index_changes_; keeps equal expiry times in key order
   };
 
-  void set_void(bool batch_is, bool leaving_is);
+  void set_clears_engine(bool batch_is, bool leaving_is);
   void emit(Slot& slot);
   void emit_index_changes();
 
@@ -106,11 +108,11 @@ class WriteBuffer {
   std::int64_t first_indexed_ = std::numeric_limits<std::int64_t>::max();
   std::string record_;
   std::string index_key_;
-  std::unique_ptr<port::WriteBatch> leaving_batch_;
-  model::LogIndex leaving_index_;               // the applied index in it
-  bool batch_voids_ = false;                    // `batch` removes all keys that are older than it
-  bool leaving_voids_ = false;                  // leaving_batch_ does
-  std::unique_ptr<port::EngineWrite> writing_;  // of leaving_batch_; goes before it
+  std::unique_ptr<port::WriteBatch> in_flight_batch_;
+  model::LogIndex in_flight_index_;             // the applied index in it
+  bool batch_clears_engine_ = false;            // `batch` removes all keys that are older than it
+  bool in_flight_clears_engine_ = false;        // in_flight_batch_ does
+  std::unique_ptr<port::EngineWrite> writing_;  // of in_flight_batch_; goes before it
 };
 
 }  // namespace ostraka::kv

@@ -13,7 +13,7 @@
 namespace ostraka::kv {
 
 // Returns about `max` transactions at most.
-[[nodiscard]] Unfinished find_unfinished(const ShardState& state, base::WallTime now,
-                                         std::size_t max);
+[[nodiscard]] UnresolvedTxns find_unfinished(const ShardState& state, base::WallTime now,
+                                             std::size_t max);
 
 }  // namespace ostraka::kv

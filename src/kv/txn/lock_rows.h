@@ -19,10 +19,10 @@
 namespace ostraka::kv {
 
 template <typename Value>
-class ClaimRows {
+class LockRows {
  public:
   class Row {
-    friend class ClaimRows;
+    friend class LockRows;
     std::uint64_t hash_ = 0;
     Row* next_ = nullptr;  // in its bucket
     std::size_t place_ = 0;
@@ -56,7 +56,7 @@ class ClaimRows {
       return *known;
     }
     if (rows_.size() * 2 >= buckets_.size()) {
-      spread_over(std::max(kBucketsMin, buckets_.size() * 2));
+      rehash_to(std::max(kBucketsMin, buckets_.size() * 2));
     }
     Row& row = *rows_.emplace_back(std::make_unique<Row>());
     row.hash_ = hash;
@@ -77,16 +77,16 @@ class ClaimRows {
     std::swap(rows_[row.place_], rows_.back());
     rows_.pop_back();
     // Else one large transaction would leave its memory with the shard for ever.
-    if (buckets_.size() > kBucketsKept && rows_.size() * kSparsest < buckets_.size()) {
+    if (buckets_.size() > kBucketsRetained && rows_.size() * kShrinkRatio < buckets_.size()) {
       rows_.shrink_to_fit();
-      spread_over(buckets_.size() / 4);
+      rehash_to(buckets_.size() / 4);
     }
   }
 
  private:
   static constexpr std::size_t kBucketsMin = 16;
-  static constexpr std::size_t kBucketsKept = 512;
-  static constexpr std::size_t kSparsest = 16;
+  static constexpr std::size_t kBucketsRetained = 512;
+  static constexpr std::size_t kShrinkRatio = 16;
 
   [[nodiscard]] std::size_t bucket_of(std::uint64_t hash) const {
     return hash & (buckets_.size() - 1);
@@ -102,7 +102,7 @@ class ClaimRows {
 
   void link(Row& row) { row.next_ = std::exchange(buckets_[bucket_of(row.hash_)], &row); }
 
-  void spread_over(std::size_t buckets) {
+  void rehash_to(std::size_t buckets) {
     buckets_ = std::vector<Row*>(buckets);
     for (const std::unique_ptr<Row>& row : rows_) {
       link(*row);

@@ -15,7 +15,7 @@ namespace {
 
 using Pairs = std::vector<std::pair<std::string, int>>;
 
-Pairs pairs_of(const ClaimRows<int>& rows) {
+Pairs pairs_of(const LockRows<int>& rows) {
   Pairs pairs;
   for (const auto* const row : rows.sorted()) {
     pairs.emplace_back(row->key, row->value);
@@ -23,11 +23,11 @@ Pairs pairs_of(const ClaimRows<int>& rows) {
   return pairs;
 }
 
-TEST(ClaimRows, HoldWhatAMapHoldsWhileTheyGrowAndShrink) {
+TEST(LockRows, HoldWhatAMapHoldsWhileTheyGrowAndShrink) {
   constexpr std::uint64_t kKeys = 3000;
   constexpr int kStepsOfATide = 20'000;
   base::Prng prng(1);
-  ClaimRows<int> rows;
+  LockRows<int> rows;
   std::map<std::string, int> model;
   for (int step = 0; step < 4 * kStepsOfATide; ++step) {
     const std::string key = std::to_string(prng.below(kKeys));

@@ -27,51 +27,51 @@
 namespace ostraka::kv {
 
 // The identifier of a transaction: one byte too long for a string without an allocation.
-class ClaimId {
+class LockOwnerId {
  public:
-  ClaimId() = default;
-  explicit ClaimId(base::ByteView id) { id.copy(bytes_.data(), bytes_.size()); }
+  LockOwnerId() = default;
+  explicit LockOwnerId(base::ByteView id) { id.copy(bytes_.data(), bytes_.size()); }
 
   [[nodiscard]] base::ByteView view() const { return {bytes_.data(), bytes_.size()}; }
-  friend bool operator==(const ClaimId& a, base::ByteView b) { return a.view() == b; }
+  friend bool operator==(const LockOwnerId& a, base::ByteView b) { return a.view() == b; }
 
  private:
   std::array<char, codec::kTransactionIdBytes> bytes_ = {};
 };
 
-struct KeyClaim {
-  ClaimId id;
-  bool is_passing = false;
-  std::int64_t since = 0;     // its rank in the queue: the lower, the older
-  std::int64_t heard_ms = 0;  // log time from which its lease counts
+struct KeyLock {
+  LockOwnerId id;
+  bool is_non_blocking = false;
+  std::int64_t since = 0;         // its rank in the queue: the lower, the older
+  std::int64_t heartbeat_ms = 0;  // log time from which its lease counts
   // From here on: of one that is staged. It ends only by the decision.
-  base::Buffer name = {};        // codec::TransactionName; the keys of a stage share it
-  std::uint64_t version = 0;     // of the entry that staged it
-  std::string writes = {};       // a command; empty when the key was only read
-  std::uint64_t made_bytes = 0;  // of the value that they leave, which may be far more
-  codec::Moment moment = 0;      // of the stage: that of the transaction is not earlier
-  std::string keys = {};         // of a witness: all that the transaction has, for its record
+  base::Buffer name = {};                // codec::TxnMeta; the keys of a stage share it
+  std::uint64_t version = 0;             // of the entry that staged it
+  std::string writes = {};               // a command; empty when the key was only read
+  std::uint64_t result_value_bytes = 0;  // of the value that they leave, which may be far more
+  codec::Timestamp timestamp = 0;        // of the stage: that of the transaction is not earlier
+  std::string keys = {};  // of a witness: all that the transaction has, for its record
 
-  [[nodiscard]] bool is_staged() const { return !name.empty(); }
+  [[nodiscard]] bool is_prepared() const { return !name.empty(); }
 };
 
-using ClaimQueue = std::vector<KeyClaim>;
+using LockQueue = std::vector<KeyLock>;
 
-[[nodiscard]] auto find_claim(auto& queue, base::ByteView id) {
-  return std::ranges::find_if(queue, [id](const KeyClaim& claim) { return claim.id == id; });
+[[nodiscard]] auto find_lock(auto& queue, base::ByteView id) {
+  return std::ranges::find_if(queue, [id](const KeyLock& lock) { return lock.id == id; });
 }
 
-struct Decision {
+struct TxnRecord {
   std::string name;
   bool is_committed = false;
   std::int64_t taken_ms = 0;
-  std::string keys = {};     // where it has staged something (codec::append_key_name)
-  codec::Moment moment = 0;  // of a commit
+  std::string keys = {};           // where it has staged something (codec::append_qualified_key)
+  codec::Timestamp timestamp = 0;  // of a commit
 };
 
 // How many plain commands were turned away, and at which count it last happened to a key. By it a
 // command knows whether an earlier one of its connection may be among them. Keys share counts.
-class Refusals {
+class LockConflicts {
  public:
   [[nodiscard]] std::uint64_t count() const { return count_; }
   [[nodiscard]] std::uint64_t last_of(base::ByteView key) const;
@@ -82,7 +82,7 @@ class Refusals {
   void note_all(std::uint64_t count);
 
  private:
-  friend class Claims;
+  friend class LockTable;
   static constexpr std::size_t kGroups = 256;
 
   std::uint64_t count_ = 0;
@@ -90,14 +90,14 @@ class Refusals {
   bool is_dirty_ = false;
 };
 
-class Claims {
+class LockTable {
  public:
-  explicit Claims(model::ShardId shard) : shard_(shard) {}
+  explicit LockTable(model::ShardId shard) : shard_(shard) {}
 
-  [[nodiscard]] bool has_claims() const { return !queues_.empty() || seal_.has_value(); }
+  [[nodiscard]] bool has_locks() const { return !queues_.empty() || shard_lock_.has_value(); }
   // Null: nobody claims it.
-  [[nodiscard]] const ClaimQueue* find(base::ByteView key) const;
-  [[nodiscard]] bool is_staged(base::ByteView key) const;
+  [[nodiscard]] const LockQueue* find(base::ByteView key) const;
+  [[nodiscard]] bool is_prepared(base::ByteView key) const;
   // Lets `change` do what it likes with the queue of the key, which may be empty before and after.
   template <typename Change>
   void edit(base::ByteView key, const Change& change) {
@@ -106,25 +106,25 @@ class Claims {
     after_change(row);
   }
   // Out of its queue; none: it is not there.
-  std::optional<KeyClaim> take(base::ByteView key, base::ByteView id);
+  std::optional<KeyLock> take(base::ByteView key, base::ByteView id);
   // By key.
-  [[nodiscard]] const ClaimRows<ClaimQueue>& queues() const { return queues_; }
+  [[nodiscard]] const LockRows<LockQueue>& queues() const { return queues_; }
 
   // The claim of all keys.
-  [[nodiscard]] const std::optional<KeyClaim>& seal() const { return seal_; }
+  [[nodiscard]] const std::optional<KeyLock>& shard_lock() const { return shard_lock_; }
   // Rare enough to go into the batch at once.
-  void set_seal(port::WriteBatch& batch, std::optional<KeyClaim> seal);
+  void set_shard_lock(port::WriteBatch& batch, std::optional<KeyLock> shard_lock);
 
-  [[nodiscard]] const Decision* find_decision(base::ByteView id) const;
-  void decide(base::ByteView id, Decision decision);
+  [[nodiscard]] const TxnRecord* find_txn_record(base::ByteView id) const;
+  void decide(base::ByteView id, TxnRecord decision);
   void forget(base::ByteView id);
   // By identifier; that of a witness has the key behind it.
-  [[nodiscard]] const ClaimRows<Decision>& decisions() const { return decisions_; }
+  [[nodiscard]] const LockRows<TxnRecord>& txn_records() const { return txn_records_; }
 
   // The same on every replica.
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   // Whether there is anything that was not there at the last call.
-  [[nodiscard]] bool take_news() { return std::exchange(has_news_, false); }
+  [[nodiscard]] bool take_changed() { return std::exchange(has_changes_, false); }
 
   // Errors: io_error, corruption, format_unknown.
   [[nodiscard]] base::Status load(port::Engine& engine);
@@ -140,25 +140,25 @@ class Claims {
   // Everything, as the engine gets it, for the hash of the state.
   void visit_rows(const std::function<void(base::ByteView key, base::ByteView value)>& visit) const;
 
-  Refusals refusals;
+  LockConflicts refusals;
 
  private:
   [[nodiscard]] base::Status read_rows(port::Engine& engine, model::ShardId from);
   template <typename Row>
   void note_changed(Row& row);
   template <typename Value>
-  void erase(ClaimRows<Value>& rows, typename ClaimRows<Value>::Row& row);
-  void after_change(ClaimRows<ClaimQueue>::Row& row);
-  [[nodiscard]] std::string encode_refusals() const;
+  void erase(LockRows<Value>& rows, typename LockRows<Value>::Row& row);
+  void after_change(LockRows<LockQueue>::Row& row);
+  [[nodiscard]] std::string encode_lock_conflicts() const;
 
   const model::ShardId shard_;
-  ClaimRows<ClaimQueue> queues_;
-  ClaimRows<Decision> decisions_;
-  std::optional<KeyClaim> seal_;
+  LockRows<LockQueue> queues_;
+  LockRows<TxnRecord> txn_records_;
+  std::optional<KeyLock> shard_lock_;
   std::vector<std::string> removed_;  // rows that the engine has
   std::size_t bytes_ = 0;
   bool is_dirty_ = false;
-  bool has_news_ = false;
+  bool has_changes_ = false;
 };
 
 }  // namespace ostraka::kv

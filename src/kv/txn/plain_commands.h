@@ -27,12 +27,12 @@ class PlainCommands {
 
   // Of one read command.
   struct Reading {
-    bool heeds_claims = true;
+    bool checks_intents = true;
     bool is_in_log = false;  // every replica has to name the same key in the way
     // A walk does not wait for what was staged later.
     std::uint64_t horizon = std::numeric_limits<std::uint64_t>::max();
     base::ByteView id = {};  // of a transaction, whose own seal is not in its way
-    std::optional<codec::Refusal> refusal = {};  // of all of the command
+    std::optional<codec::LockConflict> refusal = {};  // of all of the command
   };
 
   PlainCommands(ShardState& state, Operations& operations)
@@ -45,14 +45,14 @@ class PlainCommands {
   // Whether the lock of transaction `id` on the key is granted.
   [[nodiscard]] bool has_turn(base::ByteView key, base::ByteView id) const;
   // Without a key: for a command that follows a refused command in its pipeline.
-  [[nodiscard]] codec::Refusal refusal_for(std::optional<base::ByteView> key) const;
+  [[nodiscard]] codec::LockConflict lock_conflict_for(std::optional<base::ByteView> key) const;
 
  private:
-  [[nodiscard]] bool turn_away_script(const Operation& done, Writer& out);
-  [[nodiscard]] std::optional<base::ByteView> key_in_the_way(const Operation& operation,
-                                                             const Reading& reading) const;
+  [[nodiscard]] bool reject_script(const Operation& done, Writer& out);
+  [[nodiscard]] std::optional<base::ByteView> conflicting_key(const Operation& operation,
+                                                              const Reading& reading) const;
   [[nodiscard]] std::uint64_t last_refusal(Command command) const;
-  void note_refusal(Command command, std::uint64_t count);
+  void record_lock_conflict(Command command, std::uint64_t count);
   [[nodiscard]] base::Status view(const Operation& operation, Writer& out);
 
   ShardState& state_;
@@ -60,6 +60,6 @@ class PlainCommands {
 };
 
 // Whether a transaction may have it done later, or look at what it would do.
-[[nodiscard]] bool can_be_tried(const codec::Operation& operation);
+[[nodiscard]] bool can_dry_run(const codec::Operation& operation);
 
 }  // namespace ostraka::kv

@@ -25,79 +25,81 @@ namespace {
 constexpr std::int64_t kMoreLeaseMaxMs = 8000;
 
 bool has_one_key(const codec::Operation& operation) {
-  return can_be_tried(operation) && !codec::has_second_key(operation.code) &&
+  return can_dry_run(operation) && !codec::has_second_key(operation.code) &&
          (!codec::has_key_list(operation.code) || operation.value.empty());
 }
 
 bool can_be_committed(const codec::Operation& operation) {
-  return can_be_tried(operation) ||
-         (codec::is_about_many(operation.code) && !codec::is_step(operation.code));
+  return can_dry_run(operation) ||
+         (codec::is_range_operation(operation.code) && !codec::is_txn_step(operation.code));
 }
 
-bool needs_no_trial(const codec::Operation& operation) {
-  return codec::is_blind(operation) || codec::is_guard(operation.code) ||
+bool needs_no_dry_run(const codec::Operation& operation) {
+  return codec::is_blind_write(operation) || codec::is_guard(operation.code) ||
          operation.code == OpCode::remove_expired;
 }
 
-bool names_claim(const codec::Operation& operation) {
+bool names_lock(const codec::Operation& operation) {
   return operation.value.size() == codec::kTransactionIdBytes;
 }
 
 // 0 stands for an abort, whatever a clock says.
-codec::Moment as_told(codec::Moment moment) { return std::max(moment, codec::kTimeless); }
-
-// Witnesses may come to lie in one shard, and part again: each has a record of its own.
-std::string record_of(base::ByteView id, base::ByteView anchor, bool is_of_witness) {
-  return std::string(id).append(is_of_witness ? anchor : base::ByteView());
+codec::Timestamp as_told(codec::Timestamp timestamp) {
+  return std::max(timestamp, codec::kUnorderedTimestamp);
 }
 
-std::string record_of(const codec::TransactionName& name) {
-  return record_of(name.id, name.anchor.key, !name.witnesses.empty());
+// Witnesses may come to lie in one shard, and part again: each has a record of its own.
+std::string record_of(base::ByteView id, base::ByteView primary_key, bool is_participant_record) {
+  return std::string(id).append(is_participant_record ? primary_key : base::ByteView());
+}
+
+std::string record_of(const codec::TxnMeta& name) {
+  return record_of(name.id, name.primary_key.key, !name.participant_keys.empty());
 }
 
 // Else nobody could learn whether this part is staged, or when the record of it may go.
-bool has_its_witness(const codec::TransactionName& name, const codec::PrepareStep& step,
-                     Steps::Command operations) {
+bool has_own_participant_key(const codec::TxnMeta& name, const codec::PrepareStep& step,
+                             TxnParticipant::Command operations) {
   return !step.all_keys.empty() &&
          std::ranges::any_of(operations, [&name](const codec::Operation& each) {
-           return !codec::has_no_key(each.code) && !codec::is_step(each.code) &&
-                  each.key == name.anchor.key;
+           return !codec::has_no_key(each.code) && !codec::is_txn_step(each.code) &&
+                  each.key == name.primary_key.key;
          });
 }
 
 // The record of an abort is all that keeps a commit out that is still on its way.
-bool may_go(const Decision* decision, std::int64_t now_ms) {
+bool may_go(const TxnRecord* decision, std::int64_t now_ms) {
   if (decision == nullptr || decision->is_committed) {
     return true;
   }
-  const auto name = codec::decode_name(decision->name);
-  return !name.has_value() || name->deadline_ms < now_ms;
+  const auto name = codec::decode_txn_meta(decision->name);
+  return !name.has_value() || name->expiry_ms < now_ms;
 }
 
-bool is_well_formed(Steps::Command command, bool is_piece) {
+bool is_well_formed(TxnParticipant::Command command, bool is_keyspace_shard) {
   const codec::Operation& first = command.front();
   const auto all_are = [command](OpCode code) {
     return std::ranges::all_of(command, [code](const codec::Operation& each) {
       return each.code == code &&
-             (code == OpCode::settle || code == OpCode::seal || names_claim(each));
+             (code == OpCode::settle || code == OpCode::shard_lock || names_lock(each));
     });
   };
   // Keys of whole keyspaces are never claimed: their shard always decides.
   switch (first.code) {
-    case OpCode::claim:
+    case OpCode::lock:
     case OpCode::release:
-    case OpCode::seal:
-      return is_piece && all_are(first.code);
+    case OpCode::shard_lock:
+      return is_keyspace_shard && all_are(first.code);
     case OpCode::settle:
     case OpCode::forget:
       return all_are(first.code);
-    case OpCode::stage:
-      return is_piece && std::ranges::all_of(command.subspan(1), has_one_key);
+    case OpCode::prepare:
+      return is_keyspace_shard && std::ranges::all_of(command.subspan(1), has_one_key);
     case OpCode::commit:
       return std::ranges::all_of(command.subspan(1), [&](const codec::Operation& each) {
-        const bool is_viewed = codec::CommitStep::decode(first).results_were_seen;
-        return is_piece || (is_viewed && each.code != OpCode::flush_keyspace)
-                   ? can_be_tried(each)
+        const bool are_results_returned = codec::CommitStep::decode(first).results_were_seen;
+        return is_keyspace_shard || (are_results_returned && each.code != OpCode::flush_keyspace)
+                   ? can_dry_run(each)
                    : can_be_committed(each);
       });
     default:
@@ -107,13 +109,14 @@ bool is_well_formed(Steps::Command command, bool is_piece) {
 
 }  // namespace
 
-base::Status Steps::execute_among_claims(Command command, model::LogIndex version, Writer& out) {
-  if (command.empty() || !codec::is_step(command.front().code) ||
+base::Status TxnParticipant::execute_with_locks(Command command, model::LogIndex version,
+                                                Writer& out) {
+  if (command.empty() || !codec::is_txn_step(command.front().code) ||
       codec::is_read(command.front().code)) {
     return plain_.execute(command, version, out);
   }
   if (!operations_.holds_all(command)) {
-    out.failure(state_.meta.extent.refusal_of(command));
+    out.failure(state_.meta.extent.rejection_of(command));
     return {};
   }
   if (!is_well_formed(command, state_.meta.extent.bounds().has_value())) {
@@ -121,18 +124,18 @@ base::Status Steps::execute_among_claims(Command command, model::LogIndex versio
     return {};
   }
   switch (command.front().code) {
-    case OpCode::stage:
-      return stage(command, version, out);
+    case OpCode::prepare:
+      return prepare(command, version, out);
     case OpCode::commit:
       return commit(command, version, out);
-    case OpCode::seal:
-      return seal(command, version, out);
+    case OpCode::shard_lock:
+      return shard_lock(command, version, out);
     default:
       break;
   }
   for (const Operation& operation : command) {
-    if (operation.code == OpCode::claim) {
-      claim(codec::LockStep::decode(operation), out);
+    if (operation.code == OpCode::lock) {
+      lock(codec::LockStep::decode(operation), out);
     } else if (operation.code == OpCode::settle) {
       settle(codec::CheckStatusStep::decode(operation), out);
     } else if (operation.code == OpCode::release) {
@@ -148,81 +151,81 @@ base::Status Steps::execute_among_claims(Command command, model::LogIndex versio
 
 // All queues are in one order, so no circle of transactions can wait for each other. What is staged
 // stays in front: it waits for nobody.
-void Steps::claim(const codec::LockStep& step, Writer& out) {
-  const auto rank = [](const KeyClaim& each) {
-    return std::tuple(!each.is_staged(), each.since, each.id.view());
+void TxnParticipant::lock(const codec::LockStep& step, Writer& out) {
+  const auto rank = [](const KeyLock& each) {
+    return std::tuple(!each.is_prepared(), each.since, each.id.view());
   };
   bool is_full = false;
-  state_.claims.edit(step.key, [&](ClaimQueue& queue) {
-    if (const auto own = find_claim(queue, step.id); own != queue.end()) {
-      own->heard_ms = now_ms();
+  state_.locks.edit(step.key, [&](LockQueue& queue) {
+    if (const auto own = find_lock(queue, step.id); own != queue.end()) {
+      own->heartbeat_ms = now_ms();
       return;
     }
-    is_full = queue.size() >= kClaimsMax || state_.claims.bytes() > kClaimedBytesMax;
+    is_full = queue.size() >= kLockQueueMax || state_.locks.bytes() > kLockBytesMax;
     if (!is_full) {
-      KeyClaim added{.id = ClaimId(step.id),
-                     .is_passing = step.is_passing,
-                     .since = step.rank,
-                     .heard_ms = now_ms()};
+      KeyLock added{.id = LockOwnerId(step.id),
+                    .is_non_blocking = step.is_non_blocking,
+                    .since = step.rank,
+                    .heartbeat_ms = now_ms()};
       const auto place = std::ranges::upper_bound(queue, rank(added), {}, rank);
-      OSTRAKA_ASSERT(queue.empty() || place != queue.begin() || !queue.front().is_staged(),
+      OSTRAKA_ASSERT(queue.empty() || place != queue.begin() || !queue.front().is_prepared(),
                      "no lock overtakes a write intent");
       queue.insert(place, std::move(added));
     }
   });
-  is_full ? out.failure(Failure::too_many_claims)
+  is_full ? out.failure(Failure::too_many_locks)
           : out.integer(plain_.has_turn(step.key, step.id) ? 1 : 0);
 }
 
-base::Result<bool> Steps::admits(Command operations, base::ByteView id, Writer& out) {
-  if (state_.claims.seal().has_value() && state_.claims.seal()->id != id) {
-    codec::write_refusal(plain_.refusal_for(base::ByteView()), out);
+base::Result<bool> TxnParticipant::admits(Command operations, base::ByteView id, Writer& out) {
+  if (state_.locks.shard_lock().has_value() && state_.locks.shard_lock()->id != id) {
+    codec::write_lock_conflict(plain_.lock_conflict_for(base::ByteView()), out);
     return false;
   }
   const auto is_free = [&](model::KeyspaceId /*keyspace*/, base::ByteView key) {
-    const ClaimQueue* const queue = state_.claims.find(key);
+    const LockQueue* const queue = state_.locks.find(key);
     const bool may_have =
-        queue == nullptr ||
-        (queue->front().id == id && !queue->front().is_passing && !queue->front().is_staged());
+        queue == nullptr || (queue->front().id == id && !queue->front().is_non_blocking &&
+                             !queue->front().is_prepared());
     if (!may_have) {
-      codec::write_refusal(plain_.refusal_for(key), out);
+      codec::write_lock_conflict(plain_.lock_conflict_for(key), out);
     }
     return may_have;
   };
   for (const Operation& operation : operations) {
-    if (state_.claims.has_claims() && !codec::has_no_key(operation.code) &&
+    if (state_.locks.has_locks() && !codec::has_no_key(operation.code) &&
         !codec::visit_keys(operation, is_free)) {
       return false;
     }
   }
-  return operations_.pass_guards(operations, out);
+  return operations_.check_guards(operations, out);
 }
 
-base::Status Steps::stage(Command command, model::LogIndex version, Writer& out) {
+base::Status TxnParticipant::prepare(Command command, model::LogIndex version, Writer& out) {
   const auto step = codec::PrepareStep::decode(command.front());
   const Command operations = command.subspan(1);
-  const auto name = codec::decode_name(step.name);
+  const auto name = codec::decode_txn_meta(step.name);
   if (!name.has_value() ||
-      (!name->witnesses.empty() && !has_its_witness(*name, step, operations))) {
+      (!name->participant_keys.empty() && !has_own_participant_key(*name, step, operations))) {
     out.failure(Failure::bad_arguments);
     return {};
   }
-  if (state_.claims.bytes() > kClaimedBytesMax) {
-    out.failure(Failure::too_many_claims);
+  if (state_.locks.bytes() > kLockBytesMax) {
+    out.failure(Failure::too_many_locks);
     return {};
   }
-  const bool has_witness = !name->witnesses.empty();
+  const bool has_participant_key = !name->participant_keys.empty();
   // Nothing would ever end it; or somebody may have been told that it will never be staged.
-  if ((name->seals && !state_.claims.seal().has_value()) ||
-      (has_witness && (is_settled(*name) || now_ms() > name->deadline_ms))) {
-    tell_too_late(out);
+  if ((name->locks_shards && !state_.locks.shard_lock().has_value()) ||
+      (has_participant_key && (is_settled(*name) || now_ms() > name->expiry_ms))) {
+    write_too_late(out);
     return {};
   }
   OSTRAKA_ASSIGN(const bool admitted, admits(operations, name->id, out));
   if (!admitted) {
     return {};
   }
-  OSTRAKA_ASSIGN(Tried tried, try_out(operations));
+  OSTRAKA_ASSIGN(DryRunWrites tried, dry_run(operations));
   if (tried.has_failed_write && step.results_were_seen) {
     out.failure(Failure::too_long);
     return {};
@@ -233,30 +236,30 @@ base::Status Steps::stage(Command command, model::LogIndex version, Writer& out)
   const auto more_lease_ms = std::clamp<std::int64_t>(step.extra_lease_ms, 0, kMoreLeaseMaxMs);
   const model::KeyspaceId keyspace = state_.meta.extent.bounds()->keyspace;
   const base::Buffer shared_name = base::Buffer::copy(step.name);
-  for (Tried::Key& staged : tried.keys) {
-    const base::ByteView key = staged.key;
-    codec::CommandBuilder& writes = staged.writes;
+  for (DryRunWrites::Key& prepared : tried.keys) {
+    const base::ByteView key = prepared.key;
+    codec::CommandBuilder& writes = prepared.writes;
     // Its expiry would be a write that the transaction has not seen: reads have to wait, too.
     OSTRAKA_ASSIGN(const bool expires,
                    writes.operation_count() == 0 ? operations_.may_expire(keyspace, key) : false);
     if (expires) {
       writes.add({.code = OpCode::at_time, .keyspace = keyspace, .key = key});
     }
-    state_.claims.edit(key, [&](ClaimQueue& queue) {
-      KeyClaim own{.id = ClaimId(name->id),
-                   .heard_ms = now_ms() + more_lease_ms,
-                   .name = shared_name,
-                   .version = version.value(),
-                   .writes = writes.operation_count() == 0 ? std::string() : writes.take(),
-                   .made_bytes = staged.made_bytes,
-                   .moment = state_.past.now()};
-      if (has_witness && key == name->anchor.key) {
+    state_.locks.edit(key, [&](LockQueue& queue) {
+      KeyLock own{.id = LockOwnerId(name->id),
+                  .heartbeat_ms = now_ms() + more_lease_ms,
+                  .name = shared_name,
+                  .version = version.value(),
+                  .writes = writes.operation_count() == 0 ? std::string() : writes.take(),
+                  .result_value_bytes = prepared.result_value_bytes,
+                  .timestamp = state_.mvcc.now()};
+      if (has_participant_key && key == name->primary_key.key) {
         own.keys = step.all_keys;
       }
       if (queue.empty()) {
         queue.push_back(std::move(own));
       } else {
-        OSTRAKA_ASSERT(queue.front().id == name->id && !queue.front().is_staged(),
+        OSTRAKA_ASSERT(queue.front().id == name->id && !queue.front().is_prepared(),
                        "a write intent replaces only its own transaction's lock");
         queue.front() = std::move(own);
       }
@@ -266,7 +269,7 @@ base::Status Steps::stage(Command command, model::LogIndex version, Writer& out)
   return {};
 }
 
-std::vector<Steps::Tried::Key> Steps::keys_of(Command operations) {
+std::vector<TxnParticipant::DryRunWrites::Key> TxnParticipant::keys_of(Command operations) {
   std::vector<base::ByteView> names;
   names.reserve(operations.size());
   for (const Operation& operation : operations) {
@@ -276,7 +279,7 @@ std::vector<Steps::Tried::Key> Steps::keys_of(Command operations) {
   }
   std::ranges::sort(names);
   names.erase(std::ranges::unique(names).begin(), names.end());
-  std::vector<Tried::Key> keys;
+  std::vector<DryRunWrites::Key> keys;
   keys.reserve(names.size());
   for (const base::ByteView name : names) {
     keys.push_back({.key = name});
@@ -286,14 +289,14 @@ std::vector<Steps::Tried::Key> Steps::keys_of(Command operations) {
 
 // Answers as the operations will when they are done: nobody else changes the keys until then, and
 // each keeps the time at which it was tried.
-base::Result<Steps::Tried> Steps::try_out(Command operations) {
-  Tried tried;
+base::Result<TxnParticipant::DryRunWrites> TxnParticipant::dry_run(Command operations) {
+  DryRunWrites tried;
   tried.keys = keys_of(operations);
   Writer out(tried.results);
   const base::WallTime present = state_.meta.applied.log_time;
   base::WallTime time = present;
   std::optional<Overlay> overlay;
-  if (!std::ranges::all_of(operations, needs_no_trial)) {
+  if (!std::ranges::all_of(operations, needs_no_dry_run)) {
     overlay.emplace(state_);
   }
   std::string result;
@@ -301,8 +304,8 @@ base::Result<Steps::Tried> Steps::try_out(Command operations) {
     result.clear();
     Writer one(result);
     if (operation.code == OpCode::at_time) {
-      time = operation.deadline_ms == 0 ? present
-                                        : base::WallTime::from_milliseconds(operation.deadline_ms);
+      time = operation.expiry_ms == 0 ? present
+                                      : base::WallTime::from_milliseconds(operation.expiry_ms);
       out.ok();
       continue;
     }
@@ -310,7 +313,7 @@ base::Result<Steps::Tried> Steps::try_out(Command operations) {
     if (overlay.has_value()) {
       const Overlay::Turn turn(*overlay, time);
       const std::size_t before = state_.buffer.pending.entry_bytes();
-      OSTRAKA_TRY(operations_.perform_all({&operation, 1}, kTriedVersion, one));
+      OSTRAKA_TRY(operations_.perform_all({&operation, 1}, kDryRunVersion, one));
       more_bytes = state_.buffer.pending.entry_bytes() - before;
     } else if (operation.code == OpCode::remove_expired) {
       one.integer(0);  // nobody asks: it only clears the way for the others
@@ -321,11 +324,12 @@ base::Result<Steps::Tried> Steps::try_out(Command operations) {
     if (codec::has_no_key(operation.code)) {
       continue;
     }
-    const auto staged = std::ranges::lower_bound(tried.keys, operation.key, {}, &Tried::Key::key);
-    OSTRAKA_ASSERT(staged != tried.keys.end() && staged->key == operation.key,
+    const auto prepared =
+        std::ranges::lower_bound(tried.keys, operation.key, {}, &DryRunWrites::Key::key);
+    OSTRAKA_ASSERT(prepared != tried.keys.end() && prepared->key == operation.key,
                    "every key of a stage gets a write intent");
-    auto& [key, writes, made_bytes] = *staged;
-    made_bytes += more_bytes;
+    auto& [key, writes, result_value_bytes] = *prepared;
+    result_value_bytes += more_bytes;
     if (codec::is_read(operation.code) || codec::is_guard(operation.code)) {
       continue;
     }
@@ -334,10 +338,10 @@ base::Result<Steps::Tried> Steps::try_out(Command operations) {
       tried.has_failed_write = true;
       continue;
     }
-    if (!codec::is_blind(operation)) {
+    if (!codec::is_blind_write(operation)) {
       writes.add({.code = OpCode::at_time,
                   .keyspace = operation.keyspace,
-                  .deadline_ms = time.as_milliseconds(),
+                  .expiry_ms = time.as_milliseconds(),
                   .key = operation.key});
     }
     writes.add(operation);
@@ -345,7 +349,8 @@ base::Result<Steps::Tried> Steps::try_out(Command operations) {
   return tried;
 }
 
-base::Status Steps::perform_timed(Command operations, model::LogIndex version, Writer& out) {
+base::Status TxnParticipant::perform_timed(Command operations, model::LogIndex version,
+                                           Writer& out) {
   const base::WallTime present = state_.meta.applied.log_time;
   // They have as much room as when they were tried. What all claims may make is bounded.
   const std::size_t made_before = state_.buffer.pending.entry_bytes();
@@ -355,7 +360,7 @@ base::Status Steps::perform_timed(Command operations, model::LogIndex version, W
     const Operation& first = operations.front();
     if (first.code == OpCode::at_time) {
       state_.meta.applied.log_time =
-          first.deadline_ms == 0 ? present : base::WallTime::from_milliseconds(first.deadline_ms);
+          first.expiry_ms == 0 ? present : base::WallTime::from_milliseconds(first.expiry_ms);
       out.ok();
       operations = operations.subspan(1);
       continue;
@@ -370,52 +375,53 @@ base::Status Steps::perform_timed(Command operations, model::LogIndex version, W
   return status;
 }
 
-void Steps::tell_too_late(Writer& out) const {
+void TxnParticipant::write_too_late(Writer& out) const {
   std::string time;
   base::Writer(time).i64(now_ms());
   out.failure(Failure::too_late, time);
 }
 
-codec::PrepareTimestamp Steps::prepare_timestamp() const {
-  return {.timestamp = as_told(state_.past.now()), .retains_versions = state_.past.is_kept()};
+codec::PrepareTimestamp TxnParticipant::prepare_timestamp() const {
+  return {.timestamp = as_told(state_.mvcc.now()), .retains_versions = state_.mvcc.is_kept()};
 }
 
-std::optional<codec::Moment> Steps::take_moment(const codec::CommitStep& step) {
-  Past& past = state_.past;
-  const codec::Moment latest = std::max(Past::bounded(step.latest_prepare), past.now());
-  const codec::Moment earliest =
-      step.earliest_prepare <= 0 ? past.now() : std::min(step.earliest_prepare, past.now());
-  if (latest - earliest > codec::kMomentsApartMax &&
+std::optional<codec::Timestamp> TxnParticipant::take_timestamp(const codec::CommitStep& step) {
+  MvccState& mvcc = state_.mvcc;
+  const codec::Timestamp latest = std::max(MvccState::bounded(step.latest_prepare), mvcc.now());
+  const codec::Timestamp earliest =
+      step.earliest_prepare <= 0 ? mvcc.now() : std::min(step.earliest_prepare, mvcc.now());
+  if (latest - earliest > codec::kTimestampSkewMax &&
       !planted(base::PlantedBug::kv_merges_any_moment)) {
-    const bool needs_one = past.is_kept() || step.needs_timestamp;
-    return needs_one ? std::nullopt : std::optional(codec::kTimeless);
+    const bool needs_one = mvcc.is_kept() || step.needs_timestamp;
+    return needs_one ? std::nullopt : std::optional(codec::kUnorderedTimestamp);
   }
-  past.reach(latest);
+  mvcc.reach(latest);
   state_.write_at(latest);
-  return std::max(latest, codec::kTimeless);
+  return std::max(latest, codec::kUnorderedTimestamp);
 }
 
 // One that has no moment was staged before the past was kept here: no reader may see it in part.
-void Steps::write_at(codec::Moment moment) {
-  if (moment <= codec::kTimeless) {
-    state_.past.begin_anew();
+void TxnParticipant::write_at(codec::Timestamp timestamp) {
+  if (timestamp <= codec::kUnorderedTimestamp) {
+    state_.mvcc.begin_anew();
   } else if (!planted(base::PlantedBug::kv_release_at_own_moment)) {
-    state_.past.reach(moment);
-    state_.write_at(Past::bounded(moment));
+    state_.mvcc.reach(timestamp);
+    state_.write_at(MvccState::bounded(timestamp));
   }
 }
 
 // The decision, and this shard's part of the transaction, in one.
-base::Status Steps::commit(Command command, model::LogIndex version, Writer& out) {
+base::Status TxnParticipant::commit(Command command, model::LogIndex version, Writer& out) {
   const auto step = codec::CommitStep::decode(command.front());
   const Command operations = command.subspan(1);
-  const auto name = codec::decode_name(step.name);
-  if (!name.has_value() || name->anchor.key != step.primary_key || !name->witnesses.empty()) {
+  const auto name = codec::decode_txn_meta(step.name);
+  if (!name.has_value() || name->primary_key.key != step.primary_key ||
+      !name->participant_keys.empty()) {
     out.failure(Failure::bad_arguments);
     return {};
   }
-  if (is_settled(*name) || (!step.prepared_keys.empty() && now_ms() > name->deadline_ms)) {
-    tell_too_late(out);
+  if (is_settled(*name) || (!step.prepared_keys.empty() && now_ms() > name->expiry_ms)) {
+    write_too_late(out);
     return {};
   }
   OSTRAKA_ASSIGN(const bool admitted, admits(operations, name->id, out));
@@ -423,91 +429,93 @@ base::Status Steps::commit(Command command, model::LogIndex version, Writer& out
     return {};
   }
   if (state_.buffer.pending.entry_bytes() > kEntryBytesMax / 2) {
-    out.failure(Failure::too_many_claims);  // for this entry
+    out.failure(Failure::too_many_locks);  // for this entry
     return {};
   }
   if (step.results_were_seen) {
-    OSTRAKA_ASSIGN(const Tried tried, try_out(operations));
+    OSTRAKA_ASSIGN(const DryRunWrites tried, dry_run(operations));
     if (tried.has_failed_write) {
       out.failure(Failure::too_long);
       return {};
     }
   }
-  const std::optional<codec::Moment> moment = take_moment(step);
-  if (!moment.has_value()) {
+  const std::optional<codec::Timestamp> timestamp = take_timestamp(step);
+  if (!timestamp.has_value()) {
     out.failure(Failure::clocks_differ);
     return {};
   }
-  OSTRAKA_ASSERT(*moment == codec::kTimeless || *moment >= Past::bounded(step.latest_prepare),
+  OSTRAKA_ASSERT(*timestamp == codec::kUnorderedTimestamp ||
+                     *timestamp >= MvccState::bounded(step.latest_prepare),
                  "a commit is not earlier than any of its stages");
   out.ok();
-  out.integer(*moment);
+  out.integer(*timestamp);
   OSTRAKA_TRY(perform_timed(operations, version, out));
   for (const Operation& operation : operations) {
-    if (state_.claims.has_claims() && !codec::has_no_key(operation.code)) {
+    if (state_.locks.has_locks() && !codec::has_no_key(operation.code)) {
       codec::visit_keys(operation, [&](model::KeyspaceId /*keyspace*/, base::ByteView key) {
-        drop_claim(key, name->id);
+        drop_lock(key, name->id);
         return true;
       });
     }
   }
   if (!step.prepared_keys.empty()) {
-    state_.claims.decide(name->id, {.name = std::string(step.name),
-                                    .is_committed = true,
-                                    .taken_ms = now_ms(),
-                                    .keys = std::string(step.prepared_keys),
-                                    .moment = *moment});
+    state_.locks.decide(name->id, {.name = std::string(step.name),
+                                   .is_committed = true,
+                                   .taken_ms = now_ms(),
+                                   .keys = std::string(step.prepared_keys),
+                                   .timestamp = *timestamp});
   }
   return {};
 }
 
-bool Steps::is_settled(const codec::TransactionName& name) const {
-  return state_.claims.find_decision(record_of(name)) != nullptr &&
+bool TxnParticipant::is_settled(const codec::TxnMeta& name) const {
+  return state_.locks.find_txn_record(record_of(name)) != nullptr &&
          !planted(base::PlantedBug::kv_decided_twice);
 }
 
 // What is neither decided nor a staged witness is aborted. Behind its deadline that needs no
 // record.
-void Steps::settle(const codec::CheckStatusStep& step, Writer& out) {
-  const auto name = codec::decode_name(step.name);
-  if (!name.has_value() || name->anchor.key != step.key) {
+void TxnParticipant::settle(const codec::CheckStatusStep& step, Writer& out) {
+  const auto name = codec::decode_txn_meta(step.name);
+  if (!name.has_value() || name->primary_key.key != step.key) {
     out.failure(Failure::bad_arguments);
     return;
   }
-  const ClaimQueue* const queue = state_.claims.find(step.key);
+  const LockQueue* const queue = state_.locks.find(step.key);
   if (queue != nullptr && queue->front().id == name->id && !queue->front().keys.empty()) {
     codec::write_status_reply(
-        {.status = codec::TxnStatus::prepared, .timestamp = as_told(queue->front().moment)}, out);
+        {.status = codec::TxnStatus::prepared, .timestamp = as_told(queue->front().timestamp)},
+        out);
     return;
   }
   const std::string record = record_of(*name);
-  const Decision* const decision = state_.claims.find_decision(record);
+  const TxnRecord* const decision = state_.locks.find_txn_record(record);
   if (decision != nullptr && decision->is_committed) {
     codec::write_status_reply(
-        {.status = codec::TxnStatus::committed, .timestamp = decision->moment}, out);
+        {.status = codec::TxnStatus::committed, .timestamp = decision->timestamp}, out);
     return;
   }
   codec::write_status_reply({.status = codec::TxnStatus::aborted}, out);
-  if (decision == nullptr && now_ms() <= name->deadline_ms) {
-    state_.claims.decide(record, {.name = std::string(step.name), .taken_ms = now_ms()});
+  if (decision == nullptr && now_ms() <= name->expiry_ms) {
+    state_.locks.decide(record, {.name = std::string(step.name), .taken_ms = now_ms()});
   }
 }
 
-base::Status Steps::release(const codec::ResolveStep& step, model::LogIndex version) {
-  if (step.resolution.only_if_expired && !has_lapsed(step.key, step.id)) {
+base::Status TxnParticipant::release(const codec::ResolveStep& step, model::LogIndex version) {
+  if (step.resolution.only_if_expired && !is_lock_expired(step.key, step.id)) {
     return {};
   }
-  std::optional<KeyClaim> own = drop_claim(step.key, step.id);
+  std::optional<KeyLock> own = drop_lock(step.key, step.id);
   if (!own.has_value() || !step.resolution.commits) {
     return {};
   }
   if (!own->keys.empty()) {  // else those that are still staged would take it for aborted
-    state_.claims.decide(record_of(own->id.view(), step.key, true),
-                         {.name = std::string(own->name.view()),
-                          .is_committed = true,
-                          .taken_ms = now_ms(),
-                          .keys = std::move(own->keys),
-                          .moment = step.resolution.timestamp});
+    state_.locks.decide(record_of(own->id.view(), step.key, true),
+                        {.name = std::string(own->name.view()),
+                         .is_committed = true,
+                         .taken_ms = now_ms(),
+                         .keys = std::move(own->keys),
+                         .timestamp = step.resolution.timestamp});
   }
   const std::string& writes = own->writes;
   const auto operations = writes.empty() ? std::vector<Operation>() : codec::operations_of(writes);
@@ -519,34 +527,34 @@ base::Status Steps::release(const codec::ResolveStep& step, model::LogIndex vers
   write_at(
       step.resolution.timestamp);  // also of a key that was only read: its next write comes later
   base::Status status = perform_timed(*operations, version, dropped);
-  state_.write_at(state_.past.now());
+  state_.write_at(state_.mvcc.now());
   return status;
 }
 
-void Steps::forget(const codec::ForgetStep& step) {
+void TxnParticipant::forget(const codec::ForgetStep& step) {
   const std::string record = record_of(step.id, step.key, step.is_parallel_commit);
-  if (may_go(state_.claims.find_decision(record), now_ms())) {
-    state_.claims.forget(record);
+  if (may_go(state_.locks.find_txn_record(record), now_ms())) {
+    state_.locks.forget(record);
   }
 }
 
-bool Steps::has_lapsed(base::ByteView key, base::ByteView id) const {
-  const ClaimQueue* const queue = state_.claims.find(key);
-  return queue != nullptr && std::ranges::any_of(*queue, [&](const KeyClaim& claim) {
-           return claim.id == id && !claim.is_staged() &&
-                  now_ms() - claim.heard_ms >= codec::kClaimLeaseMs;
+bool TxnParticipant::is_lock_expired(base::ByteView key, base::ByteView id) const {
+  const LockQueue* const queue = state_.locks.find(key);
+  return queue != nullptr && std::ranges::any_of(*queue, [&](const KeyLock& lock) {
+           return lock.id == id && !lock.is_prepared() &&
+                  now_ms() - lock.heartbeat_ms >= codec::kLockLeaseMs;
          });
 }
 
-std::optional<KeyClaim> Steps::drop_claim(base::ByteView key, base::ByteView id) {
-  std::optional<KeyClaim> dropped = state_.claims.take(key, id);
+std::optional<KeyLock> TxnParticipant::drop_lock(base::ByteView key, base::ByteView id) {
+  std::optional<KeyLock> dropped = state_.locks.take(key, id);
   if (dropped.has_value()) {
     note_changed(key);
   }
   return dropped;
 }
 
-void Steps::note_changed(base::ByteView key) {
+void TxnParticipant::note_changed(base::ByteView key) {
   if (!state_.awaited.has_any() || !state_.meta.extent.bounds().has_value()) {
     return;  // without bounds only a damaged state has claims
   }

@@ -8,8 +8,8 @@
 #include "base/result.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
-#include "codec/txn/transaction.h"
 #include "codec/txn/steps.h"
+#include "codec/txn/transaction.h"
 #include "kv/apply/operations.h"
 #include "kv/state/shard_state.h"
 #include "kv/txn/find_unfinished.h"
@@ -26,30 +26,30 @@
 namespace ostraka::kv {
 
 // What all claims and decisions of a shard may take; one transaction alone may take more.
-inline constexpr std::size_t kClaimedBytesMax = std::size_t{128} << 20;
+inline constexpr std::size_t kLockBytesMax = std::size_t{128} << 20;
 // Of one key.
-inline constexpr std::size_t kClaimsMax = 10'000;
+inline constexpr std::size_t kLockQueueMax = 10'000;
 
-class Steps {
+class TxnParticipant {
  public:
   using Operation = codec::Operation;
   using Writer = codec::ResultWriter;
   using Command = std::span<const Operation>;
 
-  Steps(ShardState& state, Operations& operations)
+  TxnParticipant(ShardState& state, Operations& operations)
       : state_(state), operations_(operations), plain_(state, operations) {}
 
   // As Operations::execute().
   [[nodiscard]] base::Status execute(Command command, model::LogIndex version, Writer& out) {
-    if (!state_.claims.has_claims() && (command.empty() || !is_special(command.front().code))) {
+    if (!state_.locks.has_locks() && (command.empty() || !is_special(command.front().code))) {
       return operations_.execute(command, version, out);
     }
-    return execute_among_claims(command, version, out);
+    return execute_with_locks(command, version, out);
   }
 
   using Reading = PlainCommands::Reading;
   [[nodiscard]] bool concerns(const Operation& read) const {
-    return state_.claims.has_claims() || read.code >= codec::OpCode::follows;
+    return state_.locks.has_locks() || read.code >= codec::OpCode::follows;
   }
   // As Operations::read().
   [[nodiscard]] base::Status read(const Operation& operation, Reading& reading, Writer& out) {
@@ -57,16 +57,16 @@ class Steps {
   }
 
   // About `max` transactions at most.
-  [[nodiscard]] Unfinished unfinished(base::WallTime now, std::size_t max) const {
+  [[nodiscard]] UnresolvedTxns unfinished(base::WallTime now, std::size_t max) const {
     return find_unfinished(state_, now, max);
   }
 
  private:
-  struct Tried {
+  struct DryRunWrites {
     struct Key {
       base::ByteView key;
       codec::CommandBuilder writes = {};
-      std::size_t made_bytes = 0;
+      std::size_t result_value_bytes = 0;
     };
     std::vector<Key> keys;  // in their order
     std::string results;
@@ -75,30 +75,30 @@ class Steps {
 
   [[nodiscard]] static bool is_special(codec::OpCode code) {
     return code == codec::OpCode::follows ||
-           (code >= codec::OpCode::script_done && code <= codec::OpCode::seal);
+           (code >= codec::OpCode::script_done && code <= codec::OpCode::shard_lock);
   }
-  [[nodiscard]] base::Status execute_among_claims(Command command, model::LogIndex version,
-                                                  Writer& out);
+  [[nodiscard]] base::Status execute_with_locks(Command command, model::LogIndex version,
+                                                Writer& out);
 
   // steps_seal.cc
-  [[nodiscard]] base::Status seal(Command command, model::LogIndex version, Writer& out);
-  [[nodiscard]] base::Status end_seal(const codec::UnlockShardStep& step, base::ByteView id,
-                                      model::LogIndex version);
+  [[nodiscard]] base::Status shard_lock(Command command, model::LogIndex version, Writer& out);
+  [[nodiscard]] base::Status end_shard_lock(const codec::UnlockShardStep& step, base::ByteView id,
+                                            model::LogIndex version);
 
   // steps.cc
-  void claim(const codec::LockStep& step, Writer& out);
-  [[nodiscard]] base::Status stage(Command command, model::LogIndex version, Writer& out);
-  [[nodiscard]] static std::vector<Tried::Key> keys_of(Command operations);
-  [[nodiscard]] base::Result<Tried> try_out(Command operations);
+  void lock(const codec::LockStep& step, Writer& out);
+  [[nodiscard]] base::Status prepare(Command command, model::LogIndex version, Writer& out);
+  [[nodiscard]] static std::vector<DryRunWrites::Key> keys_of(Command operations);
+  [[nodiscard]] base::Result<DryRunWrites> dry_run(Command operations);
   [[nodiscard]] base::Status commit(Command command, model::LogIndex version, Writer& out);
   [[nodiscard]] base::Status release(const codec::ResolveStep& step, model::LogIndex version);
   // The moment of a commit. None: its shards' clocks are too far apart for one, and it needs one.
-  [[nodiscard]] std::optional<codec::Moment> take_moment(const codec::CommitStep& step);
+  [[nodiscard]] std::optional<codec::Timestamp> take_timestamp(const codec::CommitStep& step);
   // Writes from here on are of a transaction that has committed at this moment.
-  void write_at(codec::Moment moment);
+  void write_at(codec::Timestamp timestamp);
   [[nodiscard]] codec::PrepareTimestamp prepare_timestamp() const;
-  void tell_too_late(Writer& out) const;
-  [[nodiscard]] bool is_settled(const codec::TransactionName& name) const;
+  void write_too_late(Writer& out) const;
+  [[nodiscard]] bool is_settled(const codec::TxnMeta& name) const;
   void settle(const codec::CheckStatusStep& step, Writer& out);
   void forget(const codec::ForgetStep& step);
   // False, with the answer in `out`: a key is another one's, or a guard does not hold.
@@ -106,8 +106,8 @@ class Steps {
   // Each at the time that stands in front of it; guards have been judged.
   [[nodiscard]] base::Status perform_timed(Command operations, model::LogIndex version,
                                            Writer& out);
-  [[nodiscard]] bool has_lapsed(base::ByteView key, base::ByteView id) const;
-  std::optional<KeyClaim> drop_claim(base::ByteView key, base::ByteView id);
+  [[nodiscard]] bool is_lock_expired(base::ByteView key, base::ByteView id) const;
+  std::optional<KeyLock> drop_lock(base::ByteView key, base::ByteView id);
   // Tells those who wait for it.
   void note_changed(base::ByteView key);
   [[nodiscard]] std::int64_t now_ms() const {

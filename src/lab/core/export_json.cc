@@ -60,8 +60,8 @@ Json json_of(const LogView& log) {
               {"cells", std::move(cells)},
               {"durable", log.durable},
               {"committed", log.committed}};
-  if (log.cut_from != 0) {
-    object["cut_from"] = log.cut_from;
+  if (log.truncated_from != 0) {
+    object["cut_from"] = log.truncated_from;
   }
   return object;
 }

@@ -43,7 +43,7 @@ class Drawing {
 
   [[nodiscard]] std::string draw() {
     open();
-    draw_cuts();
+    draw_partitions();
     draw_lives();
     for (const RecordMessage& message : record_.messages) {
       draw(message);
@@ -130,7 +130,7 @@ class Drawing {
     out_ += "\n";
   }
 
-  void draw_cuts() {
+  void draw_partitions() {
     std::map<std::string, base::Instant> begun;
     const auto shade = [this](base::Instant from, base::Instant until, std::string_view what) {
       out_ +=

@@ -59,7 +59,7 @@ struct LogView {
   std::vector<Cell> cells = {};
   std::uint64_t durable = 0;
   std::uint64_t committed = 0;
-  std::uint64_t cut_from = 0;  // this step threw away what stood from here on; 0: nothing
+  std::uint64_t truncated_from = 0;  // this step threw away what stood from here on; 0: nothing
   friend bool operator==(const LogView&, const LogView&) = default;
 };
 

@@ -43,7 +43,7 @@ class World {
 
   void begin(ProcessId process, EventKind kind);
   void crash(Host& host, ProcessId process);
-  void set_cut(std::size_t place, bool is_on);
+  void set_partitioned(std::size_t place, bool is_on);
 
   RecordEvent& add_event(ProcessId process, EventKind kind, std::string text);
   void step(ProcessId process, const Event& event, std::size_t at);
@@ -212,7 +212,7 @@ void World::on(const Arrival& it) {
   RecordMessage& message = record_.messages.at(it.message);
   const Host& to = host(message.to);
   message.ends = now_;
-  if (message.from != message.to && network_.is_cut(message.from, message.to)) {
+  if (message.from != message.to && network_.is_partitioned(message.from, message.to)) {
     message.fate = Fate::lost;
     message.why = "partition";
     return;
@@ -300,7 +300,7 @@ void World::on(const InputDue& it) {
 void World::on(const FaultDue& it) {
   const auto& [place, what] = options_.interventions.at(it.place);
   if (it.fault == Fault::cut || it.fault == Fault::heal) {
-    set_cut(it.place, it.fault == Fault::cut);
+    set_partitioned(it.place, it.fault == Fault::cut);
     return;
   }
   const std::string& name = it.fault == Fault::crash     ? std::get<CrashProcess>(what).process
@@ -357,7 +357,7 @@ void World::crash(Host& host, ProcessId process) {
   add_event(process, EventKind::crash, "crashes");
 }
 
-void World::set_cut(std::size_t place, bool is_on) {
+void World::set_partitioned(std::size_t place, bool is_on) {
   const auto& [line, what] = options_.interventions.at(place);
   const auto& partition = std::get<Partition>(what);
   std::string text;
@@ -502,7 +502,7 @@ void World::apply(ProcessId process, std::size_t at, int, const LogView& log) {
     return;
   }
   shown = log;
-  shown->cut_from = 0;  // of this step alone: its absence in the next one is no change
+  shown->truncated_from = 0;  // of this step alone: its absence in the next one is no change
   record_.events[at].log = log;
   for (const LogView::Cell& cell : log.cells) {
     bytes_ += kCellBytes + cell.term.size() + cell.value.size();

@@ -71,14 +71,14 @@ std::vector<LogView> logs_in(const Record& record, ProcessId process) {
 
 TEST(EngineLogs, ShowTheSuffixThatADeposedLeaderLoses) {
   const auto logs = logs_in(played("raft", "partition_old_leader"), ProcessId{1});
-  const auto cut = std::ranges::find(logs, 3U, &LogView::cut_from);
+  const auto cut = std::ranges::find(logs, 3U, &LogView::truncated_from);
   ASSERT_TRUE(cut != logs.end() && cut != logs.begin());
   const LogView& before = *(cut - 1);
   EXPECT_EQ(before.cells, (std::vector<LogView::Cell>{{"1", ""}, {"1", "x"}, {"1", "lonely"}}));
   EXPECT_EQ(before.committed, 2U);
   EXPECT_EQ(cut->cells.at(2).term, "2");
   EXPECT_EQ(logs.back().committed, logs.back().cells.size());
-  EXPECT_EQ(logs.back().cut_from, 0U);
+  EXPECT_EQ(logs.back().truncated_from, 0U);
 }
 
 TEST(EngineLogs, ShowGapsAndBeginBehindASnapshot) {

@@ -106,19 +106,19 @@ TEST(FastQuorums, TellTwoValuesApartJustWhereTheyAreLargeEnough) {
       for (std::uint32_t e = 0; e <= f; ++e) {
         const Cast cast = cast_of(std::to_string(n).c_str(), std::to_string(f).c_str(),
                                   std::to_string(e).c_str());
-        bool is_told_apart = true;
+        bool is_distinguished = true;
         for (std::uint32_t blue = 0; blue <= n - f; ++blue) {
           std::vector<Vote> votes(n - f, kRed);
           std::fill_n(votes.begin(), blue, kBlue);
           const Votes quorum = heard(cast, votes);
           const bool blue_may = blue > 0 && may_be_chosen(blue, quorum, cast);
           const bool red_may = blue < n - f && may_be_chosen(n - f - blue, quorum, cast);
-          is_told_apart = is_told_apart && !(blue_may && red_may);
+          is_distinguished = is_distinguished && !(blue_may && red_may);
           if (blue_may != red_may) {
             EXPECT_EQ(pick(quorum), blue_may ? "blue" : "red") << n << " " << f << " " << e;
           }
         }
-        EXPECT_EQ(is_told_apart, n > 2 * e + f) << n << " " << f << " " << e;
+        EXPECT_EQ(is_distinguished, n > 2 * e + f) << n << " " << f << " " << e;
       }
     }
   }
@@ -150,7 +150,7 @@ TEST(FastPaxos, TakesAsManyMessageDelaysAsThePaperSays) {
   EXPECT_EQ(delays("collision_start_over"), 6);
 }
 
-class BadWeather : public testing::TestWithParam<const char*> {};
+class UnreliableNetwork : public testing::TestWithParam<const char*> {};
 
 std::vector<std::string> storm(base::Prng& prng) {
   constexpr std::array<const char*, 9> kNames{"p1", "p2", "c1", "c2", "a1", "a2", "a3", "a4", "a5"};
@@ -167,7 +167,7 @@ std::vector<std::string> storm(base::Prng& prng) {
   return all;
 }
 
-TEST_P(BadWeather, ChoosesOneValueAndEveryoneLearnsIt) {
+TEST_P(UnreliableNetwork, ChoosesOneValueAndEveryoneLearnsIt) {
   constexpr std::array<const char*, 2> kDisks{"0", "7"};
   for (std::uint64_t seed = 1; seed <= base::testing::seeds_tried(1000, 100); ++seed) {
     base::Prng prng(seed);
@@ -190,7 +190,7 @@ TEST_P(BadWeather, ChoosesOneValueAndEveryoneLearnsIt) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(FastPaxos, BadWeather,
+INSTANTIATE_TEST_SUITE_P(FastPaxos, UnreliableNetwork,
                          testing::Values("start_over", "coordinated", "uncoordinated"),
                          [](const auto& info) { return std::string(info.param); });
 

@@ -58,7 +58,7 @@ TEST(LeaderlessLesson, AReadMissesASloppyWriteUntilItsHandOff) {
   EXPECT_THAT(carts("strict_quorum").told("holds"), IsEmpty());
 }
 
-TEST(LeaderlessLesson, ACopyThatNobodyReadsIsMendedOnlyByComparing) {
+TEST(LeaderlessLesson, AnUnreadReplicaIsRepairedOnlyByAntiEntropy) {
   EXPECT_THAT(carts("anti_entropy").links("tree_records", "milk"),
               ElementsAre(testing::EndsWith(".n3")));
   EXPECT_THAT(carts("anti_entropy", {{"repair", "60000"}}).complaints(),
@@ -77,7 +77,7 @@ TEST(LeaderlessLesson, ANodeComesBackWithWhatItsDiskHad) {
   EXPECT_EQ(story.told("read").back(), "c1: reads milk");
 }
 
-TEST(LeaderlessLesson, RefusesMoreCopiesThanThereAre) {
+TEST(LeaderlessLesson, RefusesMoreReplicasThanThereAre) {
   EXPECT_EQ(all_protocols().run({"leaderless", "", 1, {{"write", "4"}}}).error().context,
             "write is 4, but replicas only 3");
 }

@@ -16,7 +16,7 @@ namespace {
 constexpr std::size_t kGatheringsMax = 8;
 // Of one node in one page; it ends behind the record with which it has them.
 constexpr std::size_t kContributedBytesUsual = 256U << 10;
-constexpr std::uint64_t kGatherStrays = 0;
+constexpr std::uint64_t kGatherHints = 0;
 constexpr std::uint64_t kGatherOwned = 1;
 
 // A member that the asker has not heard of yet may have taken writes.
@@ -47,17 +47,17 @@ base::Result<Contribution> contribute(Context& context, const Keyspace& keyspace
   if (members != hash_of_members(context)) {
     return base::fail(base::ErrorCode::stale_epoch, "it knows other members");
   }
-  OSTRAKA_TRY(context.shelf.write_out());
+  OSTRAKA_TRY(context.local_store.write_out());
   Contribution own;
-  const RowWalk::Visit add = [&own](base::ByteView position, base::ByteView record) {
+  const RowIterator::Visit add = [&own](base::ByteView position, base::ByteView record) {
     const bool has_room = own.pairs.size() < kContributedBytesUsual;
     if (has_room) {
       append_pair(own.pairs, position, record);
     }
     return has_room;
   };
-  const MerkleTree& tree = context.shelf.stored().tree(keyspace.id());
-  RowWalk rows = context.shelf.walk(keyspace.id(), RowKind::record);
+  const MerkleTree& tree = context.local_store.stored().tree(keyspace.id());
+  RowIterator rows = context.local_store.iter(keyspace.id(), RowKind::record);
   const std::uint32_t last = end.empty() ? kPartitions - 1 : leaf_at(end) / kLeavesOfPartition;
   for (std::uint32_t partition = leaf_at(request.key) / kLeavesOfPartition;
        partition <= last && own.stopped.empty(); ++partition) {
@@ -80,25 +80,26 @@ base::Status answer_gather(Context& context, const Keyspace& keyspace, model::No
   return {};
 }
 
-void Gatherer::start(const codec::Operation& operation, base::Instant deadline, OnDone on_done) {
+void BackupScanner::start(const codec::Operation& operation, base::Instant deadline,
+                          OnDone on_done) {
   base::Result<Run> run = plan(operation);
   if (!run.has_value()) {
     on_done(std::unexpected(run.error()));
     return;
   }
   // Within the grace, or a stray could be read and the tombstone that has replaced it be missed.
-  run->deadline = std::min(deadline, context_.now() + kBackgroundPatience);
+  run->deadline = std::min(deadline, context_.now() + kBackgroundTimeout);
   run->on_done = std::move(on_done);
   ask(*std::move(run));
 }
 
-base::Result<Gatherer::Run> Gatherer::plan(const codec::Operation& operation) const {
+base::Result<BackupScanner::Run> BackupScanner::plan(const codec::Operation& operation) const {
   const Keyspace* const keyspace = context_.find(operation.keyspace);
   if (is_stopped_ || keyspace == nullptr || runs_.size() >= kGatheringsMax) {
     return base::fail(is_stopped_ ? base::ErrorCode::shutting_down : base::ErrorCode::busy);
   }
-  OSTRAKA_ASSIGN(GatheredPage page,
-                 GatheredPage::at(operation.key, operation.key2, keyspace->definition.conflicts));
+  OSTRAKA_ASSIGN(MergedPage page,
+                 MergedPage::at(operation.key, operation.key2, keyspace->definition.conflicts));
   Run run{.keyspace = keyspace->id(),
           .epoch = keyspace->epoch(),
           .members = hash_of_members(context_),
@@ -124,7 +125,7 @@ base::Result<Gatherer::Run> Gatherer::plan(const codec::Operation& operation) co
   return run;
 }
 
-void Gatherer::ask(Run run) {
+void BackupScanner::ask(Run run) {
   const Keyspace* const keyspace = context_.find(run.keyspace);
   if (keyspace == nullptr || keyspace->epoch() != run.epoch) {
     run.on_done(base::fail(base::ErrorCode::stale_epoch, "the ring has changed"));
@@ -134,8 +135,8 @@ void Gatherer::ask(Run run) {
   base::Writer(body).u64(run.members);
   base::Writer(body).bytes(run.page.end());
   const Message question{.kind = Kind::gather,
-                         .id = context_.next_id(Asker::gatherer),
-                         .number = run.has_strays ? kGatherOwned : kGatherStrays,
+                         .id = context_.next_id(Requester::gatherer),
+                         .number = run.has_hints ? kGatherOwned : kGatherHints,
                          .key = run.page.begin(),
                          .body = body};
   const base::Result<Contribution> own = contribute(context_, *keyspace, question);
@@ -152,14 +153,14 @@ void Gatherer::ask(Run run) {
     context_.send(node, *keyspace, question);
   }
   if (run.awaited.empty()) {
-    go_on(std::move(run));
+    proceed(std::move(run));
   } else {
     runs_.emplace(question.id, std::move(run));
   }
 }
 
-void Gatherer::go_on(Run run) {
-  if (!std::exchange(run.has_strays, true)) {
+void BackupScanner::proceed(Run run) {
+  if (!std::exchange(run.has_hints, true)) {
     ask(std::move(run));
     return;
   }
@@ -169,7 +170,7 @@ void Gatherer::go_on(Run run) {
   run.on_done(std::move(encoded));
 }
 
-void Gatherer::on_answer(model::NodeId from, const Message& answer) {
+void BackupScanner::on_answer(model::NodeId from, const Message& answer) {
   const auto at = runs_.find(answer.id);
   if (at == runs_.end() || context_.now() >= at->second.deadline ||
       !at->second.awaited.contains(from)) {
@@ -182,11 +183,11 @@ void Gatherer::on_answer(model::NodeId from, const Message& answer) {
   if (!added.has_value()) {
     runs_.extract(at).mapped().on_done(missing(from, added.error().to_string()));
   } else if (at->second.awaited.empty()) {
-    go_on(std::move(runs_.extract(at).mapped()));
+    proceed(std::move(runs_.extract(at).mapped()));
   }
 }
 
-void Gatherer::look() {
+void BackupScanner::look() {
   const auto is_away = [this](model::NodeId node) { return !context_.liveness.is_live(node); };
   // Whoever is told may begin another one.
   for (auto at = runs_.begin(); at != runs_.end();) {
@@ -201,14 +202,15 @@ void Gatherer::look() {
   }
 }
 
-void Gatherer::stop() {
+void BackupScanner::stop() {
   is_stopped_ = true;
   for (auto& [id, run] : std::exchange(runs_, {})) {
     run.on_done(base::fail(base::ErrorCode::shutting_down));
   }
 }
 
-std::unexpected<base::Error> Gatherer::missing(model::NodeId node, const std::string& why) const {
+std::unexpected<base::Error> BackupScanner::missing(model::NodeId node,
+                                                    const std::string& why) const {
   const std::vector<model::Member>& members = context_.environment.host.members();
   const auto member = std::ranges::find(members, node, &model::Member::id);
   return base::fail(

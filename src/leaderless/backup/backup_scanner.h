@@ -22,19 +22,19 @@
 namespace ostraka::leaderless {
 
 [[nodiscard]] inline bool is_gathering(const codec::Operation& operation) {
-  return operation.code == codec::OpCode::past_rows && operation.number == 0;
+  return operation.code == codec::OpCode::mvcc_rows && operation.number == 0;
 }
 
 // To a message `gather` of this epoch.
 [[nodiscard]] base::Status answer_gather(Context& context, const Keyspace& keyspace,
                                          model::NodeId from, const Message& request);
 
-class Gatherer {
+class BackupScanner {
  public:
   // Errors: no_quorum, with the member that is missing; busy, invalid_argument, shutting_down.
   using OnDone = std::move_only_function<void(base::Result<std::string>)>;
 
-  explicit Gatherer(Context& context) : context_(context) {}
+  explicit BackupScanner(Context& context) : context_(context) {}
 
   // May call back from within.
   void start(const codec::Operation& operation, base::Instant deadline, OnDone on_done);
@@ -48,12 +48,12 @@ class Gatherer {
     model::KeyspaceId keyspace;
     std::uint64_t epoch = 0;
     std::uint64_t members = 0;  // their hash
-    GatheredPage page;
+    MergedPage page;
     base::Instant deadline = {};
     std::set<model::NodeId> present = {};
     std::vector<std::string> absent = {};
     std::set<model::NodeId> awaited = {};
-    bool has_strays = false;  // of all; the owners are asked
+    bool has_hints = false;  // of all; the owners are asked
     OnDone on_done = {};
   };
   // By the identifier of the present question.
@@ -61,7 +61,7 @@ class Gatherer {
 
   [[nodiscard]] base::Result<Run> plan(const codec::Operation& operation) const;
   void ask(Run run);
-  void go_on(Run run);
+  void proceed(Run run);
   [[nodiscard]] std::unexpected<base::Error> missing(model::NodeId node,
                                                      const std::string& why) const;
 

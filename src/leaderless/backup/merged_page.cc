@@ -1,8 +1,8 @@
 #include "leaderless/backup/merged_page.h"
 
-#include "leaderless/requests/key_commands.h"
-#include "leaderless/repair/merkle_tree.h"
 #include "leaderless/messages.h"
+#include "leaderless/repair/merkle_tree.h"
+#include "leaderless/requests/key_commands.h"
 
 #include <algorithm>
 #include <utility>
@@ -15,13 +15,13 @@ constexpr std::uint32_t kPagePartitionsMax = 64;
 
 }  // namespace
 
-base::Result<GatheredPage> GatheredPage::at(base::ByteView position, base::ByteView cursor,
-                                            model::ConflictRule rule) {
+base::Result<MergedPage> MergedPage::at(base::ByteView position, base::ByteView cursor,
+                                        model::ConflictRule rule) {
   const std::uint32_t wanted = cursor.empty() ? 1U : static_cast<unsigned char>(cursor.front());
   if (cursor.size() > 1 || wanted == 0 || wanted > kPagePartitionsMax) {
     return base::fail(base::ErrorCode::invalid_argument, "no cursor of a leaderless keyspace");
   }
-  GatheredPage page;
+  MergedPage page;
   page.begin_ = position;
   page.partitions_ = std::min(wanted, kPartitions - page.first_partition());
   page.end_ = partition_begin(page.first_partition() + page.partitions_);
@@ -29,16 +29,16 @@ base::Result<GatheredPage> GatheredPage::at(base::ByteView position, base::ByteV
   return page;
 }
 
-std::uint32_t GatheredPage::first_partition() const { return leaf_at(begin_) / kLeavesOfPartition; }
+std::uint32_t MergedPage::first_partition() const { return leaf_at(begin_) / kLeavesOfPartition; }
 
-base::Status GatheredPage::add(base::ByteView pairs, base::ByteView stopped, std::int64_t now_ms) {
-  const auto all = pairs_in(pairs);
+base::Status MergedPage::add(base::ByteView pairs, base::ByteView stopped, std::int64_t now_ms) {
+  const auto all = parse_pairs(pairs);
   if (!all.has_value() || (!stopped.empty() && stopped <= begin_)) {
     return base::fail(base::ErrorCode::malformed, "records of a leaderless keyspace");
   }
   if (!stopped.empty() && (end_.empty() || stopped < end_)) {
     end_ = stopped;
-    is_cut_short_ = true;
+    is_truncated_ = true;
   }
   for (const Pair& pair : *all) {
     OSTRAKA_ASSIGN(Record record, decode_record(pair.value));
@@ -47,18 +47,18 @@ base::Status GatheredPage::add(base::ByteView pairs, base::ByteView stopped, std
   return {};
 }
 
-void GatheredPage::write(std::vector<std::string> absent, codec::ResultWriter& results) const {
+void MergedPage::write(std::vector<std::string> absent, codec::ResultWriter& results) const {
   std::string rows;
   for (const auto& [position, record] : records_) {
     if (position >= begin_ && (end_.empty() || position < end_) && record.has_content()) {
       append_pair(rows, position,
-                  codec::encode(codec::GatheredKey{.deadline_ms = record.lifetime.deadline_ms,
-                                                   .values = shown_values(record)}));
+                  codec::encode(codec::GatheredKey{.expiry_ms = record.lifetime.expiry_ms,
+                                                   .values = visible_values(record)}));
     }
   }
   // What nodes read behind the end of a page is in vain: the next one reaches as far as fitted.
   const std::uint32_t fitting =
-      is_cut_short_ ? (leaf_at(end_) / kLeavesOfPartition) - first_partition() : 2 * partitions_;
+      is_truncated_ ? (leaf_at(end_) / kLeavesOfPartition) - first_partition() : 2 * partitions_;
   const std::string cursor(end_.empty() ? 0 : 1,
                            static_cast<char>(std::clamp(fitting, 1U, kPagePartitionsMax)));
   codec::write_gathered_rows(

@@ -6,8 +6,8 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "codec/leaderless/backup_rows.h"
 #include "codec/command/result_value.h"
+#include "codec/leaderless/backup_rows.h"
 #include "leaderless/record.h"
 #include "model/replication.h"
 
@@ -18,11 +18,11 @@
 
 namespace ostraka::leaderless {
 
-class GatheredPage {
+class MergedPage {
  public:
   // Both as the page before gave them; empty at first. Errors: invalid_argument.
-  [[nodiscard]] static base::Result<GatheredPage> at(base::ByteView position, base::ByteView cursor,
-                                                     model::ConflictRule rule);
+  [[nodiscard]] static base::Result<MergedPage> at(base::ByteView position, base::ByteView cursor,
+                                                   model::ConflictRule rule);
 
   [[nodiscard]] const std::string& begin() const { return begin_; }
   // Empty: that of the keyspace.
@@ -40,7 +40,7 @@ class GatheredPage {
   std::string begin_;
   std::string end_;
   std::uint32_t partitions_ = 0;  // as it was begun
-  bool is_cut_short_ = false;
+  bool is_truncated_ = false;
   model::ConflictRule rule_ = model::ConflictRule::siblings;
   std::map<std::string, Record> records_;  // by position
 };

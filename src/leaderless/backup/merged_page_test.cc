@@ -1,7 +1,7 @@
 #include "leaderless/backup/merged_page.h"
 
-#include "leaderless/repair/merkle_tree.h"
 #include "leaderless/messages.h"
+#include "leaderless/repair/merkle_tree.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -13,7 +13,7 @@
 namespace ostraka::leaderless {
 namespace {
 
-class GatheredPages : public ::testing::Test {
+class MergedPages : public ::testing::Test {
  protected:
   struct Written {
     std::map<std::string, codec::GatheredKey> keys;
@@ -24,7 +24,7 @@ class GatheredPages : public ::testing::Test {
   static std::string place(std::uint32_t partition, const std::string& key) {
     return partition_begin(partition) + "position of " + key;
   }
-  static Record value_of(std::uint64_t actor, Stamp stamp, const std::string& value) {
+  static Record value_of(std::uint64_t actor, HlcTimestamp stamp, const std::string& value) {
     Record record;
     record.seen.add({stamp, Actor(actor)});
     record.versions.push_back({.dot = {stamp, Actor(actor)}, .value = value});
@@ -47,20 +47,20 @@ class GatheredPages : public ::testing::Test {
     std::string encoded;
     codec::ResultWriter results(encoded);
     page_.write({}, results);
-    const codec::PastRows rows =
+    const codec::MvccRows rows =
         codec::read_gathered_rows(encoded).value_or(codec::GatheredRows()).rows;
     Written all{{}, std::string(rows.position), std::string(rows.cursor)};
-    for (const Pair& pair : pairs_in(rows.rows).value_or(std::vector<Pair>())) {
+    for (const Pair& pair : parse_pairs(rows.rows).value_or(std::vector<Pair>())) {
       all.keys[std::string(pair.key)] =
           codec::decode_gathered_key(pair.value).value_or(codec::GatheredKey());
     }
     return all;
   }
 
-  GatheredPage page_ = GatheredPage::at({}, "\x08", model::ConflictRule::siblings).value();
+  MergedPage page_ = MergedPage::at({}, "\x08", model::ConflictRule::siblings).value();
 };
 
-TEST_F(GatheredPages, HaveWhatNoCopyHasAlone) {
+TEST_F(MergedPages, HaveWhatNoReplicaHasAlone) {
   Record timed = value_of(1, 20, "eggs");
   timed.lifetime = {20, 777};
   Record removed = value_of(1, 5, "old");
@@ -74,7 +74,7 @@ TEST_F(GatheredPages, HaveWhatNoCopyHasAlone) {
                                                        {place(1, "n"), {0, {"7"}}}}));
 }
 
-TEST_F(GatheredPages, EndWhereTheFirstNodeHasStopped) {
+TEST_F(MergedPages, EndWhereTheFirstNodeHasStopped) {
   hear({{place(1, "a"), value_of(1, 1, "v")}, {place(3, "b"), value_of(1, 1, "stale")}});
   hear({}, place(3, "b"));
   hear({}, place(5, "c"));
@@ -84,19 +84,19 @@ TEST_F(GatheredPages, EndWhereTheFirstNodeHasStopped) {
   EXPECT_EQ(page.cursor, "\x03");
 }
 
-TEST_F(GatheredPages, OfAnEmptyKeyspaceAreFewAndEnd) {
+TEST_F(MergedPages, OfAnEmptyKeyspaceAreFewAndEnd) {
   int pages = 1;
   for (Written page = written(); !page.cursor.empty() && pages < 100; page = written(), ++pages) {
-    page_ = GatheredPage::at(page.position, page.cursor, model::ConflictRule::siblings).value();
+    page_ = MergedPage::at(page.position, page.cursor, model::ConflictRule::siblings).value();
   }
   EXPECT_EQ(pages, 19);
 }
 
-TEST_F(GatheredPages, RefuseWhatWouldNeverEnd) {
+TEST_F(MergedPages, RefuseWhatWouldNeverEnd) {
   for (const std::string& cursor : {std::string(1, '\0'), std::string("A"), std::string("\1\1")}) {
-    EXPECT_FALSE(GatheredPage::at({}, cursor, model::ConflictRule::siblings).has_value());
+    EXPECT_FALSE(MergedPage::at({}, cursor, model::ConflictRule::siblings).has_value());
   }
-  page_ = GatheredPage::at(place(3, "b"), {}, model::ConflictRule::siblings).value();
+  page_ = MergedPage::at(place(3, "b"), {}, model::ConflictRule::siblings).value();
   EXPECT_FALSE(page_.add({}, place(3, "b"), 0).has_value());
 }
 

@@ -15,13 +15,13 @@ constexpr base::Duration kRestLeast = base::Duration::milliseconds(2);
 }  // namespace
 
 Context::Context(const Environment& environment_given, const Options& options_given,
-                 Shelf::Signals signals)
+                 LocalStore::Signals signals)
     : environment(environment_given),
       options(options_given),
       prng(environment.seed),
       liveness(environment.self),
       outbox(environment.executor, environment.transport, signals.added),
-      shelf(environment, options, std::move(signals)),
+      local_store(environment, options, std::move(signals)),
       actor(new_actor()),
       requests(prng.next() >> kRequestHeadroomBits),
       started_at(now()) {}
@@ -47,7 +47,7 @@ void Context::send(model::NodeId to, const Keyspace& keyspace, Message message) 
 }
 
 void Context::answer(model::NodeId to, Ticket ticket, const Message& message) {
-  if (ticket <= shelf.durable()) {
+  if (ticket <= local_store.durable()) {
     outbox.send(to, message);
   } else {
     outbox.send_when_durable(ticket, to, message);
@@ -71,12 +71,13 @@ Actor Context::new_actor() {
 Dot Context::next_dot(const Keyspace& keyspace, std::uint32_t partition,
                       const Record& record) const {
   const auto own = keyspace.writer.actors.find(partition);
-  const Stamp wall = static_cast<Stamp>(std::max<std::int64_t>(wall_ms(), 0)) * kStampsPerMs;
-  return {.stamp = std::max({wall, keyspace.writer.last + 1, record.highest_stamp() + 1}),
+  const HlcTimestamp wall =
+      static_cast<HlcTimestamp>(std::max<std::int64_t>(wall_ms(), 0)) * kTimestampsPerMs;
+  return {.stamp = std::max({wall, keyspace.writer.last + 1, record.highest_timestamp() + 1}),
           .actor = own == keyspace.writer.actors.end() ? actor : own->second};
 }
 
-std::optional<base::Instant> Context::calm_until(const Keyspace& keyspace) const {
+std::optional<base::Instant> Context::stable_until(const Keyspace& keyspace) const {
   const std::vector<model::Member>& members = environment.host.members();
   if (keyspace.definition.layout.is_changing() || members.empty()) {
     return std::nullopt;
@@ -94,8 +95,8 @@ std::optional<base::Instant> Context::calm_until(const Keyspace& keyspace) const
   return since <= until - options.grace ? std::optional(until) : std::nullopt;
 }
 
-bool Context::is_calm(const Keyspace& keyspace) const {
-  const std::optional<base::Instant> until = calm_until(keyspace);
+bool Context::is_stable(const Keyspace& keyspace) const {
+  const std::optional<base::Instant> until = stable_until(keyspace);
   // The other half of the age is for clocks that differ.
   const base::Duration lately = std::max(options.actor_age / 2 - options.grace, kAwayMax);
   const auto is_live = [this](const model::Member& member) { return liveness.is_live(member.id); };
@@ -103,7 +104,7 @@ bool Context::is_calm(const Keyspace& keyspace) const {
          std::ranges::all_of(environment.host.members(), is_live);
 }
 
-base::Duration Context::rest_after(std::size_t bytes) const {
+base::Duration Context::throttle_delay(std::size_t bytes) const {
   const base::Duration second = base::Duration::seconds(1);
   return kRestLeast + second * static_cast<std::int64_t>(bytes) /
                           static_cast<std::int64_t>(options.repair_bytes_per_second);

@@ -5,17 +5,17 @@
 
 #include "base/prng.h"
 #include "base/time.h"
-#include "leaderless/repair/stable_period.h"
 #include "leaderless/environment.h"
 #include "leaderless/internal/outbox.h"
-#include "leaderless/storage/local_store.h"
 #include "leaderless/membership/layout.h"
 #include "leaderless/membership/liveness.h"
 #include "leaderless/membership/member_clocks.h"
-#include "leaderless/messages.h"
 #include "leaderless/membership/owners.h"
-#include "leaderless/record.h"
 #include "leaderless/membership/report.h"
+#include "leaderless/messages.h"
+#include "leaderless/record.h"
+#include "leaderless/repair/stable_period.h"
+#include "leaderless/storage/local_store.h"
 
 #include <cstdint>
 #include <map>
@@ -36,7 +36,7 @@ struct Keyspace {
   Ticket defined = 0;      // behind all that was accepted in earlier epochs
   bool is_listed = false;  // in this node's directory
   struct Writer {
-    Stamp last = 0;
+    HlcTimestamp last = 0;
     std::map<std::uint32_t, Actor> actors;  // of partitions that have given records away
   } writer;
   MemberClocks clocks;
@@ -45,19 +45,19 @@ struct Keyspace {
   std::map<model::NodeId, base::Instant> compared_at;
   // This node has been running without a stray since then; what the members, and it, have
   // testified.
-  base::Instant calm_since = base::Instant::never();
+  base::Instant stable_since = base::Instant::never();
   std::map<model::NodeId, Witness> witnesses;
   base::Instant known_since;
   Ticket taken = 0;  // behind all that these have brought
 };
 
 // The low bits of a request's identifier say who waits for its answer.
-enum class Asker : std::uint8_t { coordinator, repair, hand_off, reaper, gatherer };
-inline constexpr unsigned kAskerBits = 3;
+enum class Requester : std::uint8_t { coordinator, repair, hand_off, reaper, gatherer };
+inline constexpr unsigned kRequesterBits = 3;
 
 struct Context {
   Context(const Environment& environment_given, const Options& options_given,
-          Shelf::Signals signals);
+          LocalStore::Signals signals);
 
   [[nodiscard]] base::Instant now() const { return environment.executor.now(); }
   [[nodiscard]] std::int64_t wall_ms() const { return environment.host.wall().as_milliseconds(); }
@@ -67,8 +67,8 @@ struct Context {
   // The one behind `id`, around; null when there is none at all.
   [[nodiscard]] Keyspace* behind(model::KeyspaceId id);
   // Answers of an earlier life of this node may still come.
-  [[nodiscard]] std::uint64_t next_id(Asker asker) {
-    return (++requests << kAskerBits) | static_cast<std::uint64_t>(asker);
+  [[nodiscard]] std::uint64_t next_id(Requester asker) {
+    return (++requests << kRequesterBits) | static_cast<std::uint64_t>(asker);
   }
   void send(model::NodeId to, const Keyspace& keyspace, Message message);
   void answer(model::NodeId to, Ticket ticket, const Message& message);
@@ -80,11 +80,11 @@ struct Context {
                              const Record& record) const;
   // For the grace up to then, every member has been running and has had only what it owns: whatever
   // was written before is with its owners, and nowhere else. The latest such time that is known.
-  [[nodiscard]] std::optional<base::Instant> calm_until(const Keyspace& keyspace) const;
+  [[nodiscard]] std::optional<base::Instant> stable_until(const Keyspace& keyspace) const;
   // That was so lately that it holds for all writes of Options::actor_age ago, and nobody is away.
-  [[nodiscard]] bool is_calm(const Keyspace& keyspace) const;
+  [[nodiscard]] bool is_stable(const Keyspace& keyspace) const;
   // How long work in the background rests behind so many bytes.
-  [[nodiscard]] base::Duration rest_after(std::size_t bytes) const;
+  [[nodiscard]] base::Duration throttle_delay(std::size_t bytes) const;
 
   Environment environment;
   Options options;
@@ -92,7 +92,7 @@ struct Context {
   Counters counters;
   Liveness liveness;
   Outbox outbox;
-  Shelf shelf;
+  LocalStore local_store;
   std::map<model::KeyspaceId, Keyspace> keyspaces;
   Actor actor;  // of this life, but for Keyspace::Writer::actors
   std::uint64_t requests = 0;
@@ -100,7 +100,7 @@ struct Context {
 };
 
 // Work in the background that has had no answer begins anew.
-inline constexpr base::Duration kBackgroundPatience = base::Duration::seconds(5);
+inline constexpr base::Duration kBackgroundTimeout = base::Duration::seconds(5);
 
 // What an answer `refused` says.
 [[nodiscard]] base::Error error_in(const Message& refusal);

@@ -20,12 +20,12 @@ Outbox::Outbox(port::Executor& executor, peer::Transport& transport, std::functi
     : executor_(executor),
       transport_(transport),
       added_(std::move(added)),
-      timer_(executor.make_timer([this] { flush_unhurried(); })) {}
+      timer_(executor.make_timer([this] { flush_low_priority(); })) {}
 
 void Outbox::send(model::NodeId to, const Message& message) {
   Frame& frame = frames_[to];
   append_message(frame.messages, message);
-  note_added(frame, !message.is_unhurried);
+  note_added(frame, !message.is_low_priority);
   if (frame.messages.size() >= kFrameBytesUsual) {
     flush(to, frame);
   }
@@ -37,7 +37,7 @@ void Outbox::send_when_durable(Ticket ticket, model::NodeId to, const Message& m
     held_bytes_ -= held.messages.size();
     append_message(held.messages, message);
     held_bytes_ += held.messages.size();
-    held.is_due = held.is_due || !message.is_unhurried;
+    held.is_due = held.is_due || !message.is_low_priority;
   }
 }
 
@@ -69,7 +69,7 @@ void Outbox::flush() {
   }
 }
 
-void Outbox::flush_unhurried() {
+void Outbox::flush_low_priority() {
   is_armed_ = false;
   for (auto& [to, frame] : frames_) {
     if (!frame.messages.empty()) {
@@ -80,7 +80,7 @@ void Outbox::flush_unhurried() {
 
 void Outbox::flush(model::NodeId to, Frame& frame) {
   static_cast<void>(transport_.send_frame(to, peer::Channel::bulk, peer::FrameType::leaderless,
-                                          model::kHomeShard, frame.messages));
+                                          model::kMetaShard, frame.messages));
   frame.is_due = false;
   frame.messages.clear();
   if (frame.messages.capacity() > 2 * kFrameBytesUsual) {

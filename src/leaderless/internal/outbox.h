@@ -4,8 +4,8 @@
 // What finds no room or no connection is lost; whoever asked asks again. Threads: one reactor.
 #pragma once
 
-#include "leaderless/storage/journal.h"
 #include "leaderless/messages.h"
+#include "leaderless/storage/journal.h"
 #include "model/ids.h"
 #include "peer/transport.h"
 #include "port/executor.h"
@@ -28,7 +28,7 @@ class Outbox {
   void send_when_durable(Ticket ticket, model::NodeId to, const Message& message);
   void on_durable(Ticket durable);
   void flush();
-  void flush_unhurried();
+  void flush_low_priority();
 
  private:
   struct Frame {

@@ -15,9 +15,9 @@ namespace {
 
 namespace swim = protocol::swim;
 
-constexpr unsigned kLooksOfReport = 2;
+constexpr unsigned kTicksPerReport = 2;
 // Twice within kAwayMax.
-constexpr unsigned kLooksOfOffRingPing = 8;
+constexpr unsigned kTicksPerOffRingPing = 8;
 
 }  // namespace
 
@@ -51,38 +51,38 @@ void Gossip::look() {
                                                      .now = context_.now()},
                                          swim::Options());
   }
-  if (looks_++ % kLooksOfReport == 0) {
-    look_at_self();
+  if (looks_++ % kTicksPerReport == 0) {
+    check_self();
   }
   follow_members();
   for (const model::NodeId doubted : context_.liveness.look()) {
     swim_->ping(context_.now(), doubted, effects_);
   }
-  if (looks_ % kLooksOfOffRingPing == 0) {
+  if (looks_ % kTicksPerOffRingPing == 0) {
     ping_those_off_rings();
   }
   carry_out();
 }
 
-void Gossip::look_at_self() {
+void Gossip::check_self() {
   const base::Instant now = context_.now();
-  const bool is_steady = steadiness_.look(now, context_.wall_ms());
+  const bool is_steady = stability_.look(now, context_.wall_ms());
   // Trees have only what is durable: a stray may wait behind a disk that hangs.
-  const bool hangs = syncs_.hangs(now, context_.shelf.last(), context_.shelf.durable());
-  const bool is_known = context_.shelf.write_out().has_value() && !hangs;
+  const bool hangs = syncs_.hangs(now, context_.local_store.last(), context_.local_store.durable());
+  const bool is_known = context_.local_store.write_out().has_value() && !hangs;
   Reports reports;
   for (auto& [id, keyspace] : context_.keyspaces) {
     const Report report{.epoch = keyspace.epoch(),
                         .is_filled = has_been_filled(keyspace),
-                        .has_strays = !is_known || partitions_with_strays(context_, keyspace) > 0,
+                        .has_hints = !is_known || partitions_with_hints(context_, keyspace) > 0,
                         .is_listed = keyspace.is_listed};
     reports[id] = report;
     keyspace.reports[context_.self()] = report;
-    keyspace.calm_since = report.has_strays ? base::Instant::never()
-                          : is_steady       ? std::min(keyspace.calm_since, now)
-                                            : now;
+    keyspace.stable_since = report.has_hints ? base::Instant::never()
+                            : is_steady      ? std::min(keyspace.stable_since, now)
+                                             : now;
     keyspace.witnesses[context_.self()].add(
-        {.asked = now, .answered = now, .calm_for = own_testimony(keyspace).calm_for});
+        {.asked = now, .answered = now, .stable_for = own_stability_report(keyspace).stable_for});
   }
   swim_->set_value(encode(reports));
 }
@@ -96,15 +96,15 @@ bool Gossip::has_been_filled(const Keyspace& keyspace) const {
   for (const auto& [node, at] : keyspace.compared_at) {
     taken_from.insert(node);
   }
-  return context_.shelf.durable() >= std::max(keyspace.taken, keyspace.defined) &&
+  return context_.local_store.durable() >= std::max(keyspace.taken, keyspace.defined) &&
          is_filled(keyspace.definition, keyspace.owners, context_.self(), taken_from);
 }
 
-Testimony Gossip::own_testimony(const Keyspace& keyspace) const {
+StabilityReport Gossip::own_stability_report(const Keyspace& keyspace) const {
   const base::Instant now = context_.now();
-  const bool is_calm = keyspace.calm_since <= now && steadiness_.has_looked_lately(now);
+  const bool is_stable = keyspace.stable_since <= now && stability_.has_checked_recently(now);
   return {.wall_ms = context_.wall_ms(),
-          .calm_for = is_calm ? std::optional(now - keyspace.calm_since) : std::nullopt};
+          .stable_for = is_stable ? std::optional(now - keyspace.stable_since) : std::nullopt};
 }
 
 // A new member is pinged at once: each side then has the other's reports.
@@ -156,19 +156,19 @@ void Gossip::send(const swim::Send& send) {
   append_message(frame, {.kind = Kind::gossip, .body = swim::encode(packet)});
   if (packet.kind == swim::Kind::ack && packet.subject == context_.self()) {
     for (const auto& [id, keyspace] : context_.keyspaces) {
-      append_message(frame, {.kind = Kind::testimony,
+      append_message(frame, {.kind = Kind::stability_report,
                              .keyspace = id,
                              .epoch = keyspace.epoch(),
                              .number = static_cast<std::uint64_t>(packet.stamp),
-                             .body = encode(own_testimony(keyspace))});
+                             .body = encode(own_stability_report(keyspace))});
     }
   } else if (packet.kind == swim::Kind::ping || packet.kind == swim::Kind::ping_request) {
     context_.liveness.on_asked(send.to);
-    teach(send.to);  // without any keyspace it does not answer
+    send_definition(send.to);  // without any keyspace it does not answer
   }
   // Not behind bulk data. What is lost, SWIM is made for.
   static_cast<void>(context_.environment.transport.send_frame(
-      send.to, peer::Channel::control, peer::FrameType::leaderless, model::kHomeShard, frame));
+      send.to, peer::Channel::control, peer::FrameType::leaderless, model::kMetaShard, frame));
 }
 
 void Gossip::on_packet(model::NodeId from, const Message& message) {
@@ -183,24 +183,25 @@ void Gossip::on_packet(model::NodeId from, const Message& message) {
     context_.liveness.on_answered(from);
   }
   read_reports(from);
-  teach(from);
+  send_definition(from);
   carry_out();
 }
 
-void Gossip::on_testimony(model::NodeId from, const Message& message) {
+void Gossip::on_stability_report(model::NodeId from, const Message& message) {
   Keyspace* const keyspace = context_.find(message.keyspace);
   const auto asked = base::Instant::from_nanoseconds(static_cast<std::int64_t>(message.number));
   if (keyspace == nullptr || asked < context_.started_at || asked > context_.now()) {
     return;  // an earlier life of this node has asked
   }
-  const Testimony testimony = testimony_in(message.body);
-  const std::int64_t apart_ms_max = context_.options.actor_age.as_milliseconds() / 2;
+  const StabilityReport stability_report = parse_stability_report(message.body);
+  const std::int64_t skew_ms_max = context_.options.actor_age.as_milliseconds() / 2;
   keyspace->witnesses[from].add(
       {.asked = asked,
        .answered = context_.now(),
-       .calm_for = message.epoch == keyspace->epoch() ? testimony.calm_for : std::nullopt,
-       .has_far_clock = testimony.wall_ms < context_.wall_ms() - apart_ms_max ||
-                        testimony.wall_ms > context_.wall_ms() + apart_ms_max});
+       .stable_for =
+           message.epoch == keyspace->epoch() ? stability_report.stable_for : std::nullopt,
+       .has_clock_skew = stability_report.wall_ms < context_.wall_ms() - skew_ms_max ||
+                         stability_report.wall_ms > context_.wall_ms() + skew_ms_max});
 }
 
 // It may have restarted, with less than it has reported.
@@ -210,7 +211,7 @@ void Gossip::on_connection(model::NodeId node, bool is_up) {
     keyspace.reports.erase(node);
     keyspace.witnesses.erase(node);
   }
-  teach(node);
+  send_definition(node);
   if (swim_ != nullptr && is_up) {
     swim_->ping(context_.now(), node, effects_);
     carry_out();
@@ -223,7 +224,7 @@ void Gossip::on_defined(const Keyspace& keyspace) {
     if (swim_ != nullptr && member.id != context_.self() && context_.liveness.is_live(member.id)) {
       read_reports(member.id);
     }
-    teach(member.id, keyspace);
+    send_definition(member.id, keyspace);
   }
 }
 
@@ -236,14 +237,14 @@ std::optional<Report> Gossip::report_of(model::NodeId node, const Keyspace& keys
   if (believed == nullptr || believed->state != swim::State::alive) {
     return std::nullopt;
   }
-  const Reports reports = reports_in(believed->value);
+  const Reports reports = parse_reports(believed->value);
   const auto report = reports.find(keyspace.id());
   return report == reports.end() ? std::nullopt : std::optional(report->second);
 }
 
 void Gossip::read_reports(model::NodeId node) {
   const swim::Rumour* const believed = swim_->view().find(node);
-  const Reports reports = believed != nullptr ? reports_in(believed->value) : Reports();
+  const Reports reports = believed != nullptr ? parse_reports(believed->value) : Reports();
   for (auto& [id, keyspace] : context_.keyspaces) {
     if (const auto report = reports.find(id); report != reports.end()) {
       keyspace.reports[node] = report->second;
@@ -253,7 +254,7 @@ void Gossip::read_reports(model::NodeId node) {
   }
 }
 
-void Gossip::teach(model::NodeId node, const Keyspace& keyspace) {
+void Gossip::send_definition(model::NodeId node, const Keyspace& keyspace) {
   const auto report = keyspace.reports.find(node);
   if (node != context_.self() && context_.liveness.is_live(node) &&
       (report == keyspace.reports.end() || report->second.epoch < keyspace.epoch())) {
@@ -261,9 +262,9 @@ void Gossip::teach(model::NodeId node, const Keyspace& keyspace) {
   }
 }
 
-void Gossip::teach(model::NodeId node) {
+void Gossip::send_definition(model::NodeId node) {
   for (const auto& [id, keyspace] : context_.keyspaces) {
-    teach(node, keyspace);
+    send_definition(node, keyspace);
   }
 }
 

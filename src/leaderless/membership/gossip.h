@@ -4,11 +4,11 @@
 // Threads: one reactor.
 #pragma once
 
-#include "leaderless/repair/stable_period.h"
 #include "leaderless/internal/context.h"
-#include "leaderless/storage/sync_stall_detector.h"
-#include "leaderless/messages.h"
 #include "leaderless/membership/report.h"
+#include "leaderless/messages.h"
+#include "leaderless/repair/stable_period.h"
+#include "leaderless/storage/sync_stall_detector.h"
 #include "model/ids.h"
 #include "port/executor.h"
 #include "protocol/swim/swim.h"
@@ -27,7 +27,7 @@ class Gossip {
   // Twenty times a second.
   void look();
   void on_packet(model::NodeId from, const Message& message);
-  void on_testimony(model::NodeId from, const Message& message);
+  void on_stability_report(model::NodeId from, const Message& message);
   void on_connection(model::NodeId node, bool is_up);
   // It is new, or its epoch is.
   void on_defined(const Keyspace& keyspace);
@@ -39,24 +39,24 @@ class Gossip {
   [[nodiscard]] const protocol::swim::Swim* swim() const { return swim_.get(); }
 
  private:
-  void look_at_self();
+  void check_self();
   [[nodiscard]] bool has_been_filled(const Keyspace& keyspace) const;
-  [[nodiscard]] Testimony own_testimony(const Keyspace& keyspace) const;
+  [[nodiscard]] StabilityReport own_stability_report(const Keyspace& keyspace) const;
   void follow_members();
   void ping_those_off_rings();
   void carry_out();
   void send(const protocol::swim::Send& send);
   void read_reports(model::NodeId node);
   // Whoever has not reported this epoch gets the definition, in front of any request of it.
-  void teach(model::NodeId node, const Keyspace& keyspace);
-  void teach(model::NodeId node);
+  void send_definition(model::NodeId node, const Keyspace& keyspace);
+  void send_definition(model::NodeId node);
 
   Context& context_;
   std::unique_ptr<protocol::swim::Swim> swim_;
   protocol::swim::Effects effects_;
   std::vector<model::NodeId> members_;  // as `swim_` has them
-  SyncWatch syncs_;
-  Steadiness steadiness_;
+  SyncStallDetector syncs_;
+  StabilityMonitor stability_;
   unsigned looks_ = 0;
   std::unique_ptr<port::Timer> timer_;
 };

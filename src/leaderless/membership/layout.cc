@@ -32,8 +32,8 @@ RingStep step_of(const Candidate& member, const model::KeyspaceRecord& keyspace)
 
 // A new controller has not been waiting for anybody yet.
 bool stays_given_up(const Candidate& member, const Layout& layout) {
-  return !member.is_live &&
-         (member.is_given_up || std::ranges::binary_search(layout.given_up, member.step.node));
+  return !member.is_live && (member.is_declared_dead ||
+                             std::ranges::binary_search(layout.declared_dead, member.step.node));
 }
 
 RingNodes wanted_nodes(const Layout& layout, std::span<const Candidate> members,
@@ -102,7 +102,7 @@ bool is_possible(const Layout& layout) {
   }
   return layout.now.steps > 0 && layout.now.steps <= layout.next.steps &&
          layout.next.steps == layout.steps.size() && layout.now.replicas > 0 &&
-         layout.next.replicas > 0 && std::ranges::is_sorted(layout.given_up);
+         layout.next.replicas > 0 && std::ranges::is_sorted(layout.declared_dead);
 }
 
 }  // namespace
@@ -138,13 +138,13 @@ Layout plan_layout(const Layout& layout, std::span<const Candidate> members,
     }
   }
   planned.next = {planned.steps.size(), keyspace.replicas, labels_to_spread(keyspace)};
-  planned.given_up.clear();
+  planned.declared_dead.clear();
   for (const Candidate& member : members) {
     if (planned.is_changing() && stays_given_up(member, layout)) {
-      planned.given_up.push_back(member.step.node);
+      planned.declared_dead.push_back(member.step.node);
     }
   }
-  std::ranges::sort(planned.given_up);
+  std::ranges::sort(planned.declared_dead);
   planned.removed.clear();
   for (const auto& [node, step] : layout.nodes(layout.now)) {
     if (std::ranges::none_of(members,
@@ -159,7 +159,7 @@ Layout plan_layout(const Layout& layout, std::span<const Candidate> members,
 Layout settled(Layout layout) {
   ++layout.epoch;
   layout.now = layout.next;
-  layout.given_up.clear();
+  layout.declared_dead.clear();
   layout.removed.clear();
   return layout;
 }
@@ -181,7 +181,7 @@ std::string encode(const Layout& layout) {
   }
   write_shape(layout.now, out);
   write_shape(layout.next, out);
-  write_nodes(layout.given_up, out);
+  write_nodes(layout.declared_dead, out);
   write_nodes(layout.removed, out);
   return bytes;
 }
@@ -203,7 +203,7 @@ base::Result<Layout> decode_layout(base::ByteView bytes) {
   }
   layout.now = read_shape(in);
   layout.next = read_shape(in);
-  layout.given_up = read_nodes(in);
+  layout.declared_dead = read_nodes(in);
   layout.removed = read_nodes(in);
   if (!in.finished() || !is_possible(layout)) {
     return base::fail(base::ErrorCode::malformed, "ring of a keyspace");
@@ -239,7 +239,7 @@ base::Result<Definition> decode_definition(base::ByteView bytes) {
   return definition;
 }
 
-base::Result<Definition> definition_in(const model::KeyspaceRecord& keyspace) {
+base::Result<Definition> parse_definition(const model::KeyspaceRecord& keyspace) {
   OSTRAKA_ASSIGN(Layout layout, decode_layout(keyspace.ring));
   return Definition{.id = keyspace.id,
                     .read_quorum = keyspace.replication.read_quorum,

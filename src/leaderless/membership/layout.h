@@ -45,7 +45,7 @@ struct Layout {
   RingShape now;
   RingShape next;
   // Whom the change does not wait for; sorted.
-  std::vector<model::NodeId> given_up;  // members, which may still serve by the epoch before
+  std::vector<model::NodeId> declared_dead;  // members, which may still serve by the epoch before
   std::vector<model::NodeId> removed;
   friend bool operator==(const Layout&, const Layout&) = default;
 
@@ -59,7 +59,7 @@ struct Candidate {
   RingStep step;  // with all its labels
   bool is_live = true;
   bool is_draining = false;
-  bool is_given_up = false;
+  bool is_declared_dead = false;
 };
 
 // The change towards what the members and the keyspace ask for; `layout` itself when it is that
@@ -87,6 +87,6 @@ struct Definition {
 [[nodiscard]] std::string encode(const Definition& definition);
 // Errors of both: malformed, format_unknown.
 [[nodiscard]] base::Result<Definition> decode_definition(base::ByteView bytes);
-[[nodiscard]] base::Result<Definition> definition_in(const model::KeyspaceRecord& keyspace);
+[[nodiscard]] base::Result<Definition> parse_definition(const model::KeyspaceRecord& keyspace);
 
 }  // namespace ostraka::leaderless

@@ -17,8 +17,8 @@ namespace ostraka::leaderless {
 
 class Liveness {
  public:
-  static constexpr unsigned kLooksOfDoubt = 4;
-  static constexpr unsigned kSilentLooksMax = 16;
+  static constexpr unsigned kSuspicionTicks = 4;
+  static constexpr unsigned kSilentTicksMax = 16;
 
   explicit Liveness(model::NodeId self) : self_(self) {}
 
@@ -27,7 +27,7 @@ class Liveness {
   void on_answered(model::NodeId node) {
     Peer& peer = peers_[node];
     peer.owed -= peer.owed > 0 ? 1 : 0;
-    peer.silent_looks = 0;
+    peer.silent_ticks = 0;
   }
   // It has answered a ping: what it owes beside was lost, or waits for its disk.
   void on_ack(model::NodeId node) { on_connection(node, peers_[node].is_connected); }
@@ -35,13 +35,13 @@ class Liveness {
   void on_suspected(model::NodeId node) {
     Peer& peer = peers_[node];
     ++peer.owed;
-    peer.silent_looks = std::max<std::uint64_t>(peer.silent_looks, kLooksOfDoubt - 1);
+    peer.silent_ticks = std::max<std::uint64_t>(peer.silent_ticks, kSuspicionTicks - 1);
   }
   // Who is to be pinged now: silence may be a disk that is slow, or a message that was lost.
   [[nodiscard]] std::vector<model::NodeId> look() {
     std::vector<model::NodeId> doubted;
     for (auto& [node, peer] : peers_) {
-      if (peer.is_connected && peer.owed > 0 && ++peer.silent_looks % kLooksOfDoubt == 0) {
+      if (peer.is_connected && peer.owed > 0 && ++peer.silent_ticks % kSuspicionTicks == 0) {
         doubted.push_back(node);
       }
     }
@@ -57,14 +57,14 @@ class Liveness {
   [[nodiscard]] bool is_live(model::NodeId node) const {
     const auto peer = peers_.find(node);
     return node == self_ || (peer != peers_.end() && peer->second.is_connected &&
-                             peer->second.silent_looks <= kSilentLooksMax);
+                             peer->second.silent_ticks <= kSilentTicksMax);
   }
 
  private:
   struct Peer {
     bool is_connected = false;
     std::uint64_t owed = 0;          // answers
-    std::uint64_t silent_looks = 0;  // while it owes any
+    std::uint64_t silent_ticks = 0;  // while it owes any
   };
 
   model::NodeId self_;

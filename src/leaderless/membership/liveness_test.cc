@@ -36,9 +36,9 @@ TEST_F(LivenessTest, WhoLeavesOneQuestionOpenIsPingedAndThenPassedOver) {
   liveness_.on_asked(kPeer);
   liveness_.on_asked(kPeer);
   liveness_.on_answered(kPeer);
-  EXPECT_EQ(pings_in(Liveness::kSilentLooksMax), 4U);
+  EXPECT_EQ(pings_in(Liveness::kSilentTicksMax), 4U);
   EXPECT_TRUE(liveness_.is_live(kPeer));
-  EXPECT_EQ(pings_in(Liveness::kLooksOfDoubt), 1U);
+  EXPECT_EQ(pings_in(Liveness::kSuspicionTicks), 1U);
   EXPECT_FALSE(liveness_.is_live(kPeer));
   liveness_.on_ack(kPeer);
   EXPECT_EQ(pings_in(100), 0U);

@@ -9,22 +9,24 @@ namespace ostraka::leaderless {
 namespace {
 
 // Whatever a node says, sums of them do not overflow.
-constexpr Stamp kReadStampMax = std::numeric_limits<Stamp>::max() / 4;
+constexpr HlcTimestamp kReadStampMax = std::numeric_limits<HlcTimestamp>::max() / 4;
 
 // What a node's next write may get.
-struct StampRange {
-  Stamp lowest = 0;
-  Stamp highest = 0;
+struct TimestampRange {
+  HlcTimestamp lowest = 0;
+  HlcTimestamp highest = 0;
 };
 
 // Of a reading that is between so and so old. It lacks the fraction of its millisecond.
-StampRange stamps_after(ClockReading reading, base::Duration least, base::Duration most) {
-  const Stamp wall = std::min(static_cast<Stamp>(std::max<std::int64_t>(reading.wall_ms, 0)),
-                              kReadStampMax / kStampsPerMs) *
-                     kStampsPerMs;
-  return {.lowest = wall + static_cast<Stamp>(least.as_microseconds()),
-          .highest = std::max(wall + kStampsPerMs + static_cast<Stamp>(most.as_microseconds()),
-                              std::min(reading.last, kReadStampMax))};
+TimestampRange stamps_after(ClockReading reading, base::Duration least, base::Duration most) {
+  const HlcTimestamp wall =
+      std::min(static_cast<HlcTimestamp>(std::max<std::int64_t>(reading.wall_ms, 0)),
+               kReadStampMax / kTimestampsPerMs) *
+      kTimestampsPerMs;
+  return {.lowest = wall + static_cast<HlcTimestamp>(least.as_microseconds()),
+          .highest =
+              std::max(wall + kTimestampsPerMs + static_cast<HlcTimestamp>(most.as_microseconds()),
+                       std::min(reading.last, kReadStampMax))};
 }
 
 }  // namespace
@@ -32,15 +34,15 @@ StampRange stamps_after(ClockReading reading, base::Duration least, base::Durati
 LossWindow MemberClocks::window(ClockReading own, std::span<const model::NodeId> others,
                                 base::Instant now) const {
   LossWindow window;
-  StampRange all = stamps_after(own, {}, {});
+  TimestampRange all = stamps_after(own, {}, {});
   for (const model::NodeId node : others) {
     const auto found = measured_.find(node);
-    if (found == measured_.end() || now - found->second.answered > kLately) {
+    if (found == measured_.end() || now - found->second.answered > kRecentWindow) {
       window.unmeasured.push_back(node);
     }
     if (found != measured_.end()) {
       const Measured& measured = found->second;
-      const StampRange range =
+      const TimestampRange range =
           stamps_after(measured.reading, now - measured.answered, now - measured.asked);
       all.highest = std::max(all.highest, range.highest);
       if (!planted(base::PlantedBug::leaderless_slow_clocks_unseen)) {
@@ -49,8 +51,9 @@ LossWindow MemberClocks::window(ClockReading own, std::span<const model::NodeId>
     }
   }
   // Rounded up, and one more: within a millisecond the node decides.
-  window.ms =
-      static_cast<std::int64_t>((all.highest - all.lowest + kStampsPerMs - 1) / kStampsPerMs) + 1;
+  window.ms = static_cast<std::int64_t>((all.highest - all.lowest + kTimestampsPerMs - 1) /
+                                        kTimestampsPerMs) +
+              1;
   return window;
 }
 

@@ -19,7 +19,7 @@ namespace ostraka::leaderless {
 // Both parts of a node's hybrid clock.
 struct ClockReading {
   std::int64_t wall_ms = 0;
-  Stamp last = 0;  // of its writes; stays ahead of a wall clock that was set back
+  HlcTimestamp last = 0;  // of its writes; stays ahead of a wall clock that was set back
 };
 
 struct LossWindow {
@@ -30,7 +30,7 @@ struct LossWindow {
 
 class MemberClocks {
  public:
-  static constexpr base::Duration kLately = base::Duration::seconds(30);
+  static constexpr base::Duration kRecentWindow = base::Duration::seconds(30);
 
   void add(model::NodeId node, ClockReading reading, base::Instant asked, base::Instant answered) {
     measured_[node] = {.reading = reading, .asked = asked, .answered = answered};

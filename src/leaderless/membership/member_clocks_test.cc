@@ -46,8 +46,8 @@ TEST_F(LeaderlessClocks, ASlowAnswerWidensIt) {
 }
 
 TEST_F(LeaderlessClocks, StampsThatAreAheadOfAllClocksCountUntilThoseHavePassedThem) {
-  clocks_.add(model::NodeId(2), {.wall_ms = kWallMs, .last = (kWallMs + 900) * kStampsPerMs}, at(0),
-              at(0));
+  clocks_.add(model::NodeId(2), {.wall_ms = kWallMs, .last = (kWallMs + 900) * kTimestampsPerMs},
+              at(0), at(0));
   EXPECT_EQ(window_at(0).ms, 901);
   EXPECT_EQ(window_at(600).ms, 301);
   EXPECT_EQ(window_at(1'000).ms, kRoundingMs);
@@ -56,14 +56,14 @@ TEST_F(LeaderlessClocks, StampsThatAreAheadOfAllClocksCountUntilThoseHavePassedT
 TEST_F(LeaderlessClocks, WhoWasNotReadLatelyIsNamedAndCountsAsItWas) {
   measure(2, 300);
   EXPECT_THAT(window_at(0).unmeasured, ::testing::ElementsAre(model::NodeId(3)));
-  const LossWindow later = window_at(MemberClocks::kLately.as_milliseconds() + 1);
+  const LossWindow later = window_at(MemberClocks::kRecentWindow.as_milliseconds() + 1);
   EXPECT_EQ(later.unmeasured.size(), 2U);
   EXPECT_EQ(later.ms, 300 + kRoundingMs);
 }
 
 TEST_F(LeaderlessClocks, NoReadingMakesItOverflow) {
   using Limits = std::numeric_limits<std::int64_t>;
-  clocks_.add(model::NodeId(2), {.wall_ms = Limits::max(), .last = ~Stamp{0}}, at(0), at(0));
+  clocks_.add(model::NodeId(2), {.wall_ms = Limits::max(), .last = ~HlcTimestamp{0}}, at(0), at(0));
   clocks_.add(model::NodeId(3), {.wall_ms = Limits::min()}, at(0), at(0));
   EXPECT_GT(window_at(1'000).ms, std::int64_t{1} << 50);
 }

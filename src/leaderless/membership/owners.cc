@@ -103,7 +103,7 @@ bool is_filled(const Definition& definition, const Owners& owners, model::NodeId
     for (const model::NodeId owner : before) {
       const bool is_missing = owner != self && !taken_from.contains(owner) &&
                               !is_among(definition.layout.removed, owner);
-      if (is_missing && (!is_among(definition.layout.given_up, owner) ||
+      if (is_missing && (!is_among(definition.layout.declared_dead, owner) ||
                          ++left_out > may_be_left_out(definition, before.size()))) {
         return false;
       }

@@ -40,7 +40,7 @@ class LeaderlessRing : public ::testing::Test {
   }
   void give_up(std::size_t index) {
     members_[index].is_live = false;
-    members_[index].is_given_up = true;
+    members_[index].is_declared_dead = true;
   }
 
   model::KeyspaceRecord keyspace_;
@@ -66,7 +66,7 @@ TEST_F(LeaderlessRing, NodesHaveAboutEqualSharesAndANewOneTakesOnlyItsOwn) {
   }
 }
 
-TEST_F(LeaderlessRing, CopiesLieInDifferentZones) {
+TEST_F(LeaderlessRing, ReplicasAreInDifferentZones) {
   keyspace_.spread = {"zone"};
   found(7);
   for (Candidate& member : members_) {
@@ -82,7 +82,7 @@ TEST_F(LeaderlessRing, CopiesLieInDifferentZones) {
   }
 }
 
-TEST_F(LeaderlessRing, CopiesLieOnDifferentHostsUnasked) {
+TEST_F(LeaderlessRing, ReplicasAreOnDifferentHostsByDefault) {
   found(6);
   for (Candidate& member : members_) {
     member.step.labels["host"] = std::to_string(member.step.node.value() % 3);
@@ -133,7 +133,7 @@ TEST_F(LeaderlessRing, ANewOwnerWaitsForAllOldOnesButThoseThatAreNoQuorum) {
   EXPECT_TRUE(has_all(4, {NodeId(1)}));
 }
 
-TEST_F(LeaderlessRing, OwnersWhoStayFillThemselvesWhenCopiesBecomeFewer) {
+TEST_F(LeaderlessRing, RemainingOwnersCatchUpWhenTheReplicationFactorFalls) {
   keyspace_.replicas = 5;
   found(5);
   keyspace_.replicas = 3;

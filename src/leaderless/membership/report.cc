@@ -7,10 +7,10 @@ namespace {
 
 constexpr std::uint8_t kReportsFormat = 1;
 constexpr unsigned kReportFilled = 1;
-constexpr unsigned kReportStrays = 2;
+constexpr unsigned kReportHints = 2;
 constexpr unsigned kReportListed = 4;
 // A century, so that sums of times cannot overflow.
-constexpr std::uint64_t kCalmMsMax = std::uint64_t{100} * 365 * 24 * 3'600'000;
+constexpr std::uint64_t kStableMsMax = std::uint64_t{100} * 365 * 24 * 3'600'000;
 
 }  // namespace
 
@@ -23,7 +23,7 @@ std::string encode(const Reports& reports) {
     out.u32(keyspace.value());
     out.varint(report.epoch);
     out.u8(static_cast<std::uint8_t>((report.is_filled ? kReportFilled : 0) |
-                                     (report.has_strays ? kReportStrays : 0) |
+                                     (report.has_hints ? kReportHints : 0) |
                                      (report.is_listed ? kReportListed : 0)));
     if (value.size() > protocol::swim::kValueBytesMax) {
       value.resize(before);
@@ -33,7 +33,7 @@ std::string encode(const Reports& reports) {
   return value;
 }
 
-Reports reports_in(base::ByteView value) {
+Reports parse_reports(base::ByteView value) {
   Reports reports;
   base::Reader in(value);
   if (in.u8() != kReportsFormat || value.size() > protocol::swim::kValueBytesMax) {
@@ -45,29 +45,30 @@ Reports reports_in(base::ByteView value) {
     const unsigned flags = in.u8();
     reports[keyspace] = {.epoch = epoch,
                          .is_filled = (flags & kReportFilled) != 0,
-                         .has_strays = (flags & kReportStrays) != 0,
+                         .has_hints = (flags & kReportHints) != 0,
                          .is_listed = (flags & kReportListed) != 0};
   }
   return in.ok() ? reports : Reports();
 }
 
-std::string encode(const Testimony& testimony) {
+std::string encode(const StabilityReport& stability_report) {
   std::string body;
   base::Writer out(body);
-  out.i64(testimony.wall_ms);
-  if (testimony.calm_for.has_value()) {
-    out.varint(static_cast<std::uint64_t>(testimony.calm_for->as_milliseconds()));
+  out.i64(stability_report.wall_ms);
+  if (stability_report.stable_for.has_value()) {
+    out.varint(static_cast<std::uint64_t>(stability_report.stable_for->as_milliseconds()));
   }
   return body;
 }
 
-Testimony testimony_in(base::ByteView body) {
+StabilityReport parse_stability_report(base::ByteView body) {
   base::Reader in(body);
-  Testimony testimony{.wall_ms = in.i64()};
-  if (const std::uint64_t calm_ms = in.varint(); in.finished() && calm_ms <= kCalmMsMax) {
-    testimony.calm_for = base::Duration::milliseconds(static_cast<std::int64_t>(calm_ms));
+  StabilityReport stability_report{.wall_ms = in.i64()};
+  if (const std::uint64_t stable_ms = in.varint(); in.finished() && stable_ms <= kStableMsMax) {
+    stability_report.stable_for =
+        base::Duration::milliseconds(static_cast<std::int64_t>(stable_ms));
   }
-  return testimony;
+  return stability_report;
 }
 
 }  // namespace ostraka::leaderless

@@ -35,7 +35,7 @@ AntiEntropy::AntiEntropy(Context& context)
 void AntiEntropy::look() {
   const base::Instant now = context_.now();
   if (round_.has_value()) {
-    if (keyspace_of_round() == nullptr || now - round_->asked_at >= kBackgroundPatience) {
+    if (keyspace_of_round() == nullptr || now - round_->requested_at >= kBackgroundTimeout) {
       round_.reset();
     }
     return;
@@ -56,7 +56,7 @@ void AntiEntropy::look() {
       }
     }
   }
-  if (chosen != nullptr && context_.shelf.write_out().has_value()) {
+  if (chosen != nullptr && context_.local_store.write_out().has_value()) {
     begin(*chosen, other);
   }
 }
@@ -67,7 +67,7 @@ void AntiEntropy::begin(const Keyspace& keyspace, model::NodeId other) {
   Round& round = round_.emplace(
       Round{.keyspace = keyspace.id(), .epoch = keyspace.epoch(), .other = other, .began = now});
   round.asked_for = shared_partitions(keyspace.owners, context_.self(), other);
-  const MerkleTree& tree = context_.shelf.stored().tree(keyspace.id());
+  const MerkleTree& tree = context_.local_store.stored().tree(keyspace.id());
   std::string bits(kPartitions / 8, '\0');
   std::uint64_t all = 0;
   for (const std::uint32_t partition : round.asked_for) {
@@ -87,10 +87,10 @@ Keyspace* AntiEntropy::keyspace_of_round() {
 }
 
 void AntiEntropy::ask(const Keyspace& keyspace, Round& round, Message question) {
-  question.id = context_.next_id(Asker::repair);
+  question.id = context_.next_id(Requester::repair);
   round.id = question.id;
   round.asked = question.kind;
-  round.asked_at = context_.now();
+  round.requested_at = context_.now();
   round.bytes += question.body.size();
   context_.counters.repair_bytes += question.body.size();
   context_.send(round.other, keyspace, question);
@@ -105,7 +105,7 @@ void AntiEntropy::step() {
   Round& round = *round_;
   round.bytes = 0;
   if (!at_level(round.differing, Level::leaf).empty()) {
-    if (!ask_for_records(*keyspace, round).has_value()) {
+    if (!request_records(*keyspace, round).has_value()) {
       round_.reset();
     }
     return;
@@ -128,14 +128,14 @@ void AntiEntropy::step() {
       {.kind = Kind::children, .number = static_cast<std::uint64_t>(round.level), .body = nodes});
 }
 
-base::Status AntiEntropy::ask_for_records(const Keyspace& keyspace, Round& round) {
-  OSTRAKA_TRY(context_.shelf.write_out());
-  const MerkleTree& tree = context_.shelf.stored().tree(keyspace.id());
-  RowWalk rows = context_.shelf.walk(keyspace.id(), RowKind::record);
+base::Status AntiEntropy::request_records(const Keyspace& keyspace, Round& round) {
+  OSTRAKA_TRY(context_.local_store.write_out());
+  const MerkleTree& tree = context_.local_store.stored().tree(keyspace.id());
+  RowIterator rows = context_.local_store.iter(keyspace.id(), RowKind::record);
   std::string leaves;
   std::string hashes;
   // What is left out of the list comes again, which does no harm.
-  const RowWalk::Visit list = [&](base::ByteView position, base::ByteView record) {
+  const RowIterator::Visit list = [&](base::ByteView position, base::ByteView record) {
     base::Writer(hashes).u64(hash_of(codec::key_at(model::Partition::ring, position), record));
     round.bytes += position.size() + record.size();
     return round.bytes < 2 * kListedBytesUsual;
@@ -173,17 +173,18 @@ void AntiEntropy::on_answer(model::NodeId from, const Message& answer) {
   if (round_->asked == Kind::roots) {
     const ClockReading theirs{.wall_ms = static_cast<std::int64_t>(answer.number),
                               .last = base::Reader(answer.key).u64()};
-    keyspace->clocks.add(from, theirs, round_->asked_at, context_.now());
+    keyspace->clocks.add(from, theirs, round_->requested_at, context_.now());
   }
-  keyspace->taken = round_->asked == Kind::records ? context_.shelf.last() : keyspace->taken;
-  timer_->arm(context_.now() + context_.rest_after(round_->bytes + answer.body.size()));
+  keyspace->taken = round_->asked == Kind::records ? context_.local_store.last() : keyspace->taken;
+  timer_->arm(context_.now() + context_.throttle_delay(round_->bytes + answer.body.size()));
 }
 
 base::Status AntiEntropy::take(const Keyspace& keyspace, Round& round, const Message& answer) {
   if (round.asked == Kind::records) {
     std::deque<std::uint32_t>& leaves = at_level(round.differing, Level::leaf);
     OSTRAKA_TRY(merge_all(context_, keyspace, answer.body));
-    context_.counters.repair_records += pairs_in(answer.body).value_or(std::vector<Pair>()).size();
+    context_.counters.repair_records +=
+        parse_pairs(answer.body).value_or(std::vector<Pair>()).size();
     const std::size_t done = std::min<std::size_t>(answer.number, leaves.size());
     leaves.erase(leaves.begin(), leaves.begin() + static_cast<std::ptrdiff_t>(done));
     round.goes_on = answer.key;
@@ -192,8 +193,8 @@ base::Status AntiEntropy::take(const Keyspace& keyspace, Round& round, const Mes
   if (round.asked == Kind::roots && answer.body.empty()) {
     return {};
   }
-  OSTRAKA_TRY(context_.shelf.write_out());
-  const MerkleTree& tree = context_.shelf.stored().tree(keyspace.id());
+  OSTRAKA_TRY(context_.local_store.write_out());
+  const MerkleTree& tree = context_.local_store.stored().tree(keyspace.id());
   const bool is_top = round.asked == Kind::roots;
   const Level level = is_top                            ? Level::partition
                       : round.level == Level::partition ? Level::branch

@@ -51,7 +51,7 @@ class AntiEntropy {
     Level level = Level::partition;
     std::vector<std::uint32_t> asked_for = {};
     std::uint64_t id = 0;  // 0: it rests
-    base::Instant asked_at = {};
+    base::Instant requested_at = {};
     std::size_t bytes = 0;  // read and sent for the question
   };
 
@@ -60,7 +60,7 @@ class AntiEntropy {
   [[nodiscard]] Keyspace* keyspace_of_round();
   void step();
   void ask(const Keyspace& keyspace, Round& round, Message question);
-  [[nodiscard]] base::Status ask_for_records(const Keyspace& keyspace, Round& round);
+  [[nodiscard]] base::Status request_records(const Keyspace& keyspace, Round& round);
   [[nodiscard]] base::Status take(const Keyspace& keyspace, Round& round, const Message& answer);
 
   Context& context_;

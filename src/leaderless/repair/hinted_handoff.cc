@@ -2,8 +2,8 @@
 
 #include "base/assert.h"
 #include "codec/cluster/position.h"
-#include "leaderless/requests/responder.h"
 #include "leaderless/repair/merkle_tree.h"
+#include "leaderless/requests/responder.h"
 
 #include <algorithm>
 
@@ -14,10 +14,10 @@ constexpr std::size_t kOfferedRecordsMax = 512;
 constexpr std::size_t kOfferedBytesUsual = 256U << 10;
 // Between two passes; the longer one when too few owners were there to take everything.
 constexpr base::Duration kPassPause = base::Duration::milliseconds(200);
-constexpr base::Duration kVainPassPause = base::Duration::seconds(5);
+constexpr base::Duration kIdlePassDelay = base::Duration::seconds(5);
 
-bool has_strays_in(const Context& context, const Keyspace& keyspace, const MerkleTree& tree,
-                   std::uint32_t partition) {
+bool has_hints_in(const Context& context, const Keyspace& keyspace, const MerkleTree& tree,
+                  std::uint32_t partition) {
   return tree.hash(Level::partition, partition) != 0 &&
          !keyspace.owners.has(partition, context.self());
 }
@@ -31,24 +31,24 @@ bool is_safe_with(const std::set<model::NodeId>& takers, Nodes owners, std::size
 
 }  // namespace
 
-std::size_t partitions_with_strays(const Context& context, const Keyspace& keyspace) {
-  const MerkleTree& tree = context.shelf.stored().tree(keyspace.id());
+std::size_t partitions_with_hints(const Context& context, const Keyspace& keyspace) {
+  const MerkleTree& tree = context.local_store.stored().tree(keyspace.id());
   std::size_t count = 0;
   for (std::uint32_t partition = 0; partition < kPartitions; ++partition) {
-    count += has_strays_in(context, keyspace, tree, partition) ? 1U : 0U;
+    count += has_hints_in(context, keyspace, tree, partition) ? 1U : 0U;
   }
   return count;
 }
 
-HandOff::HandOff(Context& context)
+HintedHandoff::HintedHandoff(Context& context)
     : context_(context), timer_(context.environment.executor.make_timer([this] { step(); })) {}
 
-void HandOff::look() {
+void HintedHandoff::look() {
   const base::Instant now = context_.now();
   if (offer_.id != 0) {
     std::erase_if(offer_.awaited,
                   [this](model::NodeId node) { return !context_.liveness.is_live(node); });
-    if (offer_.awaited.empty() || now - offer_.at >= kBackgroundPatience) {
+    if (offer_.awaited.empty() || now - offer_.at >= kBackgroundTimeout) {
       conclude();
     }
   } else if (!is_passing_ && now >= again_at_) {
@@ -58,13 +58,13 @@ void HandOff::look() {
   }
 }
 
-void HandOff::step() {
+void HintedHandoff::step() {
   for (auto at = context_.keyspaces.lower_bound(pass_.keyspace); at != context_.keyspaces.end();
        ++at) {
     if (pass_.keyspace != at->first) {
       pass_ = {.keyspace = at->first, .has_left_some = pass_.has_left_some};
     }
-    if (find_strays(at->second)) {
+    if (find_hints(at->second)) {
       if (offer(at->second).has_value()) {
         return;
       }
@@ -73,15 +73,15 @@ void HandOff::step() {
     }
   }
   is_passing_ = false;
-  again_at_ = context_.now() + (pass_.has_left_some ? kVainPassPause : kPassPause);
+  again_at_ = context_.now() + (pass_.has_left_some ? kIdlePassDelay : kPassPause);
 }
 
 // The pass goes on to a partition that has some, and an owner who is there.
-bool HandOff::find_strays(const Keyspace& keyspace) {
-  const MerkleTree& tree = context_.shelf.stored().tree(keyspace.id());
+bool HintedHandoff::find_hints(const Keyspace& keyspace) {
+  const MerkleTree& tree = context_.local_store.stored().tree(keyspace.id());
   const auto is_live = [this](model::NodeId node) { return context_.liveness.is_live(node); };
   for (; pass_.partition < kPartitions; ++pass_.partition, pass_.goes_on.clear()) {
-    if (has_strays_in(context_, keyspace, tree, pass_.partition) &&
+    if (has_hints_in(context_, keyspace, tree, pass_.partition) &&
         std::ranges::any_of(keyspace.owners.all(pass_.partition), is_live)) {
       return true;
     }
@@ -89,9 +89,9 @@ bool HandOff::find_strays(const Keyspace& keyspace) {
   return false;
 }
 
-base::Status HandOff::offer(const Keyspace& keyspace) {
-  OSTRAKA_TRY(context_.shelf.write_out());
-  Offer next{.id = context_.next_id(Asker::hand_off),
+base::Status HintedHandoff::offer(const Keyspace& keyspace) {
+  OSTRAKA_TRY(context_.local_store.write_out());
+  Offer next{.id = context_.next_id(Requester::hand_off),
              .epoch = keyspace.epoch(),
              .partition = pass_.partition,
              .at = context_.now()};
@@ -106,7 +106,7 @@ base::Status HandOff::offer(const Keyspace& keyspace) {
     return true;
   };
   const std::string from = std::max(pass_.goes_on, partition_begin(next.partition));
-  RowWalk rows = context_.shelf.walk(keyspace.id(), RowKind::record);
+  RowIterator rows = context_.local_store.iter(keyspace.id(), RowKind::record);
   OSTRAKA_ASSIGN(pass_.goes_on, rows.visit(from, partition_begin(next.partition + 1), add));
   pass_.partition += pass_.goes_on.empty() ? 1U : 0U;
   for (const model::NodeId owner : keyspace.owners.all(next.partition)) {
@@ -120,7 +120,7 @@ base::Status HandOff::offer(const Keyspace& keyspace) {
   return {};
 }
 
-void HandOff::on_answer(model::NodeId from, const Message& answer) {
+void HintedHandoff::on_answer(model::NodeId from, const Message& answer) {
   if (answer.id != offer_.id || offer_.awaited.erase(from) == 0) {
     return;
   }
@@ -132,9 +132,9 @@ void HandOff::on_answer(model::NodeId from, const Message& answer) {
   }
 }
 
-void HandOff::conclude() {
+void HintedHandoff::conclude() {
   const Offer over = std::exchange(offer_, {});
-  timer_->arm(context_.now() + context_.rest_after(over.bytes));
+  timer_->arm(context_.now() + context_.throttle_delay(over.bytes));
   Keyspace* const keyspace = context_.find(pass_.keyspace);
   if (keyspace == nullptr || keyspace->epoch() != over.epoch) {
     return;

@@ -20,11 +20,11 @@
 namespace ostraka::leaderless {
 
 // How many partitions have strays, as far as the engine has them.
-[[nodiscard]] std::size_t partitions_with_strays(const Context& context, const Keyspace& keyspace);
+[[nodiscard]] std::size_t partitions_with_hints(const Context& context, const Keyspace& keyspace);
 
-class HandOff {
+class HintedHandoff {
  public:
-  explicit HandOff(Context& context);
+  explicit HintedHandoff(Context& context);
 
   // Several times a second.
   void look();
@@ -53,7 +53,7 @@ class HandOff {
   };
 
   void step();
-  [[nodiscard]] bool find_strays(const Keyspace& keyspace);
+  [[nodiscard]] bool find_hints(const Keyspace& keyspace);
   [[nodiscard]] base::Status offer(const Keyspace& keyspace);
   void conclude();
 

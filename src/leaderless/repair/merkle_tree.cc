@@ -9,7 +9,7 @@ namespace {
 constexpr unsigned kLeafBits = kPartitionBits + 2 * kFanOutBits;
 // Of a position, as many as say its leaf.
 constexpr std::size_t kLeafBytes = 3;
-constexpr unsigned kBitsBehindLeaf = 8 * kLeafBytes - kLeafBits;
+constexpr unsigned kBitsAfterLeaf = 8 * kLeafBytes - kLeafBits;
 
 }  // namespace
 
@@ -18,7 +18,7 @@ std::uint32_t leaf_at(base::ByteView position) {
   for (std::size_t i = 0; i < kLeafBytes; ++i) {
     bits = (bits << 8U) | (i < position.size() ? static_cast<unsigned char>(position[i]) : 0U);
   }
-  return bits >> kBitsBehindLeaf;
+  return bits >> kBitsAfterLeaf;
 }
 
 std::uint32_t leaf_of(base::ByteView key) {
@@ -26,7 +26,7 @@ std::uint32_t leaf_of(base::ByteView key) {
 }
 
 std::string leaf_begin(std::uint32_t leaf) {
-  const std::uint32_t bits = leaf << kBitsBehindLeaf;
+  const std::uint32_t bits = leaf << kBitsAfterLeaf;
   return leaf >= kLeaves ? std::string()
                          : std::string{static_cast<char>(bits >> 16U),
                                        static_cast<char>(bits >> 8U), static_cast<char>(bits)};

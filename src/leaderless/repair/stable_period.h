@@ -19,23 +19,23 @@ namespace ostraka::leaderless {
 inline constexpr base::Duration kAwayMax = base::Duration::seconds(1);
 
 // Whether this node has run without a pause, and its wall clock without a step.
-class Steadiness {
+class StabilityMonitor {
  public:
   // Several times a second. False: not since the last look.
   [[nodiscard]] bool look(base::Instant now, std::int64_t wall_ms) {
     const std::int64_t offset_ms = wall_ms - (now - base::Instant()).as_milliseconds();
     const bool has_stepped =
         std::abs(offset_ms - std::exchange(offset_ms_, offset_ms)) > kAwayMax.as_milliseconds();
-    const bool has_run = has_looked_lately(now);
-    looked_at_ = now;
+    const bool has_run = has_checked_recently(now);
+    checked_at_ = now;
     return has_run && !has_stepped;
   }
-  [[nodiscard]] bool has_looked_lately(base::Instant now) const {
-    return looked_at_.has_value() && now - *looked_at_ <= kAwayMax;
+  [[nodiscard]] bool has_checked_recently(base::Instant now) const {
+    return checked_at_.has_value() && now - *checked_at_ <= kAwayMax;
   }
 
  private:
-  std::optional<base::Instant> looked_at_;
+  std::optional<base::Instant> checked_at_;
   std::int64_t offset_ms_ = 0;
 };
 
@@ -45,16 +45,16 @@ class Witness {
   struct Answer {
     base::Instant asked;
     base::Instant answered;
-    std::optional<base::Duration> calm_for;  // by the member's clock; none: it is not
-    bool has_far_clock = false;
+    std::optional<base::Duration> stable_for;  // by the member's clock; none: it is not
+    bool has_clock_skew = false;
   };
 
   // In the order in which they were given.
   void add(const Answer& answer) {
-    if (!answer.calm_for.has_value() || answer.has_far_clock) {
+    if (!answer.stable_for.has_value() || answer.has_clock_skew) {
       since_ = base::Instant::never();
-    } else if (has_run_until(*answer.calm_for, answer.answered)) {
-      since_ = std::max(since_, answer.answered - *answer.calm_for);
+    } else if (has_run_until(*answer.stable_for, answer.answered)) {
+      since_ = std::max(since_, answer.answered - *answer.stable_for);
     } else {
       since_ = answer.answered;
     }
@@ -65,16 +65,16 @@ class Witness {
   [[nodiscard]] base::Instant since() const { return since_; }
   [[nodiscard]] base::Instant until() const { return last_.asked; }
   // Whatever its clock is.
-  [[nodiscard]] bool has_no_strays(base::Instant now) const {
-    return last_.calm_for.has_value() && now - last_.asked <= kAwayMax;
+  [[nodiscard]] bool has_no_hints(base::Instant now) const {
+    return last_.stable_for.has_value() && now - last_.asked <= kAwayMax;
   }
 
  private:
   // A machine that was suspended does not know of it, so its own word for the past is not enough:
   // from one answer to the next its clock has to have run as far as ours.
-  [[nodiscard]] bool has_run_until(base::Duration calm_for, base::Instant answered) const {
-    return since_ != base::Instant::never() && last_.calm_for.has_value() &&
-           calm_for - *last_.calm_for + kAwayMax >= answered - last_.asked;
+  [[nodiscard]] bool has_run_until(base::Duration stable_for, base::Instant answered) const {
+    return since_ != base::Instant::never() && last_.stable_for.has_value() &&
+           stable_for - *last_.stable_for + kAwayMax >= answered - last_.asked;
   }
 
   base::Instant since_ = base::Instant::never();

@@ -15,53 +15,53 @@ base::Instant second(std::int64_t count) {
   return base::Instant() + base::Duration::seconds(count);
 }
 
-Witness::Answer calm(std::int64_t asked, std::int64_t answered, std::int64_t calm_for) {
-  return {second(asked), second(answered), base::Duration::seconds(calm_for)};
+Witness::Answer stable(std::int64_t asked, std::int64_t answered, std::int64_t stable_for) {
+  return {second(asked), second(answered), base::Duration::seconds(stable_for)};
 }
 
 TEST(Witness, TwoAnswersCoverTheTimeBetweenThemAndNoMore) {
   Witness witness;
-  witness.add(calm(100, 100, 90));
-  witness.add(calm(130, 131, 120));
+  witness.add(stable(100, 100, 90));
+  witness.add(stable(130, 131, 120));
   EXPECT_EQ(witness.since(), second(100));
   EXPECT_EQ(witness.until(), second(130));
 }
 
-TEST(Witness, AStrayThatCameAndWentBetweenTwoQuestionsShows) {
+TEST(Witness, AHintThatCameAndWentBetweenTwoPingsIsDetected) {
   Witness witness;
-  witness.add(calm(100, 100, 90));
-  witness.add(calm(130, 130, 25));
+  witness.add(stable(100, 100, 90));
+  witness.add(stable(130, 130, 25));
   EXPECT_EQ(witness.since(), second(130));
   witness.add({second(131), second(131), std::nullopt});
   EXPECT_EQ(witness.since(), base::Instant::never());
-  EXPECT_FALSE(witness.has_no_strays(second(131)));
+  EXPECT_FALSE(witness.has_no_hints(second(131)));
 }
 
 TEST(Witness, AMachineThatWasSuspendedIsNotBelieved) {
   for (const std::int64_t asked : {101, 160}) {  // the question has waited for it, or not
     Witness witness;
-    witness.add(calm(100, 100, 90));
-    witness.add(calm(asked, 160, 91));
-    witness.add(calm(161, 161, 92));
+    witness.add(stable(100, 100, 90));
+    witness.add(stable(asked, 160, 91));
+    witness.add(stable(161, 161, 92));
     EXPECT_GE(witness.since(), second(160));
   }
 }
 
-TEST(Witness, AFarClockEndsTheCalmButHidesNoStrays) {
+TEST(Witness, ClockSkewEndsTheStablePeriodButHidesNoHints) {
   Witness witness;
-  Witness::Answer answer = calm(100, 100, 90);
-  answer.has_far_clock = true;
+  Witness::Answer answer = stable(100, 100, 90);
+  answer.has_clock_skew = true;
   witness.add(answer);
   EXPECT_EQ(witness.since(), base::Instant::never());
-  EXPECT_TRUE(witness.has_no_strays(second(101)));
-  EXPECT_FALSE(witness.has_no_strays(second(102)));
+  EXPECT_TRUE(witness.has_no_hints(second(101)));
+  EXPECT_FALSE(witness.has_no_hints(second(102)));
 }
 
-TEST(Steadiness, EndsWithAPauseOrAStepOfTheWallClock) {
-  Steadiness steadiness;
+TEST(StabilityMonitor, EndsWithAPauseOrAStepOfTheWallClock) {
+  StabilityMonitor steadiness;
   EXPECT_FALSE(steadiness.look(second(1), 1'000));
   EXPECT_TRUE(steadiness.look(second(2), 2'000));
-  EXPECT_FALSE(steadiness.has_looked_lately(second(4)));
+  EXPECT_FALSE(steadiness.has_checked_recently(second(4)));
   EXPECT_FALSE(steadiness.look(second(4), 4'000));
   EXPECT_FALSE(steadiness.look(second(5), 1'000));
   EXPECT_TRUE(steadiness.look(second(6), 2'000));
@@ -72,8 +72,8 @@ TEST(Reports, OfAllKeyspacesFitIntoOneValue) {
   for (std::uint32_t i = 0; i < kKeyspacesMax; ++i) {
     reports[model::KeyspaceId(~i)] = {~std::uint64_t{0}, i % 2 == 0, i % 3 == 0, i % 5 == 0};
   }
-  EXPECT_EQ(reports_in(encode(reports)), reports);
-  EXPECT_EQ(reports_in(encode(reports) + "x"), Reports());
+  EXPECT_EQ(parse_reports(encode(reports)), reports);
+  EXPECT_EQ(parse_reports(encode(reports) + "x"), Reports());
 }
 
 }  // namespace

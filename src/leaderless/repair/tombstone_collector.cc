@@ -2,9 +2,9 @@
 
 #include "base/assert.h"
 #include "base/planted_bug.h"
-#include "leaderless/requests/responder.h"
-#include "leaderless/requests/key_commands.h"
 #include "leaderless/repair/merkle_tree.h"
+#include "leaderless/requests/key_commands.h"
+#include "leaderless/requests/responder.h"
 
 #include <algorithm>
 #include <utility>
@@ -14,8 +14,8 @@ namespace {
 
 // Of one look: rows of the index, and of these, keys that are read.
 constexpr std::size_t kIndexRowsMax = 4'096;
-constexpr std::size_t kGravesMax = 512;
-constexpr std::size_t kGraveBytesUsual = 256U << 10;
+constexpr std::size_t kReapCandidatesMax = 512;
+constexpr std::size_t kCandidateBytesUsual = 256U << 10;
 constexpr std::size_t kWaitingBytesMax = 32U << 20;
 constexpr base::Duration kReaperPause = base::Duration::seconds(1);
 
@@ -23,14 +23,14 @@ bool collects_early() { return planted(base::PlantedBug::leaderless_collects_ear
 
 }  // namespace
 
-bool Reaper::may_reap(const Keyspace& keyspace) const {
-  return context_.is_calm(keyspace) || collects_early();
+bool TombstoneCollector::may_collect(const Keyspace& keyspace) const {
+  return context_.is_stable(keyspace) || collects_early();
 }
 
-void Reaper::look() {
-  collect_ripe();
+void TombstoneCollector::look() {
+  collect_due();
   const base::Instant now = context_.now();
-  if (!awaited_.empty() && now - checking_.at < kBackgroundPatience) {
+  if (!awaited_.empty() && now - checking_.at < kBackgroundTimeout) {
     return;
   }
   awaited_.clear();
@@ -43,15 +43,15 @@ void Reaper::look() {
   // Else the new pass would find the graves of the one before it again.
   const bool may_go_on = !goes_on_.empty() ||
                          std::ranges::find(waiting_, passing_, &Batch::keyspace) == waiting_.end();
-  if (keyspace == nullptr || !may_go_on || !may_reap(*keyspace) ||
+  if (keyspace == nullptr || !may_go_on || !may_collect(*keyspace) ||
       !check_next(*keyspace).has_value()) {
     goes_on_.clear();
   }
   again_at_ = goes_on_.empty() ? now + kReaperPause : now;
 }
 
-base::Status Reaper::check_next(const Keyspace& keyspace) {
-  OSTRAKA_TRY(context_.shelf.write_out());
+base::Status TombstoneCollector::check_next(const Keyspace& keyspace) {
+  OSTRAKA_TRY(context_.local_store.write_out());
   // A node whose clock is behind may still give the key more time.
   const std::int64_t over_ms = context_.wall_ms() - context_.options.grace.as_milliseconds();
   const std::uint64_t end = std::max(static_cast<std::uint64_t>(std::max<std::int64_t>(over_ms, 0)),
@@ -59,39 +59,42 @@ base::Status Reaper::check_next(const Keyspace& keyspace) {
   Batch batch{.keyspace = keyspace.id(), .epoch = keyspace.epoch(), .at = context_.now()};
   std::size_t rows = 0;
   const auto add = [&](base::ByteView name, base::ByteView /*nothing*/) {
-    if (++rows > kIndexRowsMax || batch.graves.size() == kGravesMax ||
-        batch.bytes >= kGraveBytesUsual) {
+    if (++rows > kIndexRowsMax || batch.candidates.size() == kReapCandidatesMax ||
+        batch.bytes >= kCandidateBytesUsual) {
       return false;
     }
     const base::ByteView key = name.substr(sizeof end);
     if (keyspace.owners.now(partition_of(key)).front() == context_.self()) {
-      batch.graves.push_back({.key = std::string(key)});
-      batch.bytes += sizeof(Grave) + key.size();
+      batch.candidates.push_back({.key = std::string(key)});
+      batch.bytes += sizeof(ReapCandidate) + key.size();
     }
     return true;
   };
-  RowWalk index = context_.shelf.walk(keyspace.id(), RowKind::due);
+  RowIterator index = context_.local_store.iter(keyspace.id(), RowKind::due);
   OSTRAKA_ASSIGN(goes_on_, index.visit(goes_on_, big_endian(end, sizeof end), add));
-  for (Grave& grave : batch.graves) {
-    OSTRAKA_ASSIGN(const Kept* const kept, context_.shelf.find(keyspace.id(), grave.key));
+  for (ReapCandidate& candidate : batch.candidates) {
+    OSTRAKA_ASSIGN(const CachedRecord* const kept,
+                   context_.local_store.find(keyspace.id(), candidate.key));
     const std::uint64_t due = due_of(kept->bytes);
-    grave.hash = kept->hash;
-    grave.is_everywhere = due != 0 && due < end && kept->ticket <= context_.shelf.durable() &&
-                          may_forget(context_, *kept);
+    candidate.hash = kept->hash;
+    candidate.is_everywhere = due != 0 && due < end &&
+                              kept->ticket <= context_.local_store.durable() &&
+                              may_forget(context_, *kept);
   }
   checking_ = std::move(batch);
-  id_ = context_.next_id(Asker::reaper);
-  awaited_ = collects_early() ? Shares() : tell_owners(keyspace, checking_, Kind::check);
+  id_ = context_.next_id(Requester::reaper);
+  awaited_ = collects_early() ? Shares() : notify_owners(keyspace, checking_, Kind::check);
   if (awaited_.empty()) {
     on_checked();
   }
   return {};
 }
 
-Reaper::Shares Reaper::tell_owners(const Keyspace& keyspace, const Batch& batch, Kind kind) {
+TombstoneCollector::Shares TombstoneCollector::notify_owners(const Keyspace& keyspace,
+                                                             const Batch& batch, Kind kind) {
   Shares shares;
-  for (std::size_t i = 0; i < batch.graves.size(); ++i) {
-    for (const model::NodeId owner : keyspace.owners.now(partition_of(batch.graves[i].key))) {
+  for (std::size_t i = 0; i < batch.candidates.size(); ++i) {
+    for (const model::NodeId owner : keyspace.owners.now(partition_of(batch.candidates[i].key))) {
       if (owner != context_.self()) {
         shares[owner].push_back(i);
       }
@@ -100,7 +103,7 @@ Reaper::Shares Reaper::tell_owners(const Keyspace& keyspace, const Batch& batch,
   for (const auto& [owner, indexes] : shares) {
     std::string pairs;
     for (const std::size_t index : indexes) {
-      append_pair(pairs, batch.graves[index].key, batch.graves[index].hash);
+      append_pair(pairs, batch.candidates[index].key, batch.candidates[index].hash);
     }
     context_.send(owner, keyspace,
                   {.kind = kind, .id = kind == Kind::check ? id_ : 0, .body = pairs});
@@ -108,14 +111,14 @@ Reaper::Shares Reaper::tell_owners(const Keyspace& keyspace, const Batch& batch,
   return shares;
 }
 
-void Reaper::on_answer(model::NodeId from, const Message& answer) {
+void TombstoneCollector::on_answer(model::NodeId from, const Message& answer) {
   const auto share = awaited_.find(from);
   if (answer.id != id_ || share == awaited_.end()) {
     return;
   }
   for (std::size_t i = 0; i < share->second.size(); ++i) {
     if (answer.kind != Kind::done || i >= answer.body.size() || answer.body[i] != 1) {
-      checking_.graves[share->second[i]].is_everywhere = false;
+      checking_.candidates[share->second[i]].is_everywhere = false;
     }
   }
   awaited_.erase(share);
@@ -124,16 +127,16 @@ void Reaper::on_answer(model::NodeId from, const Message& answer) {
   }
 }
 
-void Reaper::on_checked() {
+void TombstoneCollector::on_checked() {
   Batch batch = std::exchange(checking_, {});
   const Keyspace* const keyspace = context_.find(batch.keyspace);
   if (keyspace == nullptr || keyspace->epoch() != batch.epoch) {
     return;
   }
-  std::erase_if(batch.graves, [&](const Grave& grave) {
-    return !grave.is_everywhere || bury_expired(*keyspace, grave).value_or(true);
+  std::erase_if(batch.candidates, [&](const ReapCandidate& candidate) {
+    return !candidate.is_everywhere || tombstone_expired(*keyspace, candidate).value_or(true);
   });
-  if (!batch.graves.empty()) {
+  if (!batch.candidates.empty()) {
     batch.at = context_.now();
     waiting_bytes_ += batch.bytes;
     waiting_.push_back(std::move(batch));
@@ -141,37 +144,39 @@ void Reaper::on_checked() {
 }
 
 // False: it is the tombstone that was checked. Else a later pass meets it again.
-base::Result<bool> Reaper::bury_expired(const Keyspace& keyspace, const Grave& grave) {
-  OSTRAKA_ASSIGN(const Kept* const kept, context_.shelf.find(keyspace.id(), grave.key));
-  if (kept->hash != grave.hash || due_of(kept->bytes) == 0) {
+base::Result<bool> TombstoneCollector::tombstone_expired(const Keyspace& keyspace,
+                                                         const ReapCandidate& candidate) {
+  OSTRAKA_ASSIGN(const CachedRecord* const kept,
+                 context_.local_store.find(keyspace.id(), candidate.key));
+  if (kept->hash != candidate.hash || due_of(kept->bytes) == 0) {
     return true;
   }
   OSTRAKA_ASSIGN(Record record, decode_record(kept->bytes));
-  if (!bury(record)) {
+  if (!write_tombstone(record)) {
     return false;
   }
   OSTRAKA_ASSERT(!record.has_content(), "an expired key becomes a tombstone");
   const std::string tombstone = encode(record);
-  OSTRAKA_TRY(context_.shelf.put(keyspace.id(), grave.key, tombstone));
-  for (const model::NodeId owner : keyspace.owners.now(partition_of(grave.key))) {
+  OSTRAKA_TRY(context_.local_store.put(keyspace.id(), candidate.key, tombstone));
+  for (const model::NodeId owner : keyspace.owners.now(partition_of(candidate.key))) {
     if (owner != context_.self()) {
-      context_.send(owner, keyspace, {.kind = Kind::put, .key = grave.key, .body = tombstone});
+      context_.send(owner, keyspace, {.kind = Kind::put, .key = candidate.key, .body = tombstone});
     }
   }
   return true;
 }
 
 // An owner that does not hear of it gives the tombstone back, and all begins again.
-void Reaper::collect_ripe() {
+void TombstoneCollector::collect_due() {
   if (waiting_.empty() || context_.now() - waiting_.front().at < context_.options.grace) {
     return;
   }
   const Batch& first = waiting_.front();
   Keyspace* const keyspace = context_.find(first.keyspace);
   const bool may_go_on =
-      keyspace != nullptr && keyspace->epoch() == first.epoch && may_reap(*keyspace);
+      keyspace != nullptr && keyspace->epoch() == first.epoch && may_collect(*keyspace);
   if (may_go_on && !collects_early() &&
-      context_.calm_until(*keyspace) < first.at + context_.options.grace) {
+      context_.stable_until(*keyspace) < first.at + context_.options.grace) {
     return;  // somebody has not been asked since the grace ended
   }
   const Batch batch = std::move(waiting_.front());
@@ -181,10 +186,11 @@ void Reaper::collect_ripe() {
   if (!may_go_on) {
     return;
   }
-  tell_owners(*keyspace, batch, Kind::forget);
-  for (const Grave& grave : batch.graves) {
-    OSTRAKA_ASSERT(grave.is_everywhere, "a tombstone is collected only when all owners have it");
-    const bool is_gone = forget(context_, *keyspace, grave.key, grave.hash).value_or(false);
+  notify_owners(*keyspace, batch, Kind::forget);
+  for (const ReapCandidate& candidate : batch.candidates) {
+    OSTRAKA_ASSERT(candidate.is_everywhere,
+                   "a tombstone is collected only when all owners have it");
+    const bool is_gone = forget(context_, *keyspace, candidate.key, candidate.hash).value_or(false);
     context_.counters.collected += is_gone ? 1 : 0;
   }
 }

@@ -19,16 +19,16 @@
 
 namespace ostraka::leaderless {
 
-class Reaper {
+class TombstoneCollector {
  public:
-  explicit Reaper(Context& context) : context_(context) {}
+  explicit TombstoneCollector(Context& context) : context_(context) {}
 
   // Several times a second.
   void look();
   void on_answer(model::NodeId from, const Message& answer);
 
  private:
-  struct Grave {
+  struct ReapCandidate {
     std::string key;
     std::uint64_t hash = 0;
     bool is_everywhere = true;
@@ -36,19 +36,20 @@ class Reaper {
   struct Batch {
     model::KeyspaceId keyspace;
     std::uint64_t epoch = 0;
-    std::vector<Grave> graves = {};
+    std::vector<ReapCandidate> candidates = {};
     base::Instant at;  // asked, or found to be everywhere
     std::size_t bytes = 0;
   };
   // Of a batch, for each other owner: which graves are its.
   using Shares = std::map<model::NodeId, std::vector<std::size_t>>;
 
-  [[nodiscard]] bool may_reap(const Keyspace& keyspace) const;
+  [[nodiscard]] bool may_collect(const Keyspace& keyspace) const;
   [[nodiscard]] base::Status check_next(const Keyspace& keyspace);
-  Shares tell_owners(const Keyspace& keyspace, const Batch& batch, Kind kind);
+  Shares notify_owners(const Keyspace& keyspace, const Batch& batch, Kind kind);
   void on_checked();
-  [[nodiscard]] base::Result<bool> bury_expired(const Keyspace& keyspace, const Grave& grave);
-  void collect_ripe();
+  [[nodiscard]] base::Result<bool> tombstone_expired(const Keyspace& keyspace,
+                                                     const ReapCandidate& candidate);
+  void collect_due();
 
   Context& context_;
   // A pass goes through the index of one keyspace.

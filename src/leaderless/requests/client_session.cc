@@ -15,15 +15,16 @@ namespace {
 constexpr std::size_t kPartsAtOnceMax = 128;
 constexpr std::size_t kResultBytesMax = 256U << 20;
 
-router::Copies level_of(const router::Consistency& wanted) {
+router::ConsistencyLevel level_of(const router::Consistency& wanted) {
   return wanted.mark == nullptr || planted(base::PlantedBug::leaderless_session_ignored)
-             ? wanted.copies
-             : level_in_session(wanted.copies);
+             ? wanted.replicas
+             : level_in_session(wanted.replicas);
 }
 
 // The keyspace, or the level that the client has chosen, would have been content with fewer.
 base::Error explained(base::Error error, const router::Consistency& wanted) {
-  if (error.code == base::ErrorCode::no_quorum && level_of(wanted) == router::Copies::session) {
+  if (error.code == base::ErrorCode::no_quorum &&
+      level_of(wanted) == router::ConsistencyLevel::session) {
     error.context = "a session needs a majority of the key's owners at least";
   }
   return error;
@@ -63,7 +64,7 @@ void ClientSession::begin_some() {
     const Calls::iterator pending = waiting_.front();
     const codec::Operation& operation = pending->parts[pending->begun].operation;
     const std::uint64_t key = base::hash64(operation.key);
-    if (is_walk(operation) ? !busy_keys_.empty()
+    if (is_scan(operation) ? !busy_keys_.empty()
                            : std::ranges::find(busy_keys_, key) != busy_keys_.end()) {
       break;
     }
@@ -93,7 +94,7 @@ void ClientSession::begin_next(Calls::iterator pending, std::uint64_t key) {
                       .level = level_of(call.consistency),
                       .deadline = call.deadline},
                      [this, alive = alive_, pending, index, key](base::Result<std::string> results,
-                                                                 router::Reached reached) {
+                                                                 router::QuorumAcks reached) {
                        if (*alive) {
                          std::erase(busy_keys_, key);
                          pending->has_done_some = pending->has_done_some || results.has_value();
@@ -106,7 +107,7 @@ void ClientSession::begin_next(Calls::iterator pending, std::uint64_t key) {
 }
 
 void ClientSession::on_done(Calls::iterator pending, std::size_t index,
-                            base::Result<std::string> results, router::Reached reached) {
+                            base::Result<std::string> results, router::QuorumAcks reached) {
   router::Call& call = *pending->call;
   OSTRAKA_ASSERT(pending->ended < pending->begun, "each part of a command ends once");
   pending->result_bytes += results.has_value() ? results->size() : 0;
@@ -119,8 +120,8 @@ void ClientSession::on_done(Calls::iterator pending, std::size_t index,
              base::certainty_of(results.error().code) == base::Certainty::indefinite) {
     pending->error = explained(results.error(), call.consistency);
   }
-  if (reached != router::Reached() &&
-      (call.reached == router::Reached() || reached.owners < call.reached.owners)) {
+  if (reached != router::QuorumAcks() &&
+      (call.reached == router::QuorumAcks() || reached.owners < call.reached.owners)) {
     call.reached = reached;
   }
   if (++pending->ended < pending->parts.size()) {

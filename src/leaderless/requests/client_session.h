@@ -50,7 +50,7 @@ class ClientSession final : public router::Session {
   void begin_some();
   void begin_next(Calls::iterator pending, std::uint64_t key);
   void on_done(Calls::iterator pending, std::size_t index, base::Result<std::string> results,
-               router::Reached reached);
+               router::QuorumAcks reached);
 
   Context& context_;
   Coordinator& coordinator_;

@@ -3,9 +3,9 @@
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "codec/command/result_value.h"
-#include "leaderless/requests/key_scan.h"
-#include "leaderless/requests/key_commands.h"
 #include "leaderless/repair/merkle_tree.h"
+#include "leaderless/requests/key_commands.h"
+#include "leaderless/requests/key_scan.h"
 
 #include <algorithm>
 
@@ -17,7 +17,7 @@ constexpr std::size_t kRunBytesMax = 128U << 20;
 // No request lasts longer, whatever its client allows: Options::grace counts on it.
 constexpr base::Duration kRunMax = base::Duration::seconds(5);
 // A connection that was reset is back by then.
-constexpr base::Duration kQuorumPatience = base::Duration::milliseconds(300);
+constexpr base::Duration kQuorumTimeout = base::Duration::milliseconds(300);
 // So long after its start a node has not yet found the others, rather than lost them.
 constexpr base::Duration kAcquainted = base::Duration::seconds(1);
 
@@ -40,13 +40,13 @@ void Coordinator::start(Request request, OnDone on_done) {
   const base::Instant now = context_.now();
   const codec::Operation& operation = request.operation;
   if (is_gathering(operation)) {
-    gatherer_.start(operation, request.deadline,
-                    [done = std::move(on_done)](base::Result<std::string> page) mutable {
-                      done(std::move(page), {});
-                    });
+    backup_scanner_.start(operation, request.deadline,
+                          [done = std::move(on_done)](base::Result<std::string> page) mutable {
+                            done(std::move(page), {});
+                          });
     return;
   }
-  if (!is_of_one_key(operation) && !is_walk(operation)) {
+  if (!is_of_one_key(operation) && !is_scan(operation)) {
     on_done(base::fail(base::ErrorCode::unsupported, "in a leaderless keyspace"), {});
     return;
   }
@@ -57,8 +57,8 @@ void Coordinator::start(Request request, OnDone on_done) {
   }
   request.deadline = std::min(request.deadline, now + kRunMax);
   bytes_ += bytes_of(request);
-  const std::uint32_t leaf = is_walk(operation) ? leaf_at(operation.key) : leaf_of(operation.key);
-  begin(runs_.emplace_hint(runs_.end(), context_.next_id(Asker::coordinator),
+  const std::uint32_t leaf = is_scan(operation) ? leaf_at(operation.key) : leaf_of(operation.key);
+  begin(runs_.emplace_hint(runs_.end(), context_.next_id(Requester::coordinator),
                            Run{.request = std::move(request),
                                .on_done = std::move(on_done),
                                .partition = leaf / kLeavesOfPartition,
@@ -67,8 +67,8 @@ void Coordinator::start(Request request, OnDone on_done) {
 
 Coordinator::At Coordinator::renumber(At at) {
   Runs::node_type run = runs_.extract(at);
-  run.key() = context_.next_id(Asker::coordinator);
-  run.mapped().asked_at = context_.now();
+  run.key() = context_.next_id(Requester::coordinator);
+  run.mapped().requested_at = context_.now();
   return runs_.insert(runs_.end(), std::move(run));
 }
 
@@ -98,20 +98,20 @@ void Coordinator::begin(At at) {
     give_up(at, {base::ErrorCode::busy, "this node cannot read its copy of the keyspace"});
   } else if (const model::NodeId other = better_coordinator(run, *keyspace); !other.is_none()) {
     forward(at, *keyspace, other);
-  } else if (!is_walk(run.request.operation)) {
+  } else if (!is_scan(run.request.operation)) {
     begin_reading(at, *keyspace);
   } else if (is_among(keyspace->owners.now(run.partition), context_.self())) {
     // What the client has just written may be durable at others only.
-    run.phase = Phase::walking;
-    awaiting_disk_.emplace_back(context_.shelf.last(), at->first);
+    run.phase = Phase::scanning;
+    awaiting_disk_.emplace_back(context_.local_store.last(), at->first);
     on_durable();
   }
 }
 
 void Coordinator::begin_reading(At at, const Keyspace& keyspace) {
   Run& run = at->second;
-  const base::Result<const Kept*> kept =
-      context_.shelf.find(keyspace.id(), run.request.operation.key);
+  const base::Result<const CachedRecord*> kept =
+      context_.local_store.find(keyspace.id(), run.request.operation.key);
   base::Result<Record> record =
       kept.has_value() ? decode_record((*kept)->bytes) : std::unexpected(kept.error());
   if (!record.has_value()) {
@@ -124,15 +124,16 @@ void Coordinator::begin_reading(At at, const Keyspace& keyspace) {
   run.floor.reset();
   if (may_write(run.request) && run.may_fold) {
     const std::int64_t old_ms = context_.wall_ms() - context_.options.actor_age.as_milliseconds();
-    run.floor = floor_for(run.record.seen,
-                          static_cast<Stamp>(std::max<std::int64_t>(old_ms, 0)) * kStampsPerMs);
-    run.floor = run.floor.has_value() && context_.is_calm(keyspace) ? run.floor : std::nullopt;
+    run.floor =
+        floor_for(run.record.seen,
+                  static_cast<HlcTimestamp>(std::max<std::int64_t>(old_ms, 0)) * kTimestampsPerMs);
+    run.floor = run.floor.has_value() && context_.is_stable(keyspace) ? run.floor : std::nullopt;
   }
   run.quorum.seat(keyspace.owners, run.partition,
-                  run.floor.has_value() ? router::Copies::all : run.request.level,
+                  run.floor.has_value() ? router::ConsistencyLevel::all : run.request.level,
                   keyspace.definition.read_quorum, context_.self());
   if (!run.request.grantor.is_none()) {
-    ask_for_lease(at, keyspace);
+    request_lease(at, keyspace);
   }
   advance(at);
 }
@@ -148,11 +149,11 @@ void Coordinator::begin_storing(At at, const Keyspace& keyspace) {
   advance(at);
 }
 
-Standing Coordinator::seat_enough(Run& run, const Keyspace& keyspace) const {
-  for (Seat& seat : run.quorum.seats()) {
+QuorumStatus Coordinator::select_participants(Run& run, const Keyspace& keyspace) const {
+  for (Participant& seat : run.quorum.participants()) {
     seat.is_live = context_.liveness.is_live(seat.node);
   }
-  Standing standing = run.quorum.standing();
+  QuorumStatus standing = run.quorum.standing();
   if (standing.missing == 0 || !run.quorum.is_sloppy() ||
       context_.now() - context_.started_at < kAcquainted) [[likely]] {
     return standing;
@@ -165,7 +166,7 @@ Standing Coordinator::seat_enough(Run& run, const Keyspace& keyspace) const {
   for (const model::NodeId node : others) {
     if (standing.missing > 0 && context_.liveness.is_live(node) &&
         run.quorum.find(node) == nullptr) {
-      run.quorum.seat_stand_in(node);
+      run.quorum.add_fallback_replica(node);
       standing = run.quorum.standing();
     }
   }
@@ -176,14 +177,14 @@ void Coordinator::advance(At at) {
   Run& run = at->second;
   OSTRAKA_ASSERT(run.phase >= Phase::reading, "only these phases have a quorum");
   Keyspace& keyspace = keyspace_of(run);
-  Standing standing = seat_enough(run, keyspace);
-  Seat* const own = run.quorum.find(context_.self());
+  QuorumStatus standing = select_participants(run, keyspace);
+  Participant* const own = run.quorum.find(context_.self());
   if (own != nullptr && own->answer == Answer::unasked) {
-    ask_here(at, keyspace, *own);
+    request_local(at, keyspace, *own);
     standing = run.quorum.standing();
   }
   if (run.phase != Phase::reading || own == nullptr || !run.quorum.needs_only(*own)) {
-    ask_others(at, keyspace);
+    request_remote(at, keyspace);
   }
   const bool is_hasty =
       run.phase == Phase::repairing && planted(base::PlantedBug::leaderless_repair_after_reply);
@@ -198,18 +199,18 @@ void Coordinator::advance(At at) {
 }
 
 // What a write has read need not be durable: the write takes it along.
-void Coordinator::ask_here(At at, const Keyspace& keyspace, Seat& seat) {
+void Coordinator::request_local(At at, const Keyspace& keyspace, Participant& seat) {
   Run& run = at->second;
   base::Result<Ticket> ticket = may_write(run.request) ? 0 : run.kept.ticket;
   if (run.phase != Phase::reading) {
-    ticket = context_.shelf.merge_in(keyspace.id(), keyspace.definition.conflicts,
-                                     run.request.operation.key, run.kept.bytes);
+    ticket = context_.local_store.merge_in(keyspace.id(), keyspace.definition.conflicts,
+                                           run.request.operation.key, run.kept.bytes);
   }
   seat.hash = run.kept.hash;
   if (!ticket.has_value()) {
     seat.answer = Answer::refused;
     run.refusal = ticket.error();
-  } else if (*ticket <= context_.shelf.durable()) {
+  } else if (*ticket <= context_.local_store.durable()) {
     seat.answer = Answer::given;
   } else {
     seat.answer = Answer::awaited;
@@ -218,7 +219,7 @@ void Coordinator::ask_here(At at, const Keyspace& keyspace, Seat& seat) {
 }
 
 // All at once: no request waits for a node that has just died.
-void Coordinator::ask_others(At at, const Keyspace& keyspace) {
+void Coordinator::request_remote(At at, const Keyspace& keyspace) {
   Run& run = at->second;
   Message question{.kind = Kind::put, .id = at->first, .key = run.request.operation.key};
   if (run.phase == Phase::reading) {
@@ -226,10 +227,10 @@ void Coordinator::ask_others(At at, const Keyspace& keyspace) {
     question.number = run.kept.hash;
   } else {
     question.body = run.kept.bytes;
-    const Seat* const own = run.quorum.find(context_.self());
-    question.is_unhurried = own != nullptr && run.quorum.needs_only(*own);
+    const Participant* const own = run.quorum.find(context_.self());
+    question.is_low_priority = own != nullptr && run.quorum.needs_only(*own);
   }
-  for (Seat& seat : run.quorum.seats()) {
+  for (Participant& seat : run.quorum.participants()) {
     if (seat.answer == Answer::unasked && seat.is_live) {
       seat.answer = Answer::awaited;
       context_.send(seat.node, keyspace, question);
@@ -247,7 +248,7 @@ void Coordinator::on_answer(model::NodeId from, const Message& answer) {
     on_forwarded_answer(at, answer);
     return;
   }
-  Seat* const seat = run.quorum.find(from);
+  Participant* const seat = run.quorum.find(from);
   if (seat == nullptr || seat->answer == Answer::given) {
     return;
   }
@@ -265,7 +266,7 @@ void Coordinator::on_answer(model::NodeId from, const Message& answer) {
 }
 
 void Coordinator::on_durable() {
-  const Ticket durable = context_.shelf.durable();
+  const Ticket durable = context_.local_store.durable();
   std::vector<std::uint64_t> due;
   std::erase_if(awaiting_disk_, [&](const std::pair<Ticket, std::uint64_t>& each) {
     if (each.first <= durable) {
@@ -279,11 +280,11 @@ void Coordinator::on_durable() {
       continue;
     }
     const codec::Operation& operation = at->second.request.operation;
-    if (at->second.phase == Phase::walking) {
-      finish(at, walk_keys(context_, keyspace_of(at->second), operation),
-             {.owners = 1, .stand_ins = 0});
+    if (at->second.phase == Phase::scanning) {
+      finish(at, scan_keys(context_, keyspace_of(at->second), operation),
+             {.owners = 1, .fallback_replicas = 0});
     } else {
-      Seat* const own = at->second.quorum.find(context_.self());
+      Participant* const own = at->second.quorum.find(context_.self());
       OSTRAKA_ASSERT(own != nullptr, "only a round that includes this node waits for its disk");
       own->answer = Answer::given;
       advance(at);
@@ -291,7 +292,7 @@ void Coordinator::on_durable() {
   }
 }
 
-void Coordinator::on_read(At at, Keyspace& keyspace, router::Reached reached) {
+void Coordinator::on_read(At at, Keyspace& keyspace, router::QuorumAcks reached) {
   Run& run = at->second;
   const codec::Operation& operation = run.request.operation;
   if (may_write(run.request)) {
@@ -309,9 +310,10 @@ void Coordinator::on_read(At at, Keyspace& keyspace, router::Reached reached) {
     codec::ResultWriter results(run.results);
     carry_out(operation, {.dot = {}, .now_ms = context_.wall_ms()}, run.record, results);
   }
-  const bool are_equal = std::ranges::all_of(run.quorum.seats(), [&run](const Seat& seat) {
-    return seat.answer != Answer::given || seat.hash == run.kept.hash;
-  });
+  const bool are_equal =
+      std::ranges::all_of(run.quorum.participants(), [&run](const Participant& seat) {
+        return seat.answer != Answer::given || seat.hash == run.kept.hash;
+      });
   // Equal copies may still lack what the answer tells: that the deadline has passed, or on their
   // disks what a write has read.
   const bool tells_more =
@@ -336,10 +338,10 @@ base::Status Coordinator::check_write_quorum(const Run& run, const Keyspace& key
   Run trial{.request = {}, .on_done = {}, .partition = run.partition};
   trial.quorum.seat(keyspace.owners, run.partition, run.request.level,
                     keyspace.definition.write_quorum, context_.self());
-  for (Seat& seat : trial.quorum.seats()) {
+  for (Participant& seat : trial.quorum.participants()) {
     seat.answer = is_among(run.unable, seat.node) ? Answer::refused : seat.answer;
   }
-  if (seat_enough(trial, keyspace).missing == 0) {
+  if (select_participants(trial, keyspace).missing == 0) {
     return {};
   }
   ++context_.counters.without_quorum;
@@ -353,9 +355,10 @@ base::Result<bool> Coordinator::write(Run& run, Keyspace& keyspace) {
   const model::ConflictRule rule = keyspace.definition.conflicts;
   OSTRAKA_ASSERT(run.phase == Phase::reading && !lacks_lease(run), "a write follows its read");
   OSTRAKA_TRY(check_write_quorum(run, keyspace));
-  OSTRAKA_TRY(context_.shelf.has_room());
+  OSTRAKA_TRY(context_.local_store.has_room());
   // The new dot covers all earlier ones of its actor, which are in the copy here as it is now.
-  OSTRAKA_ASSIGN(const Kept* const kept, context_.shelf.find(keyspace.id(), operation.key));
+  OSTRAKA_ASSIGN(const CachedRecord* const kept,
+                 context_.local_store.find(keyspace.id(), operation.key));
   if (kept->hash != run.kept.hash) {
     OSTRAKA_ASSIGN(Record here, decode_record(kept->bytes));
     merge_at(run.record, std::move(here), rule, context_.wall_ms());
@@ -368,25 +371,25 @@ base::Result<bool> Coordinator::write(Run& run, Keyspace& keyspace) {
   if (!carry_out(operation, writing, run.record, results)) {
     return false;
   }
-  if (run.floor.has_value() && context_.is_calm(keyspace)) {
+  if (run.floor.has_value() && context_.is_stable(keyspace)) {
     run.record.seen.raise_floor(*run.floor);
     ++context_.counters.folded;
   }
   if (!is_well_formed(run.record)) {
     return base::fail(base::ErrorCode::malformed, "the record that this write would leave");
   }
-  OSTRAKA_ASSERT(run.record.highest_stamp() >= writing.dot.stamp,
+  OSTRAKA_ASSERT(run.record.highest_timestamp() >= writing.dot.stamp,
                  "the record has the stamp of this write, so its actor never uses it again");
-  keyspace.writer.last = run.record.highest_stamp();
+  keyspace.writer.last = run.record.highest_timestamp();
   run.kept.bytes = encode(run.record);
-  OSTRAKA_TRY(context_.shelf.put(keyspace.id(), operation.key, run.kept.bytes));
+  OSTRAKA_TRY(context_.local_store.put(keyspace.id(), operation.key, run.kept.bytes));
   return true;
 }
 
 void Coordinator::on_connection(model::NodeId node) {
   for_each_run([this, node](At at) {
     Run& run = at->second;
-    Seat* const seat = run.phase >= Phase::reading ? run.quorum.find(node) : nullptr;
+    Participant* const seat = run.phase >= Phase::reading ? run.quorum.find(node) : nullptr;
     if (seat != nullptr && seat->answer != Answer::given) {
       seat->answer = Answer::unasked;
       advance(at);
@@ -421,17 +424,18 @@ void Coordinator::look() {
 void Coordinator::look_at(At at) {
   Run& run = at->second;
   if (run.phase == Phase::forwarded) {
-    look_at_forwarded(at);
+    check_forwarded(at);
     return;
   }
   const base::Instant now = context_.now();
   const Keyspace& keyspace = keyspace_of(run);
-  const bool is_overdue = now - run.asked_at >= kAskAgain;
-  const bool lacks_nodes = run.phase >= Phase::reading && seat_enough(run, keyspace).missing > 0;
+  const bool is_overdue = now - run.requested_at >= kRetryInterval;
+  const bool lacks_nodes =
+      run.phase >= Phase::reading && select_participants(run, keyspace).missing > 0;
   if (run.phase == Phase::reading && run.floor.has_value() && (lacks_nodes || is_overdue)) {
     run.may_fold = false;
     begin(at);
-  } else if (now >= run.request.deadline || (lacks_nodes && now - run.began >= kQuorumPatience) ||
+  } else if (now >= run.request.deadline || (lacks_nodes && now - run.began >= kQuorumTimeout) ||
              (run.phase == Phase::resting && now - run.began >= kAcquainted)) {
     ++context_.counters.without_quorum;
     give_up(at, reason_of_failure(run.refusal));
@@ -439,13 +443,13 @@ void Coordinator::look_at(At at) {
              (run.phase == Phase::reading && (lacks_nodes || has_waited_for_lease(run)))) {
     begin(at);
   } else if (run.phase >= Phase::reading) {
-    for (Seat& seat : run.quorum.seats()) {
+    for (Participant& seat : run.quorum.participants()) {
       const bool is_lost = seat.answer == Answer::awaited && seat.node != context_.self();
       if (is_overdue && (is_lost || seat.answer == Answer::refused)) {
         seat.answer = Answer::unasked;
       }
     }
-    run.asked_at = is_overdue ? now : run.asked_at;
+    run.requested_at = is_overdue ? now : run.requested_at;
     advance(at);
   }
 }
@@ -466,16 +470,17 @@ void Coordinator::give_up(At at, const base::Error& reason) {
          {});
 }
 
-void Coordinator::succeed(At at, router::Reached reached) {
+void Coordinator::succeed(At at, router::QuorumAcks reached) {
   OSTRAKA_ASSERT(!at->second.results.empty(), "a request that succeeds has a result");
   Counters& counters = context_.counters;
   const bool has_written = at->second.phase == Phase::writing;
   ++(has_written ? counters.writes : counters.reads);
-  (has_written ? counters.sloppy_writes : counters.sloppy_reads) += reached.stand_ins > 0 ? 1 : 0;
+  (has_written ? counters.sloppy_writes : counters.sloppy_reads) +=
+      reached.fallback_replicas > 0 ? 1 : 0;
   finish(at, std::move(at->second.results), reached);
 }
 
-void Coordinator::finish(At at, base::Result<std::string> results, router::Reached reached) {
+void Coordinator::finish(At at, base::Result<std::string> results, router::QuorumAcks reached) {
   const Runs::node_type ended = runs_.extract(at);
   OSTRAKA_ASSERT(bytes_ >= bytes_of(ended.mapped().request), "each request is counted once");
   bytes_ -= bytes_of(ended.mapped().request);

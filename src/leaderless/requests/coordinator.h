@@ -14,8 +14,8 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "codec/command/operation.h"
-#include "leaderless/internal/context.h"
 #include "leaderless/backup/backup_scanner.h"
+#include "leaderless/internal/context.h"
 #include "leaderless/requests/quorum.h"
 #include "router/router.h"
 
@@ -33,7 +33,7 @@ namespace ostraka::leaderless {
 struct Request {
   base::Buffer command;  // has what the operation points to
   codec::Operation operation;
-  router::Copies level = router::Copies::usual;
+  router::ConsistencyLevel level = router::ConsistencyLevel::usual;
   base::Instant deadline;
   bool is_forwarded = false;
   // Of a forwarded write: who grants its lease, and the identifier that the write has there.
@@ -41,7 +41,7 @@ struct Request {
   std::uint64_t grantor_id = 0;
 };
 
-inline constexpr base::Duration kAskAgain = base::Duration::milliseconds(500);
+inline constexpr base::Duration kRetryInterval = base::Duration::milliseconds(500);
 
 [[nodiscard]] inline bool may_write(const Request& request) {
   return !codec::is_read(request.operation.code);
@@ -49,9 +49,10 @@ inline constexpr base::Duration kAskAgain = base::Duration::milliseconds(500);
 
 class Coordinator {
  public:
-  using OnDone = std::move_only_function<void(base::Result<std::string>, router::Reached)>;
+  using OnDone = std::move_only_function<void(base::Result<std::string>, router::QuorumAcks)>;
 
-  Coordinator(Context& context, Gatherer& gatherer) : context_(context), gatherer_(gatherer) {}
+  Coordinator(Context& context, BackupScanner& gatherer)
+      : context_(context), backup_scanner_(gatherer) {}
 
   // May call back from within.
   void start(Request request, OnDone on_done);
@@ -69,7 +70,7 @@ class Coordinator {
   void stop();
 
  private:
-  enum class Phase : std::uint8_t { resting, forwarded, walking, reading, repairing, writing };
+  enum class Phase : std::uint8_t { resting, forwarded, scanning, reading, repairing, writing };
   // Of one attempt to have an owner coordinate the request.
   struct Forwarding {
     model::NodeId to = {};
@@ -84,17 +85,17 @@ class Coordinator {
     std::uint32_t partition = 0;
     Phase phase = Phase::resting;
     Quorum quorum = {};
-    Record record = {};  // all that has been read
-    Kept kept = {};      // reading: the copy here; later what is to be stored
+    Record record = {};      // all that has been read
+    CachedRecord kept = {};  // reading: the copy here; later what is to be stored
     std::string results = {};
     Forwarding forwarding = {};
     std::vector<model::NodeId> unable = {};  // owners that could not coordinate it
     base::Instant lease_asked_at = {};       // reading, with Request::grantor
     base::Instant lease_ends = {};
     base::Instant began = {};
-    base::Instant asked_at = {};
+    base::Instant requested_at = {};
     std::optional<base::Error> refusal = {};  // the last one of a copy
-    std::optional<Stamp> floor = {};          // reading all owners, so that it may be raised
+    std::optional<HlcTimestamp> floor = {};   // reading all owners, so that it may be raised
     bool may_fold = true;
   };
   // By the identifier of the present round, so that answers to earlier ones find nothing.
@@ -108,27 +109,27 @@ class Coordinator {
   void forward(At at, const Keyspace& keyspace, model::NodeId to);
   void on_forwarded_answer(At at, const Message& answer);
   void on_coordinator_lost(At at);
-  void look_at_forwarded(At at);
-  void ask_for_lease(At at, const Keyspace& keyspace);
+  void check_forwarded(At at);
+  void request_lease(At at, const Keyspace& keyspace);
   [[nodiscard]] bool lacks_lease(const Run& run) const;
   [[nodiscard]] bool has_waited_for_lease(const Run& run) const;
   [[nodiscard]] Keyspace& keyspace_of(const Run& run) const;
   void begin_reading(At at, const Keyspace& keyspace);
   void begin_storing(At at, const Keyspace& keyspace);
   void advance(At at);
-  [[nodiscard]] Standing seat_enough(Run& run, const Keyspace& keyspace) const;
-  void ask_here(At at, const Keyspace& keyspace, Seat& seat);
-  void ask_others(At at, const Keyspace& keyspace);
-  void on_read(At at, Keyspace& keyspace, router::Reached reached);
+  [[nodiscard]] QuorumStatus select_participants(Run& run, const Keyspace& keyspace) const;
+  void request_local(At at, const Keyspace& keyspace, Participant& seat);
+  void request_remote(At at, const Keyspace& keyspace);
+  void on_read(At at, Keyspace& keyspace, router::QuorumAcks reached);
   [[nodiscard]] base::Status check_write_quorum(const Run& run, const Keyspace& keyspace) const;
   [[nodiscard]] base::Result<bool> write(Run& run, Keyspace& keyspace);
   void look_at(At at);
   void give_up(At at, const base::Error& reason);
-  void succeed(At at, router::Reached reached);
-  void finish(At at, base::Result<std::string> results, router::Reached reached);
+  void succeed(At at, router::QuorumAcks reached);
+  void finish(At at, base::Result<std::string> results, router::QuorumAcks reached);
 
   Context& context_;
-  Gatherer& gatherer_;
+  BackupScanner& backup_scanner_;
   Runs runs_;
   std::vector<std::pair<Ticket, std::uint64_t>> awaiting_disk_;  // and the round
   std::size_t bytes_ = 0;                                        // of the operations of runs_

@@ -33,31 +33,31 @@ void Coordinator::on_forward(model::NodeId from, const Message& message) {
                   .is_forwarded = true};
   if (!codec::CommandReader(request.command.view()).next(request.operation).value_or(false) ||
       request.operation.keyspace != message.keyspace ||
-      level > static_cast<std::uint64_t>(router::Copies::session_all)) {
+      level > static_cast<std::uint64_t>(router::ConsistencyLevel::session_all)) {
     context_.refuse(from, message.id, {base::ErrorCode::malformed, "forwarded command"});
     return;
   }
-  request.level = static_cast<router::Copies>(level);
+  request.level = static_cast<router::ConsistencyLevel>(level);
   if (message.key == kNeedsLease) {
     request.grantor = from;
     request.grantor_id = message.id;
   }
-  start(std::move(request),
-        [this, from, id = message.id](base::Result<std::string> results, router::Reached reached) {
-          if (results.has_value()) {
-            const std::uint64_t copies = reached.owners + kByteValues * reached.stand_ins;
-            context_.answer(from, 0, {.id = id, .number = copies, .body = *results});
-          } else {
-            context_.refuse(from, id, results.error());
-          }
-        });
+  start(std::move(request), [this, from, id = message.id](base::Result<std::string> results,
+                                                          router::QuorumAcks reached) {
+    if (results.has_value()) {
+      const std::uint64_t replicas = reached.owners + kByteValues * reached.fallback_replicas;
+      context_.answer(from, 0, {.id = id, .number = replicas, .body = *results});
+    } else {
+      context_.refuse(from, id, results.error());
+    }
+  });
 }
 
 // An owner has the record before it, and is an actor of it already.
 model::NodeId Coordinator::better_coordinator(const Run& run, const Keyspace& keyspace) const {
   const Owners& owners = keyspace.owners;
   const Nodes now = owners.now(run.partition);
-  const Nodes next = is_walk(run.request.operation) ? Nodes() : owners.next(run.partition);
+  const Nodes next = is_scan(run.request.operation) ? Nodes() : owners.next(run.partition);
   if (run.request.is_forwarded || is_among(now, context_.self()) ||
       is_among(next, context_.self())) {
     return {};
@@ -73,8 +73,8 @@ model::NodeId Coordinator::better_coordinator(const Run& run, const Keyspace& ke
       }
     }
   }
-  const bool stays_near =
-      run.request.level == router::Copies::local_quorum && !is_walk(run.request.operation);
+  const bool stays_near = run.request.level == router::ConsistencyLevel::local_quorum &&
+                          !is_scan(run.request.operation);
   return stays_near ? model::NodeId() : far;
 }
 
@@ -105,13 +105,13 @@ void Coordinator::on_forwarded_answer(At at, const Message& answer) {
   if (answer.kind == Kind::done) {
     finish(at, std::string(answer.body),
            {.owners = static_cast<std::uint8_t>(answer.number % kByteValues),
-            .stand_ins = static_cast<std::uint8_t>(answer.number / kByteValues)});
+            .fallback_replicas = static_cast<std::uint8_t>(answer.number / kByteValues)});
     return;
   }
   base::Error error = error_in(answer);
   if (error.code == base::ErrorCode::stale_epoch || error.code == base::ErrorCode::shutting_down) {
     run.phase = Phase::resting;  // nothing was done; the next look finds another way
-  } else if (is_local_to_owner(error.code) && !is_walk(run.request.operation)) {
+  } else if (is_local_to_owner(error.code) && !is_scan(run.request.operation)) {
     run.unable.push_back(run.forwarding.to);
     run.refusal = std::move(error);
     begin(at);
@@ -132,10 +132,10 @@ void Coordinator::on_coordinator_lost(At at) {
   }
 }
 
-void Coordinator::look_at_forwarded(At at) {
+void Coordinator::check_forwarded(At at) {
   const Run& run = at->second;
   const Forwarding& forwarding = run.forwarding;
-  const bool is_overdue = context_.now() - run.asked_at >= kAskAgain;
+  const bool is_overdue = context_.now() - run.requested_at >= kRetryInterval;
   if (is_overdue) {  // its last ack may be all that comes
     context_.liveness.on_asked(forwarding.to);
   }
@@ -146,15 +146,15 @@ void Coordinator::look_at_forwarded(At at) {
   } else if (forwarding.is_lost || !context_.liveness.is_live(forwarding.to)) {
     on_coordinator_lost(at);
   } else if (is_overdue && !may_write(run.request) &&
-             context_.now() - run.asked_at >= (run.asked_at - run.began) * 2) {
+             context_.now() - run.requested_at >= (run.requested_at - run.began) * 2) {
     // A new attempt discards the answer to this one. So each waits longer than the one before, or a
-    // read whose two round trips exceed kAskAgain would never end.
+    // read whose two round trips exceed kRetryInterval would never end.
     begin(at);
   }
 }
 
 // Together with the read of the other owners, so that it adds no round trip unless R is 1.
-void Coordinator::ask_for_lease(At at, const Keyspace& keyspace) {
+void Coordinator::request_lease(At at, const Keyspace& keyspace) {
   Run& run = at->second;
   run.lease_asked_at = context_.now();
   run.lease_ends = {};

@@ -2,9 +2,9 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
-#include "codec/types/collection.h"
-#include "codec/resp/resp_number.h"
 #include "codec/leaderless/siblings.h"
+#include "codec/resp/resp_number.h"
+#include "codec/types/collection.h"
 
 #include <fmt/format.h>
 
@@ -24,7 +24,7 @@ constexpr std::size_t kActorsKept = 8;
 constexpr std::size_t kActorsCrowded = 2 * kActorsKept;
 constexpr int kHexadecimal = 16;
 constexpr std::int64_t kNoSuchKey = -2;
-constexpr std::int64_t kNoDeadline = -1;
+constexpr std::int64_t kNoExpiry = -1;
 
 std::uint64_t counted_in(const Record& record) {
   std::uint64_t sum = 0;
@@ -107,13 +107,13 @@ void answer_siblings(const codec::Operation& operation, const Record& record, bo
 
 void answer_read(const codec::Operation& operation, const Record& record, bool is_alive,
                  codec::ResultWriter& results) {
-  const std::int64_t deadline_ms = record.lifetime.deadline_ms;
+  const std::int64_t expiry_ms = record.lifetime.expiry_ms;
   if (operation.code == OpCode::exists) {
     results.integer(is_alive ? 1 : 0);
   } else if (operation.code == OpCode::string_length) {
     results.integer(is_alive ? static_cast<std::int64_t>(shown_value(record).size()) : 0);
-  } else if (operation.code == OpCode::deadline) {
-    results.integer(!is_alive ? kNoSuchKey : deadline_ms == 0 ? kNoDeadline : deadline_ms);
+  } else if (operation.code == OpCode::expiry_of) {
+    results.integer(!is_alive ? kNoSuchKey : expiry_ms == 0 ? kNoExpiry : expiry_ms);
   } else if (operation.flags == codec::kGetSiblings) {
     answer_siblings(operation, record, is_alive, results);
   } else if (!is_alive) {
@@ -125,12 +125,12 @@ void answer_read(const codec::Operation& operation, const Record& record, bool i
   }
 }
 
-std::int64_t deadline_asked(const codec::Operation& operation, std::int64_t now_ms) {
+std::int64_t requested_expiry(const codec::Operation& operation, std::int64_t now_ms) {
   if (operation.code != OpCode::set_for && operation.code != OpCode::expire_in) {
-    return std::max<std::int64_t>(operation.deadline_ms, 0);
+    return std::max<std::int64_t>(operation.expiry_ms, 0);
   }
   std::int64_t sum = 0;
-  return __builtin_add_overflow(now_ms, operation.deadline_ms, &sum)
+  return __builtin_add_overflow(now_ms, operation.expiry_ms, &sum)
              ? std::numeric_limits<std::int64_t>::max()
              : std::max<std::int64_t>(sum, 1);
 }
@@ -151,8 +151,8 @@ bool has_room_beside(const Record& record, const Seen& replaced, std::size_t byt
   return siblings <= kSiblingsMax && bytes <= kSiblingBytesMax;
 }
 
-Stamp stamp_at(std::int64_t ms) {
-  return static_cast<Stamp>(std::max<std::int64_t>(ms, 0)) * kStampsPerMs;
+HlcTimestamp stamp_at(std::int64_t ms) {
+  return static_cast<HlcTimestamp>(std::max<std::int64_t>(ms, 0)) * kTimestampsPerMs;
 }
 
 std::size_t actors_with(Seen seen, const Seen& other) {
@@ -163,10 +163,11 @@ std::size_t actors_with(Seen seen, const Seen& other) {
 }
 
 // Anybody can compute the check of a context. Empty: it may be merged.
-base::ByteView objection_to(const Record& context, const Record& record, const Writing& writing) {
+base::ByteView rejection_reason(const Record& context, const Record& record,
+                                const Writing& writing) {
   // The writer's stamps, of all keys, go on from there.
-  if (context.highest_stamp() >
-      std::max(record.highest_stamp(), stamp_at(writing.now_ms + writing.clocks_apart_ms))) {
+  if (context.highest_timestamp() >
+      std::max(record.highest_timestamp(), stamp_at(writing.now_ms + writing.clocks_apart_ms))) {
     return "ERR the context is too far ahead of this node's clock";
   }
   // A share that was collected would return with less than its actor had counted, who would go on
@@ -193,7 +194,7 @@ bool set_value(const codec::Operation& operation, const Writing& writing, Record
     if (!context.has_value()) {
       return refuse_write(results, "ERR this is no context that OSTRAKA.GET gave for this key");
     }
-    if (const base::ByteView error = objection_to(*context, record, writing); !error.empty()) {
+    if (const base::ByteView error = rejection_reason(*context, record, writing); !error.empty()) {
       return refuse_write(results, error);
     }
     if (is_alive && !has_room_beside(record, context->seen, operation.value.size())) {
@@ -209,11 +210,11 @@ bool set_value(const codec::Operation& operation, const Writing& writing, Record
     record.clear();
   }
   // The context may have been read from copies that knew more than those which were read now.
-  const Dot dot{std::max(writing.dot.stamp, record.highest_stamp() + 1), writing.dot.actor};
+  const Dot dot{std::max(writing.dot.stamp, record.highest_timestamp() + 1), writing.dot.actor};
   record.seen.add(dot);
   record.versions.push_back({.dot = dot, .value = std::string(operation.value)});
-  if ((operation.flags & codec::kSetKeepDeadline) == 0 || !is_alive) {
-    record.lifetime = {dot.stamp, deadline_asked(operation, writing.now_ms)};
+  if ((operation.flags & codec::kSetKeepTtl) == 0 || !is_alive) {
+    record.lifetime = {dot.stamp, requested_expiry(operation, writing.now_ms)};
   }
   results.ok();
   return true;
@@ -229,7 +230,7 @@ bool add_to_counter(std::int64_t amount, const Writing& writing, Record& record,
     return false;
   }
   if (!is_alive) {
-    bury(record);
+    write_tombstone(record);
   }
   // A tally that was collected here may come back from another copy: only the newest goes on.
   const auto own = std::find_if(
@@ -257,21 +258,21 @@ bool remove_key(const Writing& writing, Record& record, codec::ResultWriter& res
 bool change_lifetime(const codec::Operation& operation, const Writing& writing, Record& record,
                      codec::ResultWriter& results) {
   const bool persists = operation.code == OpCode::persist;
-  if (!record.is_alive(writing.now_ms) || (persists && record.lifetime.deadline_ms == 0)) {
+  if (!record.is_alive(writing.now_ms) || (persists && record.lifetime.expiry_ms == 0)) {
     results.integer(0);
     return false;
   }
-  const std::int64_t deadline_ms = persists ? 0 : deadline_asked(operation, writing.now_ms);
-  if (!persists && deadline_ms <= writing.now_ms) {
+  const std::int64_t expiry_ms = persists ? 0 : requested_expiry(operation, writing.now_ms);
+  if (!persists && expiry_ms <= writing.now_ms) {
     return remove_key(writing, record, results);
   }
-  record.lifetime = {writing.dot.stamp, deadline_ms};
+  record.lifetime = {writing.dot.stamp, expiry_ms};
   results.integer(1);
   return true;
 }
 
 bool has_expired(const Record& record, std::int64_t now_ms) {
-  return record.lifetime.deadline_ms != 0 && now_ms > record.lifetime.deadline_ms;
+  return record.lifetime.expiry_ms != 0 && now_ms > record.lifetime.expiry_ms;
 }
 
 // Whether `newer` goes on with the counter of `record`, without a reset that `record` has missed.
@@ -300,10 +301,10 @@ void drop_unless_renewed(Record& expired, const Record& newer) {
 bool is_of_one_key(const codec::Operation& operation) {
   const OpCode code = operation.code;
   if (code == OpCode::set || code == OpCode::set_for) {
-    return (operation.flags & ~(codec::kSetKeepDeadline | codec::kSetInContext)) == 0;
+    return (operation.flags & ~(codec::kSetKeepTtl | codec::kSetInContext)) == 0;
   }
   constexpr OpCode kPlain[] = {
-      OpCode::get,    OpCode::exists,    OpCode::string_length, OpCode::deadline,  OpCode::type_of,
+      OpCode::get,    OpCode::exists,    OpCode::string_length, OpCode::expiry_of, OpCode::type_of,
       OpCode::remove, OpCode::increment, OpCode::expire_at,     OpCode::expire_in, OpCode::persist};
   return operation.flags == 0 ? std::ranges::find(kPlain, code) != std::end(kPlain)
                               : code == OpCode::get && operation.flags == codec::kGetSiblings;
@@ -326,7 +327,7 @@ bool carry_out(const codec::Operation& operation, const Writing& writing, Record
                                           : change_lifetime(operation, writing, record, results);
 }
 
-std::vector<std::string> shown_values(const Record& record) {
+std::vector<std::string> visible_values(const Record& record) {
   OSTRAKA_ASSERT(record.has_content(), "a tombstone has no value to show");
   if (record.versions.empty()) {
     return {shown_value(record)};
@@ -339,10 +340,10 @@ std::vector<std::string> shown_values(const Record& record) {
   return values;
 }
 
-bool bury(Record& record) {
-  const bool changes = record.has_content() || record.lifetime.deadline_ms != 0;
+bool write_tombstone(Record& record) {
+  const bool changes = record.has_content() || record.lifetime.expiry_ms != 0;
   record.clear();
-  if (record.lifetime.deadline_ms != 0) {
+  if (record.lifetime.expiry_ms != 0) {
     // Just above this deadline: one that was set later and is not known here still counts.
     record.lifetime = {record.lifetime.stamp + 1, 0};
   }
@@ -351,7 +352,7 @@ bool bury(Record& record) {
 
 bool note_expiry(Record& record, std::int64_t now_ms) {
   return record.has_content() && !record.is_alive(now_ms) &&
-         std::exchange(record.lifetime.deadline_ms, Lifetime::kOver) != Lifetime::kOver;
+         std::exchange(record.lifetime.expiry_ms, Lifetime::kOver) != Lifetime::kOver;
 }
 
 std::size_t merge_at(Record& into, Record other, model::ConflictRule rule, std::int64_t now_ms) {
@@ -364,16 +365,16 @@ std::size_t merge_at(Record& into, Record other, model::ConflictRule rule, std::
 }
 
 bool is_behind_clock(const Record& record, std::int64_t now_ms) {
-  return record.highest_stamp() < stamp_at(now_ms);
+  return record.highest_timestamp() < stamp_at(now_ms);
 }
 
-std::optional<Stamp> floor_for(const Seen& seen, Stamp limit) {
+std::optional<HlcTimestamp> floor_for(const Seen& seen, HlcTimestamp limit) {
   if (seen.latest.size() <= kActorsCrowded) {
     return std::nullopt;
   }
   std::vector<Dot> dots = seen.latest;
   std::ranges::sort(dots);
-  const Stamp floor = std::min(limit, dots[dots.size() - kActorsKept].stamp - 1);
+  const HlcTimestamp floor = std::min(limit, dots[dots.size() - kActorsKept].stamp - 1);
   return dots.front().stamp <= floor ? std::optional(floor) : std::nullopt;
 }
 

@@ -25,7 +25,7 @@ inline constexpr std::size_t kSiblingBytesMax = 16U << 20;
 inline constexpr std::size_t kActorsMax = 1'024;
 
 struct Writing {
-  Dot dot;  // above Record::highest_stamp(); of writes only
+  Dot dot;  // above Record::highest_timestamp(); of writes only
   std::int64_t now_ms = 0;
   model::ConflictRule rule = model::ConflictRule::siblings;
   std::int64_t clocks_apart_ms = 0;  // no other node's clock is further ahead
@@ -39,11 +39,11 @@ bool carry_out(const codec::Operation& operation, const Writing& writing, Record
                codec::ResultWriter& results);
 
 // As OSTRAKA.GET gives them, but the oldest first. Requires Record::has_content().
-[[nodiscard]] std::vector<std::string> shown_values(const Record& record);
+[[nodiscard]] std::vector<std::string> visible_values(const Record& record);
 
 // Makes it a tombstone without a deadline, which would end a later counter that has not seen it.
 // False: it was one.
-bool bury(Record& record);
+bool write_tombstone(Record& record);
 // If it has expired by this clock, it now has by every clock. Whatever has set another deadline
 // since, or none, still counts if it arrives before the key is buried. False: nothing has changed.
 bool note_expiry(Record& record, std::int64_t now_ms);
@@ -55,6 +55,6 @@ std::size_t merge_at(Record& into, Record other, model::ConflictRule rule, std::
 
 // The floor that would leave only a few actors in `seen`, and none go that wrote after `limit`.
 // None while they are few anyway.
-[[nodiscard]] std::optional<Stamp> floor_for(const Seen& seen, Stamp limit);
+[[nodiscard]] std::optional<HlcTimestamp> floor_for(const Seen& seen, HlcTimestamp limit);
 
 }  // namespace ostraka::leaderless

@@ -18,17 +18,16 @@ using ::testing::HasSubstr;
 
 class LeaderlessKeyCommands : public ::testing::Test {
  protected:
-  static constexpr std::int64_t kApartMs = 500;
+  static constexpr std::int64_t kSkewMs = 500;
 
   // The first value of the result that is no array; nothing for OK and nil.
   std::string run(Record& record, codec::Operation operation) {
     operation.key = "k";
     std::string encoded;
     codec::ResultWriter results(encoded);
-    const Dot dot{std::max(clock(), record.highest_stamp() + 1), actor_};
-    carry_out(operation,
-              {.dot = dot, .now_ms = now_ms_, .rule = rule_, .clocks_apart_ms = kApartMs}, record,
-              results);
+    const Dot dot{std::max(clock(), record.highest_timestamp() + 1), actor_};
+    carry_out(operation, {.dot = dot, .now_ms = now_ms_, .rule = rule_, .clocks_apart_ms = kSkewMs},
+              record, results);
     EXPECT_TRUE(decode_record(encode(record)).has_value());
     codec::ResultReader reader(encoded);
     codec::ResultValue value;
@@ -49,9 +48,11 @@ class LeaderlessKeyCommands : public ::testing::Test {
     run(record, {.code = OpCode::increment, .number = amount});
   }
   void set_for(Record& record, std::int64_t ms) {
-    run(record, {.code = OpCode::set_for, .deadline_ms = ms, .value = "5"});
+    run(record, {.code = OpCode::set_for, .expiry_ms = ms, .value = "5"});
   }
-  [[nodiscard]] Stamp clock() const { return static_cast<Stamp>(now_ms_) * kStampsPerMs; }
+  [[nodiscard]] HlcTimestamp clock() const {
+    return static_cast<HlcTimestamp>(now_ms_) * kTimestampsPerMs;
+  }
 
   std::int64_t now_ms_ = 1'000;
   Actor actor_{1};
@@ -61,8 +62,8 @@ class LeaderlessKeyCommands : public ::testing::Test {
 };
 
 TEST_F(LeaderlessKeyCommands, AContextIsNoFurtherAheadThanAClockOrTheRecord) {
-  const Stamp limit = clock() + kApartMs * kStampsPerMs;
-  for (const Stamp floor : {std::numeric_limits<Stamp>::max() / 2 - 1, limit + 1}) {
+  const HlcTimestamp limit = clock() + kSkewMs * kTimestampsPerMs;
+  for (const HlcTimestamp floor : {std::numeric_limits<HlcTimestamp>::max() / 2 - 1, limit + 1}) {
     there_.seen.floor = floor;
     EXPECT_THAT(put(here_, context(there_)), HasSubstr("ahead"));
     EXPECT_EQ(here_, Record());
@@ -106,7 +107,7 @@ TEST_F(LeaderlessKeyCommands, ContextsOfACollectedCounterDoNotSpoilTheNextOne) {
   EXPECT_EQ(get(here_), "1");
 }
 
-TEST_F(LeaderlessKeyCommands, AnIncrementLeavesADeadlineThatItHasNotSeen) {
+TEST_F(LeaderlessKeyCommands, AnIncrementLeavesAnExpiryThatItHasNotSeen) {
   set_for(there_, 1);
   Record expired = there_;
   ++now_ms_;
@@ -117,7 +118,7 @@ TEST_F(LeaderlessKeyCommands, AnIncrementLeavesADeadlineThatItHasNotSeen) {
     add(*stale, 1);
     merge(*stale, there_, rule_);
     EXPECT_EQ(get(*stale), "6");
-    EXPECT_EQ(stale->lifetime.deadline_ms, 1'011);
+    EXPECT_EQ(stale->lifetime.expiry_ms, 1'011);
   }
 }
 
@@ -174,7 +175,7 @@ TEST_F(LeaderlessKeyCommands, AReplicaThatMissedAnExtensionOfTheTtlLosesNothing)
 
 TEST_F(LeaderlessKeyCommands, ACounterThatBeginsAgainHasNoExpiredShareThatItsWriterMissed) {
   add(here_, 60);
-  run(here_, {.code = OpCode::expire_in, .deadline_ms = 10});
+  run(here_, {.code = OpCode::expire_in, .expiry_ms = 10});
   there_ = here_;
   actor_ = Actor(2);
   add(there_, 40);
@@ -185,13 +186,13 @@ TEST_F(LeaderlessKeyCommands, ACounterThatBeginsAgainHasNoExpiredShareThatItsWri
   EXPECT_EQ(get(here_), "1");
 }
 
-TEST_F(LeaderlessKeyCommands, ATombstoneThatReturnsBringsNoDeadline) {
+TEST_F(LeaderlessKeyCommands, ATombstoneThatReturnsBringsNoExpiry) {
   set_for(there_, 10);
   const Record before = there_;
   run(there_, {.code = OpCode::remove});
-  EXPECT_TRUE(bury(there_));
+  EXPECT_TRUE(write_tombstone(there_));
   merge(there_, before, rule_);
-  EXPECT_FALSE(bury(there_));
+  EXPECT_FALSE(write_tombstone(there_));
   now_ms_ += 100;
   add(here_, 1);
   merge(here_, there_, rule_);

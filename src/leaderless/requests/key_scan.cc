@@ -1,9 +1,9 @@
 #include "leaderless/requests/key_scan.h"
 
 #include "base/glob.h"
-#include "codec/types/collection.h"
 #include "codec/cluster/position.h"
 #include "codec/command/result_value.h"
+#include "codec/types/collection.h"
 #include "leaderless/repair/merkle_tree.h"
 
 #include <algorithm>
@@ -52,14 +52,14 @@ std::string page_of(const codec::Operation& operation, base::ByteView goes_on, s
 
 }  // namespace
 
-bool is_walk(const codec::Operation& operation) {
+bool is_scan(const codec::Operation& operation) {
   return (operation.code == codec::OpCode::scan || operation.code == codec::OpCode::count) &&
          (operation.flags & ~codec::kScanOfType) == 0;
 }
 
-base::Result<std::string> walk_keys(Context& context, const Keyspace& keyspace,
+base::Result<std::string> scan_keys(Context& context, const Keyspace& keyspace,
                                     const codec::Operation& operation) {
-  OSTRAKA_TRY(context.shelf.write_out());
+  OSTRAKA_TRY(context.local_store.write_out());
   const std::string own_end = end_of_own(context, keyspace, operation.key);
   const bool ends_here = !operation.key2.empty() && (own_end.empty() || operation.key2 <= own_end);
   const auto now_ms = static_cast<std::uint64_t>(std::max<std::int64_t>(context.wall_ms(), 1));
@@ -85,7 +85,7 @@ base::Result<std::string> walk_keys(Context& context, const Keyspace& keyspace,
     }
     return true;
   };
-  RowWalk rows = context.shelf.walk(keyspace.id(), RowKind::record);
+  RowIterator rows = context.local_store.iter(keyspace.id(), RowKind::record);
   OSTRAKA_ASSIGN(const std::string stopped,
                  rows.visit(operation.key, ends_here ? operation.key2 : own_end, add));
   const base::ByteView goes_on = !stopped.empty() ? base::ByteView(stopped)

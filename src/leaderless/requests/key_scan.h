@@ -12,9 +12,9 @@
 
 namespace ostraka::leaderless {
 
-[[nodiscard]] bool is_walk(const codec::Operation& operation);
+[[nodiscard]] bool is_scan(const codec::Operation& operation);
 // The results of a `scan` or a `count` that begins in a partition of this node.
-[[nodiscard]] base::Result<std::string> walk_keys(Context& context, const Keyspace& keyspace,
+[[nodiscard]] base::Result<std::string> scan_keys(Context& context, const Keyspace& keyspace,
                                                   const codec::Operation& operation);
 
 }  // namespace ostraka::leaderless

@@ -9,19 +9,19 @@
 namespace ostraka::leaderless {
 namespace {
 
-std::size_t needed_of(std::size_t owners, router::Copies level, std::size_t usual) {
+std::size_t needed_of(std::size_t owners, router::ConsistencyLevel level, std::size_t usual) {
   switch (level) {
-    case router::Copies::one:
+    case router::ConsistencyLevel::one:
       return 1;
-    case router::Copies::quorum:
-    case router::Copies::local_quorum:
+    case router::ConsistencyLevel::quorum:
+    case router::ConsistencyLevel::local_quorum:
       return owners / 2 + 1;
-    case router::Copies::session:
+    case router::ConsistencyLevel::session:
       return std::max(owners / 2 + 1, usual);
-    case router::Copies::all:
-    case router::Copies::session_all:
+    case router::ConsistencyLevel::all:
+    case router::ConsistencyLevel::session_all:
       return owners;
-    case router::Copies::usual:
+    case router::ConsistencyLevel::usual:
       break;
   }
   return usual;
@@ -29,63 +29,64 @@ std::size_t needed_of(std::size_t owners, router::Copies level, std::size_t usua
 
 }  // namespace
 
-void Quorum::seat(const Owners& owners, std::uint32_t partition, router::Copies level,
+void Quorum::seat(const Owners& owners, std::uint32_t partition, router::ConsistencyLevel level,
                   std::size_t usual, model::NodeId self) {
-  seats_.clear();
+  participants_.clear();
   groups_ = 0;
-  is_sloppy_ = level == router::Copies::usual || level == router::Copies::one;
+  is_sloppy_ = level == router::ConsistencyLevel::usual || level == router::ConsistencyLevel::one;
   const bool has_next = !planted(base::PlantedBug::leaderless_old_owners_only);
   for (Nodes group : {owners.now(partition), has_next ? owners.next(partition) : Nodes()}) {
     std::vector<model::NodeId> near;
-    if (level == router::Copies::local_quorum) {
+    if (level == router::ConsistencyLevel::local_quorum) {
       std::ranges::copy_if(group, std::back_inserter(near), [&](model::NodeId node) {
         return owners.zone_of(node) == owners.zone_of(self);
       });
       group = near;
     }
     if (!group.empty()) {
-      seat_group(group, needed_of(group.size(), level, usual));
+      add_group(group, needed_of(group.size(), level, usual));
     }
   }
   if (groups_ == 0) {
-    seat_group({}, 1);  // a zone without a copy
+    add_group({}, 1);  // a zone without a copy
   }
 }
 
-void Quorum::seat_group(Nodes nodes, std::size_t needed) {
+void Quorum::add_group(Nodes nodes, std::size_t needed) {
   OSTRAKA_ASSERT(needed > 0, "a quorum of nobody would acknowledge what no replica has");
-  seats_.reserve(nodes.size());
+  participants_.reserve(nodes.size());
   for (const model::NodeId node : nodes) {
-    Seat* const known = find(node);
-    Seat& seat = known != nullptr ? *known : seats_.emplace_back(Seat{.node = node});
+    Participant* const known = find(node);
+    Participant& seat =
+        known != nullptr ? *known : participants_.emplace_back(Participant{.node = node});
     seat.groups |= static_cast<std::uint8_t>(1U << groups_);
   }
   needed_.at(groups_++) = needed;
 }
 
-void Quorum::seat_stand_in(model::NodeId node) {
+void Quorum::add_fallback_replica(model::NodeId node) {
   OSTRAKA_ASSERT(find(node) == nullptr, "no node counts twice");
-  seats_.push_back({.node = node});
+  participants_.push_back({.node = node});
 }
 
-Seat* Quorum::find(model::NodeId node) {
-  const auto at = std::ranges::find(seats_, node, &Seat::node);
-  return at == seats_.end() ? nullptr : &*at;
+Participant* Quorum::find(model::NodeId node) {
+  const auto at = std::ranges::find(participants_, node, &Participant::node);
+  return at == participants_.end() ? nullptr : &*at;
 }
 
-bool Quorum::needs_only(const Seat& seat) const {
+bool Quorum::needs_only(const Participant& seat) const {
   return groups_ == 1 && needed_[0] == 1 && seat.groups != 0 && seat.answer != Answer::refused;
 }
 
-Standing Quorum::standing() const {
+QuorumStatus Quorum::standing() const {
   OSTRAKA_ASSERT(groups_ > 0, "a quorum without owners would count as reached");
-  Standing standing;
+  QuorumStatus standing;
   for (std::size_t group = 0; group < groups_; ++group) {
     struct Count {
       std::size_t given = 0;
       std::size_t possible = 0;
     } owners, others;
-    for (const Seat& seat : seats_) {
+    for (const Participant& seat : participants_) {
       const bool is_owner = ((seat.groups >> group) & 1U) != 0;
       if (is_owner || is_sloppy_) {
         Count& count = is_owner ? owners : others;
@@ -96,12 +97,12 @@ Standing Quorum::standing() const {
     }
     const std::size_t needed = needed_.at(group);
     const std::size_t vacant = needed - std::min(needed, owners.possible);
-    const std::size_t stand_ins = std::min(vacant, others.given);
-    standing.is_reached = standing.is_reached && owners.given + stand_ins >= needed;
+    const std::size_t fallback_replicas = std::min(vacant, others.given);
+    standing.is_reached = standing.is_reached && owners.given + fallback_replicas >= needed;
     standing.missing = std::max(standing.missing, vacant - std::min(vacant, others.possible));
     if (group == 0 || owners.given < standing.reached.owners) {
       standing.reached = {.owners = static_cast<std::uint8_t>(owners.given),
-                          .stand_ins = static_cast<std::uint8_t>(stand_ins)};
+                          .fallback_replicas = static_cast<std::uint8_t>(fallback_replicas)};
     }
   }
   return standing;

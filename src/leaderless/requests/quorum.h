@@ -19,7 +19,7 @@ namespace ostraka::leaderless {
 
 enum class Answer : std::uint8_t { unasked, awaited, given, refused };
 
-struct Seat {
+struct Participant {
   model::NodeId node;
   std::uint8_t groups = 0;  // a bit for each that it is an owner in
   bool is_live = true;
@@ -27,40 +27,42 @@ struct Seat {
   std::uint64_t hash = 0;  // of the record that it has answered with
 };
 
-struct Standing {
+struct QuorumStatus {
   bool is_reached = true;
   // So many more nodes would have to be there.
   std::size_t missing = 0;
-  router::Reached reached = {};  // of the group that has fared worst
+  router::QuorumAcks reached = {};  // of the group that has fared worst
 };
 
 // What a client with a session gets in the place of `level`: any two such quorums overlap.
-[[nodiscard]] inline router::Copies level_in_session(router::Copies level) {
-  return level == router::Copies::all ? router::Copies::session_all : router::Copies::session;
+[[nodiscard]] inline router::ConsistencyLevel level_in_session(router::ConsistencyLevel level) {
+  return level == router::ConsistencyLevel::all ? router::ConsistencyLevel::session_all
+                                                : router::ConsistencyLevel::session;
 }
-[[nodiscard]] inline bool is_of_session(router::Copies level) {
-  return level == router::Copies::session || level == router::Copies::session_all;
+[[nodiscard]] inline bool is_of_session(router::ConsistencyLevel level) {
+  return level == router::ConsistencyLevel::session ||
+         level == router::ConsistencyLevel::session_all;
 }
 
 class Quorum {
  public:
   // For a request of `self` at that level; `usual`: the keyspace's quorum for it.
-  void seat(const Owners& owners, std::uint32_t partition, router::Copies level, std::size_t usual,
-            model::NodeId self);
-  void seat_stand_in(model::NodeId node);
+  void seat(const Owners& owners, std::uint32_t partition, router::ConsistencyLevel level,
+            std::size_t usual, model::NodeId self);
+  void add_fallback_replica(model::NodeId node);
 
   [[nodiscard]] bool is_sloppy() const { return is_sloppy_; }
-  [[nodiscard]] std::span<Seat> seats() { return seats_; }
+  [[nodiscard]] std::span<Participant> participants() { return participants_; }
   // Null when it has none.
-  [[nodiscard]] Seat* find(model::NodeId node);
+  [[nodiscard]] Participant* find(model::NodeId node);
   // Whether the answer of this node is all that is needed.
-  [[nodiscard]] bool needs_only(const Seat& seat) const;
-  [[nodiscard]] Standing standing() const;
+  [[nodiscard]] bool needs_only(const Participant& seat) const;
+  [[nodiscard]] QuorumStatus standing() const;
 
  private:
-  void seat_group(Nodes nodes, std::size_t needed);
+  void add_group(Nodes nodes, std::size_t needed);
 
-  std::vector<Seat> seats_;
+  std::vector<Participant> participants_;
   std::array<std::size_t, 2> needed_ = {};
   std::size_t groups_ = 0;
   bool is_sloppy_ = false;

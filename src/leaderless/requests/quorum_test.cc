@@ -11,10 +11,10 @@ namespace ostraka::leaderless {
 namespace {
 
 using model::NodeId;
-using router::Copies;
+using router::ConsistencyLevel;
 
 // Nodes 1 and 2 in one zone, 3 in another; with `changes`, 4 takes the place of 1.
-Quorum quorum_of(Copies level, bool changes = false) {
+Quorum quorum_of(ConsistencyLevel level, bool changes = false) {
   std::vector<Candidate> members;
   for (std::uint32_t id = 1; id <= 3; ++id) {
     members.push_back({.step = {.node = NodeId(id), .labels = {{"zone", id < 3 ? "a" : "b"}}}});
@@ -35,35 +35,35 @@ bool is_enough(Quorum& quorum, std::uint32_t node) {
 }
 
 TEST(LeaderlessQuorum, EachLevelCountsItsOwn) {
-  Quorum one = quorum_of(Copies::one);
+  Quorum one = quorum_of(ConsistencyLevel::one);
   EXPECT_TRUE(is_enough(one, 3));
-  Quorum all = quorum_of(Copies::all);
+  Quorum all = quorum_of(ConsistencyLevel::all);
   EXPECT_FALSE(is_enough(all, 1) || is_enough(all, 2));
   EXPECT_TRUE(is_enough(all, 3));
-  Quorum near = quorum_of(Copies::local_quorum);
+  Quorum near = quorum_of(ConsistencyLevel::local_quorum);
   EXPECT_EQ(near.find(NodeId(3)), nullptr);
   EXPECT_FALSE(is_enough(near, 1));
   EXPECT_TRUE(is_enough(near, 2));
 }
 
 TEST(LeaderlessQuorum, OldAndNewOwnersEachHaveTheirs) {
-  Quorum quorum = quorum_of(Copies::usual, true);
+  Quorum quorum = quorum_of(ConsistencyLevel::usual, true);
   EXPECT_FALSE(is_enough(quorum, 1) || is_enough(quorum, 2));
   EXPECT_TRUE(is_enough(quorum, 4));
 }
 
 TEST(LeaderlessQuorum, AStandInCountsOnlyForAnOwnerWhoCannotAnswer) {
-  for (const Copies level : {Copies::usual, Copies::quorum}) {
+  for (const ConsistencyLevel level : {ConsistencyLevel::usual, ConsistencyLevel::quorum}) {
     Quorum quorum = quorum_of(level);
-    quorum.seat_stand_in(NodeId(9));
+    quorum.add_fallback_replica(NodeId(9));
     quorum.find(NodeId(2))->is_live = false;
     EXPECT_FALSE(is_enough(quorum, 1) || is_enough(quorum, 9));
     quorum.find(NodeId(3))->answer = Answer::refused;
-    const Standing standing = quorum.standing();
-    const bool is_sloppy = level == Copies::usual;
+    const QuorumStatus standing = quorum.standing();
+    const bool is_sloppy = level == ConsistencyLevel::usual;
     EXPECT_EQ(standing.is_reached, is_sloppy);
     EXPECT_EQ(standing.missing, is_sloppy ? 0U : 1U);
-    EXPECT_EQ(standing.reached.stand_ins, is_sloppy ? 1 : 0);
+    EXPECT_EQ(standing.reached.fallback_replicas, is_sloppy ? 1 : 0);
   }
 }
 

@@ -3,8 +3,8 @@
 #include "base/assert.h"
 #include "codec/cluster/position.h"
 #include "leaderless/backup/backup_scanner.h"
-#include "leaderless/requests/key_commands.h"
 #include "leaderless/repair/merkle_tree.h"
+#include "leaderless/requests/key_commands.h"
 
 #include <algorithm>
 #include <string>
@@ -23,25 +23,27 @@ std::unexpected<base::Error> malformed_request() {
 }
 
 base::Status answer_with_record(Context& context, model::NodeId from, const Message& request) {
-  OSTRAKA_ASSIGN(const Kept* const kept, context.shelf.find(request.keyspace, request.key));
+  OSTRAKA_ASSIGN(const CachedRecord* const kept,
+                 context.local_store.find(request.keyspace, request.key));
   context.answer(from, request.kind == Kind::peek ? 0 : kept->ticket,
                  {.id = request.id,
                   .number = kept->hash,
                   .body = kept->hash == request.number ? base::ByteView() : kept->bytes,
-                  .is_unhurried = request.is_unhurried});
+                  .is_low_priority = request.is_low_priority});
   return {};
 }
 
 base::Status answer_check(Context& context, model::NodeId from, const Message& request) {
-  const auto pairs = pairs_in(request.body);
+  const auto pairs = parse_pairs(request.body);
   if (!pairs.has_value()) {
     return malformed_request();
   }
   std::string are_equal;
   Ticket ticket = 0;
   for (const Pair& pair : *pairs) {
-    OSTRAKA_ASSIGN(const Kept* const kept, context.shelf.find(request.keyspace, pair.key));
-    are_equal.push_back(kept->hash == hash_in(pair) && may_forget(context, *kept) ? 1 : 0);
+    OSTRAKA_ASSIGN(const CachedRecord* const kept,
+                   context.local_store.find(request.keyspace, pair.key));
+    are_equal.push_back(kept->hash == parse_hash(pair) && may_forget(context, *kept) ? 1 : 0);
     ticket = std::max(ticket, kept->ticket);
   }
   context.answer(from, ticket, {.id = request.id, .body = are_equal});
@@ -49,8 +51,8 @@ base::Status answer_check(Context& context, model::NodeId from, const Message& r
 }
 
 base::Status forget_all(Context& context, Keyspace& keyspace, base::ByteView list) {
-  for (const Pair& pair : pairs_in(list).value_or(std::vector<Pair>())) {
-    OSTRAKA_ASSIGN(const bool is_gone, forget(context, keyspace, pair.key, hash_in(pair)));
+  for (const Pair& pair : parse_pairs(list).value_or(std::vector<Pair>())) {
+    OSTRAKA_ASSIGN(const bool is_gone, forget(context, keyspace, pair.key, parse_hash(pair)));
     context.counters.collected += is_gone ? 1 : 0;
   }
   return {};
@@ -83,13 +85,13 @@ std::string children_asked_for(const MerkleTree& tree, const Message& request) {
 }
 
 base::Status answer_records(Context& context, model::NodeId from, const Message& request) {
-  RowWalk rows = context.shelf.walk(request.keyspace, RowKind::record);
+  RowIterator rows = context.local_store.iter(request.keyspace, RowKind::record);
   std::string pairs;
   std::string goes_on;
   std::size_t examined = 0;
   std::uint64_t done = 0;
   std::vector<std::uint64_t> known;
-  const RowWalk::Visit add_unknown = [&](base::ByteView position, base::ByteView record) {
+  const RowIterator::Visit add_unknown = [&](base::ByteView position, base::ByteView record) {
     if (pairs.size() >= kAnswerBytesUsual || examined >= kExaminedBytesUsual) {
       return false;
     }
@@ -123,14 +125,14 @@ base::Status answer_records(Context& context, model::NodeId from, const Message&
 // Who takes over a partition relies on getting all that was accepted before this epoch.
 base::Status answer_repair(Context& context, const Keyspace& keyspace, model::NodeId from,
                            const Message& request) {
-  OSTRAKA_TRY(context.shelf.write_out());
-  if (context.shelf.stored().written() < keyspace.defined) {
+  OSTRAKA_TRY(context.local_store.write_out());
+  if (context.local_store.stored().written() < keyspace.defined) {
     return base::fail(base::ErrorCode::busy, "the epoch is not durable yet");
   }
   if (request.kind == Kind::records) {
     return answer_records(context, from, request);
   }
-  const MerkleTree& tree = context.shelf.stored().tree(keyspace.id());
+  const MerkleTree& tree = context.local_store.stored().tree(keyspace.id());
   if (request.kind == Kind::children) {
     context.answer(from, 0, {.id = request.id, .body = children_asked_for(tree, request)});
     return {};
@@ -157,10 +159,10 @@ base::Status respond(Context& context, Keyspace& keyspace, model::NodeId from,
   if (request.kind == Kind::put || request.kind == Kind::offer) {
     OSTRAKA_ASSIGN(const Ticket ticket,
                    request.kind == Kind::put
-                       ? context.shelf.merge_in(keyspace.id(), keyspace.definition.conflicts,
-                                                request.key, request.body)
+                       ? context.local_store.merge_in(keyspace.id(), keyspace.definition.conflicts,
+                                                      request.key, request.body)
                        : merge_all(context, keyspace, request.body));
-    context.answer(from, ticket, {.id = request.id, .is_unhurried = request.is_unhurried});
+    context.answer(from, ticket, {.id = request.id, .is_low_priority = request.is_low_priority});
     return {};
   }
   if (request.kind == Kind::check) {
@@ -174,35 +176,35 @@ base::Status respond(Context& context, Keyspace& keyspace, model::NodeId from,
 }
 
 base::Result<Ticket> merge_all(Context& context, const Keyspace& keyspace, base::ByteView pairs) {
-  const auto all = pairs_in(pairs);
+  const auto all = parse_pairs(pairs);
   if (!all.has_value()) {
     return malformed_request();
   }
   Ticket last = 0;
   for (const Pair& pair : *all) {
-    OSTRAKA_ASSIGN(
-        const Ticket ticket,
-        context.shelf.merge_in(keyspace.id(), keyspace.definition.conflicts, pair.key, pair.value));
+    OSTRAKA_ASSIGN(const Ticket ticket,
+                   context.local_store.merge_in(keyspace.id(), keyspace.definition.conflicts,
+                                                pair.key, pair.value));
     last = std::max(last, ticket);
   }
   return last;
 }
 
-bool may_forget(const Context& context, const Kept& kept) {
+bool may_forget(const Context& context, const CachedRecord& kept) {
   const base::Result<Record> record = decode_record(kept.bytes);
   return record.has_value() && is_behind_clock(*record, context.wall_ms());
 }
 
 base::Result<bool> forget(Context& context, Keyspace& keyspace, base::ByteView key,
                           std::uint64_t hash) {
-  OSTRAKA_ASSIGN(const Kept* const kept, context.shelf.find(keyspace.id(), key));
+  OSTRAKA_ASSIGN(const CachedRecord* const kept, context.local_store.find(keyspace.id(), key));
   if (kept->hash != hash || hash == 0) {
     return false;
   }
   // Other copies may have it for a moment longer: the next write here must be behind it.
   OSTRAKA_ASSIGN(const Record record, decode_record(kept->bytes));
-  keyspace.writer.last = std::max(keyspace.writer.last, record.highest_stamp());
-  OSTRAKA_TRY(context.shelf.put(keyspace.id(), key, {}));
+  keyspace.writer.last = std::max(keyspace.writer.last, record.highest_timestamp());
+  OSTRAKA_TRY(context.local_store.put(keyspace.id(), key, {}));
   return true;
 }
 

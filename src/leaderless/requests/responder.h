@@ -21,6 +21,6 @@ namespace ostraka::leaderless {
 [[nodiscard]] base::Result<bool> forget(Context& context, Keyspace& keyspace, base::ByteView key,
                                         std::uint64_t hash);
 // Whether writes here would be later than it, also after a restart: another owner may give it back.
-[[nodiscard]] bool may_forget(const Context& context, const Kept& kept);
+[[nodiscard]] bool may_forget(const Context& context, const CachedRecord& kept);
 
 }  // namespace ostraka::leaderless

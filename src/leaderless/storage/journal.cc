@@ -56,7 +56,7 @@ base::Status Journal::open() {
   return {};
 }
 
-void Journal::begin_behind(Ticket ticket) {
+void Journal::begin_after(Ticket ticket) {
   if (ticket > sealed_) {
     OSTRAKA_ASSERT(open_.empty() && durable_ == sealed_, "the engine has only durable entries");
     sealed_ = ticket;

@@ -49,7 +49,7 @@ class Journal final : public port::DurableListener {
   // Blocks (start-up). Errors: those of the log.
   [[nodiscard]] base::Status open();
   // Before anything is added: the engine has seen entries up to this one.
-  void begin_behind(Ticket ticket);
+  void begin_after(Ticket ticket);
   Ticket add(const Change& change);
   // What was added goes to the log.
   void seal();

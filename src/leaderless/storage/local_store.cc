@@ -19,7 +19,7 @@ constexpr base::Duration kCheckpointPause = base::Duration::seconds(1);
 
 }  // namespace
 
-Shelf::Shelf(const Environment& environment, const Options& options, Signals signals)
+LocalStore::LocalStore(const Environment& environment, const Options& options, Signals signals)
     : environment_(environment),
       options_(options),
       signals_(std::move(signals)),
@@ -28,13 +28,13 @@ Shelf::Shelf(const Environment& environment, const Options& options, Signals sig
       cache_(options.cache_bytes, environment.host.record_budget()),
       checkpoint_at_(environment.executor.now()) {}
 
-base::Status Shelf::open() {
+base::Status LocalStore::open() {
   OSTRAKA_TRY(journal_.open());
   static_cast<void>(ready());  // asked again by whoever needs it
   return {};
 }
 
-base::Status Shelf::ready() {
+base::Status LocalStore::ready() {
   if (stored_.is_loaded()) [[likely]] {
     return {};
   }
@@ -46,7 +46,7 @@ base::Status Shelf::ready() {
   return {};
 }
 
-base::Status Shelf::has_room() const {
+base::Status LocalStore::has_room() const {
   if (journal_.is_full() || !environment_.host.has_room()) {
     return base::fail(base::ErrorCode::disk_full);
   }
@@ -57,35 +57,36 @@ base::Status Shelf::has_room() const {
   return {};
 }
 
-Ticket Shelf::durable() const {
+Ticket LocalStore::durable() const {
   return planted(base::PlantedBug::leaderless_ack_before_durable) ? journal_.last()
                                                                   : journal_.durable();
 }
 
-base::Result<Kept*> Shelf::fetch(model::KeyspaceId keyspace, base::ByteView key) {
+base::Result<CachedRecord*> LocalStore::fetch(model::KeyspaceId keyspace, base::ByteView key) {
   OSTRAKA_TRY(ready());
-  if (Kept* const found = cache_.find(keyspace, key)) {
+  if (CachedRecord* const found = cache_.find(keyspace, key)) {
     return found;
   }
-  Kept fresh;
+  CachedRecord fresh;
   OSTRAKA_TRY(environment_.engine.get(port::Family::data, record_row(keyspace, key), fresh.bytes));
   fresh.hash = hash_of(key, fresh.bytes);
   return &cache_.add(keyspace, key, std::move(fresh), stored_.written());
 }
 
-base::Result<const Kept*> Shelf::find(model::KeyspaceId keyspace, base::ByteView key) {
-  OSTRAKA_ASSIGN(const Kept* const kept, fetch(keyspace, key));
+base::Result<const CachedRecord*> LocalStore::find(model::KeyspaceId keyspace, base::ByteView key) {
+  OSTRAKA_ASSIGN(const CachedRecord* const kept, fetch(keyspace, key));
   return kept;
 }
 
-base::Result<Ticket> Shelf::put(model::KeyspaceId keyspace, base::ByteView key, std::string bytes) {
-  OSTRAKA_ASSIGN(Kept* const kept, fetch(keyspace, key));
+base::Result<Ticket> LocalStore::put(model::KeyspaceId keyspace, base::ByteView key,
+                                     std::string bytes) {
+  OSTRAKA_ASSIGN(CachedRecord* const kept, fetch(keyspace, key));
   return replace(*kept, keyspace, key, std::move(bytes));
 }
 
-base::Result<Ticket> Shelf::merge_in(model::KeyspaceId keyspace, model::ConflictRule rule,
-                                     base::ByteView key, base::ByteView bytes) {
-  OSTRAKA_ASSIGN(Kept* const kept, fetch(keyspace, key));
+base::Result<Ticket> LocalStore::merge_in(model::KeyspaceId keyspace, model::ConflictRule rule,
+                                          base::ByteView key, base::ByteView bytes) {
+  OSTRAKA_ASSIGN(CachedRecord* const kept, fetch(keyspace, key));
   if (kept->bytes == bytes) {
     return kept->ticket;
   }
@@ -95,13 +96,13 @@ base::Result<Ticket> Shelf::merge_in(model::KeyspaceId keyspace, model::Conflict
   overwritten_ +=
       merge_at(record, std::move(other), rule, environment_.host.wall().as_milliseconds());
   if (planted(base::PlantedBug::leaderless_prunes_in_repair) && record.seen.latest.size() > 2) {
-    record.seen.raise_floor(record.highest_stamp() - 1);
+    record.seen.raise_floor(record.highest_timestamp() - 1);
   }
   return replace(*kept, keyspace, key, encode(record));
 }
 
-Ticket Shelf::replace(Kept& kept, model::KeyspaceId keyspace, base::ByteView key,
-                      std::string bytes) {
+Ticket LocalStore::replace(CachedRecord& kept, model::KeyspaceId keyspace, base::ByteView key,
+                           std::string bytes) {
   if (kept.bytes == bytes) {
     return kept.ticket;
   }
@@ -116,39 +117,39 @@ Ticket Shelf::replace(Kept& kept, model::KeyspaceId keyspace, base::ByteView key
   return ticket;
 }
 
-Ticket Shelf::define(model::KeyspaceId keyspace, base::ByteView definition) {
+Ticket LocalStore::define(model::KeyspaceId keyspace, base::ByteView definition) {
   return add({.kind = Change::Kind::definition, .keyspace = keyspace, .value = definition});
 }
 
 // What the cache has of it is never asked for again, and makes room by and by.
-void Shelf::drop(model::KeyspaceId keyspace) {
+void LocalStore::drop(model::KeyspaceId keyspace) {
   add({.kind = Change::Kind::drop, .keyspace = keyspace});
 }
 
-Ticket Shelf::add(const Change& change) {
+Ticket LocalStore::add(const Change& change) {
   unwritten_bytes_ += change.key.size() + change.value.size();
   signals_.added();
   return journal_.add(change);
 }
 
-base::Status Shelf::write_out() {
+base::Status LocalStore::write_out() {
   OSTRAKA_TRY(ready());
   unwritten_bytes_ = 0;
   return stored_.write_out();
 }
 
-void Shelf::on_durable() {
+void LocalStore::on_durable() {
   signals_.durable();
   if (unwritten_bytes_ >= kWriteOutBytes) {
     static_cast<void>(write_out());  // the journal keeps it, and look() tries again
   }
 }
 
-bool Shelf::is_at_rest() const {
+bool LocalStore::is_idle() const {
   return journal_.entries().empty() && journal_.last() == journal_.durable() && cache_.bytes() == 0;
 }
 
-void Shelf::look() {
+void LocalStore::look() {
   const bool is_written = write_out().has_value();
   is_stalled_ = !is_written || environment_.engine.stats().write_stalled;
   cache_.give_back(stored_.written(), !stored_.definitions().empty());
@@ -162,7 +163,7 @@ void Shelf::look() {
   }
 }
 
-void Shelf::checkpoint() {
+void LocalStore::checkpoint() {
   const base::Result<Ticket> covered = stored_.write_checkpoint();
   checkpoint_at_ = environment_.executor.now() + kCheckpointPause;  // unless it goes well
   if (!covered.has_value()) {

@@ -8,11 +8,11 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "leaderless/environment.h"
+#include "leaderless/record.h"
 #include "leaderless/storage/journal.h"
 #include "leaderless/storage/record_cache.h"
 #include "leaderless/storage/rows.h"
 #include "leaderless/storage/stored_state.h"
-#include "leaderless/record.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -23,7 +23,7 @@
 
 namespace ostraka::leaderless {
 
-class Shelf {
+class LocalStore {
  public:
   struct Signals {
     std::function<void()> added;    // seal() is due at the end of the turn
@@ -31,7 +31,7 @@ class Shelf {
     std::function<void()> lost;     // what this node has written may be gone; from within any call
   };
 
-  Shelf(const Environment& environment, const Options& options, Signals signals);
+  LocalStore(const Environment& environment, const Options& options, Signals signals);
 
   // Blocks (start-up). An engine that cannot be read is no error: ready() says so until it can.
   [[nodiscard]] base::Status open();
@@ -40,7 +40,8 @@ class Shelf {
   [[nodiscard]] base::Status has_room() const;
 
   // Never null; valid until the next call of the shelf.
-  [[nodiscard]] base::Result<const Kept*> find(model::KeyspaceId keyspace, base::ByteView key);
+  [[nodiscard]] base::Result<const CachedRecord*> find(model::KeyspaceId keyspace,
+                                                       base::ByteView key);
   void expect(std::span<const Message> messages) { cache_.expect(messages); }
   // In place of what is there; empty: the record goes.
   [[nodiscard]] base::Result<Ticket> put(model::KeyspaceId keyspace, base::ByteView key,
@@ -54,7 +55,7 @@ class Shelf {
   // The engine gets all that is durable. Before stored() and walk() are used.
   [[nodiscard]] base::Status write_out();
   [[nodiscard]] const StoredState& stored() const { return stored_; }
-  [[nodiscard]] RowWalk walk(model::KeyspaceId keyspace, RowKind kind) {
+  [[nodiscard]] RowIterator iter(model::KeyspaceId keyspace, RowKind kind) {
     return {environment_.engine, keyspace, kind};
   }
 
@@ -62,14 +63,15 @@ class Shelf {
   [[nodiscard]] Ticket durable() const;
   [[nodiscard]] std::uint64_t overwritten() const { return overwritten_; }
   // The journal has nothing that waits for a checkpoint, and the cache has given all back.
-  [[nodiscard]] bool is_at_rest() const;
+  [[nodiscard]] bool is_idle() const;
   void seal() { journal_.seal(); }
   // Several times a second.
   void look();
 
  private:
-  [[nodiscard]] base::Result<Kept*> fetch(model::KeyspaceId keyspace, base::ByteView key);
-  Ticket replace(Kept& kept, model::KeyspaceId keyspace, base::ByteView key, std::string bytes);
+  [[nodiscard]] base::Result<CachedRecord*> fetch(model::KeyspaceId keyspace, base::ByteView key);
+  Ticket replace(CachedRecord& kept, model::KeyspaceId keyspace, base::ByteView key,
+                 std::string bytes);
   Ticket add(const Change& change);
   void on_durable();
   void checkpoint();
@@ -79,7 +81,7 @@ class Shelf {
   Signals signals_;
   Journal journal_;
   StoredState stored_;
-  KeptCache cache_;
+  RecordCache cache_;
   std::size_t unwritten_bytes_ = 0;  // added since the engine had everything that was durable
   std::uint64_t overwritten_ = 0;
   base::Instant checkpoint_at_;  // the last one began

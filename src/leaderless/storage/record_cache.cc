@@ -12,13 +12,13 @@ namespace {
 constexpr std::size_t kCachedBytesEach = 192;
 constexpr std::size_t kSlotsLeast = 16;
 // Of each record that is added: more than one, so the cache shrinks when it may.
-constexpr std::size_t kLooksOfAdding = 4;
+constexpr std::size_t kTicksOfAdding = 4;
 // About a millisecond.
-constexpr std::size_t kLooksOfGivingBack = 4096;
+constexpr std::size_t kTicksPerRelease = 4096;
 
 }  // namespace
 
-Kept* KeptCache::find(model::KeyspaceId keyspace, base::ByteView key) {
+CachedRecord* RecordCache::find(model::KeyspaceId keyspace, base::ByteView key) {
   is_in_use_ = true;
   const std::uint64_t hash = base::hash64(key, keyspace.value());
   const std::vector<Slot>& slots = part_of(hash).slots;
@@ -34,7 +34,7 @@ Kept* KeptCache::find(model::KeyspaceId keyspace, base::ByteView key) {
   return nullptr;
 }
 
-void KeptCache::expect(std::span<const Message> messages) {
+void RecordCache::expect(std::span<const Message> messages) {
   expected_.clear();
   for (const Message& message : messages) {
     if (message.key.empty()) {
@@ -56,12 +56,13 @@ void KeptCache::expect(std::span<const Message> messages) {
   }
 }
 
-Kept& KeptCache::add(model::KeyspaceId keyspace, base::ByteView key, Kept kept, Ticket written) {
+CachedRecord& RecordCache::add(model::KeyspaceId keyspace, base::ByteView key, CachedRecord kept,
+                               Ticket written) {
   base::BudgetShare& share = share_.has_value() ? *share_ : share_.emplace(budget_);
   if (bytes_ > share.allowance()) {
     share.ask();
   }
-  evict(limit(), kLooksOfAdding, written);
+  evict(limit(), kTicksOfAdding, written);
   bytes_ += kCachedBytesEach + key.size() + kept.bytes.size();
   share.hold(bytes_);
   Entry& entry = *arrived_.emplace_back(std::make_unique<Entry>(
@@ -81,29 +82,29 @@ Kept& KeptCache::add(model::KeyspaceId keyspace, base::ByteView key, Kept kept, 
   return entry.kept;
 }
 
-void KeptCache::replace(Kept& kept, Kept by) {
+void RecordCache::replace(CachedRecord& kept, CachedRecord by) {
   bytes_ += by.bytes.size() - kept.bytes.size();
   kept.bytes.swap(by.bytes);  // an assignment may keep the memory of a larger record
   kept.hash = by.hash;
   kept.ticket = by.ticket;
 }
 
-void KeptCache::give_back(Ticket written, bool is_needed) {
+void RecordCache::give_back(Ticket written, bool is_needed) {
   if (share_.has_value()) {
     const bool is_needed_elsewhere = share_->others_ask() && !is_in_use_;
     is_in_use_ = false;
     evict(is_needed_elsewhere || !is_needed ? 0 : limit(),
-          std::min(arrived_.size(), kLooksOfGivingBack), written);
+          std::min(arrived_.size(), kTicksPerRelease), written);
   }
 }
 
-void KeptCache::clear(Ticket written) { evict(0, arrived_.size(), written); }
+void RecordCache::clear(Ticket written) { evict(0, arrived_.size(), written); }
 
-std::size_t KeptCache::limit() const {
+std::size_t RecordCache::limit() const {
   return share_.has_value() ? std::min(bytes_max_, share_->allowance()) : bytes_max_;
 }
 
-void KeptCache::insert(Part& part, Slot slot) {
+void RecordCache::insert(Part& part, Slot slot) {
   const std::size_t mask = part.slots.size() - 1;
   std::size_t i = slot.hash & mask;
   while (part.slots[i].entry != nullptr) {
@@ -113,7 +114,7 @@ void KeptCache::insert(Part& part, Slot slot) {
 }
 
 // Slots behind the free one move up, so that searches need no marks of what was removed.
-void KeptCache::erase(const Entry& entry) {
+void RecordCache::erase(const Entry& entry) {
   const std::uint64_t hash = base::hash64(entry.key, entry.keyspace.value());
   Part& part = part_of(hash);
   const std::size_t mask = part.slots.size() - 1;
@@ -135,7 +136,7 @@ void KeptCache::erase(const Entry& entry) {
 }
 
 // What was used has a second chance, unless the cache is far too large.
-void KeptCache::evict(std::size_t bytes_max, std::size_t looks, Ticket written) {
+void RecordCache::evict(std::size_t bytes_max, std::size_t looks, Ticket written) {
   for (; looks > 0 && bytes_ > bytes_max; --looks) {
     std::unique_ptr<Entry> oldest = std::move(arrived_.front());
     arrived_.pop_front();

@@ -6,8 +6,8 @@
 
 #include "base/budget.h"
 #include "base/bytes.h"
-#include "leaderless/storage/journal.h"
 #include "leaderless/messages.h"
+#include "leaderless/storage/journal.h"
 #include "model/ids.h"
 
 #include <array>
@@ -22,27 +22,29 @@
 
 namespace ostraka::leaderless {
 
-struct Kept {
+struct CachedRecord {
   std::string bytes;  // empty: there is no record
   std::uint64_t hash = 0;
   Ticket ticket = 0;
 };
 
-class KeptCache {
+class RecordCache {
  public:
   // `budget` null: `bytes_max` alone counts.
-  KeptCache(std::size_t bytes_max, base::Budget* budget) : bytes_max_(bytes_max), budget_(budget) {}
+  RecordCache(std::size_t bytes_max, base::Budget* budget)
+      : bytes_max_(bytes_max), budget_(budget) {}
 
   // Null: it is not here. What is stays in its place until the next call that takes `written`,
   // which is the last ticket that the engine has: records with a later one never go.
-  [[nodiscard]] Kept* find(model::KeyspaceId keyspace, base::ByteView key);
+  [[nodiscard]] CachedRecord* find(model::KeyspaceId keyspace, base::ByteView key);
   // The keys of these are looked for soon. Each is three or four reads of memory that no cache of
   // the processor has, one after the other; those of several keys can overlap.
   void expect(std::span<const Message> messages);
   // Requires that it is not here.
-  Kept& add(model::KeyspaceId keyspace, base::ByteView key, Kept kept, Ticket written);
+  CachedRecord& add(model::KeyspaceId keyspace, base::ByteView key, CachedRecord kept,
+                    Ticket written);
   // Of one that is here.
-  void replace(Kept& kept, Kept by);
+  void replace(CachedRecord& kept, CachedRecord by);
   // Several times a second: what is too much goes, or what others need while this is not used;
   // unless `is_needed`, all by and by.
   void give_back(Ticket written, bool is_needed = true);
@@ -52,7 +54,7 @@ class KeptCache {
 
  private:
   struct Entry {
-    Kept kept;
+    CachedRecord kept;
     std::string key;
     model::KeyspaceId keyspace;
     bool is_used = false;  // since it was last considered for eviction

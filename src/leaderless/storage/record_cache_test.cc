@@ -14,15 +14,15 @@ namespace {
 constexpr model::KeyspaceId kCarts{7};
 constexpr std::size_t kRoom = 100'000;
 
-void fill(KeptCache& cache, Ticket ticket, Ticket written) {
+void fill(RecordCache& cache, Ticket ticket, Ticket written) {
   for (int i = 0; i < 2000; ++i) {
     cache.add(kCarts, std::to_string(i), {.bytes = "record", .ticket = ticket}, written);
   }
 }
 
-TEST(KeptCache, WhatItFindsIsTheLastRecordAndWhatTheEngineLacksIsFound) {
+TEST(RecordCache, WhatItFindsIsTheLastRecordAndWhatTheEngineLacksIsFound) {
   base::Prng prng(1);
-  KeptCache cache(kRoom, nullptr);
+  RecordCache cache(kRoom, nullptr);
   std::map<std::pair<model::KeyspaceId, std::string>, Ticket> last;
   int found = 0;
   for (Ticket ticket = 101; ticket < 30'000; ++ticket) {
@@ -30,8 +30,8 @@ TEST(KeptCache, WhatItFindsIsTheLastRecordAndWhatTheEngineLacksIsFound) {
     const model::KeyspaceId keyspace(static_cast<std::uint32_t>(prng.below(2)));
     const std::string key = std::to_string(prng.below(1000));
     const Ticket before = std::exchange(last[{keyspace, key}], ticket);
-    Kept fresh{.bytes = std::string(prng.below(100), 'v'), .ticket = ticket};
-    if (Kept* const kept = cache.find(keyspace, key)) {
+    CachedRecord fresh{.bytes = std::string(prng.below(100), 'v'), .ticket = ticket};
+    if (CachedRecord* const kept = cache.find(keyspace, key)) {
       ASSERT_EQ(kept->ticket, before);
       cache.replace(*kept, std::move(fresh));
       ++found;
@@ -46,8 +46,8 @@ TEST(KeptCache, WhatItFindsIsTheLastRecordAndWhatTheEngineLacksIsFound) {
   EXPECT_EQ(cache.bytes(), 0U);
 }
 
-TEST(KeptCache, ItGrowsBeyondItsBoundOnlyUntilTheEngineHasTheRecords) {
-  KeptCache cache(kRoom, nullptr);
+TEST(RecordCache, ItGrowsBeyondItsBoundOnlyUntilTheEngineHasTheRecords) {
+  RecordCache cache(kRoom, nullptr);
   fill(cache, 2, 1);
   cache.clear(1);
   EXPECT_NE(cache.find(kCarts, "0"), nullptr);
@@ -56,10 +56,10 @@ TEST(KeptCache, ItGrowsBeyondItsBoundOnlyUntilTheEngineHasTheRecords) {
   EXPECT_LE(cache.bytes(), kRoom);
 }
 
-TEST(KeptCache, ItSharesTheBudgetAndGivesAllBackWhenItIsNotUsed) {
+TEST(RecordCache, ItSharesTheBudgetAndGivesAllBackWhenItIsNotUsed) {
   base::Budget budget(kRoom);
   base::BudgetShare shard(&budget);
-  KeptCache cache(10 * kRoom, &budget);
+  RecordCache cache(10 * kRoom, &budget);
   EXPECT_EQ(shard.allowance(), kRoom);
   fill(cache, 0, 0);
   EXPECT_GT(budget.used(), kRoom / 2);

@@ -73,15 +73,15 @@ port::FamilyRange rows_of(model::KeyspaceId keyspace, RowKind kind) {
   return range;
 }
 
-RowWalk::RowWalk(port::Engine& engine, model::KeyspaceId keyspace, RowKind kind)
+RowIterator::RowIterator(port::Engine& engine, model::KeyspaceId keyspace, RowKind kind)
     : prefix_(row_prefix(keyspace, kind)) {
   port::FamilyRange range = rows_of(keyspace, kind);
-  range.shows_gaps = true;
+  range.yields_at_tombstones = true;
   rows_ = engine.iterate(range);
 }
 
-base::Result<std::string> RowWalk::visit(base::ByteView from, base::ByteView end,
-                                         const Visit& visit) {
+base::Result<std::string> RowIterator::visit(base::ByteView from, base::ByteView end,
+                                             const Visit& visit) {
   int gaps = 0;
   for (rows_->seek(prefix_ + std::string(from)); rows_->valid(); rows_->next()) {
     const base::ByteView name = rows_->key().substr(prefix_.size());
@@ -96,7 +96,7 @@ base::Result<std::string> RowWalk::visit(base::ByteView from, base::ByteView end
   return std::string();
 }
 
-base::Status RowWalk::visit_all(const Visit& visit) {
+base::Status RowIterator::visit_all(const Visit& visit) {
   std::string from;
   do {
     OSTRAKA_ASSIGN(from, this->visit(from, {}, visit));

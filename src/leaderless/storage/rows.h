@@ -39,12 +39,12 @@ enum class RowKind : char {
 [[nodiscard]] std::uint64_t from_big_endian(base::ByteView bytes);
 
 // Rows of one kind, by what stands behind their prefix.
-class RowWalk {
+class RowIterator {
  public:
   // False: the walk ends in front of this row.
   using Visit = std::function<bool(base::ByteView name, base::ByteView value)>;
 
-  RowWalk(port::Engine& engine, model::KeyspaceId keyspace, RowKind kind);
+  RowIterator(port::Engine& engine, model::KeyspaceId keyspace, RowKind kind);
   // Those in [from, end); an empty `end`: all. Gives where to go on, empty when all were seen. It
   // may end early among many rows that were removed.
   [[nodiscard]] base::Result<std::string> visit(base::ByteView from, base::ByteView end,

@@ -1,8 +1,8 @@
 #include "leaderless/storage/stored_state.h"
 
 #include "codec/cluster/position.h"
-#include "leaderless/storage/rows.h"
 #include "leaderless/record.h"
+#include "leaderless/storage/rows.h"
 
 #include <algorithm>
 #include <utility>
@@ -84,7 +84,7 @@ base::Status StoredState::read_checkpoint() {
   OSTRAKA_ASSIGN(const Ticket checkpoint, read_ticket(engine_, RowKind::checkpoint));
   OSTRAKA_ASSIGN(const Ticket written, read_ticket(engine_, RowKind::written));
   OSTRAKA_TRY(read_rows());
-  journal_.begin_behind(written);
+  journal_.begin_after(written);
   const auto behind = std::ranges::count_if(journal_.entries(), [&](const Journal::Entry& entry) {
     return entry.ticket > checkpoint && entry.ticket <= journal_.durable();
   });
@@ -99,7 +99,7 @@ base::Status StoredState::read_checkpoint() {
 base::Status StoredState::read_rows() {
   trees_.clear();
   definitions_.clear();
-  OSTRAKA_TRY(RowWalk(engine_, {}, RowKind::definition)
+  OSTRAKA_TRY(RowIterator(engine_, {}, RowKind::definition)
                   .visit_all([this](base::ByteView name, base::ByteView value) {
                     const auto id = static_cast<std::uint32_t>(from_big_endian(name));
                     definitions_[model::KeyspaceId(id)] = value;
@@ -108,7 +108,7 @@ base::Status StoredState::read_rows() {
   bool is_whole = true;
   for (const auto& [keyspace, definition] : definitions_) {
     MerkleTree& tree = trees_[keyspace];
-    OSTRAKA_TRY(RowWalk(engine_, keyspace, RowKind::tree)
+    OSTRAKA_TRY(RowIterator(engine_, keyspace, RowKind::tree)
                     .visit_all([&](base::ByteView name, base::ByteView value) {
                       const auto partition = static_cast<std::uint32_t>(from_big_endian(name));
                       is_whole = tree.restore_partition(partition, value) && is_whole;
@@ -190,7 +190,7 @@ base::Status StoredState::rebuild(model::KeyspaceId keyspace) {
   }
   MerkleTree& tree = trees_[keyspace];
   tree = MerkleTree();
-  OSTRAKA_TRY(RowWalk(engine_, keyspace, RowKind::record)
+  OSTRAKA_TRY(RowIterator(engine_, keyspace, RowKind::record)
                   .visit_all([&](base::ByteView position, base::ByteView record) {
                     const base::ByteView key = codec::key_at(model::Partition::ring, position);
                     tree.flip(leaf_at(position), hash_of(key, record));

@@ -8,8 +8,8 @@
 #pragma once
 
 #include "base/result.h"
-#include "leaderless/storage/journal.h"
 #include "leaderless/repair/merkle_tree.h"
+#include "leaderless/storage/journal.h"
 #include "model/ids.h"
 #include "port/engine.h"
 

@@ -3,8 +3,8 @@
 
 #include "codec/cluster/position.h"
 #include "engine_memory/engine_memory.h"
-#include "leaderless/storage/rows.h"
 #include "leaderless/record.h"
+#include "leaderless/storage/rows.h"
 #include "sim_ports/sim_disk.h"
 #include "sim_ports/sim_executor.h"
 #include "sim_ports/sim_scheduler.h"
@@ -91,7 +91,7 @@ class LeaderlessStoredState : public ::testing::Test {
 
   std::map<std::string, std::string> rows(RowKind kind) {
     std::map<std::string, std::string> all;
-    EXPECT_TRUE(RowWalk(*life_->engine, kStoredKeyspace, kind)
+    EXPECT_TRUE(RowIterator(*life_->engine, kStoredKeyspace, kind)
                     .visit_all([&all](base::ByteView name, base::ByteView value) {
                       all.emplace(name, value);
                       return true;
@@ -125,7 +125,7 @@ class LeaderlessStoredState : public ::testing::Test {
   sim_ports::SimDisk disk_;
   std::optional<Life> life_;
   std::map<std::string, std::string> records_;
-  Stamp stamp_ = 0;
+  HlcTimestamp stamp_ = 0;
 };
 
 TEST_F(LeaderlessStoredState, ReplayGoesOverRecordsThatSomebodyElseHasFlushed) {

@@ -8,20 +8,20 @@
 
 namespace ostraka::leaderless {
 
-class SyncWatch {
+class SyncStallDetector {
  public:
   // Far below Options::grace.
-  static constexpr base::Duration kPatience = base::Duration::seconds(1);
+  static constexpr base::Duration kTimeout = base::Duration::seconds(1);
 
   // Several times a second.
   [[nodiscard]] bool hangs(base::Instant now, Ticket last, Ticket durable) {
     if (durable >= awaited_) {
       // What came during a long wait may be nearly as old.
-      was_late_ = now - since_ >= kPatience && durable < last;
+      was_late_ = now - since_ >= kTimeout && durable < last;
       awaited_ = last;
       since_ = now;
     }
-    return was_late_ || now - since_ >= kPatience;
+    return was_late_ || now - since_ >= kTimeout;
   }
 
  private:

@@ -10,16 +10,16 @@ base::Instant at_beat(std::int64_t beat) {
   return base::Instant() + base::Duration::milliseconds(100) * beat;
 }
 
-TEST(LeaderlessSyncWatch, ADiskThatIsAlwaysALittleBehindDoesNotHang) {
-  SyncWatch watch;
+TEST(LeaderlessSyncStallDetector, ADiskThatIsAlwaysALittleBehindDoesNotHang) {
+  SyncStallDetector watch;
   for (std::int64_t beat = 0; beat < 50; ++beat) {
     const auto durable = static_cast<Ticket>(beat);
     EXPECT_FALSE(watch.hangs(at_beat(beat), durable + 3, durable));
   }
 }
 
-TEST(LeaderlessSyncWatch, AHangLastsUntilWhatCameMeanwhileIsDurable) {
-  SyncWatch watch;
+TEST(LeaderlessSyncStallDetector, AHangLastsUntilWhatCameMeanwhileIsDurable) {
+  SyncStallDetector watch;
   EXPECT_FALSE(watch.hangs(at_beat(0), 1, 0));
   EXPECT_TRUE(watch.hangs(at_beat(10), 2, 0));
   EXPECT_TRUE(watch.hangs(at_beat(400), 2, 1));

@@ -68,7 +68,7 @@ base::Result<DumpFile> DumpFile::open(const std::string& path) {
 base::Result<DumpFile> DumpFile::make_temporary(const std::string& folder) {
   DumpFile file;
   file.path_ = folder;
-  OSTRAKA_ASSIGN(file.fd_, make_nameless_file(folder));
+  OSTRAKA_ASSIGN(file.fd_, make_anonymous_file(folder));
   return file;
 }
 

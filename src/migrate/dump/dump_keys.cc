@@ -44,7 +44,7 @@ struct Recount {
 };
 
 struct Listed {
-  int walk = 0;  // the last one that returned the key
+  int scan = 0;  // the last one that returned the key
   bool is_written = false;
 };
 
@@ -57,7 +57,7 @@ class Copier {
   base::Result<CopiedKeys> run() {
     OSTRAKA_TRY(copy_libraries());
     OSTRAKA_ASSIGN(const client::Reply deadline, client_.call({kDeadline, ""}));
-    tells_deadlines_ = !deadline.is_error();
+    reports_expiries_ = !deadline.is_error();
     std::optional<std::set<std::uint64_t>> listed = std::set<std::uint64_t>();
     if (!is_export()) {
       OSTRAKA_ASSIGN(listed, databases_with_keys());
@@ -107,7 +107,7 @@ class Copier {
       // Any other refusal would leave the remaining databases out.
       const bool is_absent = selected.text.contains("out of range") ||
                              selected.text.contains("cluster mode") ||
-                             (!is_export() && !client::is_passing(selected.text));
+                             (!is_export() && !client::is_retryable(selected.text));
       if (selected.is_error() && database > 0 && is_absent) {
         return database;
       }
@@ -145,7 +145,7 @@ class Copier {
   base::Status copy_database(std::uint64_t database) {
     listed_.clear();
     written_ = 0;
-    OSTRAKA_TRY(walk([&](const Keys& keys) { return copy_page(database, keys); }));
+    OSTRAKA_TRY(scan([&](const Keys& keys) { return copy_page(database, keys); }));
     if (!is_export()) {
       return {};  // the DBSIZE of Redis includes keys that have expired
     }
@@ -154,8 +154,8 @@ class Copier {
   }
 
   // Passes on the keys that are not written yet, page by page. Returns the number of all keys.
-  base::Result<std::uint64_t> walk(const std::function<base::Status(const Keys&)>& on_page) {
-    ++walk_;
+  base::Result<std::uint64_t> scan(const std::function<base::Status(const Keys&)>& on_page) {
+    ++scan_;
     std::uint64_t count = 0;
     std::string cursor = "0";
     do {
@@ -168,7 +168,7 @@ class Copier {
       Keys keys;
       for (const client::Reply& item : page.items[1].items) {
         auto& [key, state] = *listed_.try_emplace(item.text).first;
-        const bool is_repeated = std::exchange(state.walk, walk_) == walk_;
+        const bool is_repeated = std::exchange(state.scan, scan_) == scan_;
         count += is_repeated ? 0 : 1;
         if (!is_repeated && !state.is_written) {
           keys.push_back(key);
@@ -219,7 +219,7 @@ class Copier {
   base::Result<Recount> list_again() {
     Recount found;
     OSTRAKA_ASSIGN(const std::uint64_t before, count_keys());
-    OSTRAKA_ASSIGN(found.listed, walk([&found](const Keys& keys) {
+    OSTRAKA_ASSIGN(found.listed, scan([&found](const Keys& keys) {
                      found.unwritten.push_back(keys);
                      return base::Status();
                    }));
@@ -232,7 +232,7 @@ class Copier {
     std::string requests;
     for (const std::string_view key : keys) {
       client::append_request(
-          requests, std::array<std::string_view, 2>{tells_deadlines_ ? kDeadline : "PTTL", key});
+          requests, std::array<std::string_view, 2>{reports_expiries_ ? kDeadline : "PTTL", key});
       client::append_request(requests, std::array<std::string_view, 2>{"DUMP", key});
     }
     OSTRAKA_TRY(client_.send(requests));
@@ -269,7 +269,7 @@ class Copier {
     if (told.kind != client::Reply::Kind::integer || told.integer < 0) {
       return std::nullopt;
     }
-    return tells_deadlines_ ? told.integer : client::now_ms() + told.integer;
+    return reports_expiries_ ? told.integer : client::now_ms() + told.integer;
   }
 
   // The file is in the dialect of Redis, whatever that of the server.
@@ -279,11 +279,11 @@ class Copier {
     const auto form = static_cast<std::uint8_t>(value.front());
     const rdb::Dialect dialect = rdb::dialect_of(payload);
     if (dialect == rdb::Dialect::redis ||
-        (rdb::type_of(form, dialect) && !rdb::has_deadlines(form, dialect))) {
+        (rdb::type_of(form, dialect) && !rdb::has_expiries(form, dialect))) {
       return write(database, key, expires_ms, value);
     }
-    const auto hash = rdb::rewrite_timed_hash(form, value.substr(1), dialect,
-                                              std::numeric_limits<std::size_t>::max());
+    const auto hash = rdb::rewrite_hash_with_expiries(form, value.substr(1), dialect,
+                                                      std::numeric_limits<std::size_t>::max());
     if (!hash) {
       return base::fail(base::ErrorCode::invalid_argument,
                         fmt::format("key '{}' has {}", key, rdb::explain_form(form, dialect)));
@@ -311,7 +311,7 @@ class Copier {
     ++copied_.keys;
     ++written_;
     listed_.find(key)->second.is_written = true;
-    copied_.timed_hashes += rdb::has_deadlines(form) ? 1 : 0;
+    copied_.timed_hashes += rdb::has_expiries(form) ? 1 : 0;
     return writer_.add_key(
         {.database = database,
          .key = std::string(key),
@@ -327,9 +327,9 @@ class Copier {
   // Of the current database. SCAN may return a key twice, and a file must not contain it twice.
   std::map<std::string, Listed, std::less<>> listed_;
   std::uint64_t written_ = 0;
-  int walk_ = 0;
+  int scan_ = 0;
   CopiedKeys copied_;
-  bool tells_deadlines_ = false;
+  bool reports_expiries_ = false;
 };
 
 }  // namespace

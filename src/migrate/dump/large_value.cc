@@ -58,7 +58,7 @@ base::Result<std::string> read_ordered(client::RedisClient& client, std::string_
 
 struct Member {
   std::string value;
-  std::int64_t deadline_ms = 0;
+  std::int64_t expiry_ms = 0;
 };
 using Members = std::unordered_map<std::string, Member>;
 
@@ -81,7 +81,7 @@ base::Status add_fields(client::RedisClient& client, std::string_view key,
     const std::int64_t ms = has_none ? 0 : told.items[i].integer;
     if (ms != codec::kFieldIsAbsent) {
       fields[std::move(page[2 * i].text)] = {.value = std::move(page[2 * i + 1].text),
-                                             .deadline_ms = std::max<std::int64_t>(ms, 0)};
+                                             .expiry_ms = std::max<std::int64_t>(ms, 0)};
     }
   }
   return {};
@@ -115,15 +115,15 @@ base::Result<std::string> read_unordered(client::RedisClient& client, std::strin
     return std::string();
   }
   std::vector<base::ByteView> items;
-  std::vector<std::int64_t> deadlines;
+  std::vector<std::int64_t> expiries;
   for (const auto& [name, member] : members) {
     items.push_back(name);
     if (has_pairs) {
       items.push_back(member.value);
-      deadlines.push_back(member.deadline_ms);
+      expiries.push_back(member.expiry_ms);
     }
   }
-  return has_pairs ? rdb::write_hash(items, deadlines) : rdb::write_value(DataType::set, items);
+  return has_pairs ? rdb::write_hash(items, expiries) : rdb::write_value(DataType::set, items);
 }
 
 }  // namespace

@@ -9,7 +9,7 @@
 
 namespace ostraka::migrate {
 
-base::Result<int> make_nameless_file(const std::string& folder) {
+base::Result<int> make_anonymous_file(const std::string& folder) {
   std::string name = folder + "/ostraka-XXXXXX";
   const int fd = ::mkostemp(name.data(), O_CLOEXEC);
   if (fd < 0) {

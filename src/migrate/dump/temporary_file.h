@@ -11,6 +11,6 @@ namespace ostraka::migrate {
 
 // The descriptor of a new file in this folder, open for reading and writing. It has no name, so
 // nothing of it stays. Errors: io_error, with the folder and the reason.
-[[nodiscard]] base::Result<int> make_nameless_file(const std::string& folder);
+[[nodiscard]] base::Result<int> make_anonymous_file(const std::string& folder);
 
 }  // namespace ostraka::migrate

@@ -25,7 +25,7 @@ inline constexpr std::int64_t kHeldSpanMs = 10'000'000'000'000;
 }
 
 // Shifts deadlines, in ms since 1970, and remembers of which kinds there are any to release.
-struct HeldDeadlines {
+struct HeldExpiries {
   bool of_keys = false;
   bool of_fields = false;
   TargetDatabases databases = {};  // deadlines are held in those that take commands

@@ -57,9 +57,9 @@ struct Pipeline {
 };
 
 // For requests that do no harm when they come twice: asks until all of them are answered.
-class PatientClient {
+class RetryingClient {
  public:
-  PatientClient(const client::RedisServer& server, std::uint64_t database)
+  RetryingClient(const client::RedisServer& server, std::uint64_t database)
       : server_(server), database_(database) {}
 
   base::Result<std::vector<client::Reply>> ask_all(const Pipeline& requests) {
@@ -86,8 +86,8 @@ class PatientClient {
  private:
   static base::Result<client::Reply> unless_error(base::Result<client::Reply> reply) {
     if (reply.has_value() && reply->is_error()) {
-      return base::fail(client::is_passing(reply->text) ? base::ErrorCode::busy
-                                                        : base::ErrorCode::invalid_argument,
+      return base::fail(client::is_retryable(reply->text) ? base::ErrorCode::busy
+                                                          : base::ErrorCode::invalid_argument,
                         reply->text);
     }
     return reply;
@@ -112,11 +112,11 @@ class PatientClient {
   std::optional<client::RedisClient> client_;
 };
 
-class ReleaseWalk {
+class ReleaseScan {
  public:
-  explicit ReleaseWalk(bool has_fields) : has_fields_(has_fields) {}
+  explicit ReleaseScan(bool has_fields) : has_fields_(has_fields) {}
 
-  base::Status walk(PatientClient& client) {
+  base::Status scan(RetryingClient& client) {
     std::string cursor = "0";
     do {
       OSTRAKA_ASSIGN(const client::Reply page, client.ask_one({"SCAN", cursor, "COUNT", "500"}));
@@ -145,7 +145,7 @@ class ReleaseWalk {
   };
 
   // By reads, which cost far less than a script for every key.
-  base::Result<std::vector<Suspect>> find_suspects(PatientClient& client,
+  base::Result<std::vector<Suspect>> find_suspects(RetryingClient& client,
                                                    const std::vector<client::Reply>& keys) const {
     Pipeline requests;
     for (const client::Reply& key : keys) {
@@ -189,7 +189,7 @@ class ReleaseWalk {
   }
 
   // Gives the hashes that have more fields.
-  base::Result<std::vector<Suspect>> release(PatientClient& client,
+  base::Result<std::vector<Suspect>> release(RetryingClient& client,
                                              const std::vector<Suspect>& suspects) {
     OSTRAKA_ASSIGN(const std::vector<client::Reply> replies, client.ask_all(scripts_for(suspects)));
     std::vector<Suspect> left;
@@ -228,27 +228,26 @@ std::string how_to_release(const TargetDatabases& databases) {
          release_command(databases);
 }
 
-std::string place_text(std::string_view place, const TargetDatabases& databases) {
+std::string progress_text(std::string_view place, const TargetDatabases& databases) {
   return fmt::format("{} ({})", place, how_to_release(databases));
 }
 
 base::Status announce_holding(const client::RedisServer& target, const TargetDatabases& databases) {
-  OSTRAKA_TRY(PatientClient(target, databases.home())
-                  .ask_one({"SET", kPlaceKey, place_text("loading", databases)}));
+  OSTRAKA_TRY(RetryingClient(target, databases.home())
+                  .ask_one({"SET", kProgressKey, progress_text("loading", databases)}));
   return {};
 }
 
-base::Result<std::uint64_t> release_deadlines(const client::RedisServer& target,
-                                              HeldDeadlines held) {
-  ReleaseWalk walk(held.of_fields);
+base::Result<std::uint64_t> release_expiries(const client::RedisServer& target, HeldExpiries held) {
+  ReleaseScan scan(held.of_fields);
   const std::uint64_t home = held.databases.home();
   for (std::uint64_t database = home;
        (held.of_keys || held.of_fields) && held.databases.takes_commands(database); ++database) {
-    PatientClient client(target, database);
-    OSTRAKA_TRY(walk.walk(client));
+    RetryingClient client(target, database);
+    OSTRAKA_TRY(scan.scan(client));
   }
-  OSTRAKA_TRY(PatientClient(target, home).ask_one({"DEL", kPlaceKey}));
-  return walk.released();
+  OSTRAKA_TRY(RetryingClient(target, home).ask_one({"DEL", kProgressKey}));
+  return scan.released();
 }
 
 }  // namespace ostraka::migrate

@@ -19,7 +19,7 @@ namespace ostraka::migrate {
 namespace {
 
 constexpr std::size_t kReplayedAtOnce = std::size_t{1} << 20;
-constexpr std::chrono::seconds kReplayPatience{60};
+constexpr std::chrono::seconds kReplayTimeout{60};
 
 // The commands of all parts as one stream, without annotations.
 class AofCommands final : public CommandSource {
@@ -61,15 +61,15 @@ class AofCommands final : public CommandSource {
 
 base::Status replay_to_end(StreamFollower& follower, console::Progress& progress) {
   auto last_success = std::chrono::steady_clock::now();
-  while (!follower.is_at_rest()) {
-    if (Following::is_end_asked_for()) {
+  while (!follower.is_idle()) {
+    if (LiveImport::is_stop_requested()) {
       return base::fail(base::ErrorCode::cancelled, "interrupted");
     }
     OSTRAKA_TRY(follower.step());
     const auto now = std::chrono::steady_clock::now();
     if (!follower.must_retry()) {
       last_success = now;
-    } else if (now - last_success >= kReplayPatience) {
+    } else if (now - last_success >= kReplayTimeout) {
       return base::fail(base::ErrorCode::deadline_exceeded,
                         "the cluster accepted no writes for a minute: " + follower.problem());
     }
@@ -85,7 +85,7 @@ base::Status replay_to_end(StreamFollower& follower, console::Progress& progress
 }  // namespace
 
 int replay_commands(const SourceParts& parts, const client::RedisServer& target,
-                    const std::set<std::uint64_t>& databases, HeldDeadlines& held) {
+                    const std::set<std::uint64_t>& databases, HeldExpiries& held) {
   console::Progress progress;
   Refusals refusals(progress);
   AofCommands commands(parts);
@@ -94,8 +94,8 @@ int replay_commands(const SourceParts& parts, const client::RedisServer& target,
   progress.end();
   fmt::print("replayed: {} commands, refused: {}\n", follower.applied(), refusals.count());
   if (!status.has_value()) {
-    console::complain(status.error().context +
-                      "; the import is incomplete: empty the target databases and repeat it");
+    console::print_error(status.error().context +
+                         "; the import is incomplete: empty the target databases and repeat it");
   }
   return status.has_value() && refusals.count() == 0 ? console::kExitOk : console::kExitFailed;
 }

@@ -25,7 +25,7 @@ std::unexpected<base::Error> failure(const char* what) {
 }  // namespace
 
 base::Result<std::unique_ptr<CommandSpool>> CommandSpool::make(const std::string& folder) {
-  OSTRAKA_ASSIGN(const int fd, make_nameless_file(folder));
+  OSTRAKA_ASSIGN(const int fd, make_anonymous_file(folder));
   return std::make_unique<CommandSpool>(fd);
 }
 

@@ -58,7 +58,7 @@ char capital_of(char letter) {
 
 class Translator {
  public:
-  Translator(CommandWords words, std::int64_t now_ms, HeldDeadlines& held)
+  Translator(CommandArguments words, std::int64_t now_ms, HeldExpiries& held)
       : words_(std::move(words)), now_ms_(now_ms), held_(held) {
     std::ranges::transform(words_[0], words_[0].begin(), capital_of);
   }
@@ -104,7 +104,7 @@ class Translator {
     if (form == nullptr && name != "HSETEX" && name != "HGETEX") {
       return;
     }
-    CommandWords fields = take_counted("FIELDS", name == "HSETEX" ? 2 : 1);
+    CommandArguments fields = take_counted("FIELDS", name == "HSETEX" ? 2 : 1);
     if (fields.empty()) {
       return;
     }
@@ -165,7 +165,7 @@ class Translator {
   }
 
   // Those of SET and its kind, from `at` to the end.
-  void settle_options(CommandWords& words, std::size_t at, Owner owner) {
+  void settle_options(CommandArguments& words, std::size_t at, Owner owner) {
     while (at < words.size()) {
       const auto word = words.begin() + static_cast<std::ptrdiff_t>(at);
       const bool has_value = at + 1 < words.size();
@@ -189,13 +189,14 @@ class Translator {
     if (count == 0 || count > (words_.size() - 2) / 2) {
       return;
     }
-    CommandWords options(words_.begin() + static_cast<std::ptrdiff_t>(2 + 2 * count), words_.end());
+    CommandArguments options(words_.begin() + static_cast<std::ptrdiff_t>(2 + 2 * count),
+                             words_.end());
     settle_options(options, 0, Owner::key);
     if (options.size() > 2) {
       return;
     }
     for (std::size_t i = 1; i <= count; ++i) {
-      CommandWords set = {"SET", std::move(words_[2 * i]), std::move(words_[2 * i + 1])};
+      CommandArguments set = {"SET", std::move(words_[2 * i]), std::move(words_[2 * i + 1])};
       set.insert(set.end(), options.begin(), options.end());
       out_.commands.push_back(std::move(set));
     }
@@ -215,26 +216,26 @@ class Translator {
     if (!body || body->empty()) {
       return;
     }
-    std::optional<std::string> hash = rdb::rewrite_timed_hash(
+    std::optional<std::string> hash = rdb::rewrite_hash_with_expiries(
         static_cast<std::uint8_t>(body->front()), body->substr(1), rdb::dialect_of(words_[3]),
-        2 * client::kWordBytesMax, [this](std::int64_t ms) { return held_.hold_field(ms); });
+        2 * client::kArgumentBytesMax, [this](std::int64_t ms) { return held_.hold_field(ms); });
     if (hash) {
-      rdb::append_footer(*hash, rdb::kVersionWithDeadlines);
+      rdb::append_footer(*hash, rdb::kVersionWithFieldExpiry);
       words_[3] = *std::move(hash);
     }
   }
 
   // Takes `label`, the count behind it and what that counts out of the command. Empty: not there.
-  CommandWords take_counted(std::string_view label, std::size_t words_each) {
+  CommandArguments take_counted(std::string_view label, std::size_t arguments_each) {
     const auto first = std::find_if(words_.begin() + 2, words_.end(),
                                     [label](const auto& word) { return is_word(word, label); });
     const auto left = static_cast<std::size_t>(words_.end() - first);
     const std::uint64_t count = left > 2 ? codec::parse_resp_unsigned(first[1]).value_or(0) : 0;
-    if (count == 0 || count > (left - 2) / words_each) {
+    if (count == 0 || count > (left - 2) / arguments_each) {
       return {};
     }
-    const auto last = first + static_cast<std::ptrdiff_t>(2 + count * words_each);
-    CommandWords taken(std::make_move_iterator(first), std::make_move_iterator(last));
+    const auto last = first + static_cast<std::ptrdiff_t>(2 + count * arguments_each);
+    CommandArguments taken(std::make_move_iterator(first), std::make_move_iterator(last));
     words_.erase(first, last);
     return taken;
   }
@@ -262,7 +263,7 @@ class Translator {
   }
 
   // From `at` on: IDS count id ..., and KEEPREF in front or behind. Other modes have no equal.
-  void delete_entries(CommandWords command, std::size_t at) {
+  void delete_entries(CommandArguments command, std::size_t at) {
     std::span<const std::string> rest = std::span(words_).subspan(at);
     if (!rest.empty() && is_word(rest.front(), "KEEPREF")) {
       rest = rest.subspan(1);
@@ -276,9 +277,9 @@ class Translator {
     }
   }
 
-  CommandWords words_;  // empty: out_ has all that it became
+  CommandArguments words_;  // empty: out_ has all that it became
   std::int64_t now_ms_;
-  HeldDeadlines& held_;
+  HeldExpiries& held_;
   Translation out_;
 };
 
@@ -288,7 +289,7 @@ bool is_word(std::string_view word, std::string_view name) {
   return std::ranges::equal(word, name, {}, capital_of);
 }
 
-bool is_of_no_database(std::string_view name) {
+bool is_database_independent(std::string_view name) {
   return is_any_word(name, {"FLUSHALL", "FUNCTION", "PUBLISH", "SCRIPT", "SPUBLISH", "SWAPDB"});
 }
 
@@ -305,7 +306,7 @@ std::vector<std::uint64_t> databases_named_by(std::span<const std::string_view> 
   return databases;
 }
 
-Translation translate_command(CommandWords words, std::int64_t now_ms, HeldDeadlines& held) {
+Translation translate_command(CommandArguments words, std::int64_t now_ms, HeldExpiries& held) {
   return Translator(std::move(words), now_ms, held).run();
 }
 

@@ -1,5 +1,5 @@
 // What a source sends to its replicas, as commands that a client may send to a cluster and that do
-// the same there, with deadlines held (held_deadlines.h).
+// the same there, with deadlines held (held_expiries.h).
 //
 // A source sends only what it has done, so conditions of whole commands are met and can go. What
 // has no exact equal, or is not understood, stays as it is, for the cluster to refuse by name.
@@ -16,19 +16,19 @@
 
 namespace ostraka::migrate {
 
-using CommandWords = std::vector<std::string>;
+using CommandArguments = std::vector<std::string>;
 
 struct Translation {
-  std::vector<CommandWords> commands = {};  // their names in capitals; perhaps none
-  std::string_view caveat = {};             // static: what people have to know about the result
+  std::vector<CommandArguments> commands = {};  // their names in capitals; perhaps none
+  std::string_view caveat = {};                 // static: what people have to know about the result
 };
 
 // `words` has a name at least. A time to live counts from `now_ms`.
-[[nodiscard]] Translation translate_command(CommandWords words, std::int64_t now_ms,
-                                            HeldDeadlines& held);
+[[nodiscard]] Translation translate_command(CommandArguments words, std::int64_t now_ms,
+                                            HeldExpiries& held);
 
 // Whether the command does the same whichever database is selected.
-[[nodiscard]] bool is_of_no_database(std::string_view name);
+[[nodiscard]] bool is_database_independent(std::string_view name);
 // The databases in the arguments of SWAPDB, MOVE and COPY.
 [[nodiscard]] std::vector<std::uint64_t> databases_named_by(
     std::span<const std::string_view> words);

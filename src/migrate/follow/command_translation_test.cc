@@ -19,16 +19,16 @@ namespace {
 
 constexpr std::int64_t kNowMs = 5000;
 
-CommandWords words_of(const std::string& line) {
+CommandArguments words_of(const std::string& line) {
   std::istringstream in(line);
   return {std::istream_iterator<std::string>(in), {}};
 }
 
 // A held deadline is shown as @ms.
 std::string translated(const std::string& line) {
-  HeldDeadlines held;
+  HeldExpiries held;
   std::vector<std::string> lines;
-  for (CommandWords& words : translate_command(words_of(line), kNowMs, held).commands) {
+  for (CommandArguments& words : translate_command(words_of(line), kNowMs, held).commands) {
     for (std::string& word : words) {
       if (const std::int64_t ms = std::strtoll(word.c_str(), nullptr, 10); is_held(ms)) {
         word = fmt::format("@{}", ms - kHeldFromMs);
@@ -81,29 +81,29 @@ TEST(CommandTranslation, GivesWhatAClientMaySend) {
 }
 
 TEST(CommandTranslation, SurvivesCommandsThatEndEarly) {
-  HeldDeadlines held;
+  HeldExpiries held;
   for (const auto& row : kTranslations) {
-    for (CommandWords words = words_of(row[0]); !words.empty(); words.pop_back()) {
-      for (const CommandWords& command : translate_command(words, kNowMs, held).commands) {
+    for (CommandArguments words = words_of(row[0]); !words.empty(); words.pop_back()) {
+      for (const CommandArguments& command : translate_command(words, kNowMs, held).commands) {
         EXPECT_FALSE(command.empty()) << row[0];
       }
     }
   }
 }
 
-TEST(CommandTranslation, HoldsTheDeadlinesInAPayload) {
+TEST(CommandTranslation, HoldsTheExpiriesInAPayload) {
   const auto payload = [](std::int64_t ms) {
     std::string hash = rdb::write_hash({"a", "1", "b", "2"}, {ms, 0});
-    rdb::append_footer(hash, rdb::kVersionWithDeadlines);
-    return CommandWords{"RESTORE", "k", "0", hash};
+    rdb::append_footer(hash, rdb::kVersionWithFieldExpiry);
+    return CommandArguments{"RESTORE", "k", "0", hash};
   };
-  HeldDeadlines held;
+  HeldExpiries held;
   EXPECT_EQ(translate_command(payload(7), kNowMs, held).commands.at(0), payload(kHeldFromMs + 7));
   EXPECT_TRUE(held.of_fields);
 }
 
 TEST(CommandTranslation, TellsWhatIsNotExact) {
-  HeldDeadlines held;
+  HeldExpiries held;
   for (const char* line : {"EVAL x 0", "SETEX k 1 v", "XADD s IDMPAUTO p 1-1 f v"}) {
     EXPECT_NE(translate_command(words_of(line), kNowMs, held).caveat, "") << line;
   }

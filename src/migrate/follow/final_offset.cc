@@ -13,7 +13,7 @@
 namespace ostraka::migrate {
 namespace {
 
-constexpr std::chrono::seconds kGapPatience{5};
+constexpr std::chrono::seconds kGapTimeout{5};
 constexpr std::chrono::milliseconds kBetweenComparisons{20};
 
 std::string_view info_field(std::string_view info, std::string_view name) {
@@ -41,13 +41,13 @@ class OffsetReader {
  private:
   base::Result<std::uint64_t> ask_server(std::string_view stream_id) {
     if (!client_.has_value()) {
-      OSTRAKA_ASSIGN(client_, server_.connect(client::kSilenceMax));
+      OSTRAKA_ASSIGN(client_, server_.connect(client::kResponseTimeout));
     }
     OSTRAKA_ASSIGN(const client::Reply info, client_->call({"INFO", "replication"}));
     const auto offset = codec::parse_resp_unsigned(info_field(info.text, "master_repl_offset"));
     if (!offset.has_value()) {
       return base::fail(
-          client::is_passing(info.text) ? base::ErrorCode::busy : base::ErrorCode::unsupported,
+          client::is_retryable(info.text) ? base::ErrorCode::busy : base::ErrorCode::unsupported,
           info.is_error() ? "INFO: " + info.text : "INFO has no master_repl_offset");
     }
     if (!stream_id.empty() && stream_id != info_field(info.text, "master_replid") &&
@@ -72,7 +72,7 @@ base::Status check_offset_is_readable(const client::RedisServer& source) {
 FinalOffset confirm_final_offset(const ReplicationSource& source) {
   OffsetReader reader(source.server());
   std::uint64_t smallest_gap = std::numeric_limits<std::uint64_t>::max();
-  auto limit = std::chrono::steady_clock::now() + kGapPatience;
+  auto limit = std::chrono::steady_clock::now() + kGapTimeout;
   for (;; std::this_thread::sleep_for(kBetweenComparisons)) {
     // In this order: equality then shows that the source wrote nothing in between.
     const ReplicationSource::Contact seen = source.contact();
@@ -94,7 +94,7 @@ FinalOffset confirm_final_offset(const ReplicationSource& source) {
     const auto now = std::chrono::steady_clock::now();
     if (result.missing.value_or(smallest_gap) < smallest_gap) {
       smallest_gap = *result.missing;
-      limit = now + kGapPatience;
+      limit = now + kGapTimeout;
     }
     if (now >= limit ||
         (!offset.has_value() && offset.error().code == base::ErrorCode::unsupported)) {

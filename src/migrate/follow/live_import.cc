@@ -36,7 +36,7 @@ extern "C" void note_signal(int number) {
 class FollowedStreams {
  public:
   void add(const ReplicationSource& source, CommandSource& commands,
-           const client::RedisServer& target, StreamScope scope, HeldDeadlines& held) {
+           const client::RedisServer& target, StreamScope scope, HeldExpiries& held) {
     streams_.push_back({.source = &source,
                         .follower = std::make_unique<StreamFollower>(
                             target, commands, std::move(scope), held, refusals_)});
@@ -44,7 +44,7 @@ class FollowedStreams {
 
   int run() {
     base::Status status;
-    while (status.has_value() && !Following::is_end_asked_for()) {
+    while (status.has_value() && !LiveImport::is_stop_requested()) {
       status = step();
     }
     if (status.has_value()) {
@@ -68,8 +68,8 @@ class FollowedStreams {
 
   // A stream that ends inside a command is at rest before it reaches its last byte.
   static bool has_applied_all(const Stream& stream) {
-    return stream.follower->carried_out() >= stream.end->received ||
-           (!stream.end->problem.empty() && stream.follower->is_at_rest() &&
+    return stream.follower->executed() >= stream.end->received ||
+           (!stream.end->problem.empty() && stream.follower->is_idle() &&
             stream.follower->unread() == 0);
   }
 
@@ -85,9 +85,8 @@ class FollowedStreams {
       turn_ = (turn_ + 1) % streams_.size();
     }
     show(stream.follower->problem());
-    if (turn_ == 0 && std::ranges::all_of(streams_, [](const Stream& each) {
-          return each.follower->is_at_rest();
-        })) {
+    if (turn_ == 0 && std::ranges::all_of(
+                          streams_, [](const Stream& each) { return each.follower->is_idle(); })) {
       std::this_thread::sleep_for(kIdlePause);
     }
     return {};
@@ -105,8 +104,8 @@ class FollowedStreams {
       if (stream.is_lost == problem.empty()) {
         stream.is_lost = !problem.empty();
         progress_.end();
-        console::complain(stream.is_lost ? lost + ": reconnecting"
-                                         : "contact with " + name + " is restored");
+        console::print_error(stream.is_lost ? lost + ": reconnecting"
+                                            : "contact with " + name + " is restored");
       }
     }
     return lost;
@@ -153,7 +152,7 @@ class FollowedStreams {
     fmt::print("followed: {} commands, refused: {}, bytes behind: {}\n", applied(),
                refusals_.count(), is_known ? std::to_string(missing) : "unknown");
     for (const std::string& problem : problems) {
-      console::complain(
+      console::print_error(
           problem +
           "; the cluster may lack writes of the source: empty the target databases and import "
           "again");
@@ -187,20 +186,20 @@ class FollowedStreams {
 }  // namespace
 
 // All at once, so that they end side by side.
-Following::~Following() {
+LiveImport::~LiveImport() {
   for (Link& link : links_) {
     link.receiver.request_stop();
   }
 }
 
-base::Status Following::add(std::unique_ptr<ReplicationSource> source, const std::string& folder) {
+base::Status LiveImport::add(std::unique_ptr<ReplicationSource> source, const std::string& folder) {
   OSTRAKA_ASSIGN(std::unique_ptr<CommandSpool> spool, CommandSpool::make(folder));
   Link& link = links_.emplace_back(std::move(source), std::move(spool), std::jthread());
   link.receiver = std::jthread(
       [&link](const std::stop_token& stop) { link.source->follow(stop, *link.spool); });
   if (const base::Status readable = check_offset_is_readable(link.source->server());
       !readable.has_value()) {
-    console::complain(
+    console::print_error(
         fmt::format("warning: {}: {}. If this user cannot run INFO when the import ends, "
                     "completeness cannot be verified and the exit code is 1",
                     link.source->server().address, readable.error().context));
@@ -208,16 +207,16 @@ base::Status Following::add(std::unique_ptr<ReplicationSource> source, const std
   return {};
 }
 
-void Following::catch_signals() {
+void LiveImport::catch_signals() {
   for (const int number : {SIGINT, SIGTERM}) {
     std::signal(number, note_signal);
   }
 }
 
-bool Following::is_end_asked_for() { return is_asked_to_end != 0; }
+bool LiveImport::is_stop_requested() { return is_asked_to_end != 0; }
 
-int Following::run(const client::RedisServer& target, std::span<const std::uint64_t> databases,
-                   HeldDeadlines& held) {
+int LiveImport::run(const client::RedisServer& target, std::span<const std::uint64_t> databases,
+                    HeldExpiries& held) {
   OSTRAKA_ASSERT(!links_.empty() && databases.size() == links_.size(), "one dump for each source");
   FollowedStreams streams;
   for (std::size_t i = 0; i < links_.size(); ++i) {

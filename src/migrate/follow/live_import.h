@@ -18,23 +18,23 @@
 
 namespace ostraka::migrate {
 
-class Following {
+class LiveImport {
  public:
-  Following() = default;
-  ~Following();
-  Following(const Following&) = delete;
-  Following& operator=(const Following&) = delete;
+  LiveImport() = default;
+  ~LiveImport();
+  LiveImport(const LiveImport&) = delete;
+  LiveImport& operator=(const LiveImport&) = delete;
 
   // Call after ReplicationSource::receive(). The folder gets what is received and not yet applied.
   [[nodiscard]] base::Status add(std::unique_ptr<ReplicationSource> source,
                                  const std::string& folder);
   // From now on the first SIGINT or SIGTERM only asks for the end.
   static void catch_signals();
-  [[nodiscard]] static bool is_end_asked_for();
+  [[nodiscard]] static bool is_stop_requested();
   // Applies commands until the end is asked for, then checks that none is missing. The stream of
   // each source starts in its entry of `databases`. Returns the exit code.
   [[nodiscard]] int run(const client::RedisServer& target, std::span<const std::uint64_t> databases,
-                        HeldDeadlines& held);
+                        HeldExpiries& held);
 
  private:
   struct Link {

@@ -16,7 +16,7 @@ namespace {
 const base::Duration kSourceAnswerMax = base::Duration::seconds(10);
 // While it writes the dump it sends a line feed every second, or every ten.
 const base::Duration kSilenceWhileSaving = base::Duration::seconds(60);
-const base::Duration kSourceLook = base::Duration::milliseconds(200);
+const base::Duration kSourcePollInterval = base::Duration::milliseconds(200);
 // A master sends PING every ten seconds unless it is configured otherwise. If it is, reconnecting
 // does no harm.
 constexpr std::chrono::seconds kSilenceOfLostSource{25};
@@ -185,7 +185,7 @@ void ReplicationSource::follow(const std::stop_token& stop, CommandSpool& spool)
   using Clock = std::chrono::steady_clock;
   Clock::time_point next = Clock::now();
   Clock::time_point heard = next;
-  socket_.set_limit(kSourceLook);
+  socket_.set_limit(kSourcePollInterval);
   base::Status status;
   while (!stop.stop_requested() && status.has_value()) {
     if (Clock::now() >= next) {
@@ -204,7 +204,7 @@ void ReplicationSource::follow(const std::stop_token& stop, CommandSpool& spool)
     if (!status.has_value()) {
       publish(is_quiet ? "the source stopped sending" : status.error().context);
       status = resume(stop);
-      socket_.set_limit(kSourceLook);
+      socket_.set_limit(kSourcePollInterval);
     }
     heard = Clock::now();
     if (status.has_value()) {

@@ -37,7 +37,7 @@ std::string random_id() {
 }  // namespace
 
 StreamFollower::StreamFollower(client::RedisServer target, CommandSource& source, StreamScope scope,
-                               HeldDeadlines& held, Refusals& refusals)
+                               HeldExpiries& held, Refusals& refusals)
     : target_(std::move(target)),
       source_(source),
       scope_(std::move(scope)),
@@ -51,19 +51,19 @@ StreamFollower::StreamFollower(client::RedisServer target, CommandSource& source
 }
 
 std::string StreamFollower::mark() const {
-  return place_text(fmt::format("{}:{}", id_, number_), held_.databases);
+  return progress_text(fmt::format("{}:{}", id_, number_), held_.databases);
 }
 
 base::Status StreamFollower::step() {
   if (groups_.empty()) {
     OSTRAKA_ASSIGN(Group group, take());
     if (group.empty()) {
-      carried_out_ = taken_;
+      executed_ = taken_;
       OSTRAKA_ASSIGN(const std::size_t more, source_.read(buffer_));
-      is_at_rest_ = more == 0;
+      is_idle_ = more == 0;
       return {};
     }
-    is_at_rest_ = false;
+    is_idle_ = false;
     enqueue(std::move(group));
     if (groups_.empty()) {
       return {};
@@ -86,7 +86,7 @@ base::Status StreamFollower::step() {
   }
   applied_ += group.size();
   ++number_;
-  carried_out_ = groups_.empty() ? taken_ : carried_out_;
+  executed_ = groups_.empty() ? taken_ : executed_;
   return {};
 }
 
@@ -146,7 +146,7 @@ base::Status StreamFollower::add(std::span<const base::ByteView> words, std::uin
   Command command;
   command.name = words.front();
   command.name += words.size() > 1 ? " " + std::string(words[1].substr(0, kShown)) : "";
-  command.refusal = objection_to(words, database);
+  command.refusal = rejection_reason(words, database);
   if (!command.refusal.empty()) {
     group.push_back(std::move(command));
     return {};
@@ -157,36 +157,37 @@ base::Status StreamFollower::add(std::span<const base::ByteView> words, std::uin
     refusals_.warn(translation.caveat);
   }
   const TargetDatabases& target = held_.databases;
-  for (const CommandWords& each : translation.commands) {
+  for (const CommandArguments& each : translation.commands) {
     if (each[0] == "FLUSHALL" && scope_.flushed_databases.has_value()) {
       for (const std::uint64_t flushed : *scope_.flushed_databases) {
         add_translated({"FLUSHDB"}, flushed, command, group);
       }
     } else {
-      add_translated(each,
-                     is_of_no_database(each[0]) ? target.home() : target.only.value_or(database),
-                     command, group);
+      add_translated(
+          each, is_database_independent(each[0]) ? target.home() : target.only.value_or(database),
+          command, group);
     }
   }
   return {};
 }
 
-std::string StreamFollower::objection_to(std::span<const std::string_view> words,
-                                         std::uint64_t database) const {
+std::string StreamFollower::rejection_reason(std::span<const std::string_view> words,
+                                             std::uint64_t database) const {
   if (held_.databases.only.has_value() && !databases_named_by(words).empty()) {
     return "it names a database, which --db does not allow";
   }
-  return is_of_no_database(words[0]) ? std::string() : held_.databases.objection(database);
+  return is_database_independent(words[0]) ? std::string() : held_.databases.objection(database);
 }
 
-void StreamFollower::add_translated(const CommandWords& words, std::uint64_t database,
+void StreamFollower::add_translated(const CommandArguments& words, std::uint64_t database,
                                     Command command, Group& group) {
   command.database = database;
   command.goes_alone = words[0] == "FUNCTION" ||
                        (words[0] == "SCRIPT" && words.size() > 1 && is_word(words[1], "FLUSH"));
   command.swaps_databases = words[0] == "SWAPDB";
-  if (std::ranges::any_of(words, [](auto& word) { return word.size() > client::kWordBytesMax; })) {
-    command.refusal = client::kWordTooLong;
+  if (std::ranges::any_of(words,
+                          [](auto& word) { return word.size() > client::kArgumentBytesMax; })) {
+    command.refusal = client::kArgumentTooLong;
   } else {
     client::append_request(command.bytes,
                            std::vector<std::string_view>(words.begin(), words.end()));
@@ -230,7 +231,7 @@ base::Result<StreamFollower::Outcome> StreamFollower::carry_out(const Group& gro
 StreamFollower::Outcome StreamFollower::send_alone(const Command& command) {
   const base::Status sent = client_->send(command.bytes);
   const auto reply = sent.has_value() ? client_->receive() : std::unexpected(sent.error());
-  if (!reply.has_value() || (reply->is_error() && client::is_passing(reply->text))) {
+  if (!reply.has_value() || (reply->is_error() && client::is_retryable(reply->text))) {
     return lose(reply.has_value() ? reply->text : reply.error().context);
   }
   if (reply->is_error() && !reply->text.starts_with(kLibraryIsGone)) {
@@ -242,8 +243,8 @@ StreamFollower::Outcome StreamFollower::send_alone(const Command& command) {
 StreamFollower::Outcome StreamFollower::send_transaction(const Group& group) {
   if (is_in_doubt_) {
     // It may still be on its way: then the key changes, and what follows is not carried out.
-    const auto watched = client_->call({"WATCH", kPlaceKey});
-    const auto last = watched.has_value() ? client_->call({"GET", kPlaceKey}) : watched;
+    const auto watched = client_->call({"WATCH", kProgressKey});
+    const auto last = watched.has_value() ? client_->call({"GET", kProgressKey}) : watched;
     if (!last.has_value() || last->is_error()) {
       return lose(last.has_value() ? last->text : last.error().context);
     }
@@ -262,7 +263,7 @@ StreamFollower::Outcome StreamFollower::send_transaction(const Group& group) {
   };
   client::append_request(request, std::array<std::string_view, 1>{"MULTI"});
   if (std::ranges::any_of(group, &Command::swaps_databases)) {  // it would go to the other one
-    client::append_request(request, std::array<std::string_view, 2>{"DEL", kPlaceKey});
+    client::append_request(request, std::array<std::string_view, 2>{"DEL", kProgressKey});
     owners.push_back(kNobody);
   }
   std::uint64_t database = held_.databases.home();
@@ -275,7 +276,7 @@ StreamFollower::Outcome StreamFollower::send_transaction(const Group& group) {
     owners.push_back(i);
   }
   select(held_.databases.home());
-  client::append_request(request, std::array<std::string_view, 3>{"SET", kPlaceKey, mark()});
+  client::append_request(request, std::array<std::string_view, 3>{"SET", kProgressKey, mark()});
   owners.push_back(kNobody);
   client::append_request(request, std::array<std::string_view, 1>{"EXEC"});
   is_in_doubt_ = true;
@@ -316,7 +317,7 @@ StreamFollower::Outcome StreamFollower::judge(const Group& group,
   if (reason.starts_with(kDiscarded)) {
     reason.remove_prefix(kDiscarded.size());
   }
-  if (answer.kind == client::Reply::Kind::nil || client::is_passing(reason)) {
+  if (answer.kind == client::Reply::Kind::nil || client::is_retryable(reason)) {
     problem_ = answer.text;
     return Outcome::again;  // still in doubt: an earlier try may be under way
   }

@@ -1,7 +1,7 @@
 // Applies the commands of a replication stream or an append-only file to a cluster, each command
 // once.
 //
-// Commands go in transactions, and each of them writes its number into a key, kPlaceKey:
+// Commands go in transactions, and each of them writes its number into a key, kProgressKey:
 // when the answer to one is lost, that key tells whether it was carried out. Those about
 // libraries and scripts, which no transaction takes, go alone and do no harm when they come twice.
 // Threads: one.
@@ -36,7 +36,7 @@ class StreamFollower {
  public:
   // `source`, `held` and `refusals` outlive this.
   StreamFollower(client::RedisServer target, CommandSource& source, StreamScope scope,
-                 HeldDeadlines& held, Refusals& refusals);
+                 HeldExpiries& held, Refusals& refusals);
 
   // Applies the next commands, if there are any, or waits a moment for the cluster. Errors: those
   // of the source; malformed; unauthenticated; unsupported if the import cannot be kept exact.
@@ -44,12 +44,10 @@ class StreamFollower {
 
   [[nodiscard]] std::uint64_t applied() const { return applied_; }  // commands
   // The last step found no complete command.
-  [[nodiscard]] bool is_at_rest() const { return is_at_rest_; }
+  [[nodiscard]] bool is_idle() const { return is_idle_; }
   // Bytes of the stream whose commands are carried out, and of those that have come behind them.
-  [[nodiscard]] std::uint64_t carried_out() const { return carried_out_; }
-  [[nodiscard]] std::uint64_t behind() {
-    return unread() + buffer_.size() + (taken_ - carried_out_);
-  }
+  [[nodiscard]] std::uint64_t executed() const { return executed_; }
+  [[nodiscard]] std::uint64_t behind() { return unread() + buffer_.size() + (taken_ - executed_); }
   [[nodiscard]] std::uint64_t unread() { return source_.left(); }
   // The last step sent commands that are not known to be applied; the next one tries again.
   [[nodiscard]] bool must_retry() const { return must_retry_; }
@@ -73,9 +71,9 @@ class StreamFollower {
   [[nodiscard]] base::Status add(std::span<const base::ByteView> words, std::uint64_t database,
                                  Group& group);
   // Why a command to that database of the source cannot be applied. Empty: it can.
-  [[nodiscard]] std::string objection_to(std::span<const std::string_view> words,
-                                         std::uint64_t database) const;
-  static void add_translated(const CommandWords& words, std::uint64_t database, Command command,
+  [[nodiscard]] std::string rejection_reason(std::span<const std::string_view> words,
+                                             std::uint64_t database) const;
+  static void add_translated(const CommandArguments& words, std::uint64_t database, Command command,
                              Group& group);
   // In groups that can be carried out, without what cannot be sent.
   void enqueue(Group taken);
@@ -90,18 +88,18 @@ class StreamFollower {
   client::RedisServer target_;
   CommandSource& source_;
   StreamScope scope_;
-  HeldDeadlines& held_;
+  HeldExpiries& held_;
   Refusals& refusals_;
-  std::optional<client::RedisClient> client_;  // in the database of kPlaceKey
+  std::optional<client::RedisClient> client_;  // in the database of kProgressKey
   std::string buffer_;                         // read, and not taken
   std::uint64_t database_;
   std::deque<Group> groups_;  // taken, and not carried out
   std::string id_;            // of this run
   std::uint64_t number_ = 1;  // of the next transaction
   std::uint64_t applied_ = 0;
-  bool is_at_rest_ = false;
+  bool is_idle_ = false;
   std::uint64_t taken_ = 0;  // bytes of the stream, out of the buffer
-  std::uint64_t carried_out_ = 0;
+  std::uint64_t executed_ = 0;
   bool is_in_doubt_ = false;
   bool must_retry_ = false;
   std::string problem_;

@@ -23,10 +23,10 @@ constexpr std::size_t kWholeMax = std::size_t{1} << 20;
 constexpr std::size_t kRequestsMax = 500;
 constexpr std::size_t kBytesMax = std::size_t{1} << 20;
 // Of a large collection in one command.
-constexpr std::size_t kPieceItems = 1000;
-constexpr std::size_t kPieceBytes = std::size_t{256} << 10;
+constexpr std::size_t kChunkItems = 1000;
+constexpr std::size_t kChunkBytes = std::size_t{256} << 10;
 const base::Duration kAnswerMax = base::Duration::seconds(10);
-constexpr std::chrono::seconds kPatience{60};
+constexpr std::chrono::seconds kTimeout{60};
 constexpr std::chrono::milliseconds kPause{100};
 // Longer than a request to a leaderless keyspace lasts. One whose answer was lost may still be at
 // work, and would replace the siblings that are sent again.
@@ -60,10 +60,10 @@ class KeyLoader::Pieces final : public rdb::Visitor {
     if (type_ == codec::DataType::string) {
       // APPEND makes strings that are longer than an argument may be.
       const std::string_view value = item;
-      push_words({"SET", piece_.key, value.substr(0, client::kWordBytesMax)});
-      for (std::size_t at = client::kWordBytesMax; at < value.size(); at += kAppendedBytes) {
-        push_words({"EVAL", kAppendOnce, "1", piece_.key, std::to_string(at),
-                    value.substr(at, kAppendedBytes)});
+      push_arguments({"SET", piece_.key, value.substr(0, client::kArgumentBytesMax)});
+      for (std::size_t at = client::kArgumentBytesMax; at < value.size(); at += kAppendedBytes) {
+        push_arguments({"EVAL", kAppendOnce, "1", piece_.key, std::to_string(at),
+                        value.substr(at, kAppendedBytes)});
       }
       return;
     }
@@ -75,17 +75,17 @@ class KeyLoader::Pieces final : public rdb::Visitor {
     }
     const bool is_whole =
         type_ == codec::DataType::list || type_ == codec::DataType::set || words_.size() % 2 == 0;
-    if (is_whole && (words_.size() >= kPieceItems || bytes_ >= kPieceBytes)) {
+    if (is_whole && (words_.size() >= kChunkItems || bytes_ >= kChunkBytes)) {
       flush();
     }
   }
 
   // A command has one deadline for its fields.
-  void on_deadline(std::int64_t ms) override {
-    const std::int64_t written = ms == 0 ? 0 : loader_.field_deadline(piece_, ms);
-    if (written != deadline_ms_) {
+  void on_expiry(std::int64_t ms) override {
+    const std::int64_t written = ms == 0 ? 0 : loader_.field_expiry(piece_, ms);
+    if (written != expiry_ms_) {
       flush();
-      deadline_ms_ = written;
+      expiry_ms_ = written;
     }
   }
 
@@ -97,12 +97,13 @@ class KeyLoader::Pieces final : public rdb::Visitor {
     for (const std::string_view word : words) {
       bytes += word.size();
     }
-    if (words.size() > kPieceItems || bytes > kPieceBytes) {  // too much for a script
+    if (words.size() > kChunkItems || bytes > kChunkBytes) {  // too much for a script
       finish();
-      push_words(words, "ERR The ID specified in XADD is equal or smaller");
-      items_ += std::ranges::max(words, {}, &std::string_view::size).size() > client::kWordBytesMax
-                    ? 0U
-                    : 1U;
+      push_arguments(words, "ERR The ID specified in XADD is equal or smaller");
+      items_ +=
+          std::ranges::max(words, {}, &std::string_view::size).size() > client::kArgumentBytesMax
+              ? 0U
+              : 1U;
       finish();
       return;
     }
@@ -110,7 +111,7 @@ class KeyLoader::Pieces final : public rdb::Visitor {
     words_.insert(words_.end(), words.begin() + 2, words.end());
     ++entries_;
     bytes_ += bytes;
-    if (words_.size() >= kPieceItems || bytes_ >= kPieceBytes) {
+    if (words_.size() >= kChunkItems || bytes_ >= kChunkBytes) {
       flush();
     }
   }
@@ -143,9 +144,9 @@ class KeyLoader::Pieces final : public rdb::Visitor {
     items_ += is_stream ? std::exchange(entries_, 0) : words_.size();
     std::vector<std::string_view> words = {"EVAL", is_stream ? kAddOnce : kPushOnce, "1",
                                            piece_.key, before};
-    const std::string deadline = std::to_string(deadline_ms_);
+    const std::string deadline = std::to_string(expiry_ms_);
     const std::string fields = std::to_string(words_.size() / 2);
-    if (deadline_ms_ != 0) {
+    if (expiry_ms_ != 0) {
       words = {"HSETEX", piece_.key, "PXAT", deadline, "FIELDS", fields};
     } else if (type_ != codec::DataType::list && !is_stream) {
       words = {type_ == codec::DataType::set    ? "SADD"
@@ -154,7 +155,7 @@ class KeyLoader::Pieces final : public rdb::Visitor {
                piece_.key};
     }
     words.insert(words.end(), words_.begin(), words_.end());
-    push_words(words);
+    push_arguments(words);
     words_.clear();
     bytes_ = 0;
   }
@@ -169,9 +170,11 @@ class KeyLoader::Pieces final : public rdb::Visitor {
       status_ = loader_.finish();
     }
   }
-  void push_words(const std::vector<std::string_view>& words, std::string_view done_already = {}) {
-    if (std::ranges::any_of(words, [](auto word) { return word.size() > client::kWordBytesMax; })) {
-      loader_.on_refused_(piece_.key, std::string(client::kWordTooLong));
+  void push_arguments(const std::vector<std::string_view>& words,
+                      std::string_view done_already = {}) {
+    if (std::ranges::any_of(words,
+                            [](auto word) { return word.size() > client::kArgumentBytesMax; })) {
+      loader_.on_refused_(piece_.key, std::string(client::kArgumentTooLong));
       return;
     }
     if (status_.has_value()) {
@@ -184,7 +187,7 @@ class KeyLoader::Pieces final : public rdb::Visitor {
     }
   }
   void push(std::initializer_list<std::string> words, std::string_view done_already = {}) {
-    push_words(std::vector<std::string_view>(words.begin(), words.end()), done_already);
+    push_arguments(std::vector<std::string_view>(words.begin(), words.end()), done_already);
   }
 
   KeyLoader& loader_;
@@ -192,13 +195,13 @@ class KeyLoader::Pieces final : public rdb::Visitor {
   codec::DataType type_;
   std::vector<std::string> words_;
   std::size_t bytes_ = 0;
-  std::uint64_t items_ = 0;       // in front of these
-  std::uint64_t entries_ = 0;     // among these, of a stream
-  std::int64_t deadline_ms_ = 0;  // of these, if they are fields
+  std::uint64_t items_ = 0;     // in front of these
+  std::uint64_t entries_ = 0;   // among these, of a stream
+  std::int64_t expiry_ms_ = 0;  // of these, if they are fields
   base::Status status_;
 };
 
-KeyLoader::KeyLoader(client::RedisServer server, HeldDeadlines* held, OnRefused on_refused,
+KeyLoader::KeyLoader(client::RedisServer server, HeldExpiries* held, OnRefused on_refused,
                      OnWaiting on_waiting)
     : server_(std::move(server)),
       held_(held),
@@ -209,7 +212,7 @@ bool KeyLoader::holds(const rdb::Piece& piece) const {
   return held_ != nullptr && held_->databases.takes_commands(piece.database);
 }
 
-std::int64_t KeyLoader::field_deadline(const rdb::Piece& piece, std::int64_t ms) {
+std::int64_t KeyLoader::field_expiry(const rdb::Piece& piece, std::int64_t ms) {
   return holds(piece) ? held_->hold_field(ms) : ms;
 }
 
@@ -218,9 +221,10 @@ std::optional<std::string> KeyLoader::payload_of(const rdb::Piece& piece) {
     return std::nullopt;
   }
   std::optional<std::string> payload =
-      rdb::has_deadlines(piece.form, piece.dialect)
-          ? rdb::rewrite_timed_hash(piece.form, piece.value, piece.dialect, kWholeMax,
-                                    [&](std::int64_t ms) { return field_deadline(piece, ms); })
+      rdb::has_expiries(piece.form, piece.dialect)
+          ? rdb::rewrite_hash_with_expiries(
+                piece.form, piece.value, piece.dialect, kWholeMax,
+                [&](std::int64_t ms) { return field_expiry(piece, ms); })
           : static_cast<char>(piece.form) + std::string(piece.value);
   if (payload) {
     rdb::append_footer(*payload);
@@ -259,14 +263,14 @@ base::Status KeyLoader::add(std::uint64_t database, std::string_view key,
                   .key = std::string(key),
                   .bytes = {},
                   .commands = gathered.values.size(),
-                  .wants_all_copies = true};
-  const std::string deadline = std::to_string(gathered.deadline_ms);
+                  .wants_all_replicas = true};
+  const std::string deadline = std::to_string(gathered.expiry_ms);
   for (const std::string& value : gathered.values) {
     std::vector<std::string_view> words{"SET", key, value};
     if (!request.bytes.empty()) {
       words = {"OSTRAKA.PUT", key, value, ""};
     }
-    if (gathered.deadline_ms != 0) {
+    if (gathered.expiry_ms != 0) {
       words.insert(words.end(), {"PXAT", deadline});
     }
     client::append_request(request.bytes, words);
@@ -294,16 +298,16 @@ base::Status KeyLoader::finish() { return flush(); }
 
 base::Status KeyLoader::flush() {
   using Clock = std::chrono::steady_clock;
-  Clock::time_point limit = Clock::now() + kPatience;
+  Clock::time_point limit = Clock::now() + kTimeout;
   for (std::size_t settled = 0; settled < waiting_.size();) {
     OSTRAKA_ASSIGN(const std::size_t more, send(settled));
     settled += more;
-    if (std::exchange(may_be_at_work_, false)) {
+    if (std::exchange(may_be_in_progress_, false)) {
       on_waiting_(last_problem_);
       std::this_thread::sleep_for(kUntilLeaderlessEnds);
     }
     if (more > 0) {
-      limit = Clock::now() + kPatience;
+      limit = Clock::now() + kTimeout;
       continue;
     }
     if (Clock::now() >= limit) {
@@ -343,7 +347,7 @@ base::Result<std::size_t> KeyLoader::send(std::size_t first) {
     bytes += request.bytes;
   }
   if (const base::Status status = client_->send(bytes); !status.has_value()) {
-    may_be_at_work_ = sent.front().wants_all_copies;
+    may_be_in_progress_ = sent.front().wants_all_replicas;
     return lose(status.error());
   }
   std::size_t settled = 0;
@@ -351,9 +355,9 @@ base::Result<std::size_t> KeyLoader::send(std::size_t first) {
   for (const Request& request : sent) {
     for (std::size_t i = 0; i < request.commands; ++i) {
       const auto reply = client_->receive();
-      if (request.wants_all_copies &&
+      if (request.wants_all_replicas &&
           (!reply.has_value() || (reply->is_error() && reply->text.starts_with("UNKNOWN")))) {
-        may_be_at_work_ = true;
+        may_be_in_progress_ = true;
       }
       if (!reply.has_value()) {
         lose(reply.error());
@@ -373,7 +377,7 @@ base::Result<bool> KeyLoader::select(const Request& next) {
     return true;
   }
   OSTRAKA_ASSIGN(bool is_set, set_up(next.database, {"SELECT", std::to_string(next.database)}));
-  if (is_set && next.wants_all_copies) {
+  if (is_set && next.wants_all_replicas) {
     OSTRAKA_ASSIGN(is_set, set_up(next.database, {"OSTRAKA.CONSISTENCY", "all"}));
   }
   database_ = is_set ? next.database : database_;
@@ -383,7 +387,7 @@ base::Result<bool> KeyLoader::select(const Request& next) {
 base::Result<bool> KeyLoader::set_up(std::uint64_t database,
                                      std::initializer_list<std::string_view> words) {
   const auto reply = client_->call(words);
-  if (!reply.has_value() || (reply->is_error() && client::is_passing(reply->text))) {
+  if (!reply.has_value() || (reply->is_error() && client::is_retryable(reply->text))) {
     lose(reply.has_value() ? base::Error{base::ErrorCode::busy, reply->text} : reply.error());
     return false;
   }
@@ -404,7 +408,7 @@ KeyLoader::Outcome KeyLoader::judge(const Request& request, const client::Reply&
   const bool has_gap = reply.kind == client::Reply::Kind::integer && reply.integer == 0 &&
                        (request.bytes.contains(kPushOnce) || request.bytes.contains(kAppendOnce) ||
                         request.bytes.contains(kAddOnce));
-  if (has_gap || (reply.is_error() && client::is_passing(reply.text))) {
+  if (has_gap || (reply.is_error() && client::is_retryable(reply.text))) {
     last_problem_ = has_gap ? "parts of a value are missing" : reply.text;
     return Outcome::again;
   }

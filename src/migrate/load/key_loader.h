@@ -32,7 +32,7 @@ class KeyLoader {
   using OnWaiting = std::function<void(const std::string& problem)>;
 
   // `held` outlives this; null: deadlines are written as they are.
-  KeyLoader(client::RedisServer server, HeldDeadlines* held, OnRefused on_refused,
+  KeyLoader(client::RedisServer server, HeldExpiries* held, OnRefused on_refused,
             OnWaiting on_waiting);
 
   // Errors: the cluster does not answer, or takes nothing, for a minute; a database that it does
@@ -50,13 +50,13 @@ class KeyLoader {
     std::string bytes;
     std::string_view done_already = {};  // begins an error that says so
     std::size_t commands = 1;            // they come again together
-    bool wants_all_copies = false;
+    bool wants_all_replicas = false;
   };
   enum class Outcome : std::uint8_t { done, refused, again };
   class Pieces;
 
   [[nodiscard]] bool holds(const rdb::Piece& piece) const;
-  [[nodiscard]] std::int64_t field_deadline(const rdb::Piece& piece, std::int64_t ms);
+  [[nodiscard]] std::int64_t field_expiry(const rdb::Piece& piece, std::int64_t ms);
   // For RESTORE. Nothing: it is too large for one command.
   [[nodiscard]] std::optional<std::string> payload_of(const rdb::Piece& piece);
   [[nodiscard]] base::Status push(const rdb::Piece& piece,
@@ -75,14 +75,14 @@ class KeyLoader {
   [[nodiscard]] Outcome judge(const Request& request, const client::Reply& reply);
 
   client::RedisServer server_;
-  HeldDeadlines* held_;
+  HeldExpiries* held_;
   OnRefused on_refused_;
   OnWaiting on_waiting_;
   std::optional<client::RedisClient> client_;
   std::uint64_t database_ = 0;  // of the connection
   std::vector<Request> waiting_;
   std::size_t bytes_ = 0;
-  bool may_be_at_work_ = false;  // something that was sent to a leaderless keyspace
+  bool may_be_in_progress_ = false;  // something that was sent to a leaderless keyspace
   std::string last_problem_;
 };
 

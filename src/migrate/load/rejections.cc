@@ -12,16 +12,16 @@ void Refusals::add(const std::string& what, const std::string& reason) {
   constexpr std::size_t kShownBytes = 100;
   if (++count_ <= kTold) {
     progress_.end();
-    console::complain(fmt::format("'{}{}' was rejected: {}",
-                                  console::printable(what.substr(0, kShownBytes)),
-                                  what.size() > kShownBytes ? "..." : "", reason));
+    console::print_error(fmt::format("'{}{}' was rejected: {}",
+                                     console::printable(what.substr(0, kShownBytes)),
+                                     what.size() > kShownBytes ? "..." : "", reason));
   }
 }
 
 void Refusals::warn(std::string_view caveat) {
   if (caveats_.emplace(caveat).second) {
     progress_.end();
-    console::complain(caveat);
+    console::print_error(caveat);
   }
 }
 

@@ -7,14 +7,14 @@ constexpr std::size_t kValueInMemoryMax = std::size_t{16} << 20;
 
 }  // namespace
 
-base::Status WholeKeys::add_key(const rdb::Piece& key) {
+base::Status ValueAssembler::add_key(const rdb::Piece& key) {
   OSTRAKA_TRY(end_key());
   key_ = key;
   value_ = key.value;
   return {};
 }
 
-base::Status WholeKeys::add_to_value(base::ByteView bytes) {
+base::Status ValueAssembler::add_to_value(base::ByteView bytes) {
   if (!spool_.has_value() && value_.size() + bytes.size() > kValueInMemoryMax) {
     OSTRAKA_ASSIGN(spool_, DumpFile::make_temporary(spool_folder_));
     OSTRAKA_TRY(spool_->write(value_));
@@ -26,7 +26,7 @@ base::Status WholeKeys::add_to_value(base::ByteView bytes) {
   return {};
 }
 
-base::Status WholeKeys::end_key() {
+base::Status ValueAssembler::end_key() {
   if (!key_.has_value()) {
     return {};
   }

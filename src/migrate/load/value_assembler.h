@@ -13,10 +13,10 @@
 
 namespace ostraka::migrate {
 
-class WholeKeys final : public rdb::KeySink {
+class ValueAssembler final : public rdb::KeySink {
  public:
   using OnKey = std::function<base::Status(const rdb::Piece&)>;
-  WholeKeys(std::string spool_folder, OnKey on_key)
+  ValueAssembler(std::string spool_folder, OnKey on_key)
       : spool_folder_(std::move(spool_folder)), on_key_(std::move(on_key)) {}
 
   [[nodiscard]] base::Status add_key(const rdb::Piece& key) override;

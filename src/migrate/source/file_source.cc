@@ -138,8 +138,8 @@ base::Result<SourceParts> open_source_files(const std::string& path) {
                     "directory, or rename the file to import it alone",
                     path, manifest.string(), parts.empty() ? "is missing" : "does not list it"));
   }
-  console::complain(fmt::format("{} is one part of an append-only file: importing all files of {}",
-                                path, manifest.string()));
+  console::print_error(fmt::format(
+      "{} is one part of an append-only file: importing all files of {}", path, manifest.string()));
   return parts;
 }
 

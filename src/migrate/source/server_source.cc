@@ -28,7 +28,7 @@ base::Status fetch_key_by_key(const client::RedisServer& server, DumpFile& file)
 }
 
 base::Status fetch_dump(const client::RedisServer& server, DumpFile& file, const std::string& spool,
-                        Following* following) {
+                        LiveImport* following) {
   auto source = std::make_unique<ReplicationSource>();
   const base::Status begun = source->begin(server);
   if (begun.has_value()) {
@@ -51,7 +51,7 @@ base::Status fetch_dump(const client::RedisServer& server, DumpFile& file, const
         base::ErrorCode::unsupported,
         "it does not accept a replica, so it cannot be followed: " + begun.error().context);
   }
-  console::complain(
+  console::print_error(
       fmt::format("{} does not accept a replica ({}): its keys are read one by one, without a "
                   "consistent snapshot",
                   server.address, begun.error().context));
@@ -61,7 +61,7 @@ base::Status fetch_dump(const client::RedisServer& server, DumpFile& file, const
 }  // namespace
 
 base::Result<SourceParts> fetch_dumps(std::span<const client::RedisServer> servers,
-                                      const std::string& spool, Following* following) {
+                                      const std::string& spool, LiveImport* following) {
   SourceParts parts;
   for (const client::RedisServer& server : servers) {
     SourcePart part{.name = server.address, .file = {}};

@@ -43,7 +43,7 @@ class OrphanedPending final : public rdb::Visitor {
                                       *this, stream.dialect));
   }
   void on_item(std::string /*item*/) override {}
-  void on_deadline(std::int64_t /*ms*/) override {}
+  void on_expiry(std::int64_t /*ms*/) override {}
   void on_entry(rdb::StreamEntry entry) override { groups_by_id_.erase(entry.id); }
   void on_stream(rdb::StreamState state) override {
     if (std::exchange(has_read_groups_, true)) {
@@ -112,7 +112,7 @@ class Surveyor {
       if (!piece.has_value()) {
         break;
       }
-      OSTRAKA_TRY(add_piece(*piece));
+      OSTRAKA_TRY(add_chunk(*piece));
       show(reader.offset(), part);
     }
     survey_.stream_databases.push_back(reader.database_of_commands());
@@ -122,7 +122,7 @@ class Surveyor {
     return {};
   }
 
-  base::Status add_piece(const rdb::Piece& piece) {
+  base::Status add_chunk(const rdb::Piece& piece) {
     if (piece.kind == rdb::Piece::Kind::library) {
       survey_.libraries.insert(piece.code);  // every master of a Redis Cluster has a copy
       return {};
@@ -157,7 +157,8 @@ class Surveyor {
     }
     ++survey_.commands;
     std::vector<std::uint64_t> written = databases_named_by(words);
-    if (!is_of_no_database(words[0]) && !is_word(words[0], "MULTI") && !is_word(words[0], "EXEC")) {
+    if (!is_database_independent(words[0]) && !is_word(words[0], "MULTI") &&
+        !is_word(words[0], "EXEC")) {
       written.push_back(database);
     }
     for (const std::uint64_t each : written) {

@@ -23,7 +23,7 @@ void OutputQueue::append(base::ByteView bytes) {
   }
   arena_.append(bytes);
   bytes_ += bytes.size();
-  if (first_piece_ < pieces_.size() && pieces_.back().copied != 0) {
+  if (first_chunk_ < pieces_.size() && pieces_.back().copied != 0) {
     pieces_.back().copied += bytes.size();
   } else {
     pieces_.push_back(Piece{.buffer = {}, .copied = bytes.size()});
@@ -41,8 +41,8 @@ void OutputQueue::append(base::Buffer buffer) {
 
 void OutputQueue::clear() {
   pieces_.clear();
-  first_piece_ = 0;
-  piece_sent_ = 0;
+  first_chunk_ = 0;
+  chunk_sent_ = 0;
   arena_sent_ = 0;
   bytes_ = 0;
   arena_.clear();
@@ -54,9 +54,9 @@ void OutputQueue::clear() {
 std::size_t OutputQueue::gather(std::span<iovec> room) const {
   std::size_t count = 0;
   std::size_t arena_at = arena_sent_;
-  for (std::size_t i = first_piece_; i < pieces_.size() && count < room.size(); ++i) {
+  for (std::size_t i = first_chunk_; i < pieces_.size() && count < room.size(); ++i) {
     const Piece& piece = pieces_[i];
-    const std::size_t skip = i == first_piece_ ? piece_sent_ : 0;
+    const std::size_t skip = i == first_chunk_ ? chunk_sent_ : 0;
     const std::size_t left = piece.size() - skip;
     const char* data = nullptr;
     if (piece.copied != 0) {
@@ -94,13 +94,13 @@ void OutputQueue::consume(std::size_t count) {
     return;
   }
   while (count > 0) {
-    const Piece& piece = pieces_[first_piece_];
-    const std::size_t taken = std::min(count, piece.size() - piece_sent_);
+    const Piece& piece = pieces_[first_chunk_];
+    const std::size_t taken = std::min(count, piece.size() - chunk_sent_);
     arena_sent_ += piece.copied != 0 ? taken : 0;
-    piece_sent_ += taken;
+    chunk_sent_ += taken;
     count -= taken;
-    if (piece_sent_ == piece.size()) {
-      pop_piece();
+    if (chunk_sent_ == piece.size()) {
+      pop_chunk();
     }
   }
   // A reader that is slow for long: give back what was sent.
@@ -108,16 +108,16 @@ void OutputQueue::consume(std::size_t count) {
     arena_.erase(0, arena_sent_);
     arena_sent_ = 0;
   }
-  if (first_piece_ > 64 && first_piece_ > pieces_.size() / 2) {
-    pieces_.erase(pieces_.begin(), pieces_.begin() + static_cast<std::ptrdiff_t>(first_piece_));
-    first_piece_ = 0;
+  if (first_chunk_ > 64 && first_chunk_ > pieces_.size() / 2) {
+    pieces_.erase(pieces_.begin(), pieces_.begin() + static_cast<std::ptrdiff_t>(first_chunk_));
+    first_chunk_ = 0;
   }
 }
 
-void OutputQueue::pop_piece() {
-  pieces_[first_piece_].buffer = {};
-  ++first_piece_;
-  piece_sent_ = 0;
+void OutputQueue::pop_chunk() {
+  pieces_[first_chunk_].buffer = {};
+  ++first_chunk_;
+  chunk_sent_ = 0;
 }
 
 }  // namespace ostraka::net::internal

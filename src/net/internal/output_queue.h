@@ -38,13 +38,13 @@ class OutputQueue {
     std::size_t copied = 0;
     [[nodiscard]] std::size_t size() const { return copied != 0 ? copied : buffer.size(); }
   };
-  void pop_piece();
+  void pop_chunk();
 
   std::string arena_;
   std::vector<Piece> pieces_;
   std::size_t arena_sent_ = 0;   // arena bytes before the first piece's unsent bytes
-  std::size_t first_piece_ = 0;  // pieces before it are sent
-  std::size_t piece_sent_ = 0;   // bytes of the first piece that are sent
+  std::size_t first_chunk_ = 0;  // pieces before it are sent
+  std::size_t chunk_sent_ = 0;   // bytes of the first piece that are sent
   std::size_t bytes_ = 0;
 };
 

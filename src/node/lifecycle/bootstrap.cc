@@ -32,35 +32,36 @@ const model::Member* find(const model::Configuration& members, model::NodeId id)
 
 }  // namespace
 
-Forming::Forming(NodeContext& node, std::move_only_function<base::Status()> on_formed)
+ClusterBootstrap::ClusterBootstrap(NodeContext& node,
+                                   std::move_only_function<base::Status()> on_formed)
     : node_(node),
       on_formed_(std::move(on_formed)),
       pause_(node.environment.executor.make_timer([this] { ask_all(); })),
-      notice_(node.environment.executor.make_timer([this] { tell_missing(); })),
+      notice_(node.environment.executor.make_timer([this] { log_missing_members(); })),
       notice_pause_(kNoticePause) {}
 
-bool Forming::is_done(const cluster::Origin& origin) {
+bool ClusterBootstrap::is_done(const cluster::Origin& origin) {
   return origin.joined || is_complete(origin.members);
 }
 
-void Forming::begin() {
+void ClusterBootstrap::begin() {
   seen_ = node_.origin.members;
   notice_->arm(node_.now() + kNoticeFirst);
   ask_all();
 }
 
-void Forming::stop() {
+void ClusterBootstrap::stop() {
   pause_->disarm();
   notice_->disarm();
 }
 
-void Forming::tell_missing() {
+void ClusterBootstrap::log_missing_members() {
   notice_->arm(node_.now() + notice_pause_);
   notice_pause_ = std::min(notice_pause_ * 2, kNoticePauseMax);
-  node_.log(LogLevel::warning, whom_it_waits_for());
+  node_.log(LogLevel::warning, awaited_members());
 }
 
-std::string Forming::whom_it_waits_for() const {
+std::string ClusterBootstrap::awaited_members() const {
   const std::vector<peer::PeerConnectionStatus> peers = node_.parts.transport->status();
   std::string missing;
   for (const model::Member& member : seen_.voters) {
@@ -74,10 +75,10 @@ std::string Forming::whom_it_waits_for() const {
 }
 
 // One round: every other member is asked once.
-void Forming::ask_all() {
+void ClusterBootstrap::ask_all() {
   heard_ = node_.origin.members;
   waiting_ = node_.origin.members.voters.size() - 1;
-  const cluster::AdminRequest request = Greeting::of(node_);
+  const cluster::AdminRequest request = PeerHandshake::of(node_);
   for (const model::Member& member : node_.origin.members.voters) {
     if (member.id == node_.identity.node) {
       continue;
@@ -93,7 +94,7 @@ void Forming::ask_all() {
   }
 }
 
-void Forming::on_greeted(model::NodeId member, base::Result<base::Buffer> reply) {
+void ClusterBootstrap::on_greeted(model::NodeId member, base::Result<base::Buffer> reply) {
   --waiting_;
   if (!node_.serving || node_.failed || node_.replica() != nullptr) {
     return;  // stopping, or finished by another's answer
@@ -142,7 +143,7 @@ void Forming::on_greeted(model::NodeId member, base::Result<base::Buffer> reply)
 
 // Who is right is decided by the cluster that is there, or by the lower id: one of two gives up,
 // and the other waits for it to come back.
-void Forming::on_other_engine(model::NodeId member, const cluster::JoinReply& answer) {
+void ClusterBootstrap::on_other_engine(model::NodeId member, const cluster::JoinReply& answer) {
   if (is_complete(answer.members) || member < node_.identity.node) {
     const model::Member* other = find(node_.origin.members, member);
     node_.fatal({base::ErrorCode::identity_mismatch,
@@ -153,7 +154,7 @@ void Forming::on_other_engine(model::NodeId member, const cluster::JoinReply& an
   end_round();
 }
 
-void Forming::end_round() {
+void ClusterBootstrap::end_round() {
   if (waiting_ > 0) {
     return;
   }
@@ -166,7 +167,7 @@ void Forming::end_round() {
 }
 
 // Durable before anything is built on it. Blocking, as all of starting.
-void Forming::adopt(const model::Configuration& members) {
+void ClusterBootstrap::adopt(const model::Configuration& members) {
   node_.origin.members = members;
   base::Status done = cluster::write_origin(node_.environment.files, node_.origin);
   if (done.has_value()) {

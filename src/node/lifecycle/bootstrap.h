@@ -22,21 +22,21 @@
 
 namespace ostraka::node {
 
-class Forming {
+class ClusterBootstrap {
  public:
   // `on_formed` opens the shard: the first configuration is stored then.
-  Forming(NodeContext& node, std::move_only_function<base::Status()> on_formed);
+  ClusterBootstrap(NodeContext& node, std::move_only_function<base::Status()> on_formed);
 
   // Whether the directory of `origin` is that of a cluster that has begun.
   [[nodiscard]] static bool is_done(const cluster::Origin& origin);
   void begin();
   void stop();
   // For the operator, while the cluster has not begun.
-  [[nodiscard]] std::string whom_it_waits_for() const;
+  [[nodiscard]] std::string awaited_members() const;
 
  private:
   void ask_all();
-  void tell_missing();
+  void log_missing_members();
   void on_greeted(model::NodeId member, base::Result<base::Buffer> reply);
   void on_other_engine(model::NodeId member, const cluster::JoinReply& answer);
   void end_round();

@@ -34,12 +34,12 @@ base::Error with_port_advice(base::Error error) {
 
 }  // namespace
 
-Joining::Joining(NodeContext& node, std::move_only_function<base::Status()> on_admitted)
+ClusterJoin::ClusterJoin(NodeContext& node, std::move_only_function<base::Status()> on_admitted)
     : node_(node),
       on_admitted_(std::move(on_admitted)),
       retry_(node.environment.executor.make_timer([this] { ask(next_); })) {}
 
-void Joining::begin() {
+void ClusterJoin::begin() {
   peer::TransportOptions transport;
   transport.peer_secret = node_.options.peer_secret;
   transport.version_known = node_.options.version_known;
@@ -53,7 +53,7 @@ void Joining::begin() {
   ask(node_.options.join);
 }
 
-void Joining::ask(const std::string& address) {
+void ClusterJoin::ask(const std::string& address) {
   const cluster::AdminRequest request{
       .id = 0,
       .op = cluster::AdminOp::join,
@@ -71,7 +71,7 @@ void Joining::ask(const std::string& address) {
                            });
 }
 
-void Joining::on_reply(base::Result<base::Buffer> reply) {
+void ClusterJoin::on_reply(base::Result<base::Buffer> reply) {
   base::Result<cluster::JoinReply> answer = reply.has_value()
                                                 ? cluster::decode_join_reply(reply->view())
                                                 : std::unexpected(std::move(reply).error());
@@ -97,7 +97,7 @@ void Joining::on_reply(base::Result<base::Buffer> reply) {
 }
 
 // The cluster's, unless the operator said otherwise.
-base::Status Joining::adopt_engine(const cluster::JoinReply& answer) {
+base::Status ClusterJoin::adopt_engine(const cluster::JoinReply& answer) {
   const std::string& asked = node_.options.engine;
   const base::Result<const protocol::Engine*> engine =
       cluster::engine_of_directory(answer.engine, asked);
@@ -112,7 +112,7 @@ base::Status Joining::adopt_engine(const cluster::JoinReply& answer) {
   return {};
 }
 
-void Joining::admitted(const cluster::JoinReply& answer) {
+void ClusterJoin::admitted(const cluster::JoinReply& answer) {
   node_.identity.cluster = answer.cluster;
   node_.identity.node = answer.node;
   node_.origin.members = answer.members;
@@ -123,7 +123,7 @@ void Joining::admitted(const cluster::JoinReply& answer) {
   }
 }
 
-void Joining::refused(base::Error error, const std::string& redirect) {
+void ClusterJoin::refused(base::Error error, const std::string& redirect) {
   const std::string& join = node_.options.join;
   next_ = redirect.empty() ? join : redirect;
   const bool retryable = may_ask_again(error.code);

@@ -15,10 +15,10 @@
 
 namespace ostraka::node {
 
-class Joining {
+class ClusterJoin {
  public:
   // `on_admitted` goes on starting: identity, first members and engine are in the context then.
-  Joining(NodeContext& node, std::move_only_function<base::Status()> on_admitted);
+  ClusterJoin(NodeContext& node, std::move_only_function<base::Status()> on_admitted);
 
   void begin();
   void stop() { retry_->disarm(); }

@@ -10,7 +10,7 @@
 
 namespace ostraka::node {
 
-void Machinery::destroy() {
+void Components::destroy() {
   http.reset();
   for (const std::unique_ptr<FrontEnd>& front_end : front_ends) {
     front_end->close();
@@ -75,7 +75,9 @@ void NodeContext::change_secrets(std::string password, std::string peer_secret) 
   options.redis.password = std::move(password);
 }
 
-void NodeContext::log(LogLevel level, const std::string& line) { guarded_log.write(level, line); }
+void NodeContext::log(LogLevel level, const std::string& line) {
+  rate_limited_log.write(level, line);
+}
 
 replica::Replica* NodeContext::replica() const {
   return parts.store == nullptr ? nullptr : parts.store->find(kShard);

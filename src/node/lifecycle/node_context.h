@@ -29,12 +29,12 @@
 
 namespace ostraka::node {
 
-inline constexpr model::ShardId kShard = model::kHomeShard;
+inline constexpr model::ShardId kShard = model::kMetaShard;
 // Between two looks at a running node, and two attempts to join.
 inline constexpr base::Duration kHousekeeping = base::Duration::milliseconds(500);
 
 // What exists once the identity is known; built and destroyed together, members in wiring order.
-struct Machinery {
+struct Components {
   std::unique_ptr<wal::Wal> log;
   std::unique_ptr<port::Engine> engine;
   std::unique_ptr<peer::Transport> transport;
@@ -46,7 +46,7 @@ struct Machinery {
   std::unique_ptr<admin::AdminApi> admin_api;
   std::unique_ptr<cluster::Admin> admin;
   std::unique_ptr<cluster::ConsistencyChecks> checks;
-  std::unique_ptr<cluster::VersionRaise> version;
+  std::unique_ptr<cluster::ClusterVersionUpgrade> version;
   std::unique_ptr<gateway::http::Server> http;
 
   // Null before it exists.
@@ -95,10 +95,10 @@ struct NodeContext {
   cluster::Origin origin;
   const protocol::Engine* engine = nullptr;  // once the identity is known
   base::Instant started_at;
-  admin::CopyCounts closed_copies;
-  Machinery parts;
+  admin::ReplicaCounters closed_replicas;
+  Components parts;
   std::string http_tls;  // where HTTP is served with TLS; empty: nowhere
-  cluster::GuardedLog guarded_log{environment.executor, environment.log};
+  cluster::RateLimitedLog rate_limited_log{environment.executor, environment.log};
   bool failed = false;
   bool removed = false;
   bool has_opened_front_ends = false;  // stays true after stop()

@@ -7,8 +7,8 @@
 #include "cluster/membership/members.h"
 #include "cluster/membership/wildcard_address.h"
 #include "node/client_listeners.h"
-#include "node/recovery/contribution.h"
 #include "node/lifecycle/startup_reserve.h"
+#include "node/recovery/contribution.h"
 #include "node/redis/redis_front_end.h"
 
 #include <fmt/format.h>
@@ -51,9 +51,9 @@ base::Status refuse_foreign_files(port::FileSystem& files) {
 }
 
 // Of shards that nobody uses. The home shard never sleeps.
-constexpr base::Duration kSleepAfter = base::Duration::seconds(10);
+constexpr base::Duration kQuiesceAfter = base::Duration::seconds(10);
 
-kv::StateMachineOptions state_of_pieces(const Options& options) {
+kv::StateMachineOptions state_of_shards(const Options& options) {
   kv::StateMachineOptions state = options.state;
   state.version_known = options.version_known;
   return state;
@@ -65,15 +65,15 @@ Node::Impl::Impl(Environment environment, Options options, NodeListener& listene
     : context_(std::move(environment), std::move(options), listener),
       joining_(context_,
                [this]() -> base::Status {
-                 OSTRAKA_TRY(keep_identity());
+                 OSTRAKA_TRY(persist_identity());
                  return open();
                }),
-      forming_(context_, [this] { return open_shard(); }),
+      bootstrap_(context_, [this] { return open_shard(); }),
       serving_(context_),
-      reporting_(context_, forming_),
+      reporting_(context_, bootstrap_),
       stopping_(context_, [this] {
         joining_.stop();
-        forming_.stop();
+        bootstrap_.stop();
         serving_.stop();
       }) {}
 
@@ -116,14 +116,14 @@ base::Status Node::Impl::begin_fresh() {
     options.peer_listen = kPeerListen;
   }
   context_.origin.name = options.name;
-  OSTRAKA_ASSIGN(context_.engine, cluster::engine_asked_for(options.engine));
+  OSTRAKA_ASSIGN(context_.engine, cluster::requested_engine(options.engine));
   identity.engine = context_.engine->number;
   identity.incarnation = model::Incarnation(context_.prng.next() | 1U);
   if (planted(base::PlantedBug::node_wiped_voter_votes)) {
     identity.incarnation = model::Incarnation(1);
   }
   if (!options.join.empty()) {
-    OSTRAKA_TRY(announce_on_disk());
+    OSTRAKA_TRY(write_identity_marker());
     joining_.begin();
     return {};
   }
@@ -139,7 +139,7 @@ base::Status Node::Impl::begin_fresh() {
 
 // Who asks to be admitted stands on the disk first. One that dies before it hears the answer would
 // else come back as somebody else, with a name that is taken.
-base::Status Node::Impl::announce_on_disk() {
+base::Status Node::Impl::write_identity_marker() {
   const Options& options = context_.options;
   model::Incarnation& own = context_.identity.incarnation;
   if (const base::Result<cluster::Origin> before = cluster::read_origin(context_.environment.files);
@@ -170,7 +170,7 @@ base::Status Node::Impl::initialise() {
     identity.cluster = cluster::cluster_of(members);
   }
   identity.node = cluster::id_of(members, options.name);
-  identity.begun_with = options.version_known;
+  identity.bootstrap_version = options.version_known;
   OSTRAKA_ASSERT(!identity.node.is_none(), "the name is checked to be in the list");
   context_.origin.members = cluster::initial_configuration(members);
   for (model::Member& member : context_.origin.members.voters) {
@@ -178,13 +178,13 @@ base::Status Node::Impl::initialise() {
       member.incarnation = identity.incarnation;
     }
   }
-  OSTRAKA_TRY(keep_identity());
+  OSTRAKA_TRY(persist_identity());
   context_.log(LogLevel::info, fmt::format("initialised an empty directory: node {} of {}",
                                            identity.node.value(), members.size()));
   return {};
 }
 
-base::Status Node::Impl::keep_identity() {
+base::Status Node::Impl::persist_identity() {
   OSTRAKA_TRY(cluster::write_origin(context_.environment.files, context_.origin));
   return wal::initialise_data_directory(context_.environment.files, context_.identity);
 }
@@ -200,7 +200,7 @@ base::Status Node::Impl::open() {
   OSTRAKA_ASSIGN(const bool has_shard, context_.parts.store->has_shard(kShard));
   watch_version();
   const std::vector<cluster::InitialMember>& given = context_.options.cluster;
-  if (has_shard || Forming::is_done(context_.origin)) {
+  if (has_shard || ClusterBootstrap::is_done(context_.origin)) {
     OSTRAKA_TRY(open_shard());
   } else if (!given.empty() && cluster::cluster_of(given) != context_.identity.cluster) {
     return base::fail(base::ErrorCode::identity_mismatch,
@@ -214,12 +214,12 @@ base::Status Node::Impl::open() {
 
 base::Status Node::Impl::open_storage() {
   const Environment& environment = context_.environment;
-  OSTRAKA_ASSIGN(const bool out_of_room, secure_start_room(environment.files));
+  OSTRAKA_ASSIGN(const bool out_of_room, ensure_ballast_file(environment.files));
   if (out_of_room) {
     context_.log(LogLevel::warning,
                  "the disk is full: the room kept for this start is in use, writes are "
                  "refused; make space on the file system");
-    context_.options.store.disk_reserve_least = kStartRoomBytes;
+    context_.options.store.disk_reserve_least = kBallastBytes;
   }
   wal::Options log_options = context_.options.wal;
   log_options.identity = context_.identity.incarnation.value();
@@ -275,7 +275,7 @@ base::Status Node::Impl::listen() {
 }
 
 void Node::Impl::build_parts() {
-  Machinery& parts = context_.parts;
+  Components& parts = context_.parts;
   parts.front_ends.push_back(std::make_unique<RedisFrontEnd>(context_));
   StoreHooks hooks;
   for (const std::unique_ptr<FrontEnd>& front_end : parts.front_ends) {
@@ -290,7 +290,7 @@ void Node::Impl::build_parts() {
 }
 
 void Node::Impl::build_store(const StoreHooks& hooks) {
-  Machinery& parts = context_.parts;
+  Components& parts = context_.parts;
   port::Executor& executor = context_.environment.executor;
   context_.options.state.watcher = hooks.watcher;
   parts.checksums =
@@ -300,12 +300,12 @@ void Node::Impl::build_store(const StoreHooks& hooks) {
   store_options.self = context_.identity.node;
   store_options.protocol_engine = context_.engine->name;
   store_options.seed = context_.prng.next();
-  store_options.guest_log = leaderless::kJournalShard;
-  store_options.guest_rows = {leaderless::stored_rows()};
-  store_options.may_drop_guest_rows = [&parts] {
+  store_options.external_log = leaderless::kJournalShard;
+  store_options.external_rows = {leaderless::stored_rows()};
+  store_options.may_drop_external_rows = [&parts] {
     return parts.agent != nullptr && parts.agent->are_leaderless_keys_replicated();
   };
-  store_options.replica.sleep_after = kSleepAfter;
+  store_options.replica.quiesce_after = kQuiesceAfter;
   store_options.shared.records = context_.options.state.cache_bytes;
   store_options.replica.script_time_max = hooks.script_time_max;
   parts.store =
@@ -320,7 +320,7 @@ void Node::Impl::build_store(const StoreHooks& hooks) {
 }
 
 void Node::Impl::build_cluster_management(const StoreHooks& hooks) {
-  Machinery& parts = context_.parts;
+  Components& parts = context_.parts;
   port::Executor& executor = context_.environment.executor;
   router::RouterOptions router_options = context_.options.router;
   router_options.shard = kShard;
@@ -339,7 +339,7 @@ void Node::Impl::build_cluster_management(const StoreHooks& hooks) {
           .process = context_.environment.process,
           .log = context_.environment.log,
           .self = {.node = context_.identity.node, .incarnation = context_.identity.incarnation},
-          .state = state_of_pieces(context_.options),
+          .state = state_of_shards(context_.options),
           .router = router_options,
           .name = context_.origin.name,
           .labels = context_.options.labels,
@@ -372,7 +372,7 @@ void Node::Impl::build_cluster_management(const StoreHooks& hooks) {
 }
 
 void Node::Impl::start_consistency_checks() {
-  Machinery& parts = context_.parts;
+  Components& parts = context_.parts;
   port::Executor& executor = context_.environment.executor;
   parts.checks = std::make_unique<cluster::ConsistencyChecks>(cluster::ConsistencyChecks::Parts{
       .executor = executor,
@@ -389,14 +389,15 @@ void Node::Impl::start_consistency_checks() {
 
 void Node::Impl::watch_version() {
   const Options& options = context_.options;
-  context_.parts.version = std::make_unique<cluster::VersionRaise>(
-      cluster::VersionRaise::Parts{.executor = context_.environment.executor,
-                                   .transport = *context_.parts.transport,
-                                   .log = context_.environment.log,
-                                   .self = context_.identity.node,
-                                   .known_here = options.version_known,
-                                   .begun_with = context_.identity.begun_with,
-                                   .patience = options.raise_version_after});
+  context_.parts.version =
+      std::make_unique<cluster::ClusterVersionUpgrade>(cluster::ClusterVersionUpgrade::Parts{
+          .executor = context_.environment.executor,
+          .transport = *context_.parts.transport,
+          .log = context_.environment.log,
+          .self = context_.identity.node,
+          .supported_here = options.version_known,
+          .bootstrap_version = context_.identity.bootstrap_version,
+          .wait_timeout = options.raise_version_after});
 }
 
 base::Status Node::Impl::open_shard() {
@@ -437,7 +438,7 @@ base::Status Node::Impl::check_membership() {
 }
 
 void Node::Impl::start_cluster_management() {
-  Machinery& parts = context_.parts;
+  Components& parts = context_.parts;
   parts.admin->set_keyspaces(std::bind_front(&admin::AdminApi::handle, parts.admin_api.get()));
   parts.control_plane->start_controller(*parts.admin);
   parts.agent->attach(*parts.admin);
@@ -448,7 +449,7 @@ void Node::Impl::start_cluster_management() {
 base::Status Node::Impl::open_front_ends() {
   const Environment& environment = context_.environment;
   const Options& options = context_.options;
-  Machinery& parts = context_.parts;
+  Components& parts = context_.parts;
   context_.has_opened_front_ends = true;
   gateway::ClientMemory* memory = nullptr;
   for (const std::unique_ptr<FrontEnd>& front_end : parts.front_ends) {
@@ -468,7 +469,7 @@ base::Status Node::Impl::open_front_ends() {
                                  options.http_tls_listen, context_.http_tls));
   context_.serving = true;
   if (context_.replica() == nullptr) {
-    forming_.begin();
+    bootstrap_.begin();
   }
   serving_.begin();
   start_cluster_management();

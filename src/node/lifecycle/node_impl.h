@@ -34,8 +34,8 @@ class Node::Impl final {
   [[nodiscard]] base::Status open_known(const wal::Identity& stored);
   [[nodiscard]] base::Status begin_fresh();
   [[nodiscard]] base::Status initialise();
-  [[nodiscard]] base::Status keep_identity();
-  [[nodiscard]] base::Status announce_on_disk();
+  [[nodiscard]] base::Status persist_identity();
+  [[nodiscard]] base::Status write_identity_marker();
   [[nodiscard]] base::Status open();
   [[nodiscard]] base::Status open_storage();
   [[nodiscard]] base::Status open_transport();
@@ -51,8 +51,8 @@ class Node::Impl final {
   [[nodiscard]] base::Status open_front_ends();
 
   NodeContext context_;
-  Joining joining_;
-  Forming forming_;
+  ClusterJoin joining_;
+  ClusterBootstrap bootstrap_;
   Serving serving_;
   Reporting reporting_;
   Stopping stopping_;

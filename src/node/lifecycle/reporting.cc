@@ -34,7 +34,7 @@ struct Gathering {
 }  // namespace
 
 admin::NodeFacts Reporting::node_facts() const {
-  const Machinery& parts = node_.parts;
+  const Components& parts = node_.parts;
   admin::NodeFacts facts;
   facts.name = node_.origin.name;
   facts.id = node_.identity.node;
@@ -60,12 +60,12 @@ admin::NodeFacts Reporting::node_facts() const {
   }
   for (const model::ShardId shard : parts.store->shards()) {
     if (const replica::Replica* piece = parts.store->find(shard); shard != kShard) {
-      ++facts.shards.copies;
+      ++facts.shards.replicas;
       facts.shards.led += piece->leads() ? 1 : 0;
-      facts.shards.asleep += piece->asleep() ? 1 : 0;
+      facts.shards.quiesced += piece->quiesced() ? 1 : 0;
     }
   }
-  facts.waiting_for = whom_it_waits_for();
+  facts.waiting_for = awaited_members();
   facts.kept = parts.agent->kept();
   facts.store = parts.store->status();
   facts.consistency = parts.checks->facts();
@@ -79,13 +79,13 @@ admin::NodeFacts Reporting::node_facts() const {
 }
 
 // Empty while there is a leader.
-std::string Reporting::whom_it_waits_for() const {
+std::string Reporting::awaited_members() const {
   const replica::Replica* replica = node_.replica();
   if (replica == nullptr) {
-    return forming_.whom_it_waits_for();
+    return bootstrap_.awaited_members();
   }
-  return replica->leader().is_none() ? node::whom_it_waits_for(node_.members(), node_.identity.node,
-                                                               node_.parts.transport->status())
+  return replica->leader().is_none() ? node::awaited_members(node_.members(), node_.identity.node,
+                                                             node_.parts.transport->status())
                                            .text
                                      : std::string();
 }
@@ -93,7 +93,7 @@ std::string Reporting::whom_it_waits_for() const {
 void Reporting::append_metrics(base::MetricsText& out) const {
   admin::NodeFacts facts = node_facts();
   if (facts.replica.has_value()) {
-    admin::CopyCounts& counts = facts.counts.emplace(node_.closed_copies);
+    admin::ReplicaCounters& counts = facts.counts.emplace(node_.closed_replicas);
     for (const model::ShardId shard : node_.parts.store->shards()) {
       counts.add(*node_.parts.store->find(shard));
     }

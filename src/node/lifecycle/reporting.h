@@ -17,7 +17,8 @@ namespace ostraka::node {
 
 class Reporting final : public admin::StatusSource {
  public:
-  Reporting(NodeContext& node, const Forming& forming) : node_(node), forming_(forming) {}
+  Reporting(NodeContext& node, const ClusterBootstrap& forming)
+      : node_(node), bootstrap_(forming) {}
 
   // Without what only the metrics tell: that takes a closer look at every shard.
   [[nodiscard]] admin::NodeFacts node_facts() const;
@@ -28,10 +29,10 @@ class Reporting final : public admin::StatusSource {
   void cluster_status(std::move_only_function<void(std::string)> on_done) override;
 
  private:
-  [[nodiscard]] std::string whom_it_waits_for() const;
+  [[nodiscard]] std::string awaited_members() const;
 
   NodeContext& node_;
-  const Forming& forming_;
+  const ClusterBootstrap& bootstrap_;
 };
 
 }  // namespace ostraka::node

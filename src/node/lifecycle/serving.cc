@@ -14,8 +14,8 @@ namespace ostraka::node {
 namespace {
 
 // Told within two election times of the loss, of which the first passes until it is noticed.
-const base::Duration kMajorityMissingTold = base::Duration::milliseconds(250);
-const base::Duration kLeaderlessTold = base::Duration::seconds(1);
+const base::Duration kNoQuorumLogDelay = base::Duration::milliseconds(250);
+const base::Duration kNoLeaderLogDelay = base::Duration::seconds(1);
 
 const char* text_of(protocol::Role role) {
   switch (role) {
@@ -43,21 +43,21 @@ bool is_removed_by(const model::Configuration& committed, model::NodeId node) {
 
 Serving::Serving(NodeContext& node)
     : node_(node),
-      peer_watch_(node),
-      greeting_(node),
+      peer_monitor_(node),
+      handshake_(node),
       address_change_(node),
-      housekeeping_(node.environment.executor.make_timer([this] { keep_house(); })),
-      clock_report_(node.environment.log,
-                    [&node](model::NodeId id) { return node.parts.admin->name_of(id); }),
-      leaderless_since_(node.now()) {}
+      housekeeping_(node.environment.executor.make_timer([this] { run_housekeeping(); })),
+      clock_skew_monitor_(node.environment.log,
+                          [&node](model::NodeId id) { return node.parts.admin->name_of(id); }),
+      no_leader_since_(node.now()) {}
 
 void Serving::begin() {
-  leaderless_since_ = node_.now();
+  no_leader_since_ = node_.now();
   housekeeping_->arm(node_.now() + kHousekeeping);
   address_change_.begin();
   // Its removal may be in the checkpoint, and is then not applied again.
-  if (replica::Replica* const home = node_.replica()) {
-    const auto committed = home->state_machine().configuration();
+  if (replica::Replica* const meta_shard = node_.replica()) {
+    const auto committed = meta_shard->state_machine().configuration();
     if (committed != nullptr && is_removed_by(*committed, node_.identity.node)) {
       node_.retire();
     }
@@ -72,7 +72,7 @@ void Serving::on_protocol_message(peer::ReceivedMessage& received) {
 
 void Serving::on_frame(model::NodeId from, peer::FrameType type, model::ShardId shard,
                        base::ByteView body) {
-  Machinery& parts = node_.parts;
+  Components& parts = node_.parts;
   if (parts.admin == nullptr) {
     return;
   }
@@ -80,7 +80,7 @@ void Serving::on_frame(model::NodeId from, peer::FrameType type, model::ShardId 
     address_change_.on_greeting(body);
     // `shard` names the call; the answer goes to no node with it.
     const auto objection = [&parts, shard](const std::string& name, const std::string& address) {
-      return parts.transport->objection_to_caller(shard, name, address);
+      return parts.transport->caller_certificate_error(shard, name, address);
     };
     parts.admin->on_join(
         body, objection, [this, alive = node_.alive(), shard](const std::string& answer) {
@@ -154,9 +154,9 @@ void Serving::on_role(model::ShardId shard, const protocol::RoleChange& change) 
   const std::string leader =
       node_.parts.admin == nullptr ? std::string() : node_.parts.admin->name_of(change.leader);
   // Each attempt at an election is no news: the loss of the leader is, and the next one.
-  const bool is_news = !change.leader.is_none() || had_leader_;
+  const bool is_update = !change.leader.is_none() || had_leader_;
   had_leader_ = !change.leader.is_none();
-  node_.log(is_news ? LogLevel::info : LogLevel::debug,
+  node_.log(is_update ? LogLevel::info : LogLevel::debug,
             fmt::format("{} in term {}, leader {}", text_of(change.role), change.term.value(),
                         leader.empty() ? "unknown" : leader));
 }
@@ -179,7 +179,7 @@ void Serving::on_stopped(model::ShardId /*shard*/, const base::Error& reason) {
       "{}; run 'ostraka member remove {}' and start with --join and another, empty "
       "--data-dir",
       reason.context, node_.origin.name);
-  if (const base::Status barred = wal::bar_data_directory(node_.environment.files, why);
+  if (const base::Status barred = wal::disable_data_directory(node_.environment.files, why);
       !barred.has_value()) {
     node_.log(LogLevel::error, "BARRED: " + barred.error().to_string());
   }
@@ -215,27 +215,28 @@ void Serving::on_log_damage(const base::Error& damage) {
                         damage.context));
 }
 
-void Serving::on_fitness(model::ShardId shard, const replica::Fitness& fitness) {
+void Serving::on_leader_health(model::ShardId shard, const replica::LeaderHealth& leader_health) {
   if (shard != kShard) {
     return;  // the disk is the same for all
   }
-  if (fitness.fit()) {
+  if (leader_health.fit()) {
     node_.log(LogLevel::info, "this node is fit to lead again");
     return;
   }
-  const char* why =
-      fitness.damaged ? "its stored data is damaged" : "its disk takes too long to write the log";
-  node_.log(LogLevel::warning, fitness.heir.is_none()
-                                   ? fmt::format("this node is not fit to lead: {}", why)
-                                   : fmt::format("handing leadership to {}: {}",
-                                                 node_.parts.admin->name_of(fitness.heir), why));
+  const char* why = leader_health.damaged ? "its stored data is damaged"
+                                          : "its disk takes too long to write the log";
+  node_.log(LogLevel::warning,
+            leader_health.transferee.is_none()
+                ? fmt::format("this node is not fit to lead: {}", why)
+                : fmt::format("handing leadership to {}: {}",
+                              node_.parts.admin->name_of(leader_health.transferee), why));
 }
 
 // The other shards follow the home shard.
-model::ClusterVersion Serving::version_due(model::ShardId shard) const {
-  const replica::Replica* const home = node_.replica();
-  return shard == kShard || home == nullptr ? node_.parts.version->foreseen()
-                                            : home->cluster_version();
+model::ClusterVersion Serving::target_cluster_version(model::ShardId shard) const {
+  const replica::Replica* const meta_shard = node_.replica();
+  return shard == kShard || meta_shard == nullptr ? node_.parts.version->expected_version()
+                                                  : meta_shard->cluster_version();
 }
 
 void Serving::on_leader_heard(model::ShardId shard) {
@@ -262,37 +263,37 @@ void Serving::on_version_checked(bool supports_keyspaces) {
   node_.parts.admin_api->run_deferred(supports_keyspaces);
 }
 
-void Serving::keep_house() {
+void Serving::run_housekeeping() {
   housekeeping_->arm(node_.now() + kHousekeeping);
-  peer_watch_.look();
+  peer_monitor_.look();
   replica::Replica* replica = node_.replica();
   for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
     front_end->tick();
   }
   if (replica == nullptr) {
-    leaderless_since_ = node_.now();
+    no_leader_since_ = node_.now();
     return;
   }
-  clock_report_.look(replica->status());
-  clock_report_.look(node_.parts.store->fence().status());
+  clock_skew_monitor_.look(replica->status());
+  clock_skew_monitor_.look(node_.parts.store->fence().status());
   look_for_leader(*replica);
-  greeting_.look(*replica, address_change_.is_pending());
+  handshake_.look(*replica, address_change_.is_pending());
   node_.parts.version->tick(*replica);
   if (replica->leads()) {
     announce_members();
-    address_change_.write_down(own_address_found());
+    address_change_.persist_address(own_address_found());
   }
 }
 
 void Serving::look_for_leader(const replica::Replica& replica) {
   if (!replica.leader().is_none()) {
-    leaderless_since_ = node_.now();
+    no_leader_since_ = node_.now();
     return;
   }
   const Wait wait =
-      whom_it_waits_for(node_.members(), node_.identity.node, node_.parts.transport->status());
-  const base::Duration patience = wait.majority_missing ? kMajorityMissingTold : kLeaderlessTold;
-  if (node_.now() - leaderless_since_ >= patience) {
+      awaited_members(node_.members(), node_.identity.node, node_.parts.transport->status());
+  const base::Duration wait_timeout = wait.majority_missing ? kNoQuorumLogDelay : kNoLeaderLogDelay;
+  if (node_.now() - no_leader_since_ >= wait_timeout) {
     node_.log(LogLevel::warning, "no leader: " + wait.text);
   }
 }
@@ -302,7 +303,7 @@ void Serving::look_for_leader(const replica::Replica& replica) {
 std::string Serving::own_address_found() const {
   const std::string claimed = node_.claimed_address();
   const bool alone = cluster::all_members(node_.members()).size() == 1;
-  return alone || greeting_.reached_at() == claimed ? claimed : std::string();
+  return alone || handshake_.reached_at() == claimed ? claimed : std::string();
 }
 
 void Serving::announce_members() {

@@ -5,9 +5,9 @@
 #pragma once
 
 #include "cluster/membership/clock_skew_report.h"
+#include "node/lifecycle/node_context.h"
 #include "node/peers/address_change.h"
 #include "node/peers/greeting.h"
-#include "node/lifecycle/node_context.h"
 #include "node/peers/peer_watch.h"
 #include "peer/transport.h"
 #include "store/store.h"
@@ -36,7 +36,7 @@ class Serving final : public peer::TransportHandler,
   // store::StoreListener
   void on_role(model::ShardId shard, const protocol::RoleChange& change) override;
   void on_removed(model::ShardId shard) override;
-  void on_closed(replica::Replica& copy) override { node_.closed_copies.add(copy); }
+  void on_closed(replica::Replica& copy) override { node_.closed_replicas.add(copy); }
   void on_merge(model::ShardId shard, model::ShardId right) override {
     node_.parts.agent->on_merge(shard, right);
   }
@@ -51,8 +51,8 @@ class Serving final : public peer::TransportHandler,
   void on_checkpoint_failed(const base::Error& reason) override;
   void on_damage(const std::optional<base::Error>& damage) override;
   void on_log_damage(const base::Error& damage) override;
-  void on_fitness(model::ShardId shard, const replica::Fitness& fitness) override;
-  [[nodiscard]] model::ClusterVersion version_due(model::ShardId shard) const override;
+  void on_leader_health(model::ShardId shard, const replica::LeaderHealth& leader_health) override;
+  [[nodiscard]] model::ClusterVersion target_cluster_version(model::ShardId shard) const override;
   // cluster::ShardAgent::Listener
   void on_leader_heard(model::ShardId shard) override;
   void on_directory(const model::Directory& directory) override;
@@ -61,18 +61,18 @@ class Serving final : public peer::TransportHandler,
   void on_version_checked(bool supports_keyspaces) override;
 
  private:
-  void keep_house();
+  void run_housekeeping();
   void look_for_leader(const replica::Replica& replica);
   void announce_members();
   [[nodiscard]] std::string own_address_found() const;
 
   NodeContext& node_;
-  PeerWatch peer_watch_;
-  Greeting greeting_;
+  PeerMonitor peer_monitor_;
+  PeerHandshake handshake_;
   AddressChange address_change_;
   std::unique_ptr<port::Timer> housekeeping_;
-  cluster::ClockReport clock_report_;
-  base::Instant leaderless_since_;
+  cluster::ClockSkewMonitor clock_skew_monitor_;
+  base::Instant no_leader_since_;
   bool had_leader_ = false;  // at the last change of role
 };
 

@@ -11,17 +11,17 @@ constexpr std::uint64_t kPlenty = 16;
 
 base::Status make_room_file(port::FileSystem& files) {
   OSTRAKA_ASSIGN(const auto file, files.open(kName, port::OpenMode::create_or_open));
-  OSTRAKA_TRY(file->preallocate(kStartRoomBytes));
+  OSTRAKA_TRY(file->preallocate(kBallastBytes));
   return file->sync();
 }
 
 }  // namespace
 
-base::Result<bool> secure_start_room(port::FileSystem& files) {
+base::Result<bool> ensure_ballast_file(port::FileSystem& files) {
   OSTRAKA_ASSIGN(const bool kept, files.exists(kName));
   OSTRAKA_ASSIGN(const std::uint64_t before, files.free_bytes());
   if (before >= kStartBytesMin) {
-    if (!kept && before >= kPlenty * kStartRoomBytes) {
+    if (!kept && before >= kPlenty * kBallastBytes) {
       OSTRAKA_TRY(make_room_file(files));
     }
     return false;

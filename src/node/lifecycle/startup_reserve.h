@@ -13,11 +13,11 @@
 namespace ostraka::node {
 
 // Of the file; what a start that used it keeps from writes.
-inline constexpr std::uint64_t kStartRoomBytes = 4U << 20;
+inline constexpr std::uint64_t kBallastBytes = 4U << 20;
 // Enough to open the log and the engine.
 inline constexpr std::uint64_t kStartBytesMin = 1U << 20;
 
 // True when the room had to be given up. Errors: disk_full when that was not enough; io_error.
-[[nodiscard]] base::Result<bool> secure_start_room(port::FileSystem& files);
+[[nodiscard]] base::Result<bool> ensure_ballast_file(port::FileSystem& files);
 
 }  // namespace ostraka::node

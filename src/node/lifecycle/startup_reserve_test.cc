@@ -9,28 +9,28 @@
 namespace ostraka::node {
 namespace {
 
-TEST(StartRoom, IsKeptWhereThereIsPlentyAndGivenUpByAStartOnAFullDisk) {
+TEST(BallastFile, IsKeptWhereThereIsPlentyAndGivenUpByAStartOnAFullDisk) {
   sim_ports::SimDisk disk;
   auto files = disk.open_process();
-  EXPECT_FALSE(secure_start_room(*files).value());
-  EXPECT_EQ(disk.used_bytes(), kStartRoomBytes);
-  EXPECT_FALSE(secure_start_room(*files).value());
+  EXPECT_FALSE(ensure_ballast_file(*files).value());
+  EXPECT_EQ(disk.used_bytes(), kBallastBytes);
+  EXPECT_FALSE(ensure_ballast_file(*files).value());
   disk.set_capacity(disk.used_bytes());
-  EXPECT_TRUE(secure_start_room(*files).value());
+  EXPECT_TRUE(ensure_ballast_file(*files).value());
   EXPECT_EQ(disk.used_bytes(), 0U);
   disk.set_capacity(kStartBytesMin - 1);
-  const auto second = secure_start_room(*files);
+  const auto second = ensure_ballast_file(*files);
   ASSERT_FALSE(second.has_value()) << "there is none twice";
   EXPECT_EQ(second.error().code, base::ErrorCode::disk_full);
   disk.set_capacity(sim_ports::SimDisk::kUnlimited);
-  EXPECT_FALSE(secure_start_room(*files).value());
-  EXPECT_EQ(disk.used_bytes(), kStartRoomBytes);
+  EXPECT_FALSE(ensure_ballast_file(*files).value());
+  EXPECT_EQ(disk.used_bytes(), kBallastBytes);
 }
 
-TEST(StartRoom, IsNotTakenFromASmallDisk) {
-  sim_ports::SimDisk disk(4 * kStartRoomBytes);
+TEST(BallastFile, IsNotTakenFromASmallDisk) {
+  sim_ports::SimDisk disk(4 * kBallastBytes);
   auto files = disk.open_process();
-  EXPECT_FALSE(secure_start_room(*files).value());
+  EXPECT_FALSE(ensure_ballast_file(*files).value());
   EXPECT_EQ(disk.used_bytes(), 0U);
 }
 

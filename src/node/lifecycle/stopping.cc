@@ -108,7 +108,7 @@ void Stopping::close() {
 }
 
 void Stopping::stop_parts() {
-  Machinery& parts = node_.parts;
+  Components& parts = node_.parts;
   parts.http->stop();
   parts.checks->stop();
   parts.admin->stop();

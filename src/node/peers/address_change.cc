@@ -40,8 +40,8 @@ bool AddressChange::is_pending() {
   const model::Member* self = node_.own_entry();
   const std::string claimed = node_.claimed_address();
   const bool pending = self != nullptr && !claimed.empty() && self->peer_address != claimed;
-  if (pending != told_) {
-    told_ = pending;
+  if (pending != reported_) {
+    reported_ = pending;
     node_.log(LogLevel::info,
               pending ? fmt::format("this node is at {} now, its cluster has it at {}: telling the "
                                     "other members",
@@ -60,7 +60,7 @@ std::string AddressChange::found_at(const model::Member& member, const std::stri
   return peer != nullptr && peer->connected ? peer->address : std::string();
 }
 
-void AddressChange::write_down(const std::string& own) {
+void AddressChange::persist_address(const std::string& own) {
   replica::Replica* replica = node_.replica();
   const model::Configuration& now = replica->protocol().configuration();
   if (writing_ || now.is_joint()) {

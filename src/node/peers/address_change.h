@@ -27,13 +27,13 @@ class AddressChange {
   // True while the membership has this node elsewhere than it says.
   [[nodiscard]] bool is_pending();
   // The leader writes the addresses where members were found. `own`: where others reach this node.
-  void write_down(const std::string& own);
+  void persist_address(const std::string& own);
 
  private:
   [[nodiscard]] std::string found_at(const model::Member& member, const std::string& own) const;
 
   NodeContext& node_;
-  bool told_ = false;  // the operator, that the address is another one
+  bool reported_ = false;  // the operator, that the address is another one
   bool writing_ = false;
 };
 

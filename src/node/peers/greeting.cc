@@ -13,16 +13,16 @@ namespace ostraka::node {
 
 namespace {
 
-const base::Duration kGreetingPatience = base::Duration::seconds(2);
+const base::Duration kHandshakeTimeout = base::Duration::seconds(2);
 const base::Duration kGreetLimit = base::Duration::seconds(2);
 constexpr std::uint64_t kRoundsForOthers = 2;
 
 }  // namespace
 
-Greeting::Greeting(NodeContext& node)
-    : node_(node), leaderless_since_(node.now()), greeted_at_(node.now()) {}
+PeerHandshake::PeerHandshake(NodeContext& node)
+    : node_(node), no_leader_since_(node.now()), greeted_at_(node.now()) {}
 
-cluster::AdminRequest Greeting::of(const NodeContext& node) {
+cluster::AdminRequest PeerHandshake::of(const NodeContext& node) {
   const std::vector<model::Member>& known = node.parts.store->members();
   const auto self = std::ranges::find(known, node.identity.node, &model::Member::id);
   return {.id = node.identity.node.value(),
@@ -35,28 +35,28 @@ cluster::AdminRequest Greeting::of(const NodeContext& node) {
 
 // Where it listens is not always where the others reach it, as behind an address translation: that
 // is told only when nobody comes to the stored address, for which the others get two rounds.
-std::string Greeting::address_to_tell() const {
+std::string PeerHandshake::address_to_advertise() const {
   const bool was_said = !node_.options.advertise.empty();
   const bool is_missed = rounds_ >= kRoundsForOthers && reached_at_.empty();
   return was_said || is_missed ? node_.claimed_address() : std::string();
 }
 
-void Greeting::look(const replica::Replica& replica, bool moved) {
+void PeerHandshake::look(const replica::Replica& replica, bool moved) {
   const base::Instant now = node_.now();
   if (!replica.leader().is_none()) {
-    leaderless_since_ = now;
+    no_leader_since_ = now;
     has_followed_ = true;
   }
-  if (now - greeted_at_ > kGreetingPatience) {
+  if (now - greeted_at_ > kHandshakeTimeout) {
     greeted_at_ = now;
-    greet(moved || now - leaderless_since_ > kGreetingPatience);
+    greet(moved || now - no_leader_since_ > kHandshakeTimeout);
   }
 }
 
-void Greeting::greet(bool everybody) {
+void PeerHandshake::greet(bool everybody) {
   std::set<model::NodeId> strangers;
   for (const peer::PeerConnectionStatus& peer : node_.parts.transport->status()) {
-    if (peer.stranger_there) {
+    if (peer.is_unknown_to_peer) {
       strangers.insert(peer.id);
     }
   }
@@ -66,7 +66,7 @@ void Greeting::greet(bool everybody) {
   }
   rounds_ += everybody ? 1 : 0;
   cluster::AdminRequest request = of(node_);
-  if (std::string address = address_to_tell(); !address.empty()) {
+  if (std::string address = address_to_advertise(); !address.empty()) {
     request.address = std::move(address);
   }
   const std::string greeting = cluster::encode(request);
@@ -88,7 +88,7 @@ void Greeting::greet(bool everybody) {
 }
 
 // A cluster that was begun anew with the same list has the same identifier: only disks differ.
-bool Greeting::is_of_another_cluster(const cluster::JoinReply& answer) const {
+bool PeerHandshake::is_of_another_cluster(const cluster::JoinReply& answer) const {
   const std::vector<model::Member>& known = node_.parts.store->members();
   const auto here = std::ranges::find(known, answer.node, &model::Member::id);
   const auto there = std::ranges::find(answer.members.voters, answer.node, &model::Member::id);
@@ -97,8 +97,8 @@ bool Greeting::is_of_another_cluster(const cluster::JoinReply& answer) const {
          here->incarnation != there->incarnation;
 }
 
-void Greeting::on_answer(const std::string& member, const cluster::JoinReply& answer) {
-  std::string news = answer.text;
+void PeerHandshake::on_answer(const std::string& member, const cluster::JoinReply& answer) {
+  std::string update = answer.text;
   of_another_cluster_.erase(member);
   if (is_of_another_cluster(answer)) {
     // Each takes the other for a stranger, so the word of one does not count.
@@ -110,7 +110,7 @@ void Greeting::on_answer(const std::string& member, const cluster::JoinReply& an
            "after a restore: to enter it, start with --join and another, empty --data-dir"});
       return;
     }
-    news = fmt::format(
+    update = fmt::format(
         "what answers for {} is of another cluster with the same names, as after a restore: stop "
         "the one that is left over",
         member);
@@ -126,14 +126,14 @@ void Greeting::on_answer(const std::string& member, const cluster::JoinReply& an
     if (!answer.redirect.empty() || answer.text.empty()) {
       return;
     }
-    news = fmt::format(
+    update = fmt::format(
         "{} cannot reach this node at {}; if that is not its address, start it again "
         "with the right --advertise",
         member, answer.text);
   }
-  if (news != told_) {
-    told_ = news;
-    node_.log(LogLevel::warning, told_);
+  if (update != reported_) {
+    reported_ = update;
+    node_.log(LogLevel::warning, reported_);
   }
 }
 

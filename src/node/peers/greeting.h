@@ -19,9 +19,9 @@
 
 namespace ostraka::node {
 
-class Greeting {
+class PeerHandshake {
  public:
-  explicit Greeting(NodeContext& node);
+  explicit PeerHandshake(NodeContext& node);
 
   // What every greeting says.
   [[nodiscard]] static cluster::AdminRequest of(const NodeContext& node);
@@ -32,15 +32,15 @@ class Greeting {
 
  private:
   void greet(bool everybody);
-  [[nodiscard]] std::string address_to_tell() const;
+  [[nodiscard]] std::string address_to_advertise() const;
   [[nodiscard]] bool is_of_another_cluster(const cluster::JoinReply& answer) const;
   void on_answer(const std::string& member, const cluster::JoinReply& answer);
 
   NodeContext& node_;
-  base::Instant leaderless_since_;
+  base::Instant no_leader_since_;
   base::Instant greeted_at_;
   bool has_followed_ = false;  // it has known a leader in this life
-  std::string told_;           // what an answer said last: once is enough
+  std::string reported_;       // what an answer said last: once is enough
   std::string reached_at_;
   std::set<std::string> of_another_cluster_;  // members in whose place such a node answered last
   std::uint64_t rounds_ = 0;                  // in which everybody was asked

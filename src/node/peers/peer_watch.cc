@@ -11,7 +11,7 @@ namespace ostraka::node {
 namespace {
 
 // A member that restarts is back before this.
-const base::Duration kAbsenceTold = base::Duration::seconds(2);
+const base::Duration kAbsenceLogDelay = base::Duration::seconds(2);
 const base::Duration kPauseFirst = base::Duration::seconds(60);
 const base::Duration kPauseMax = base::Duration::seconds(3600);
 const base::Duration kQuietFirst = base::Duration::seconds(1);
@@ -57,41 +57,41 @@ std::string describe_absent(const model::Member& member, const peer::PeerConnect
   return fmt::format("{} at {} ({})", member.name, member.peer_address, reason);
 }
 
-void PeerWatch::look() {
+void PeerMonitor::look() {
   if (node_.parts.transport == nullptr) {
     return;
   }
   const base::Instant now = node_.now();
   const std::vector<peer::PeerConnectionStatus> peers = node_.parts.transport->status();
-  std::erase_if(told_,
+  std::erase_if(reported_,
                 [&peers](const auto& each) { return find_peer(peers, each.first) == nullptr; });
   for (const peer::PeerConnectionStatus& peer : peers) {
-    const auto [at, added] = told_.try_emplace(peer.id);
+    const auto [at, added] = reported_.try_emplace(peer.id);
     Told& told = at->second;
     const std::string name = node_.name_of(peer.id);
     if (added) {
       told.lost_since = now;
-      told.next = now + kAbsenceTold;
+      told.next = now + kAbsenceLogDelay;
       told.pause = kPauseFirst;
       told.quiet = kQuietFirst;
     }
     if (peer.connected != told.connected) {
-      tell_change(name, peer, told);
+      log_change(name, peer, told);
     } else if (!peer.connected && now >= told.next) {
-      tell_absence(name, peer, told);
+      log_absence(name, peer, told);
     }
   }
 }
 
 // A connection that comes and goes gets a line ever more rarely, and the last one is always true.
-void PeerWatch::tell_change(const std::string& name, const peer::PeerConnectionStatus& peer,
-                            Told& told) {
+void PeerMonitor::log_change(const std::string& name, const peer::PeerConnectionStatus& peer,
+                             Told& told) {
   const base::Instant now = node_.now();
   if (now < told.quiet_until) {
     return;
   }
-  const bool was_calm = now > told.quiet_until + kQuietMax;
-  told.quiet = was_calm ? kQuietFirst : std::min(told.quiet * 2, kQuietMax);
+  const bool was_stable = now > told.quiet_until + kQuietMax;
+  told.quiet = was_stable ? kQuietFirst : std::min(told.quiet * 2, kQuietMax);
   told.quiet_until = now + told.quiet;
   told.connected = peer.connected;
   if (peer.connected) {
@@ -103,12 +103,12 @@ void PeerWatch::tell_change(const std::string& name, const peer::PeerConnectionS
                               fmt::format("lost the connection to {} at {}: {}", name, peer.address,
                                           peer.failure.empty() ? "no answer" : peer.failure));
   told.lost_since = now;
-  told.next = now + kAbsenceTold;
+  told.next = now + kAbsenceLogDelay;
   told.pause = kPauseFirst;
 }
 
-void PeerWatch::tell_absence(const std::string& name, const peer::PeerConnectionStatus& peer,
-                             Told& told) {
+void PeerMonitor::log_absence(const std::string& name, const peer::PeerConnectionStatus& peer,
+                              Told& told) {
   const base::Instant now = node_.now();
   node_.log(LogLevel::warning,
             fmt::format("{} cannot be reached at {} for {} s: {}; trying on", name, peer.address,
@@ -118,8 +118,8 @@ void PeerWatch::tell_absence(const std::string& name, const peer::PeerConnection
   told.pause = std::min(told.pause * 4, kPauseMax);
 }
 
-Wait whom_it_waits_for(const model::Configuration& members, model::NodeId self,
-                       const std::vector<peer::PeerConnectionStatus>& peers) {
+Wait awaited_members(const model::Configuration& members, model::NodeId self,
+                     const std::vector<peer::PeerConnectionStatus>& peers) {
   Side side = look_at(members.voters, self, peers);
   if (members.is_joint()) {
     // Both majorities decide; the one that lacks more is told.

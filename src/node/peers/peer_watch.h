@@ -17,9 +17,9 @@
 
 namespace ostraka::node {
 
-class PeerWatch {
+class PeerMonitor {
  public:
-  explicit PeerWatch(NodeContext& node) : node_(node) {}
+  explicit PeerMonitor(NodeContext& node) : node_(node) {}
   void look();
 
  private:
@@ -31,11 +31,11 @@ class PeerWatch {
     base::Instant next;  // no line about an absence before
     base::Duration pause;
   };
-  void tell_change(const std::string& name, const peer::PeerConnectionStatus& peer, Told& told);
-  void tell_absence(const std::string& name, const peer::PeerConnectionStatus& peer, Told& told);
+  void log_change(const std::string& name, const peer::PeerConnectionStatus& peer, Told& told);
+  void log_absence(const std::string& name, const peer::PeerConnectionStatus& peer, Told& told);
 
   NodeContext& node_;
-  std::map<model::NodeId, Told> told_;
+  std::map<model::NodeId, Told> reported_;
 };
 
 // "n2 at 10.0.0.2:7379 (connection refused)". `peer` may be null.
@@ -49,7 +49,7 @@ struct Wait {
   bool majority_missing = false;  // else an election decides soon
   std::string text;               // which voters are needed, which cannot be reached, where and why
 };
-[[nodiscard]] Wait whom_it_waits_for(const model::Configuration& members, model::NodeId self,
-                                     const std::vector<peer::PeerConnectionStatus>& peers);
+[[nodiscard]] Wait awaited_members(const model::Configuration& members, model::NodeId self,
+                                   const std::vector<peer::PeerConnectionStatus>& peers);
 
 }  // namespace ostraka::node

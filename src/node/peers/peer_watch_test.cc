@@ -24,8 +24,8 @@ peer::PeerConnectionStatus peer_of(std::uint32_t id, bool connected, bool hears)
 }
 
 TEST(Wait, NamesWhoIsMissingWithAddressAndReason) {
-  const Wait wait = whom_it_waits_for(three(), model::NodeId(1),
-                                      {peer_of(2, false, true), peer_of(3, false, false)});
+  const Wait wait = awaited_members(three(), model::NodeId(1),
+                                    {peer_of(2, false, true), peer_of(3, false, false)});
   EXPECT_TRUE(wait.majority_missing);
   EXPECT_EQ(wait.text,
             "2 of 3 voters are needed and 1 can be reached; missing: n2 at b:2 (no answer), n3 at "
@@ -33,8 +33,8 @@ TEST(Wait, NamesWhoIsMissingWithAddressAndReason) {
 }
 
 TEST(Wait, TellsAnElectionFromAMissingMajority) {
-  const Wait wait = whom_it_waits_for(three(), model::NodeId(1),
-                                      {peer_of(2, true, false), peer_of(3, false, false)});
+  const Wait wait = awaited_members(three(), model::NodeId(1),
+                                    {peer_of(2, true, false), peer_of(3, false, false)});
   EXPECT_FALSE(wait.majority_missing);
   EXPECT_EQ(wait.text,
             "an election is under way: 2 of 3 voters are needed and 2 can be reached; missing: n3 "
@@ -45,7 +45,7 @@ TEST(Wait, OfTwoMajoritiesTheOneThatLacksMoreIsTold) {
   model::Configuration joint = three();
   joint.voters_outgoing = joint.voters;
   joint.voters = {joint.voters.front()};
-  const Wait wait = whom_it_waits_for(joint, model::NodeId(1), {});
+  const Wait wait = awaited_members(joint, model::NodeId(1), {});
   EXPECT_TRUE(wait.majority_missing);
   EXPECT_TRUE(wait.text.starts_with("2 of 3 voters")) << wait.text;
 }

@@ -19,8 +19,8 @@ inline constexpr const char* kContributionMarker = "CONTRIBUTES";
 
 // Does nothing when there is no marker.
 [[nodiscard]] inline base::Status unmark_contribution(port::FileSystem& files) {
-  OSTRAKA_ASSIGN(const bool is_marked, files.exists(kContributionMarker));
-  if (!is_marked) {
+  OSTRAKA_ASSIGN(const bool is_progress_updated, files.exists(kContributionMarker));
+  if (!is_progress_updated) {
     return {};
   }
   OSTRAKA_TRY(files.remove(kContributionMarker));

@@ -1,11 +1,11 @@
 #include "node/recovery/survivor_directory.h"
 
 #include "cluster/directory/directory_access.h"
-#include "codec/log/entry.h"
 #include "codec/command/operation.h"
+#include "codec/log/entry.h"
 #include "leaderless/membership/layout.h"
-#include "leaderless/repair/merkle_tree.h"
 #include "leaderless/membership/owners.h"
+#include "leaderless/repair/merkle_tree.h"
 
 #include <algorithm>
 #include <optional>
@@ -19,8 +19,8 @@ constexpr std::uint64_t kSkippedShards = 10'000;  // more than the largest new k
 constexpr std::uint32_t kSkippedKeyspaces = 1'000;
 constexpr std::uint64_t kSkippedRingEpochs = 1'000;
 
-base::Result<cluster::ReadDirectory> stored_directory(kv::StateMachine& home) {
-  std::optional<cluster::ReadDirectory> read = cluster::local_directory(home);
+base::Result<cluster::ReadDirectory> stored_directory(kv::StateMachine& meta_shard) {
+  std::optional<cluster::ReadDirectory> read = cluster::local_directory(meta_shard);
   if (!read.has_value()) {
     return base::fail(base::ErrorCode::corruption, "the directory of keyspaces cannot be read");
   }
@@ -83,7 +83,7 @@ std::set<model::NodeId> survey_ring(const leaderless::Layout& layout, model::Nod
 }
 
 std::set<model::NodeId> survey_shards(const model::Directory& directory, model::KeyspaceId keyspace,
-                                      const store::PieceSalvage::Found& replicas,
+                                      const store::KeyspaceShardSalvage::Found& replicas,
                                       KeyspaceSurvey& survey) {
   std::set<model::NodeId> others;
   for (const model::ShardRecord& shard : directory.shards) {
@@ -96,8 +96,8 @@ std::set<model::NodeId> survey_shards(const model::Directory& directory, model::
       survey.written = std::max(survey.written, here->second);
       continue;
     }
-    for (const model::Holder& holder : shard.holders) {
-      others.insert(holder.node);
+    for (const model::ReplicaNode& replica_node : shard.replica_nodes) {
+      others.insert(replica_node.node);
     }
   }
   return others;
@@ -105,9 +105,9 @@ std::set<model::NodeId> survey_shards(const model::Directory& directory, model::
 
 }  // namespace
 
-base::Result<model::Directory> directory_after(kv::StateMachine& home,
+base::Result<model::Directory> directory_after(kv::StateMachine& meta_shard,
                                                const std::vector<port::LogEntry>& unapplied) {
-  OSTRAKA_ASSIGN(cluster::ReadDirectory read, stored_directory(home));
+  OSTRAKA_ASSIGN(cluster::ReadDirectory read, stored_directory(meta_shard));
   for (const port::LogEntry& entry : unapplied) {
     if (entry.meta.kind == protocol::EntryKind::data) {
       OSTRAKA_TRY(replay_entry(entry, read));
@@ -117,7 +117,7 @@ base::Result<model::Directory> directory_after(kv::StateMachine& home,
 }
 
 std::vector<KeyspaceSurvey> survey_keyspaces(const model::Directory& directory,
-                                             const store::PieceSalvage::Found& replicas,
+                                             const store::KeyspaceShardSalvage::Found& replicas,
                                              const std::vector<model::Member>& members,
                                              model::NodeId self) {
   std::vector<KeyspaceSurvey> surveys;
@@ -139,8 +139,8 @@ std::vector<KeyspaceSurvey> survey_keyspaces(const model::Directory& directory,
   return surveys;
 }
 
-base::Result<std::string> detach_directory(kv::StateMachine& home) {
-  OSTRAKA_ASSIGN(cluster::ReadDirectory read, stored_directory(home));
+base::Result<std::string> detach_directory(kv::StateMachine& meta_shard) {
+  OSTRAKA_ASSIGN(cluster::ReadDirectory read, stored_directory(meta_shard));
   if (read.version == 0) {
     return std::string();
   }
@@ -161,7 +161,7 @@ base::Result<std::string> detach_directory(kv::StateMachine& home) {
   for (const model::OrderRecord& order : directory.orders) {
     change.remove(order.id);
   }
-  return cluster::change_command(read, change, home.cluster_version());
+  return cluster::change_command(read, change, meta_shard.cluster_version());
 }
 
 }  // namespace ostraka::node

@@ -19,17 +19,17 @@ namespace ostraka::node {
 // The directory as it will be once `unapplied` is applied. Nothing is applied, because the operator
 // has not agreed yet. Errors: corruption, malformed, format_unknown.
 [[nodiscard]] base::Result<model::Directory> directory_after(
-    kv::StateMachine& home, const std::vector<port::LogEntry>& unapplied);
+    kv::StateMachine& meta_shard, const std::vector<port::LogEntry>& unapplied);
 
 // What node `self`, with these replicas, has of each keyspace.
 [[nodiscard]] std::vector<KeyspaceSurvey> survey_keyspaces(
-    const model::Directory& directory, const store::PieceSalvage::Found& replicas,
+    const model::Directory& directory, const store::KeyspaceShardSalvage::Found& replicas,
     const std::vector<model::Member>& members, model::NodeId self);
 
 // The command that detaches the directory from the old cluster; empty when there is no directory.
 // It ends the old cluster's orders and recoveries, and skips identifiers and ring epochs that the
 // old cluster may have used without this node: contributed data must not be mistaken for that of a
 // new keyspace or shard. Errors: corruption.
-[[nodiscard]] base::Result<std::string> detach_directory(kv::StateMachine& home);
+[[nodiscard]] base::Result<std::string> detach_directory(kv::StateMachine& meta_shard);
 
 }  // namespace ostraka::node

@@ -16,9 +16,9 @@ constexpr std::size_t kFrameBytes = std::size_t{1} << 20;
 
 }  // namespace
 
-CopyFrames::CopyFrames(port::Executor& executor, peer::Transport& transport,
-                       gateway::resp::Tracking& tracking, std::function<bool()> is_understood,
-                       std::uint64_t seed)
+InvalidationFrames::InvalidationFrames(port::Executor& executor, peer::Transport& transport,
+                                       gateway::resp::Tracking& tracking,
+                                       std::function<bool()> is_understood, std::uint64_t seed)
     : executor_(executor),
       transport_(transport),
       tracking_(tracking),
@@ -28,9 +28,9 @@ CopyFrames::CopyFrames(port::Executor& executor, peer::Transport& transport,
   tracking_.set_peers(this);
 }
 
-CopyFrames::~CopyFrames() { tracking_.set_peers(nullptr); }
+InvalidationFrames::~InvalidationFrames() { tracking_.set_peers(nullptr); }
 
-void CopyFrames::tell(std::optional<base::ByteView> key, std::uint64_t writer) {
+void InvalidationFrames::tell(std::optional<base::ByteView> key, std::uint64_t writer) {
   if (listeners_.empty()) {
     return;
   }
@@ -52,18 +52,18 @@ void CopyFrames::tell(std::optional<base::ByteView> key, std::uint64_t writer) {
   }
 }
 
-bool CopyFrames::are_telling() const {
+bool InvalidationFrames::are_all_reporting() const {
   const base::Instant now = executor_.now();
   for (const model::NodeId peer : connected_) {
     const auto source = sources_.find(peer);
-    if (source == sources_.end() || now - source->second.asked_at > kTrust) {
+    if (source == sources_.end() || now - source->second.requested_at > kTrust) {
       return false;
     }
   }
   return true;
 }
 
-void CopyFrames::send() {
+void InvalidationFrames::send() {
   const std::string changes = std::exchange(changes_, {});
   for (auto& [node, listener] : listeners_) {
     if (!send_to(node, listener, 0, changes)) {
@@ -72,8 +72,8 @@ void CopyFrames::send() {
   }
 }
 
-bool CopyFrames::send_to(model::NodeId node, Listener& listener, std::int64_t answers,
-                         const std::string& changes) {
+bool InvalidationFrames::send_to(model::NodeId node, Listener& listener, std::int64_t answers,
+                                 const std::string& changes) {
   std::string body;
   base::Writer out(body);
   out.u64(listener.series);
@@ -83,21 +83,21 @@ bool CopyFrames::send_to(model::NodeId node, Listener& listener, std::int64_t an
                                model::ShardId{}, body);
 }
 
-bool CopyFrames::on_frame(model::NodeId from, peer::FrameType type, base::ByteView body) {
+bool InvalidationFrames::on_frame(model::NodeId from, peer::FrameType type, base::ByteView body) {
   base::Reader in(body);
   if (type == peer::FrameType::ask_written_keys) {
-    on_question(from, in);
+    on_subscribe_request(from, in);
     return true;
   }
   if (type == peer::FrameType::written_keys) {
-    on_news(from, in);
+    on_invalidations(from, in);
     return true;
   }
   return false;
 }
 
-void CopyFrames::on_question(model::NodeId from, base::Reader& in) {
-  const std::int64_t asked_at = in.i64();
+void InvalidationFrames::on_subscribe_request(model::NodeId from, base::Reader& in) {
+  const std::int64_t requested_at = in.i64();
   if (!in.ok()) {
     return;
   }
@@ -110,37 +110,37 @@ void CopyFrames::on_question(model::NodeId from, base::Reader& in) {
   if (!changes_.empty()) {
     send();  // in their order
   }
-  if (!send_to(from, listener, asked_at, {})) {
+  if (!send_to(from, listener, requested_at, {})) {
     listener.series = ++last_series_;
   }
 }
 
-void CopyFrames::on_news(model::NodeId from, base::Reader& in) {
+void InvalidationFrames::on_invalidations(model::NodeId from, base::Reader& in) {
   const std::uint64_t series = in.u64();
-  const std::int64_t asked_at = in.i64();
+  const std::int64_t requested_at = in.i64();
   if (!in.ok() || !connected_.contains(from)) {
     return;
   }
   Source& source = sources_[from];
   if (source.series != series) {
     source.series = series;
-    tracking_.on_shards_unsure();
+    tracking_.on_invalidations_missed();
   }
-  if (asked_at != 0) {
-    source.asked_at = base::Instant::from_nanoseconds(asked_at);
+  if (requested_at != 0) {
+    source.requested_at = base::Instant::from_nanoseconds(requested_at);
   }
   while (in.remaining() > 0) {
     const std::uint64_t writer = in.u64();
     const base::ByteView key = in.bytes();
     if (!in.ok()) {
-      tracking_.on_shards_unsure();
+      tracking_.on_invalidations_missed();
       return;
     }
     tracking_.on_written(key, writer);
   }
 }
 
-void CopyFrames::on_peer(model::NodeId peer, bool connected) {
+void InvalidationFrames::on_peer(model::NodeId peer, bool connected) {
   if (connected) {
     connected_.insert(peer);
   } else {
@@ -149,17 +149,17 @@ void CopyFrames::on_peer(model::NodeId peer, bool connected) {
     sources_.erase(peer);
   }
   // It may be asked for a key before it says what it writes, or has been and says it no more.
-  tracking_.on_shards_unsure();
+  tracking_.on_invalidations_missed();
 }
 
-void CopyFrames::on_role(model::ShardId shard, bool leads) {
+void InvalidationFrames::on_role(model::ShardId shard, bool leads) {
   const bool changes = leads ? led_.insert(shard).second : led_.erase(shard) > 0;
   if (changes) {
     tracking_.on_written_in_shard(std::nullopt, 0);
   }
 }
 
-void CopyFrames::look() {
+void InvalidationFrames::look() {
   const base::Instant now = executor_.now();
   std::erase_if(listeners_, [now](const auto& listener) { return now >= listener.second.until; });
   if (!tracking_.watches_shards()) {
@@ -170,9 +170,9 @@ void CopyFrames::look() {
     return;
   }
   const auto silent = std::erase_if(
-      sources_, [now](const auto& source) { return now - source.second.asked_at > kTrust; });
+      sources_, [now](const auto& source) { return now - source.second.requested_at > kTrust; });
   if (silent > 0) {
-    tracking_.on_shards_unsure();
+    tracking_.on_invalidations_missed();
   }
   std::string question;
   base::Writer(question).i64(now.as_nanoseconds());

@@ -23,19 +23,19 @@
 
 namespace ostraka::node {
 
-class CopyFrames final : public gateway::resp::CopyPeers {
+class InvalidationFrames final : public gateway::resp::InvalidationPeers {
  public:
   // `is_understood`: whether every member's program knows these frames; it stays so. `seed`: series
   // of this start have other numbers than those before.
-  CopyFrames(port::Executor& executor, peer::Transport& transport,
-             gateway::resp::Tracking& tracking, std::function<bool()> is_understood,
-             std::uint64_t seed);
-  ~CopyFrames() override;
+  InvalidationFrames(port::Executor& executor, peer::Transport& transport,
+                     gateway::resp::Tracking& tracking, std::function<bool()> is_understood,
+                     std::uint64_t seed);
+  ~InvalidationFrames() override;
 
-  // gateway::resp::CopyPeers
+  // gateway::resp::InvalidationPeers
   [[nodiscard]] bool listen() const override { return !listeners_.empty(); }
   void tell(std::optional<base::ByteView> key, std::uint64_t writer) override;
-  [[nodiscard]] bool are_telling() const override;
+  [[nodiscard]] bool are_all_reporting() const override;
 
   // True when the frame was of this kind.
   bool on_frame(model::NodeId from, peer::FrameType type, base::ByteView body);
@@ -47,15 +47,15 @@ class CopyFrames final : public gateway::resp::CopyPeers {
  private:
   struct Source {
     std::uint64_t series = 0;
-    base::Instant asked_at;  // the question that it answered last
+    base::Instant requested_at;  // the question that it answered last
   };
   struct Listener {
     std::uint64_t series = 0;
     base::Instant until;
   };
 
-  void on_question(model::NodeId from, base::Reader& in);
-  void on_news(model::NodeId from, base::Reader& in);
+  void on_subscribe_request(model::NodeId from, base::Reader& in);
+  void on_invalidations(model::NodeId from, base::Reader& in);
   void send();
   // False: it will be told that something is missing.
   bool send_to(model::NodeId node, Listener& listener, std::int64_t answers,
@@ -71,7 +71,7 @@ class CopyFrames final : public gateway::resp::CopyPeers {
   std::map<model::NodeId, Listener> listeners_;
   std::set<model::ShardId> led_;
   std::string changes_;  // of this turn
-  TurnEnd turn_end_;
+  EndOfTurnTask turn_end_;
 };
 
 }  // namespace ostraka::node

@@ -9,46 +9,47 @@ namespace ostraka::node {
 namespace {
 
 // By the gates of the very state that is dumped: the router's map may be older.
-base::Status check_all_at_home(replica::Replica& home) {
+base::Status check_all_on_meta_shard(replica::Replica& meta_shard) {
   codec::CommandBuilder command;
   for (std::uint32_t database = 0; database < gateway::resp::kDatabases; ++database) {
     command.add({.code = codec::OpCode::exists, .keyspace = gateway::resp::keyspace_of(database)});
   }
   std::string results;
-  OSTRAKA_TRY(home.state_machine().read(command.take(), results));
-  return codec::is_sole_failure(results, codec::Failure::gate_closed)
+  OSTRAKA_TRY(meta_shard.state_machine().read(command.take(), results));
+  return codec::is_sole_failure(results, codec::Failure::fence_closed)
              ? base::fail(base::ErrorCode::database_moves)
              : base::Status();
 }
 
 // A read that may not be stale at all shows that the copy has caught up.
-class HomeDump final : public gateway::resp::DumpRequest, private replica::Read {
+class MetaShardDump final : public gateway::resp::DumpRequest, private replica::Read {
  public:
-  explicit HomeDump(NodeContext& node) : node_(node) {
+  explicit MetaShardDump(NodeContext& node) : node_(node) {
     codec::CommandBuilder builder;
     builder.add({.code = codec::OpCode::log_time, .keyspace = gateway::resp::keyspace_of(0)});
     command = base::Buffer::take(builder.take());
     kind = replica::ReadKind::bounded_staleness;
   }
 
-  ~HomeDump() override {
-    if (replica::Replica* const home = node_.replica(); home != nullptr && is_reading_) {
-      home->cancel_read(*this);
+  ~MetaShardDump() override {
+    if (replica::Replica* const meta_shard = node_.replica();
+        meta_shard != nullptr && is_reading_) {
+      meta_shard->cancel_read(*this);
     }
   }
 
   base::Result<std::unique_ptr<kv::Dump>> take() override {
-    replica::Replica* const home = node_.replica();
-    if (home == nullptr) {
+    replica::Replica* const meta_shard = node_.replica();
+    if (meta_shard == nullptr) {
       return base::fail(base::ErrorCode::no_leader, "this node has no copy of the data yet");
     }
     if (!needed_.has_value() && !is_reading_) {
       is_reading_ = true;
-      home->read(*this);
+      meta_shard->read(*this);
     }
     OSTRAKA_TRY(needed_);
-    OSTRAKA_TRY(check_all_at_home(*home));
-    home->write_out();
+    OSTRAKA_TRY(check_all_on_meta_shard(*meta_shard));
+    meta_shard->write_out();
     OSTRAKA_ASSIGN(auto dump, kv::Dump::take(kShard, *node_.parts.engine));
     if (dump->index() < *needed_) {
       return base::fail(base::ErrorCode::busy, "the engine has not taken the latest writes");
@@ -74,8 +75,8 @@ class HomeDump final : public gateway::resp::DumpRequest, private replica::Read 
 
 }  // namespace
 
-std::unique_ptr<gateway::resp::DumpRequest> ask_for_home_dump(NodeContext& node) {
-  return std::make_unique<HomeDump>(node);
+std::unique_ptr<gateway::resp::DumpRequest> request_meta_shard_dump(NodeContext& node) {
+  return std::make_unique<MetaShardDump>(node);
 }
 
 }  // namespace ostraka::node

@@ -11,6 +11,7 @@
 
 namespace ostraka::node {
 
-[[nodiscard]] std::unique_ptr<gateway::resp::DumpRequest> ask_for_home_dump(NodeContext& node);
+[[nodiscard]] std::unique_ptr<gateway::resp::DumpRequest> request_meta_shard_dump(
+    NodeContext& node);
 
 }  // namespace ostraka::node

@@ -69,10 +69,10 @@ void ChannelFrames::send() {
            transport_.send_frame(peer, peer::Channel::bulk, type, model::ShardId{}, body);
   };
   for (const model::NodeId peer : connected_) {
-    if (misled_.contains(peer)) {
+    if (outdated_peers_.contains(peer)) {
       greet(peer, false);
     } else if (!give(peer, peer::FrameType::listeners, counts)) {
-      misled_.insert(peer);
+      outdated_peers_.insert(peer);
     }
     static_cast<void>(give(peer, peer::FrameType::published, messages));
   }
@@ -86,7 +86,7 @@ void ChannelFrames::greet(model::NodeId peer, bool asks) {
                                          model::ShardId{}, counts);
     counts.assign(1, '\0');
   };
-  channels_.visit_here([&](const codec::ListenerCount& count) {
+  channels_.visit_local([&](const codec::ListenerCount& count) {
     codec::append(count, counts);
     if (counts.size() >= kFrameBytes) {
       send();
@@ -94,9 +94,9 @@ void ChannelFrames::greet(model::NodeId peer, bool asks) {
   });
   send();
   if (sent) {
-    misled_.erase(peer);
+    outdated_peers_.erase(peer);
   } else {
-    misled_.insert(peer);
+    outdated_peers_.insert(peer);
   }
 }
 
@@ -116,7 +116,7 @@ bool ChannelFrames::on_frame(model::NodeId from, peer::FrameType type, base::Byt
     channels_.forget(from);
   }
   while (const auto count = codec::next_count(in)) {
-    channels_.note_elsewhere(from, *count);
+    channels_.note_remote_subscribers(from, *count);
   }
   if ((flags & kAsks) != 0 && connected_.contains(from)) {
     greet(from, false);
@@ -127,7 +127,7 @@ bool ChannelFrames::on_frame(model::NodeId from, peer::FrameType type, base::Byt
 void ChannelFrames::on_peer(model::NodeId peer, bool connected) {
   if (!connected) {
     connected_.erase(peer);
-    misled_.erase(peer);
+    outdated_peers_.erase(peer);
     channels_.forget(peer);
     return;
   }

@@ -43,10 +43,10 @@ class ChannelFrames final : public gateway::resp::ChannelPeers {
   std::function<bool()> is_understood_;
   bool begun_ = false;
   std::set<model::NodeId> connected_;
-  std::set<model::NodeId> misled_;  // has old numbers, since its queue was full
+  std::set<model::NodeId> outdated_peers_;  // has old numbers, since its queue was full
   std::string messages_;
   std::string counts_;
-  TurnEnd turn_end_;
+  EndOfTurnTask turn_end_;
 };
 
 }  // namespace ostraka::node

@@ -39,7 +39,7 @@ void RedisFrontEnd::open_scripts() {
 }
 
 void RedisFrontEnd::watch_keys() {
-  Machinery& parts = node_.parts;
+  Components& parts = node_.parts;
   const auto database = [&parts](model::KeyspaceId keyspace) -> std::optional<std::uint32_t> {
     if (model::is_partitioned(keyspace)) {
       const model::KeyspaceRecord* const record = parts.router()->map().keyspace(keyspace);
@@ -47,15 +47,16 @@ void RedisFrontEnd::watch_keys() {
     }
     return gateway::resp::database_of(keyspace);
   };
-  key_news_ = std::make_unique<gateway::resp::KeyNews>(gateway::resp::KeyNews::Parts{
-      .channels = channels_,
-      .tracking = tracking_,
-      .leads =
-          [&parts](model::ShardId shard) {
-            const replica::Replica* const replica = parts.store->find(shard);
-            return replica != nullptr && replica->leads();
-          },
-      .database = database});
+  key_news_ = std::make_unique<gateway::resp::KeyspaceNotifier>(
+      gateway::resp::KeyspaceNotifier::Parts{.channels = channels_,
+                                             .tracking = tracking_,
+                                             .leads =
+                                                 [&parts](model::ShardId shard) {
+                                                   const replica::Replica* const replica =
+                                                       parts.store->find(shard);
+                                                   return replica != nullptr && replica->leads();
+                                                 },
+                                             .database = database});
 }
 
 void RedisFrontEnd::attach_to_cluster() {
@@ -66,8 +67,8 @@ void RedisFrontEnd::attach_to_cluster() {
   };
   channel_frames_ =
       std::make_unique<ChannelFrames>(executor, transport, channels_, has_collections);
-  copy_frames_ = std::make_unique<CopyFrames>(executor, transport, tracking_, has_collections,
-                                              node_.prng.next());
+  copy_frames_ = std::make_unique<InvalidationFrames>(executor, transport, tracking_,
+                                                      has_collections, node_.prng.next());
   info_.start_counting();
 }
 
@@ -104,7 +105,7 @@ std::string RedisFrontEnd::reached_at(const std::string& listens) const {
 
 base::Status RedisFrontEnd::open_cluster_addresses() {
   const Environment& environment = node_.environment;
-  Machinery& parts = node_.parts;
+  Components& parts = node_.parts;
   std::map<std::string, std::string> reached;
   for (const auto& [keyspace, listens] : node_.options.redis_cluster) {
     gateway::resp::Options redis = server_options();
@@ -182,12 +183,12 @@ void RedisFrontEnd::on_routed(bool is_migrating) {
     info_.refresh_sharded_counts();
   }
   if (server_ != nullptr) {
-    server_->look_at_databases();
+    server_->refresh_databases();
   }
 }
 
 void RedisFrontEnd::tick() {
-  copy_watch_.look(node_.replica(), node_.now());
+  tracking_lag_monitor_.look(node_.replica(), node_.now());
   copy_frames_->look();
 }
 

@@ -7,12 +7,12 @@
 #include "gateway/resp/pubsub/key_change_feed.h"
 #include "gateway/resp/server.h"
 #include "node/front_end.h"
-#include "node/redis/pubsub_frames.h"
-#include "node/redis/invalidation_frames.h"
-#include "node/redis/tracking_watchdog.h"
 #include "node/lifecycle/node_context.h"
-#include "node/redis/slot_view.h"
+#include "node/redis/invalidation_frames.h"
+#include "node/redis/pubsub_frames.h"
 #include "node/redis/redis_server_info.h"
+#include "node/redis/slot_view.h"
+#include "node/redis/tracking_watchdog.h"
 
 #include <functional>
 #include <memory>
@@ -23,7 +23,8 @@ namespace ostraka::node {
 
 class RedisFrontEnd final : public FrontEnd {
  public:
-  explicit RedisFrontEnd(NodeContext& node) : node_(node), info_(node), copy_watch_(tracking_) {}
+  explicit RedisFrontEnd(NodeContext& node)
+      : node_(node), info_(node), tracking_lag_monitor_(tracking_) {}
 
   void attach_to_store(StoreHooks& hooks) override;
   void attach_to_cluster() override;
@@ -59,11 +60,11 @@ class RedisFrontEnd final : public FrontEnd {
   RedisServerInfo info_;
   gateway::resp::Channels channels_;
   gateway::resp::Tracking tracking_;
-  CopyWatch copy_watch_;
+  TrackingLagMonitor tracking_lag_monitor_;
   std::unique_ptr<port::ScriptRunner> scripts_;  // null: the node has no interpreter
-  std::unique_ptr<gateway::resp::KeyNews> key_news_;
+  std::unique_ptr<gateway::resp::KeyspaceNotifier> key_news_;
   std::unique_ptr<ChannelFrames> channel_frames_;
-  std::unique_ptr<CopyFrames> copy_frames_;
+  std::unique_ptr<InvalidationFrames> copy_frames_;
   std::unique_ptr<gateway::resp::Server> server_;  // null before open()
   std::vector<ClusterAddress> cluster_addresses_;
   std::string tls_address_;  // empty: no TLS listener

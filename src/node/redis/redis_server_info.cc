@@ -26,21 +26,21 @@ void RedisServerInfo::start_counting() {
   for (std::uint32_t i = 0; i < gateway::resp::kDatabases; ++i) {
     databases.push_back({.keyspace = gateway::resp::keyspace_of(i)});
   }
-  const auto home = [this]() -> kv::StateMachine* {
+  const auto meta_shard = [this]() -> kv::StateMachine* {
     replica::Replica* const replica = node_.replica();
     return replica == nullptr ? nullptr : &replica->state_machine();
   };
   port::Executor& executor = node_.environment.executor;
-  keys_ = std::make_unique<kv::KeyCounter>(executor, std::move(databases), home);
+  keys_ = std::make_unique<kv::KeyCounter>(executor, std::move(databases), meta_shard);
   script_counts_ =
-      std::make_unique<kv::KeyCounter>(executor, gateway::resp::keys_of_scripts(), home);
-  cut_counts_ = std::make_unique<CutCounts>(executor, *node_.parts.router());
+      std::make_unique<kv::KeyCounter>(executor, gateway::resp::keys_of_scripts(), meta_shard);
+  sharded_key_counts_ = std::make_unique<ShardedKeyCounts>(executor, *node_.parts.router());
 }
 
 void RedisServerInfo::stop_counting() {
   script_counts_.reset();
   keys_.reset();
-  cut_counts_.reset();
+  sharded_key_counts_.reset();
 }
 
 gateway::resp::ServerFacts RedisServerInfo::facts() {
@@ -74,7 +74,7 @@ gateway::resp::ServerFacts RedisServerInfo::facts() {
 }
 
 std::uint64_t RedisServerInfo::expired_keys() const {
-  std::uint64_t sum = node_.closed_copies.expired_keys;
+  std::uint64_t sum = node_.closed_replicas.expired_keys;
   for (const model::ShardId shard : node_.parts.store->shards()) {
     sum += node_.parts.store->find(shard)->state_machine().expired_keys();
   }
@@ -82,29 +82,32 @@ std::uint64_t RedisServerInfo::expired_keys() const {
 }
 
 model::ClusterVersion RedisServerInfo::cluster_version() {
-  const replica::Replica* const home = node_.replica();
+  const replica::Replica* const meta_shard = node_.replica();
   const model::ClusterVersion now =
-      home == nullptr ? model::ClusterVersion() : home->cluster_version();
+      meta_shard == nullptr ? model::ClusterVersion() : meta_shard->cluster_version();
   // Its first leader raises it before any command.
-  return node_.parts.version == nullptr ? now : std::max(now, node_.parts.version->foreseen());
+  return node_.parts.version == nullptr ? now
+                                        : std::max(now, node_.parts.version->expected_version());
 }
 
 bool RedisServerInfo::is_catching_up() {
-  replica::Replica* const home = node_.replica();
-  if (has_caught_up_ || home == nullptr) {
+  replica::Replica* const meta_shard = node_.replica();
+  if (has_caught_up_ || meta_shard == nullptr) {
     return false;
   }
   if (end_at_start_.is_none()) {
-    end_at_start_ = home->protocol().status().last_index;
+    end_at_start_ = meta_shard->protocol().status().last_index;
   }
   // A joining node knows the leader while its log is still empty. It has caught up when it has
   // applied its own admission.
-  const std::shared_ptr<const model::Configuration> applied = home->state_machine().configuration();
+  const std::shared_ptr<const model::Configuration> applied =
+      meta_shard->state_machine().configuration();
   const bool is_admitted = applied == nullptr
-                               ? !home->applied().is_none()
+                               ? !meta_shard->applied().is_none()
                                : std::ranges::count(cluster::all_members(*applied),
                                                     node_.identity.node, &model::Member::id) > 0;
-  has_caught_up_ = !home->leader().is_none() && home->applied() >= end_at_start_ && is_admitted;
+  has_caught_up_ =
+      !meta_shard->leader().is_none() && meta_shard->applied() >= end_at_start_ && is_admitted;
   return !has_caught_up_;
 }
 
@@ -144,7 +147,7 @@ std::vector<gateway::resp::DatabaseFacts> RedisServerInfo::databases() {
     out.push_back(
         {.keys = count.keys, .expiring = count.expiring, .mean_ttl_ms = count.mean_remaining_ms()});
   }
-  cut_counts_->fill_in(out);
+  sharded_key_counts_->fill_in(out);
   return out;
 }
 
@@ -154,7 +157,7 @@ gateway::resp::ScriptFacts RedisServerInfo::scripts() {
 }
 
 base::Result<std::unique_ptr<gateway::resp::DumpRequest>> RedisServerInfo::ask_for_dump() {
-  return ask_for_home_dump(node_);
+  return request_meta_shard_dump(node_);
 }
 
 }  // namespace ostraka::node

@@ -6,10 +6,10 @@
 
 #include "gateway/resp/server_info.h"
 #include "kv/key_count.h"
-#include "node/redis/sharded_key_counts.h"
 #include "node/lifecycle/node_context.h"
-#include "node/redis/written_shards.h"
 #include "node/redis/log_progress_queries.h"
+#include "node/redis/sharded_key_counts.h"
+#include "node/redis/written_shards.h"
 
 #include <cstdint>
 #include <memory>
@@ -26,7 +26,7 @@ class RedisServerInfo final : public gateway::resp::ServerInfo {
   // Keys and scripts are counted in the background. The router must exist between these two calls.
   void start_counting();
   void stop_counting();
-  void refresh_sharded_counts() { cut_counts_->refresh(); }
+  void refresh_sharded_counts() { sharded_key_counts_->refresh(); }
 
   // gateway::resp::ServerInfo
   [[nodiscard]] gateway::resp::ServerFacts facts() override;
@@ -50,7 +50,7 @@ class RedisServerInfo final : public gateway::resp::ServerInfo {
   NodeContext& node_;
   std::unique_ptr<kv::KeyCounter> keys_;
   std::unique_ptr<kv::KeyCounter> script_counts_;
-  std::unique_ptr<CutCounts> cut_counts_;
+  std::unique_ptr<ShardedKeyCounts> sharded_key_counts_;
   LogProgressQueries log_progress_{node_};
   // Of the home shard's log when somebody first asked; what stands there may raise the version.
   model::LogIndex end_at_start_;

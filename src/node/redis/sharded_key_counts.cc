@@ -16,13 +16,13 @@ constexpr base::Duration kCountEvery = base::Duration::seconds(1);
 
 }  // namespace
 
-CutCounts::CutCounts(port::Executor& executor, router::Router& router)
+ShardedKeyCounts::ShardedKeyCounts(port::Executor& executor, router::Router& router)
     : executor_(executor),
       router_(router),
       timer_(executor.make_timer([this] { ask(); })),
       calls_(executor, router) {}
 
-void CutCounts::fill_in(std::vector<gateway::resp::DatabaseFacts>& databases) {
+void ShardedKeyCounts::fill_in(std::vector<gateway::resp::DatabaseFacts>& databases) {
   for (std::uint32_t number = 0; number < databases.size(); ++number) {
     if (model::is_partitioned(router_.database(number).value_or(router::Database()).keyspace)) {
       databases[number] = counted_[number];
@@ -31,7 +31,7 @@ void CutCounts::fill_in(std::vector<gateway::resp::DatabaseFacts>& databases) {
   }
 }
 
-void CutCounts::refresh() {
+void ShardedKeyCounts::refresh() {
   if (!is_counting_ && executor_.now() >= next_at_) {
     is_counting_ = true;
     database_ = 0;
@@ -39,12 +39,12 @@ void CutCounts::refresh() {
   }
 }
 
-void CutCounts::ask() {
-  for (; database_ < router::kWholeDatabases; ++database_) {
+void ShardedKeyCounts::ask() {
+  for (; database_ < router::kDefaultDatabases; ++database_) {
     const codec::Operation count{
         .code = codec::OpCode::count,
         .keyspace = router_.database(database_).value_or(router::Database()).keyspace,
-        .flags = codec::kCountDeadlines,
+        .flags = codec::kCountExpiries,
         .number = kCountedAtOnce,
         .key = position_};
     if (model::is_partitioned(count.keyspace)) {
@@ -61,7 +61,8 @@ void CutCounts::ask() {
 }
 
 // A database that does not answer keeps its last count.
-void CutCounts::on_counted(base::Instant asked_at, const base::Result<std::string>& answer) {
+void ShardedKeyCounts::on_counted(base::Instant requested_at,
+                                  const base::Result<std::string>& answer) {
   codec::ResultReader reader(answer.has_value() ? base::ByteView(*answer) : base::ByteView());
   std::array<codec::ResultValue, 5> values;
   bool fits = true;
@@ -84,7 +85,7 @@ void CutCounts::on_counted(base::Instant asked_at, const base::Result<std::strin
     ++database_;
   }
   const base::Instant now = executor_.now();
-  timer_->arm(now + std::min((now - asked_at) * kCountRests, kCountEvery));
+  timer_->arm(now + std::min((now - requested_at) * kCountRests, kCountEvery));
 }
 
 }  // namespace ostraka::node

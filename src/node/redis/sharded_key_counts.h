@@ -18,9 +18,9 @@
 
 namespace ostraka::node {
 
-class CutCounts {
+class ShardedKeyCounts {
  public:
-  CutCounts(port::Executor& executor, router::Router& router);
+  ShardedKeyCounts(port::Executor& executor, router::Router& router);
 
   // Puts them in place of what the home shard has of these databases.
   void fill_in(std::vector<gateway::resp::DatabaseFacts>& databases);
@@ -29,7 +29,7 @@ class CutCounts {
 
  private:
   void ask();
-  void on_counted(base::Instant asked_at, const base::Result<std::string>& answer);
+  void on_counted(base::Instant requested_at, const base::Result<std::string>& answer);
 
   port::Executor& executor_;
   router::Router& router_;

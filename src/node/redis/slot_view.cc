@@ -93,14 +93,14 @@ void SlotView::make() const {
     range.first = slot_at(shard.bounds.lower, 0);
     range.last = static_cast<std::uint16_t>(slot_at(shard.bounds.upper, codec::kSlots) - 1);
     const model::NodeId leader = parts_.reports.leader_of(shard.id);
-    for (const model::Holder& holder : shard.holders) {
-      const auto place = places.find(holder.node);
+    for (const model::ReplicaNode& replica_node : shard.replica_nodes) {
+      const auto place = places.find(replica_node.node);
       // Clients must not be sent to a node that is gone: while another one takes over, whoever is
       // asked forwards.
-      if (place == places.end() || !parts_.reports.is_connected(holder.node)) {
+      if (place == places.end() || !parts_.reports.is_connected(replica_node.node)) {
         continue;
       }
-      if (holder.node == leader) {
+      if (replica_node.node == leader) {
         range.leader = place->second;
       } else {
         range.replicas.push_back(place->second);

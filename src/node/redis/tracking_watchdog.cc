@@ -19,11 +19,11 @@ base::Buffer any_read() {
 
 }  // namespace
 
-CopyWatch::CopyWatch(gateway::resp::Tracking& tracking)
+TrackingLagMonitor::TrackingLagMonitor(gateway::resp::Tracking& tracking)
     : tracking_(tracking), question_(any_read()) {}
 
-void CopyWatch::look(replica::Replica* replica, base::Instant now) {
-  if (!tracking_.is_used() || (asks_ && now - asked_at_ < kSilenceMax)) {
+void TrackingLagMonitor::look(replica::Replica* replica, base::Instant now) {
+  if (!tracking_.is_used() || (asks_ && now - requested_at_ < kSilenceMax)) {
     return;
   }
   if (replica == nullptr || std::exchange(asks_, false)) {
@@ -37,11 +37,11 @@ void CopyWatch::look(replica::Replica* replica, base::Instant now) {
   kind = replica::ReadKind::bounded_staleness;
   max_staleness = base::Duration();  // all that is committed now
   asks_ = true;
-  asked_at_ = now;
+  requested_at_ = now;
   replica->read(*this);
 }
 
-void CopyWatch::complete(const base::Result<base::ByteView>& results) {
+void TrackingLagMonitor::complete(const base::Result<base::ByteView>& results) {
   asks_ = false;
   if (!results.has_value()) {
     tracking_.on_all_written();

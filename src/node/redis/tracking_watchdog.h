@@ -10,9 +10,9 @@
 
 namespace ostraka::node {
 
-class CopyWatch final : private replica::Read {
+class TrackingLagMonitor final : private replica::Read {
  public:
-  explicit CopyWatch(gateway::resp::Tracking& tracking);
+  explicit TrackingLagMonitor(gateway::resp::Tracking& tracking);
 
   // Twice a second. Null: the node has no copy of the home shard.
   void look(replica::Replica* replica, base::Instant now);
@@ -23,7 +23,7 @@ class CopyWatch final : private replica::Read {
   gateway::resp::Tracking& tracking_;
   base::Buffer question_;
   bool asks_ = false;
-  base::Instant asked_at_;
+  base::Instant requested_at_;
 };
 
 }  // namespace ostraka::node

@@ -12,9 +12,9 @@
 
 namespace ostraka::node {
 
-class TurnEnd {
+class EndOfTurnTask {
  public:
-  TurnEnd(port::Executor& executor, std::function<void()> work)
+  EndOfTurnTask(port::Executor& executor, std::function<void()> work)
       : executor_(executor), work_(std::move(work)) {}
 
   void ask() {

@@ -1,9 +1,9 @@
 #include "node/redis/written_shards.h"
 
-#include "codec/types/collection.h"
-#include "codec/command/operation.h"
 #include "codec/cluster/position.h"
+#include "codec/command/operation.h"
 #include "codec/txn/transaction.h"
+#include "codec/types/collection.h"
 #include "model/replication_descriptor.h"
 
 #include <algorithm>
@@ -28,12 +28,12 @@ class WrittenShards final : public gateway::resp::WriteTracker {
 
   void note(base::ByteView command) override {
     if (map().directory().keyspaces.empty()) {
-      wrote_home_ = true;
+      wrote_meta_shard_ = true;
       return;
     }
     ++writes_;
     if (std::exchange(has_reported_loss_, false)) {
-      std::erase_if(appointed_, [](const auto& each) { return each.second.may_be_lost; });
+      std::erase_if(primary_backup_, [](const auto& each) { return each.second.may_be_lost; });
     }
     codec::CommandReader reader(command);
     for (codec::Operation operation; reader.next(operation).value_or(false);) {
@@ -46,28 +46,29 @@ class WrittenShards final : public gateway::resp::WriteTracker {
     for (const auto& [shard, keyspace] : by_consensus_) {
       fewest = std::min(fewest, majority_of(shard, keyspace));
     }
-    for (const model::KeyspaceId keyspace : whole_keyspaces_) {
+    for (const model::KeyspaceId keyspace : unsharded_keyspaces_) {
       fewest = std::min(fewest, majority_of({}, keyspace));
     }
-    for (const auto& [shard, written] : appointed_) {
+    for (const auto& [shard, written] : primary_backup_) {
       if (const model::ShardRecord* const record = map().shard(shard)) {
-        fewest = std::min(fewest, std::max(written.replicas, guaranteed_by(*record->appointment)));
+        fewest =
+            std::min(fewest, std::max(written.replicas, guaranteed_by(*record->primary_config)));
       }
     }
-    const replica::Replica* const home = node_.replica();
-    if (wrote_home_ || fewest == kNoShardCounted) {
+    const replica::Replica* const meta_shard = node_.replica();
+    if (wrote_meta_shard_ || fewest == kNoShardCounted) {
       const std::size_t voters =
-          home == nullptr ? 0 : home->protocol().configuration().voters.size();
+          meta_shard == nullptr ? 0 : meta_shard->protocol().configuration().voters.size();
       fewest = std::min(fewest, static_cast<std::uint32_t>(voters / 2));
     }
     return fewest;
   }
 
-  bool has_to_ask() override { return !appointed_.empty() && can_ask(); }
+  bool has_to_ask() override { return !primary_backup_.empty() && can_ask(); }
 
   void await_replicas(std::int64_t wanted, base::Instant deadline,
                       std::move_only_function<void(std::uint32_t)> done) override {
-    std::erase_if(appointed_,
+    std::erase_if(primary_backup_,
                   [this](const auto& each) { return map().shard(each.first) == nullptr; });
     if (timer_ == nullptr) {
       timer_ = node_.environment.executor.make_timer([this] { poll(); });
@@ -78,12 +79,12 @@ class WrittenShards final : public gateway::resp::WriteTracker {
 
   std::string_view quorum_of_last_chain_write() override {
     std::string_view quorum = "all";
-    for (const auto& [shard, written] : appointed_) {
+    for (const auto& [shard, written] : primary_backup_) {
       const model::ShardRecord* const record = map().shard(shard);
       if (written.write != writes_ || record == nullptr) {
         continue;
       }
-      const model::Appointment& chain = *record->appointment;
+      const model::PrimaryConfig& chain = *record->primary_config;
       if (chain.backups.empty()) {
         return "primary";
       }
@@ -114,8 +115,9 @@ class WrittenShards final : public gateway::resp::WriteTracker {
   [[nodiscard]] const router::ShardMap& map() const { return node_.parts.router()->map(); }
 
   [[nodiscard]] bool can_ask() const {
-    const replica::Replica* const home = node_.replica();
-    return home != nullptr && home->cluster_version() >= model::kClusterVersionPipelineOrder;
+    const replica::Replica* const meta_shard = node_.replica();
+    return meta_shard != nullptr &&
+           meta_shard->cluster_version() >= model::kClusterVersionPipelineOrder;
   }
 
   void note_operation(const codec::Operation& operation) {
@@ -123,7 +125,7 @@ class WrittenShards final : public gateway::resp::WriteTracker {
         codec::is_guard(operation.code)) {
       return;
     }
-    if (!codec::is_about_many(operation.code) && operation.code != codec::OpCode::run_script) {
+    if (!codec::is_range_operation(operation.code) && operation.code != codec::OpCode::run_script) {
       codec::visit_keys(operation, [this](model::KeyspaceId keyspace, base::ByteView key) {
         note_key(keyspace, key);
         return true;
@@ -135,8 +137,8 @@ class WrittenShards final : public gateway::resp::WriteTracker {
     if (operation.code == codec::OpCode::swap_keyspaces) {
       note_key(operation.keyspace2, std::nullopt);
     } else if (operation.code == codec::OpCode::run_script) {
-      for (const codec::KeyName& name :
-           codec::decode_key_names(operation.key2).value_or(std::vector<codec::KeyName>())) {
+      for (const codec::QualifiedKey& name : codec::decode_qualified_keys(operation.key2)
+                                                 .value_or(std::vector<codec::QualifiedKey>())) {
         note_key(name.keyspace, name.key);
       }
     }
@@ -144,7 +146,7 @@ class WrittenShards final : public gateway::resp::WriteTracker {
 
   // Without a key: any key of the keyspace.
   void note_key(model::KeyspaceId id, std::optional<base::ByteView> key) {
-    wrote_home_ = wrote_home_ || !model::is_partitioned(id);
+    wrote_meta_shard_ = wrote_meta_shard_ || !model::is_partitioned(id);
     const model::KeyspaceRecord* const keyspace = map().keyspace(id);
     if (keyspace == nullptr || !model::descriptor_of(keyspace->replication).has_shards) {
       return;
@@ -160,27 +162,27 @@ class WrittenShards final : public gateway::resp::WriteTracker {
         note_shard(shard);
       }
     } else {
-      whole_keyspaces_.insert(id);
+      unsharded_keyspaces_.insert(id);
     }
   }
 
   void note_shard(const model::ShardRecord& shard) {
-    if (!shard.appointment) {
+    if (!shard.primary_config) {
       const bool is_new = by_consensus_.try_emplace(shard.id, shard.bounds.keyspace).second;
       if (is_new && by_consensus_.size() > 2 * map().directory().shards.size()) {
         forget_merged_shards();
       }
       return;
     }
-    const auto [at, is_new] = appointed_.try_emplace(shard.id);
+    const auto [at, is_new] = primary_backup_.try_emplace(shard.id);
     Written& written = at->second;
     model::Term epoch = written.epoch;
     if (is_new || written.replicas > 0) {
       // A deposed primary may still acknowledge the writes of its own node.
       const replica::Replica* const here = node_.parts.store->find(shard.id);
       const bool is_deposed =
-          here != nullptr && here->leads() && shard.appointment->primary != node_.identity.node;
-      epoch = is_deposed ? model::Term() : shard.appointment->epoch;
+          here != nullptr && here->leads() && shard.primary_config->primary != node_.identity.node;
+      epoch = is_deposed ? model::Term() : shard.primary_config->epoch;
     }
     written = {.epoch = epoch, .write = writes_};
   }
@@ -189,7 +191,7 @@ class WrittenShards final : public gateway::resp::WriteTracker {
     std::erase_if(by_consensus_, [this](const auto& each) {
       const bool is_gone = map().shard(each.first) == nullptr;
       if (is_gone && map().keyspace(each.second) != nullptr) {
-        whole_keyspaces_.insert(each.second);
+        unsharded_keyspaces_.insert(each.second);
       }
       return is_gone;
     });
@@ -204,10 +206,10 @@ class WrittenShards final : public gateway::resp::WriteTracker {
          known == nullptr ? map().shards(keyspace) : std::span(known, 1)) {
       const auto report = heard.find(shard.id);
       const std::ptrdiff_t voters =
-          report == heard.end()
-              ? std::min<std::ptrdiff_t>(std::ssize(shard.holders),
-                                         map().keyspace(keyspace)->replicas)
-              : std::ranges::count_if(report->second.report.copies, &cluster::ReportedCopy::votes);
+          report == heard.end() ? std::min<std::ptrdiff_t>(std::ssize(shard.replica_nodes),
+                                                           map().keyspace(keyspace)->replicas)
+                                : std::ranges::count_if(report->second.report.replicas,
+                                                        &cluster::ReportedReplica::votes);
       fewest = std::min(fewest, static_cast<std::uint32_t>(voters / 2));
     }
     return fewest;
@@ -215,14 +217,14 @@ class WrittenShards final : public gateway::resp::WriteTracker {
 
   // Without asking the primary. Where it can be asked, this node's directory is not trusted: it may
   // not know yet that a backup was dropped.
-  [[nodiscard]] std::uint32_t guaranteed_by(const model::Appointment& appointment) const {
-    if (model::has_mode(appointment.rules, model::BackupMode::performance)) {
+  [[nodiscard]] std::uint32_t guaranteed_by(const model::PrimaryConfig& primary_config) const {
+    if (model::has_mode(primary_config.rules, model::BackupMode::performance)) {
       return 0;
     }
     if (!can_ask()) {
-      return static_cast<std::uint32_t>(appointment.backups.size());
+      return static_cast<std::uint32_t>(primary_config.backups.size());
     }
-    return model::has_mode(appointment.rules, model::BackupMode::protection) ? 1 : 0;
+    return model::has_mode(primary_config.rules, model::BackupMode::protection) ? 1 : 0;
   }
 
   [[nodiscard]] bool is_settled(const Written& written) const {
@@ -231,14 +233,14 @@ class WrittenShards final : public gateway::resp::WriteTracker {
   }
 
   [[nodiscard]] bool is_all_settled() const {
-    return std::ranges::all_of(appointed_,
+    return std::ranges::all_of(primary_backup_,
                                [this](const auto& each) { return is_settled(each.second); });
   }
 
   void poll() {
     if (node_.now() >= wait_->deadline || is_all_settled()) {
-      has_reported_loss_ =
-          std::ranges::any_of(appointed_, [](const auto& each) { return each.second.may_be_lost; });
+      has_reported_loss_ = std::ranges::any_of(
+          primary_backup_, [](const auto& each) { return each.second.may_be_lost; });
       auto done = std::move(wait_->done);
       wait_.reset();  // late answers are ignored
       done(known_replicas());
@@ -246,7 +248,7 @@ class WrittenShards final : public gateway::resp::WriteTracker {
     }
     timer_->arm(wait_->deadline);
     wait_->unanswered = 1;
-    for (const auto& [shard, written] : appointed_) {
+    for (const auto& [shard, written] : primary_backup_) {
       if (is_settled(written)) {
         continue;
       }
@@ -274,10 +276,10 @@ class WrittenShards final : public gateway::resp::WriteTracker {
 
   void take(model::ShardId shard, const cluster::LogProgress& progress) {
     const model::ShardRecord* const record = map().shard(shard);
-    Written& written = appointed_.at(shard);
+    Written& written = primary_backup_.at(shard);
     // The log of a later primary says nothing about writes that only its predecessor had.
     if (record == nullptr ||
-        (model::has_mode(record->appointment->rules, model::BackupMode::performance) &&
+        (model::has_mode(record->primary_config->rules, model::BackupMode::performance) &&
          progress.term != written.epoch)) {
       written.may_be_lost = written.replicas == 0;
       written.is_complete = true;
@@ -295,14 +297,14 @@ class WrittenShards final : public gateway::resp::WriteTracker {
 
   NodeContext& node_;
   LogProgressQueries& queries_;
-  bool wrote_home_ = false;
+  bool wrote_meta_shard_ = false;
   // The next write forgets writes that a WAIT has reported as not replicated and that never will
   // be; otherwise a pooled connection would report 0 for ever after one takeover.
   bool has_reported_loss_ = false;
   std::uint64_t writes_ = 0;
   std::map<model::ShardId, model::KeyspaceId> by_consensus_;
-  std::set<model::KeyspaceId> whole_keyspaces_;  // with consensus
-  std::map<model::ShardId, Written> appointed_;
+  std::set<model::KeyspaceId> unsharded_keyspaces_;  // with consensus
+  std::map<model::ShardId, Written> primary_backup_;
   std::string position_;
   std::shared_ptr<Wait> wait_;  // null: no WAIT is under way
   std::unique_ptr<port::Timer> timer_;

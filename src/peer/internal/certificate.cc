@@ -14,8 +14,8 @@ char lower(char letter) {
 
 }  // namespace
 
-std::string objection(std::span<const std::string> names, const model::Member& member,
-                      std::span<const model::Member> all) {
+std::string certificate_error(std::span<const std::string> names, const model::Member& member,
+                              std::span<const model::Member> all) {
   const auto has = [names](std::string_view name) {
     return std::ranges::any_of(names, [name](std::string_view one) {
       return std::ranges::equal(one, name, {}, &lower, &lower);

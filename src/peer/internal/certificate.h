@@ -15,7 +15,8 @@
 namespace ostraka::peer::internal {
 
 // Why these names are not of `member`; empty when they are.
-[[nodiscard]] std::string objection(std::span<const std::string> names, const model::Member& member,
-                                    std::span<const model::Member> all);
+[[nodiscard]] std::string certificate_error(std::span<const std::string> names,
+                                            const model::Member& member,
+                                            std::span<const model::Member> all);
 
 }  // namespace ostraka::peer::internal

@@ -50,7 +50,7 @@ codec::PeerNonce make_nonce(base::ByteView secret, std::uint64_t seed, std::uint
   return nonce;
 }
 
-void seal_hello(base::ByteView secret, codec::PeerHello hello, Transcript& transcript) {
+void sign_hello(base::ByteView secret, codec::PeerHello hello, Transcript& transcript) {
   transcript.hello.clear();
   codec::encode_hello(hello, transcript.hello);
   hello.mac = hello_mac(secret, transcript);
@@ -63,7 +63,7 @@ bool verify_hello(base::ByteView secret, const Transcript& transcript) {
   return base::equal_in_constant_time(base::as_bytes(expected), mac_of(transcript.hello));
 }
 
-void seal_welcome(base::ByteView secret, codec::PeerWelcome welcome, Transcript& transcript) {
+void sign_welcome(base::ByteView secret, codec::PeerWelcome welcome, Transcript& transcript) {
   transcript.welcome.clear();
   codec::encode_welcome(welcome, transcript.welcome);
   welcome.mac = welcome_mac(secret, transcript);

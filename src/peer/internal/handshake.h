@@ -5,8 +5,8 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "base/result.h"
 #include "base/digest/sha256.h"
+#include "base/result.h"
 #include "codec/peer/peer_frame_greeting.h"
 #include "model/ids.h"
 
@@ -38,11 +38,11 @@ struct FrameSeeds {
                                           std::uint64_t counter);
 
 // Encodes `hello` with its proof into transcript.hello.
-void seal_hello(base::ByteView secret, codec::PeerHello hello, Transcript& transcript);
+void sign_hello(base::ByteView secret, codec::PeerHello hello, Transcript& transcript);
 // transcript.challenge and transcript.hello are set. True when the dialler knows the secret.
 [[nodiscard]] bool verify_hello(base::ByteView secret, const Transcript& transcript);
 
-void seal_welcome(base::ByteView secret, codec::PeerWelcome welcome, Transcript& transcript);
+void sign_welcome(base::ByteView secret, codec::PeerWelcome welcome, Transcript& transcript);
 [[nodiscard]] bool verify_welcome(base::ByteView secret, const Transcript& transcript);
 
 [[nodiscard]] FrameSeeds frame_seeds(base::ByteView secret, const Transcript& transcript);

@@ -216,7 +216,7 @@ base::Status Session::handle_challenge() {
     return refuse(RefuseReason::version);
   }
   transcript_.challenge = std::string(reader_.body());
-  seal_hello(
+  sign_hello(
       local_.secret,
       codec::PeerHello{.version_min = kVersionMin,
                        .version_max = local_.version_max,
@@ -238,10 +238,10 @@ base::Status Session::handle_challenge() {
 base::Status Session::handle_hello() {
   OSTRAKA_ASSIGN(const codec::PeerHello hello, codec::decode_hello(reader_.body()));
   transcript_.hello = std::string(reader_.body());
-  if (const auto reason = judge_hello(hello); reason.has_value()) {
+  if (const auto reason = validate_hello(hello); reason.has_value()) {
     return refuse(*reason);
   }
-  seal_welcome(local_.secret,
+  sign_welcome(local_.secret,
                codec::PeerWelcome{.version = version_,
                                   .features = kFeatures & hello.features,
                                   .cluster = local_.cluster,
@@ -256,7 +256,7 @@ base::Status Session::handle_hello() {
   return {};
 }
 
-std::optional<RefuseReason> Session::judge_hello(const codec::PeerHello& hello) {
+std::optional<RefuseReason> Session::validate_hello(const codec::PeerHello& hello) {
   const auto version = common_version(hello.version_min, hello.version_max);
   if (!version.has_value()) {
     return RefuseReason::version;
@@ -288,14 +288,14 @@ std::optional<RefuseReason> Session::judge_hello(const codec::PeerHello& hello) 
 base::Status Session::handle_welcome() {
   OSTRAKA_ASSIGN(const codec::PeerWelcome welcome, codec::decode_welcome(reader_.body()));
   transcript_.welcome = std::string(reader_.body());
-  if (const auto reason = judge_welcome(welcome); reason.has_value()) {
+  if (const auto reason = validate_welcome(welcome); reason.has_value()) {
     return refuse(*reason);
   }
   become_ready();
   return {};
 }
 
-std::optional<RefuseReason> Session::judge_welcome(const codec::PeerWelcome& welcome) {
+std::optional<RefuseReason> Session::validate_welcome(const codec::PeerWelcome& welcome) {
   if (!verify_welcome(local_.secret, transcript_)) {
     return RefuseReason::unauthenticated;
   }
@@ -331,7 +331,7 @@ std::string Session::too_old() const {
 
 // Tells the other side why, where it listens for that, and ends the session with the same reason.
 base::Status Session::refuse(RefuseReason reason) {
-  const std::string text = reason == RefuseReason::version ? too_old() : objection_;
+  const std::string text = reason == RefuseReason::version ? too_old() : certificate_error_;
   if (!dialled_) {
     std::string body;
     codec::encode_refusal({.reason = reason, .text = text.empty() ? advice_for(reason) : text},

@@ -93,7 +93,7 @@ class Session final : public port::StreamHandler {
     return stream_ == nullptr ? nullptr : stream_->certified_names();
   }
   // What a refusal says besides its reason.
-  void object(std::string text) { objection_ = std::move(text); }
+  void object(std::string text) { certificate_error_ = std::move(text); }
   [[nodiscard]] base::Duration round_trip() const { return round_trip_; }
   [[nodiscard]] std::size_t pending_bytes() const;
   [[nodiscard]] std::uint64_t written_bytes() const { return written_; }
@@ -124,8 +124,9 @@ class Session final : public port::StreamHandler {
   [[nodiscard]] base::Status handle_challenge();
   [[nodiscard]] base::Status handle_hello();
   [[nodiscard]] base::Status handle_welcome();
-  [[nodiscard]] std::optional<codec::RefuseReason> judge_hello(const codec::PeerHello& hello);
-  [[nodiscard]] std::optional<codec::RefuseReason> judge_welcome(const codec::PeerWelcome& welcome);
+  [[nodiscard]] std::optional<codec::RefuseReason> validate_hello(const codec::PeerHello& hello);
+  [[nodiscard]] std::optional<codec::RefuseReason> validate_welcome(
+      const codec::PeerWelcome& welcome);
   [[nodiscard]] base::Status refuse(codec::RefuseReason reason);
   void send_session_frame(codec::SessionFrame type, base::ByteView body);
   void become_ready();
@@ -142,7 +143,7 @@ class Session final : public port::StreamHandler {
   std::string scratch_;  // the frame being built
   Transcript transcript_;
   std::string address_;
-  std::string objection_;
+  std::string certificate_error_;
   base::Instant since_;
   base::Instant last_progress_;
   base::Instant last_ping_;

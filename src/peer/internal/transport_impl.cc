@@ -98,7 +98,7 @@ Session* TransportImpl::ready_session(model::NodeId to, Channel channel) {
 bool TransportImpl::send(model::ShardId shard, const protocol::Message& message,
                          std::span<const base::Buffer> payloads) {
   OSTRAKA_ASSERT(payloads.size() == message.entries.size(), "one payload for each entry");
-  const bool bulk = !message.entries.empty() || message.behind_entries;
+  const bool bulk = !message.entries.empty() || message.after_entries;
   Session* session = ready_session(message.to, bulk ? Channel::bulk : Channel::control);
   if (session == nullptr) {
     return false;
@@ -184,7 +184,7 @@ std::optional<codec::RefuseReason> TransportImpl::admit(Session& session) {
     return codec::RefuseReason::incarnation;
   }
   if (const auto* names = session.certified_names(); names != nullptr) {
-    if (std::string text = objection(*names, peer->member, members_); !text.empty()) {
+    if (std::string text = certificate_error(*names, peer->member, members_); !text.empty()) {
       session.object(std::move(text));
       return codec::RefuseReason::certificate;
     }
@@ -215,14 +215,14 @@ void TransportImpl::on_ready(Session& session) {
       peer->out, [](const Session* one) { return one != nullptr && one->is_ready(); });
   if (both) {
     peer->up = true;
-    peer->stranger_there = false;
+    peer->is_unknown_to_peer = false;
     peer->failures = 0;
     peer->failed = false;
     if (peer->address == peer->member.peer_address) {
       peer->other.clear();
     }
     const model::NodeId id = peer->member.id;
-    if (std::exchange(peer->break_untold, false)) {
+    if (std::exchange(peer->is_disconnect_pending, false)) {
       handler_->on_disconnected(id, false);
     }
     handler_->on_connected(id);
@@ -343,12 +343,12 @@ void TransportImpl::call_address(const std::string& address, FrameType type, bas
   calls_.start(next_number_++, address, {type, std::string(body), std::move(on_reply)}, deadline);
 }
 
-std::string TransportImpl::objection_to_caller(model::ShardId call, const std::string& name,
-                                               const std::string& address) const {
+std::string TransportImpl::caller_certificate_error(model::ShardId call, const std::string& name,
+                                                    const std::string& address) const {
   const auto found = sessions_.find(call.value());
   const auto* const names = found == sessions_.end() ? nullptr : found->second->certified_names();
   const model::Member wanted{.id = {}, .incarnation = {}, .name = name, .peer_address = address};
-  return names == nullptr ? std::string() : objection(*names, wanted, members_);
+  return names == nullptr ? std::string() : certificate_error(*names, wanted, members_);
 }
 
 bool TransportImpl::answer_call(std::uint64_t number, FrameType type, base::ByteView body) {

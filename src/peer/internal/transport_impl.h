@@ -40,8 +40,8 @@ class TransportImpl final : public Transport, private SessionOwner, private Sess
   bool send_frame(model::NodeId to, Channel channel, FrameType type, model::ShardId shard,
                   base::ByteView body) override;
   [[nodiscard]] std::size_t frame_bytes_max(model::NodeId to) const override;
-  [[nodiscard]] std::string objection_to_caller(model::ShardId call, const std::string& name,
-                                                const std::string& address) const override;
+  [[nodiscard]] std::string caller_certificate_error(model::ShardId call, const std::string& name,
+                                                     const std::string& address) const override;
   void call_address(const std::string& address, FrameType type, base::ByteView body,
                     base::Instant deadline, OnReply on_reply) override;
   [[nodiscard]] std::vector<PeerConnectionStatus> status() const override;
@@ -60,9 +60,9 @@ class TransportImpl final : public Transport, private SessionOwner, private Sess
     std::uint64_t generation = 0;  // of the link; older connection attempts are dropped
     std::uint32_t failures = 0;
     bool up = false;
-    bool waiting = false;       // for the retry timer
-    bool break_untold = false;  // on_disconnected is owed
-    bool stranger_there = false;
+    bool waiting = false;                // for the retry timer
+    bool is_disconnect_pending = false;  // on_disconnected is owed
+    bool is_unknown_to_peer = false;
   };
   using CallNumber = OutgoingCalls::CallNumber;
 

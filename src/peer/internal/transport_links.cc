@@ -163,18 +163,18 @@ void TransportImpl::drop_link(Peer& peer) {
 
 void TransportImpl::link_failed(Peer& peer, const base::Error& reason) {
   drop_link(peer);
-  peer.stranger_there = reason.code == base::ErrorCode::permission_denied;
+  peer.is_unknown_to_peer = reason.code == base::ErrorCode::permission_denied;
   peer.failure = reason;
   peer.failed = true;
   if (peer.up) {
     // Told when it is known whether the process is gone, which the next attempt shows.
     peer.up = false;
-    peer.break_untold = true;
+    peer.is_disconnect_pending = true;
     peer.failures = 0;
     dial(peer);
     return;
   }
-  if (peer.break_untold && reason.code == base::ErrorCode::connection_closed &&
+  if (peer.is_disconnect_pending && reason.code == base::ErrorCode::connection_closed &&
       peer.failures < kDyingRetries) {
     ++peer.failures;
     peer.waiting = true;
@@ -182,7 +182,7 @@ void TransportImpl::link_failed(Peer& peer, const base::Error& reason) {
     return;
   }
   schedule_retry(peer);
-  if (std::exchange(peer.break_untold, false)) {
+  if (std::exchange(peer.is_disconnect_pending, false)) {
     handler_->on_disconnected(peer.member.id, reason.code == base::ErrorCode::connection_refused);
   }
 }
@@ -214,7 +214,7 @@ std::vector<PeerConnectionStatus> TransportImpl::status() const {
     one.id = id;
     one.incarnation = peer.member.incarnation;
     one.connected = peer.up;
-    one.stranger_there = peer.stranger_there;
+    one.is_unknown_to_peer = peer.is_unknown_to_peer;
     one.hears = std::ranges::any_of(peer.in, [](const Session* in) { return in != nullptr; });
     one.address = peer.up ? peer.address : peer.member.peer_address;
     one.failure = peer.failed ? reason_of(peer.failure) : std::string();

@@ -12,12 +12,12 @@ namespace {
 // More than any evenness is worth.
 constexpr double kPreferred = 1e9;
 
-double sum_of(const Place& place) {
+double sum_of(const NodeLoad& place) {
   return std::accumulate(place.level.begin(), place.level.end(), 0.0);
 }
 
 // Whether there is anything that it would gladly give to the other.
-bool has_more(const Place& place, const Place& other, double threshold) {
+bool has_more(const NodeLoad& place, const NodeLoad& other, double threshold) {
   for (std::size_t i = 0; i < place.level.size(); ++i) {
     if (place.pressure[i] - other.pressure[i] > threshold) {
       return true;
@@ -26,35 +26,35 @@ bool has_more(const Place& place, const Place& other, double threshold) {
   return false;
 }
 
-bool can_lead(const ShardPicture& shard, const Place& place) {
-  const auto replica = std::ranges::find(shard.replicas, place.node->id, &ReplicaPicture::node);
+bool can_lead(const ShardInfo& shard, const NodeLoad& place) {
+  const auto replica = std::ranges::find(shard.replicas, place.node->id, &ReplicaInfo::node);
   return replica != shard.replicas.end() && replica->fit;
 }
 
 }  // namespace
 
 Balance::Balance(Cluster& cluster, double threshold, std::size_t copies_to_node)
-    : cluster_(cluster), threshold_(threshold), givers_(cluster.places().size()) {
-  const std::span<Place> places = cluster.places();
-  Places takers;
-  for (Place& place : places) {
+    : cluster_(cluster), threshold_(threshold), donors_(cluster.places().size()) {
+  const std::span<NodeLoad> places = cluster.places();
+  NodeLoads takers;
+  for (NodeLoad& place : places) {
     if (place.takes()) {
       takers.push_back(&place);
     }
   }
-  std::ranges::sort(takers, {},
-                    [](const Place* place) { return std::pair(sum_of(*place), place->node->id); });
+  std::ranges::sort(
+      takers, {}, [](const NodeLoad* place) { return std::pair(sum_of(*place), place->node->id); });
   const std::size_t labels = places.empty() ? 0 : places.front().domains.size();
-  std::vector<std::map<std::uint32_t, Place*>> emptiest(labels);
-  for (Place* place : takers) {
+  std::vector<std::map<std::uint32_t, NodeLoad*>> emptiest(labels);
+  for (NodeLoad* place : takers) {
     for (std::size_t label = 1; label < labels; ++label) {
       emptiest[label].emplace(place->domains[label], place);
     }
   }
   for (std::size_t i = 0; i < places.size(); ++i) {
     std::size_t count = 0;
-    const auto add = [&](Place* to) {
-      auto& targets = givers_[i].targets;
+    const auto add = [&](NodeLoad* to) {
+      auto& targets = donors_[i].targets;
       if (to != &places[i] && count < kTargets && has_more(places[i], *to, threshold) &&
           std::ranges::find(targets, to) == targets.end()) {
         targets[count++] = to;
@@ -68,24 +68,24 @@ Balance::Balance(Cluster& cluster, double threshold, std::size_t copies_to_node)
     }
     std::ranges::for_each(std::span(takers).first(std::min<std::size_t>(2, takers.size())), add);
     // Where all are busy nothing can begin, and there is nothing to look for.
-    if (std::ranges::all_of(givers_[i].targets, [copies_to_node](const Place* to) {
+    if (std::ranges::all_of(donors_[i].targets, [copies_to_node](const NodeLoad* to) {
           return to == nullptr || to->copies_to >= copies_to_node;
         })) {
-      givers_[i].targets = {};
+      donors_[i].targets = {};
     }
   }
 }
 
-Place* Balance::better_leader(const ShardPicture& shard, const Policy& policy,
-                              std::span<Place* const> voters, std::size_t transfers) const {
-  const Place& leader = cluster_.at(shard.leader);
+NodeLoad* Balance::better_leader(const ShardInfo& shard, const Policy& policy,
+                                 std::span<NodeLoad* const> voters, std::size_t transfers) const {
+  const NodeLoad& leader = cluster_.at(shard.leader);
   if (leader.transfers >= transfers) {
     return nullptr;
   }
-  const Amounts amounts = lead_of(shard);
-  Place* best = nullptr;
+  const Amounts amounts = leader_amounts(shard);
+  NodeLoad* best = nullptr;
   double most = 0;
-  for (Place* place : voters) {
+  for (NodeLoad* place : voters) {
     if (place == &leader || place->transfers >= transfers || !can_lead(shard, *place) ||
         policy.prefers(*place) < policy.prefers(leader)) {
       continue;
@@ -103,17 +103,17 @@ Place* Balance::better_leader(const ShardPicture& shard, const Policy& policy,
   return best;
 }
 
-void Balance::consider(const ShardPicture& shard, std::size_t index, const Policy& policy,
-                       std::span<Place* const> voters) {
-  const Place& leader = cluster_.at(shard.leader);
-  for (Place* from : voters) {
+void Balance::consider(const ShardInfo& shard, std::size_t index, const Policy& policy,
+                       std::span<NodeLoad* const> voters) {
+  const NodeLoad& leader = cluster_.at(shard.leader);
+  for (NodeLoad* from : voters) {
     // A leader would have to hand over first; the followers of others will do.
     if (from == &leader && voters.size() > 1) {
       continue;
     }
-    Giver& giver = givers_[static_cast<std::size_t>(from - cluster_.places().data())];
-    const Amounts amounts = copy_of(shard, from == &leader);
-    for (const Place* to : giver.targets) {
+    Donor& giver = donors_[static_cast<std::size_t>(from - cluster_.places().data())];
+    const Amounts amounts = replica_amounts(shard, from == &leader);
+    for (const NodeLoad* to : giver.targets) {
       if (to == nullptr) {
         break;
       }
@@ -129,16 +129,16 @@ void Balance::consider(const ShardPicture& shard, std::size_t index, const Polic
   }
 }
 
-bool Balance::is_worse_there(const Policy& policy, std::span<Place* const> voters,
-                             const Place* from, const Place& to) const {
-  Places rest(voters.begin(), voters.end());
+bool Balance::is_worse_there(const Policy& policy, std::span<NodeLoad* const> voters,
+                             const NodeLoad* from, const NodeLoad& to) const {
+  NodeLoads rest(voters.begin(), voters.end());
   std::erase(rest, from);
   return joining(policy, rest, to) > joining(policy, rest, *from);
 }
 
 std::vector<Surplus> Balance::surplus() const {
   std::vector<Surplus> all;
-  for (const Giver& giver : givers_) {
+  for (const Donor& giver : donors_) {
     if (giver.best.from != nullptr) {
       all.push_back(giver.best);
     }

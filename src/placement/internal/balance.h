@@ -18,7 +18,7 @@ namespace ostraka::placement {
 struct Surplus {
   double worth = 0;
   std::size_t shard = 0;  // in Picture::shards
-  Place* from = nullptr;
+  NodeLoad* from = nullptr;
 };
 
 class Balance {
@@ -28,11 +28,12 @@ class Balance {
 
   // The voter that should lead in place of the leader; null when that one may stay. `voters` can
   // all lead. At most `transfers` to or from a node.
-  [[nodiscard]] Place* better_leader(const ShardPicture& shard, const Policy& policy,
-                                     std::span<Place* const> voters, std::size_t transfers) const;
+  [[nodiscard]] NodeLoad* better_leader(const ShardInfo& shard, const Policy& policy,
+                                        std::span<NodeLoad* const> voters,
+                                        std::size_t transfers) const;
   // Remembers the shard when moving one of its copies helps more than what was seen before.
-  void consider(const ShardPicture& shard, std::size_t index, const Policy& policy,
-                std::span<Place* const> voters);
+  void consider(const ShardInfo& shard, std::size_t index, const Policy& policy,
+                std::span<NodeLoad* const> voters);
   // One of each node that has more than others, the most worth first.
   [[nodiscard]] std::vector<Surplus> surplus() const;
 
@@ -40,17 +41,17 @@ class Balance {
   // The emptiest nodes, of all and of those that share a label with the one that gives: where
   // copies are spread over zones, most can move within their zone only.
   static constexpr std::size_t kTargets = 5;
-  struct Giver {
-    std::array<Place*, kTargets> targets = {};
+  struct Donor {
+    std::array<NodeLoad*, kTargets> targets = {};
     Surplus best;
   };
 
-  [[nodiscard]] bool is_worse_there(const Policy& policy, std::span<Place* const> voters,
-                                    const Place* from, const Place& to) const;
+  [[nodiscard]] bool is_worse_there(const Policy& policy, std::span<NodeLoad* const> voters,
+                                    const NodeLoad* from, const NodeLoad& to) const;
 
   Cluster& cluster_;
   const double threshold_;
-  std::vector<Giver> givers_;  // by place; without targets: it has no more than others
+  std::vector<Donor> donors_;  // by place; without targets: it has no more than others
 };
 
 }  // namespace ostraka::placement

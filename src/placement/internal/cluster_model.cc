@@ -53,12 +53,12 @@ double slope(double level) {
   return std::copysign(off + kSteep * near * near * near, level - 1);
 }
 
-double capacity_of(const NodePicture& node) {
+double capacity_of(const NodeInfo& node) {
   // Within bounds that keep every sum a number, whatever a node reports.
   return node.capacity > 0 ? std::clamp(node.capacity, 0.01, 1e6) : 1;
 }
 
-bool is_preferred(const NodePicture& node, const std::string& wanted) {
+bool is_preferred(const NodeInfo& node, const std::string& wanted) {
   const std::size_t equals = wanted.find('=');
   const auto label = node.labels.find(wanted.substr(0, equals));
   return label != node.labels.end() && equals != std::string::npos &&
@@ -67,14 +67,14 @@ bool is_preferred(const NodePicture& node, const std::string& wanted) {
 
 }  // namespace
 
-bool Place::is_full(std::uint64_t more) const {
+bool NodeLoad::is_full(std::uint64_t more) const {
   const double size = static_cast<double>(node->disk_used) + static_cast<double>(node->disk_free);
   const double used = static_cast<double>(node->disk_used) + static_cast<double>(bytes_coming) +
                       static_cast<double>(more);
   return used > kDiskFull * size && size > 0;
 }
 
-bool Policy::prefers(const Place& place) const {
+bool Policy::prefers(const NodeLoad& place) const {
   return leading.empty() || std::ranges::binary_search(leading, &place);
 }
 
@@ -85,41 +85,43 @@ std::size_t voters_of(std::size_t count, const model::KeyspaceRecord& keyspace) 
   return count >= 5 ? 5 : count >= 3 ? 3 : count > 0;
 }
 
-Misplacement joining(const Policy& policy, std::span<Place* const> copies, const Place& more) {
+Misplacement joining(const Policy& policy, std::span<NodeLoad* const> replicas,
+                     const NodeLoad& more) {
   Misplacement sum = 0;
-  for (const Place* copy : copies) {
+  for (const NodeLoad* copy : replicas) {
     for (const std::size_t label : policy.labels) {
       if (copy->domains[label] == more.domains[label]) {
         sum += label == 0 ? kSameHost : kSameLabel;
       }
     }
   }
-  const auto preferred = [&policy](const Place* copy) { return policy.prefers(*copy); };
-  if (!policy.leading.empty() && preferred(&more) && std::ranges::none_of(copies, preferred)) {
+  const auto preferred = [&policy](const NodeLoad* copy) { return policy.prefers(*copy); };
+  if (!policy.leading.empty() && preferred(&more) && std::ranges::none_of(replicas, preferred)) {
     sum -= kLeadsElsewhere;
   }
   return sum;
 }
 
-Misplacement misplacement(const Policy& policy, std::span<Place* const> copies) {
+Misplacement misplacement(const Policy& policy, std::span<NodeLoad* const> replicas) {
   Misplacement sum = policy.leading.empty() ? 0 : kLeadsElsewhere;
-  for (std::size_t i = 0; i < copies.size(); ++i) {
-    sum += joining(policy, copies.first(i), *copies[i]);
+  for (std::size_t i = 0; i < replicas.size(); ++i) {
+    sum += joining(policy, replicas.first(i), *replicas[i]);
   }
   return sum;
 }
 
-Cluster::Cluster(const Picture& picture, const model::KeyspaceRecord* extra) : picture_(picture) {
+Cluster::Cluster(const ClusterInfo& cluster_info, const model::KeyspaceRecord* extra)
+    : cluster_info_(cluster_info) {
   find_removed();
-  add_places();
+  add_nodes();
   add_domains(kHost);
-  for (const model::KeyspaceRecord& keyspace : picture.keyspaces) {
+  for (const model::KeyspaceRecord& keyspace : cluster_info.keyspaces) {
     add_labels(keyspace);
   }
   if (extra != nullptr) {
     add_labels(*extra);
   }
-  for (const model::KeyspaceRecord& keyspace : picture.keyspaces) {
+  for (const model::KeyspaceRecord& keyspace : cluster_info.keyspaces) {
     if (extra == nullptr || keyspace.id != extra->id) {
       add_policy(keyspace);
     }
@@ -140,24 +142,24 @@ void Cluster::find_removed() {
     is_known[node.value()] = true;
     return true;
   };
-  for (const NodePicture& node : picture_.nodes) {
+  for (const NodeInfo& node : cluster_info_.nodes) {
     is_new(node.id);
   }
-  removed_.push_back({.id = {}, .alive = false, .given_up = true});
-  for (const ShardPicture& shard : picture_.shards) {
-    for (const ReplicaPicture& replica : shard.replicas) {
+  removed_.push_back({.id = {}, .alive = false, .declared_dead = true});
+  for (const ShardInfo& shard : cluster_info_.shards) {
+    for (const ReplicaInfo& replica : shard.replicas) {
       if (is_new(replica.node)) {
-        removed_.push_back({.id = replica.node, .alive = false, .given_up = true});
+        removed_.push_back({.id = replica.node, .alive = false, .declared_dead = true});
       }
     }
   }
 }
 
-void Cluster::add_places() {
-  places_.resize(removed_.size() + picture_.nodes.size());
+void Cluster::add_nodes() {
+  places_.resize(removed_.size() + cluster_info_.nodes.size());
   for (std::size_t i = 0; i < places_.size(); ++i) {
-    Place& place = places_[i];
-    place.node = i < removed_.size() ? &removed_[i] : &picture_.nodes[i - removed_.size()];
+    NodeLoad& place = places_[i];
+    place.node = i < removed_.size() ? &removed_[i] : &cluster_info_.nodes[i - removed_.size()];
     place.capacity = capacity_of(*place.node);
     staying_ += place.stays() ? 1 : 0;
     if (const std::uint32_t id = place.node->id.value(); id <= kNodeIdMax) {
@@ -199,7 +201,7 @@ void Cluster::add_policy(const model::KeyspaceRecord& keyspace) {
     }
   }
   if (!keyspace.prefer_leader.empty()) {
-    for (const Place& place : places()) {
+    for (const NodeLoad& place : places()) {
       if (place.stays() && is_preferred(*place.node, keyspace.prefer_leader)) {
         policy.leading.push_back(&place);
       }
@@ -210,16 +212,16 @@ void Cluster::add_policy(const model::KeyspaceRecord& keyspace) {
 
 void Cluster::add_up() {
   Amounts sum = {};
-  for (const ShardPicture& shard : picture_.shards) {
-    for (const ReplicaPicture& replica : shard.replicas) {
-      Place& place = at(replica.node);
-      const Amounts amounts = copy_of(shard, replica.node == shard.leader);
+  for (const ShardInfo& shard : cluster_info_.shards) {
+    for (const ReplicaInfo& replica : shard.replicas) {
+      NodeLoad& place = at(replica.node);
+      const Amounts amounts = replica_amounts(shard, replica.node == shard.leader);
       for (std::size_t i = 0; i < sum.size(); ++i) {
         place.level[i] += amounts[i];
         sum[i] += amounts[i];
       }
       if (!replica.caught_up && !replica.voter && place.takes()) {
-        ++copies_;
+        ++replica_copies_;
         ++place.copies_to;
         ++at(shard.leader).copies_from;
         place.bytes_coming += shard.bytes;
@@ -227,21 +229,21 @@ void Cluster::add_up() {
     }
   }
   double capacity = 0;
-  for (const Place& place : places()) {
+  for (const NodeLoad& place : places()) {
     capacity += place.stays() ? place.capacity : 0;
   }
   capacity = std::max(capacity, 0.01);
   sum[2] = std::max(sum[2], kIdleLoad * capacity);
   for (std::size_t i = 0; i < sum.size(); ++i) {
     due_[i] = sum[i] > 0 ? sum[i] / capacity : 1;
-    for (Place& place : places_) {
+    for (NodeLoad& place : places_) {
       place.level[i] /= due_[i] * place.capacity;
       place.pressure[i] = slope(place.level[i]);
     }
   }
 }
 
-Place& Cluster::at(model::NodeId node) {
+NodeLoad& Cluster::at(model::NodeId node) {
   return places_[node.value() < index_.size() ? index_[node.value()] : 0];
 }
 
@@ -254,12 +256,12 @@ Policy* Cluster::policy_of(model::KeyspaceId keyspace) {
   return latest_;
 }
 
-Places Cluster::best_spread(const Policy& policy, std::size_t count) {
-  Places chosen;
+NodeLoads Cluster::best_spread(const Policy& policy, std::size_t count) {
+  NodeLoads chosen;
   while (chosen.size() < std::min(count, staying_)) {
-    Place* best = nullptr;
+    NodeLoad* best = nullptr;
     Misplacement least = 0;
-    for (Place& place : places()) {
+    for (NodeLoad& place : places()) {
       if (place.stays() && std::ranges::find(chosen, &place) == chosen.end()) {
         const Misplacement added = joining(policy, chosen, place);
         if (best == nullptr || added < least) {
@@ -281,15 +283,15 @@ Misplacement Cluster::lowest_misplacement(Policy& policy) {
   return *policy.lowest;
 }
 
-void Cluster::begin_copy(const ShardPicture& shard, Place& to) {
-  ++copies_;
+void Cluster::begin_replica_copy(const ShardInfo& shard, NodeLoad& to) {
+  ++replica_copies_;
   ++to.copies_to;
   ++at(shard.leader).copies_from;
   to.bytes_coming += shard.bytes;
-  add(to, copy_of(shard, false));
+  add(to, replica_amounts(shard, false));
 }
 
-void Cluster::change(Place& place, const Amounts& amounts, double sign) const {
+void Cluster::change(NodeLoad& place, const Amounts& amounts, double sign) const {
   for (std::size_t i = 0; i < amounts.size(); ++i) {
     place.level[i] += sign * amounts[i] / (due_[i] * place.capacity);
     place.pressure[i] = slope(place.level[i]);
@@ -304,7 +306,7 @@ double Cluster::size_of(const Amounts& amounts) const {
   return size;
 }
 
-double Cluster::relief(const Place& from, const Amounts& amounts, double doubt) const {
+double Cluster::relief(const NodeLoad& from, const Amounts& amounts, double doubt) const {
   double sum = 0;
   for (std::size_t i = 0; i < amounts.size(); ++i) {
     const double part = amounts[i] / (due_[i] * from.capacity);
@@ -314,7 +316,7 @@ double Cluster::relief(const Place& from, const Amounts& amounts, double doubt) 
   return from.capacity * sum / size_of(amounts);
 }
 
-double Cluster::burden(const Place& to, const Amounts& amounts, double doubt) const {
+double Cluster::burden(const NodeLoad& to, const Amounts& amounts, double doubt) const {
   double sum = 0;
   for (std::size_t i = 0; i < amounts.size(); ++i) {
     const double part = amounts[i] / (due_[i] * to.capacity);
@@ -324,7 +326,7 @@ double Cluster::burden(const Place& to, const Amounts& amounts, double doubt) co
   return to.capacity * sum / size_of(amounts);
 }
 
-double Cluster::worth(const Place& from, const Place& to, const Amounts& amounts,
+double Cluster::worth(const NodeLoad& from, const NodeLoad& to, const Amounts& amounts,
                       double threshold) const {
   const double ahead = from.level[kLeaders] - to.level[kLeaders];
   const double moved = amounts[kLeaders] / due_[kLeaders] * (1 / from.capacity + 1 / to.capacity);
@@ -332,7 +334,7 @@ double Cluster::worth(const Place& from, const Place& to, const Amounts& amounts
   return size_of(amounts) * (relief(from, amounts, doubt) - burden(to, amounts, doubt) - threshold);
 }
 
-double Cluster::worth_at_most(const Place& from, const Place& to, const Amounts& amounts,
+double Cluster::worth_at_most(const NodeLoad& from, const NodeLoad& to, const Amounts& amounts,
                               double threshold) const {
   double sum = 0;
   for (std::size_t i = 0; i < amounts.size(); ++i) {

@@ -21,26 +21,26 @@ bool is_small(double bytes, double operations, const model::KeyspaceRecord& keys
 
 }  // namespace
 
-bool is_small(const ShardPicture& shard, const model::KeyspaceRecord& keyspace) {
+bool is_small(const ShardInfo& shard, const model::KeyspaceRecord& keyspace) {
   return is_small(static_cast<double>(shard.bytes), shard.reads + shard.writes, keyspace);
 }
 
-std::vector<Merging> find_merges(const Picture& picture, Cluster& cluster) {
-  std::vector<Merging> merging(picture.shards.size(), Merging::no);
+std::vector<Merging> find_merges(const ClusterInfo& cluster_info, Cluster& cluster) {
+  std::vector<Merging> merging(cluster_info.shards.size(), Merging::no);
   std::map<model::KeyspaceId, std::size_t> count;
-  for (const ShardPicture& shard : picture.shards) {
+  for (const ShardInfo& shard : cluster_info.shards) {
     ++count[shard.keyspace];
   }
-  for (std::size_t i = 1; i < picture.shards.size(); ++i) {
-    const ShardPicture& left = picture.shards[i - 1];
-    const ShardPicture& right = picture.shards[i];
+  for (std::size_t i = 1; i < cluster_info.shards.size(); ++i) {
+    const ShardInfo& left = cluster_info.shards[i - 1];
+    const ShardInfo& right = cluster_info.shards[i];
     const Policy* policy = cluster.policy_of(right.keyspace);
     if (merging[i - 1] != Merging::no || left.keyspace != right.keyspace || policy == nullptr) {
       continue;
     }
     const bool may_be =
-        count[right.keyspace] > kShardsPerNode * cluster.staying() && !left.restless &&
-        !right.restless && !left.copies_rest && !right.copies_rest &&
+        count[right.keyspace] > kShardsPerNode * cluster.staying() && !left.recently_busy &&
+        !right.recently_busy && !left.replicas_in_cooldown && !right.replicas_in_cooldown &&
         is_small(static_cast<double>(left.bytes) + static_cast<double>(right.bytes),
                  left.reads + left.writes + right.reads + right.writes, *policy->keyspace);
     if (!right.joins && !may_be) {

@@ -20,6 +20,6 @@ namespace ostraka::placement {
 enum class Merging : std::uint8_t { no, left, right };
 
 // By Picture::shards; each `left` stands before its `right`.
-[[nodiscard]] std::vector<Merging> find_merges(const Picture& picture, Cluster& cluster);
+[[nodiscard]] std::vector<Merging> find_merges(const ClusterInfo& cluster_info, Cluster& cluster);
 
 }  // namespace ostraka::placement

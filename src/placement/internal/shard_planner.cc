@@ -14,13 +14,13 @@ namespace {
 constexpr double kBusy = 0.9;
 // A copy that was just made goes again only when its node is fuller than any other by so much of
 // what is due to it: else two nodes that are nearly alike would take turns.
-constexpr double kNewCopyStays = 0.1;
+constexpr double kNewReplicaHysteresis = 0.1;
 
 // The later, the sooner a copy goes. Drained copies still vote.
 enum class Fate : std::uint8_t { sound, draining, silent, lost };
 
-Fate fate_of(const Place& place, bool caught_up) {
-  if (place.node->given_up) {
+Fate fate_of(const NodeLoad& place, bool caught_up) {
+  if (place.node->declared_dead) {
     return Fate::lost;
   }
   if (!place.node->alive || !caught_up) {
@@ -29,17 +29,19 @@ Fate fate_of(const Place& place, bool caught_up) {
   return place.node->draining ? Fate::draining : Fate::sound;
 }
 
-std::string name_of(const Place& place) { return "node " + std::to_string(place.node->id.value()); }
+std::string name_of(const NodeLoad& place) {
+  return "node " + std::to_string(place.node->id.value());
+}
 
-Places without(const Places& places, const Place* out) {
-  Places rest = places;
+NodeLoads without(const NodeLoads& places, const NodeLoad* out) {
+  NodeLoads rest = places;
   std::erase(rest, out);
   return rest;
 }
 
 }  // namespace
 
-void Judge::look_at(const ShardPicture& shard, Policy& policy, const ShardPicture* partner) {
+void ShardEvaluator::look_at(const ShardInfo& shard, Policy& policy, const ShardInfo* partner) {
   shard_ = &shard;
   policy_ = &policy;
   partner_ = partner;
@@ -47,53 +49,53 @@ void Judge::look_at(const ShardPicture& shard, Policy& policy, const ShardPictur
   seats_.clear();
   voters_.clear();
   for (const bool voter : {true, false}) {
-    for (const ReplicaPicture& replica : shard.replicas) {
+    for (const ReplicaInfo& replica : shard.replicas) {
       if (replica.voter == voter) {
         seats_.push_back({&cluster_.at(replica.node), voter, replica.caught_up, replica.fit});
       }
     }
   }
-  for (const Seat& seat : seats_) {
+  for (const ReplicaSlot& seat : seats_) {
     if (seat.voter) {
       voters_.push_back(seat.place);
     }
   }
 }
 
-Verdict Judge::verdict() {
+Verdict ShardEvaluator::verdict() {
   Verdict verdict;
   if (leader_->node->draining) {
-    if (const Place* to = heir(seats_); to != nullptr) {
+    if (const NodeLoad* to = heir(seats_); to != nullptr) {
       verdict.step = step(StepKind::transfer, to->node->id, name_of(*leader_) + " is drained");
       return verdict;
     }
   }
   const std::size_t wanted = voters_wanted();
   if (is_interrupted(wanted)) {
-    judge_copies(wanted, verdict);
+    evaluate_replicas(wanted, verdict);
     return verdict;
   }
   verdict.step = change_to(next_voters(wanted));
   if (verdict.step) {
     return verdict;
   }
-  if (const Seat* useless = useless_learner(wanted); useless != nullptr) {
+  if (const ReplicaSlot* useless = useless_learner(wanted); useless != nullptr) {
     verdict.step =
         step(StepKind::remove_learner, useless->place->node->id, "the shard is whole without it");
     return verdict;
   }
-  judge_copies(wanted, verdict);
+  evaluate_replicas(wanted, verdict);
   return verdict;
 }
 
-std::optional<Verdict> Judge::verdict_on(const CopyMove& move) {
-  Place& from = cluster_.at(move.from);
-  Place& to = cluster_.at(move.to);
-  const bool others_are_sound = std::ranges::all_of(seats_, [&from](const Seat& seat) {
+std::optional<Verdict> ShardEvaluator::verdict_on(const ReplicaMove& move) {
+  NodeLoad& from = cluster_.at(move.from);
+  NodeLoad& to = cluster_.at(move.to);
+  const bool others_are_sound = std::ranges::all_of(seats_, [&from](const ReplicaSlot& seat) {
     return !seat.voter || seat.place == &from ||
            fate_of(*seat.place, seat.caught_up) < Fate::silent;
   });
-  const auto votes = [this](const Place& place) {
+  const auto votes = [this](const NodeLoad& place) {
     return std::ranges::find(voters_, &place) != voters_.end();
   };
   if (!others_are_sound || voters_.size() != voters_wanted() || !to.takes() || !votes(from) ||
@@ -101,9 +103,9 @@ std::optional<Verdict> Judge::verdict_on(const CopyMove& move) {
     return std::nullopt;
   }
   Verdict verdict;
-  std::vector<Seat> next;
+  std::vector<ReplicaSlot> next;
   bool comes = false;
-  for (const Seat& seat : seats_) {
+  for (const ReplicaSlot& seat : seats_) {
     if (!seat.voter && seat.place != &to) {
       verdict.step = step(StepKind::remove_learner, seat.place->node->id,
                           "an operator wants the copy on " + name_of(to));
@@ -119,7 +121,7 @@ std::optional<Verdict> Judge::verdict_on(const CopyMove& move) {
   } else if (next.size() == voters_.size()) {
     verdict.step = change_to(next);
   } else {
-    cluster_.take(from, copy_of(*shard_, &from == leader_));  // counts as done
+    cluster_.take(from, replica_amounts(*shard_, &from == leader_));  // counts as done
   }
   return verdict;
 }
@@ -127,7 +129,7 @@ std::optional<Verdict> Judge::verdict_on(const CopyMove& move) {
 // Under consensus never an even number. Where nodes are missing, the shard keeps as many as it has:
 // a dead voter that nobody replaces may come back. A removed voter cannot, and only raises the
 // quorum: five voters become three when the cluster has fewer than five members left.
-std::size_t Judge::voters_wanted() const {
+std::size_t ShardEvaluator::voters_wanted() const {
   constexpr std::size_t kRedundantMin = 3;
   const std::size_t members = cluster_.places().size();
   const std::size_t now = members >= kRedundantMin && members < voters_.size()
@@ -137,21 +139,21 @@ std::size_t Judge::voters_wanted() const {
     return policy_->voters;
   }
   const auto drained = static_cast<std::size_t>(
-      std::ranges::count_if(voters_, [](const Place* place) { return place->node->draining; }));
+      std::ranges::count_if(voters_, [](const NodeLoad* place) { return place->node->draining; }));
   const std::size_t possible = std::min(policy_->voters, cluster_.staying() + drained);
   return voters_of(std::max(possible, now), *policy_->keyspace);
 }
 
-std::size_t Judge::staying() const {
+std::size_t ShardEvaluator::staying() const {
   return static_cast<std::size_t>(
-      std::ranges::count_if(voters_, [](const Place* place) { return place->stays(); }));
+      std::ranges::count_if(voters_, [](const NodeLoad* place) { return place->stays(); }));
 }
 
 // The voters as they shall be, out of those that there are and learners that have caught up.
-std::vector<Judge::Seat> Judge::next_voters(std::size_t wanted) const {
-  std::vector<Seat> next;
+std::vector<ShardEvaluator::ReplicaSlot> ShardEvaluator::next_voters(std::size_t wanted) const {
+  std::vector<ReplicaSlot> next;
   std::ranges::copy_if(seats_, std::back_inserter(next),
-                       [](const Seat& seat) { return seat.voter || seat.is_ready(); });
+                       [](const ReplicaSlot& seat) { return seat.voter || seat.is_ready(); });
   const std::size_t ready = next.size() - voters_.size();
   if (next.size() < wanted) {
     // More are on their way; but who is lost or leaves is replaced as soon as that is possible.
@@ -163,16 +165,17 @@ std::vector<Judge::Seat> Judge::next_voters(std::size_t wanted) const {
   if (planted(base::PlantedBug::placement_remove_first) && seats_.size() > voters_.size()) {
     --wanted;
   }
-  std::vector<Seat> best = best_of(next, wanted);
+  std::vector<ReplicaSlot> best = best_of(next, wanted);
   // Leadership goes only to a voter, so a shard first shrinks to some of those, and then moves.
-  if (wanted < voters_.size() && std::ranges::none_of(best, &Seat::voter)) {
+  if (wanted < voters_.size() && std::ranges::none_of(best, &ReplicaSlot::voter)) {
     next.resize(voters_.size());
     return best_of(std::move(next), wanted);
   }
   return best;
 }
 
-std::vector<Judge::Seat> Judge::best_of(std::vector<Seat> seats, std::size_t count) const {
+std::vector<ShardEvaluator::ReplicaSlot> ShardEvaluator::best_of(std::vector<ReplicaSlot> seats,
+                                                                 std::size_t count) const {
   while (seats.size() > count) {
     seats.erase(seats.begin() + static_cast<std::ptrdiff_t>(worst_of(seats)));
   }
@@ -181,27 +184,28 @@ std::vector<Judge::Seat> Judge::best_of(std::vector<Seat> seats, std::size_t cou
 
 // Nobody has to go, and a voter is silent, maybe for the seconds of a restart. A copy that was
 // begun for the sake of evenness waits, or that voter would be the one to leave.
-bool Judge::is_interrupted(std::size_t wanted) const {
+bool ShardEvaluator::is_interrupted(std::size_t wanted) const {
   return voters_.size() == wanted && staying() == wanted &&
-         std::ranges::any_of(seats_, [](const Seat& seat) {
+         std::ranges::any_of(seats_, [](const ReplicaSlot& seat) {
            return seat.voter && fate_of(*seat.place, seat.caught_up) == Fate::silent;
          });
 }
 
 // Who can go first: the lost, the silent, the drained; then whoever leaves the others in a better
 // place; the leader last, unless it is alone; else whose node is the fullest.
-std::size_t Judge::worst_of(const std::vector<Seat>& seats) const {
+std::size_t ShardEvaluator::worst_of(const std::vector<ReplicaSlot>& seats) const {
   using Rank = std::tuple<Fate, Misplacement, bool, double>;
   const bool is_alone = voters_.size() == 1;
-  Places all;
-  std::ranges::transform(seats, std::back_inserter(all), &Seat::place);
+  NodeLoads all;
+  std::ranges::transform(seats, std::back_inserter(all), &ReplicaSlot::place);
   std::size_t worst = 0;
   Rank most{};
   for (std::size_t i = 0; i < seats.size(); ++i) {
-    const Place& place = *seats[i].place;
+    const NodeLoad& place = *seats[i].place;
     const double full = fullness(seats[i]);
     const Rank rank{fate_of(place, seats[i].caught_up), -score(without(all, &place)),
-                    is_alone || &place != leader_, seats[i].voter ? full : full - kNewCopyStays};
+                    is_alone || &place != leader_,
+                    seats[i].voter ? full : full - kNewReplicaHysteresis};
     if (i == 0 || rank > most) {
       worst = i;
       most = rank;
@@ -211,24 +215,24 @@ std::size_t Judge::worst_of(const std::vector<Seat>& seats) const {
 }
 
 // What its node would be rid of. A learner beside a single voter would lead in its place.
-double Judge::fullness(const Seat& seat) const {
+double ShardEvaluator::fullness(const ReplicaSlot& seat) const {
   const bool is_alone = voters_.size() == 1;
   if (seat.voter || !is_alone) {
-    return cluster_.relief(*seat.place, copy_of(*shard_, is_alone));
+    return cluster_.relief(*seat.place, replica_amounts(*shard_, is_alone));
   }
-  cluster_.add(*seat.place, lead_of(*shard_));
-  const double full = cluster_.relief(*seat.place, copy_of(*shard_, true));
-  cluster_.take(*seat.place, lead_of(*shard_));
+  cluster_.add(*seat.place, leader_amounts(*shard_));
+  const double full = cluster_.relief(*seat.place, replica_amounts(*shard_, true));
+  cluster_.take(*seat.place, leader_amounts(*shard_));
   return full;
 }
 
 // Another voter that can lead now: where leaders are preferred, else where the fewest are.
-Place* Judge::heir(const std::vector<Seat>& seats) const {
-  Place* best = nullptr;
-  const auto rank = [this](const Place& place) {
-    return std::pair(!policy_->prefers(place), cluster_.burden(place, lead_of(*shard_)));
+NodeLoad* ShardEvaluator::heir(const std::vector<ReplicaSlot>& seats) const {
+  NodeLoad* best = nullptr;
+  const auto rank = [this](const NodeLoad& place) {
+    return std::pair(!policy_->prefers(place), cluster_.burden(place, leader_amounts(*shard_)));
   };
-  for (const Seat& seat : seats) {
+  for (const ReplicaSlot& seat : seats) {
     if (seat.voter && seat.fit && seat.is_ready() && seat.place != leader_ &&
         (best == nullptr || rank(*seat.place) < rank(*best))) {
       best = seat.place;
@@ -238,30 +242,32 @@ Place* Judge::heir(const std::vector<Seat>& seats) const {
 }
 
 // Nothing when `next` are the voters already, or could not decide.
-std::optional<Step> Judge::change_to(const std::vector<Seat>& next) const {
-  const auto is_in = [&next](const Place* place) {
-    return std::ranges::find(next, place, &Seat::place) != next.end();
+std::optional<Step> ShardEvaluator::change_to(const std::vector<ReplicaSlot>& next) const {
+  const auto is_in = [&next](const NodeLoad* place) {
+    return std::ranges::find(next, place, &ReplicaSlot::place) != next.end();
   };
   std::string reason;
-  for (const Seat& seat : next) {
+  for (const ReplicaSlot& seat : next) {
     reason += seat.voter ? "" : (reason.empty() ? "" : ", ") + name_of(*seat.place) + " enters";
   }
-  for (const Place* place : voters_) {
+  for (const NodeLoad* place : voters_) {
     reason += is_in(place) ? "" : (reason.empty() ? "" : ", ") + name_of(*place) + " leaves";
   }
-  const auto sound = static_cast<std::size_t>(std::ranges::count_if(
-      next, [](const Seat& seat) { return fate_of(*seat.place, seat.caught_up) < Fate::silent; }));
+  const auto sound =
+      static_cast<std::size_t>(std::ranges::count_if(next, [](const ReplicaSlot& seat) {
+        return fate_of(*seat.place, seat.caught_up) < Fate::silent;
+      }));
   if (reason.empty() || sound <= next.size() / 2) {
     return std::nullopt;
   }
   if (!is_in(leader_) && voters_.size() > 1) {
-    const Place* to = heir(next);
+    const NodeLoad* to = heir(next);
     return to == nullptr ? std::nullopt
                          : std::optional(step(StepKind::transfer, to->node->id,
                                               name_of(*leader_) + " will leave the shard"));
   }
   Step change = step(StepKind::change_voters, {}, std::move(reason));
-  for (const Seat& seat : next) {
+  for (const ReplicaSlot& seat : next) {
     change.voters.push_back(seat.place->node->id);
   }
   std::ranges::sort(change.voters);
@@ -269,10 +275,10 @@ std::optional<Step> Judge::change_to(const std::vector<Seat>& next) const {
 }
 
 // One whose node is gone, or that nobody waits for any more.
-const Judge::Seat* Judge::useless_learner(std::size_t wanted) const {
-  const Seat* spare = nullptr;
+const ShardEvaluator::ReplicaSlot* ShardEvaluator::useless_learner(std::size_t wanted) const {
+  const ReplicaSlot* spare = nullptr;
   std::size_t spares = 0;
-  for (const Seat& seat : seats_) {
+  for (const ReplicaSlot& seat : seats_) {
     if (seat.voter) {
       continue;
     }
@@ -289,12 +295,12 @@ const Judge::Seat* Judge::useless_learner(std::size_t wanted) const {
   return is_whole && spare != nullptr && (spares > 1 || spare->is_ready()) ? spare : nullptr;
 }
 
-void Judge::judge_copies(std::size_t wanted, Verdict& verdict) {
+void ShardEvaluator::evaluate_replicas(std::size_t wanted, Verdict& verdict) {
   std::size_t sound = 0;
   std::size_t lost = 0;
   std::size_t coming = 0;
-  std::vector<Seat> all;
-  for (const Seat& seat : seats_) {
+  std::vector<ReplicaSlot> all;
+  for (const ReplicaSlot& seat : seats_) {
     const Fate fate = fate_of(*seat.place, seat.caught_up);
     sound += seat.voter && fate == Fate::sound ? 1 : 0;
     lost += seat.voter && fate == Fate::lost ? 1 : 0;
@@ -314,90 +320,90 @@ void Judge::judge_copies(std::size_t wanted, Verdict& verdict) {
       count_as_done(std::move(all));
     }
   } else {
-    verdict.calm = sound == wanted && voters_.size() == wanted;
-    if (verdict.calm && (follows_partner() || !shard_->copies_rest) && is_misplaced()) {
+    verdict.stable = sound == wanted && voters_.size() == wanted;
+    if (verdict.stable && (follows_partner() || !shard_->replicas_in_cooldown) && is_misplaced()) {
       verdict.copy = Urgency::misplaced;
     }
   }
 }
 
-void Judge::count_as_done(std::vector<Seat> seats) {
+void ShardEvaluator::count_as_done(std::vector<ReplicaSlot> seats) {
   // Else the learner itself would be expected to leave, and the move would be planned again.
-  for (Seat& seat : seats) {
+  for (ReplicaSlot& seat : seats) {
     seat.caught_up = seat.caught_up || !seat.voter;
   }
-  Place* leaves = seats[worst_of(seats)].place;
-  cluster_.take(*leaves, copy_of(*shard_, leaves == leader_));
+  NodeLoad* leaves = seats[worst_of(seats)].place;
+  cluster_.take(*leaves, replica_amounts(*shard_, leaves == leader_));
   if (leaves == leader_) {
-    cluster_.add(*seats.back().place, lead_of(*shard_));
+    cluster_.add(*seats.back().place, leader_amounts(*shard_));
   }
 }
 
 // An operator's merge overrides an earlier move and the spread: the merged shard has the left
 // neighbour's placement in any case.
-bool Judge::follows_partner() const { return partner_ != nullptr && shard_->joins; }
+bool ShardEvaluator::follows_partner() const { return partner_ != nullptr && shard_->joins; }
 
-bool Judge::is_misplaced() {
+bool ShardEvaluator::is_misplaced() {
   return score(voters_) > (follows_partner() ? 0 : cluster_.lowest_misplacement(*policy_));
 }
 
-Misplacement Judge::score(const Places& copies) const {
-  Misplacement sum = follows_partner() ? 0 : misplacement(*policy_, copies);
-  for (const Place* copy : copies) {
+Misplacement ShardEvaluator::score(const NodeLoads& replicas) const {
+  Misplacement sum = follows_partner() ? 0 : misplacement(*policy_, replicas);
+  for (const NodeLoad* copy : replicas) {
     sum += outside_partner(*copy);
   }
   return sum;
 }
 
-Misplacement Judge::outside_partner(const Place& place) const {
+Misplacement ShardEvaluator::outside_partner(const NodeLoad& place) const {
   return partner_ != nullptr && std::ranges::find(partner_->replicas, place.node->id,
-                                                  &ReplicaPicture::node) == partner_->replicas.end()
+                                                  &ReplicaInfo::node) == partner_->replicas.end()
              ? 1
              : 0;
 }
 
-Place* Judge::place_for_copy(Urgency urgency, const Limits& limits) {
+NodeLoad* ShardEvaluator::node_for_new_replica(Urgency urgency, const Limits& limits) {
   std::vector<Base> bases;
   Misplacement below = std::numeric_limits<Misplacement>::max();
   if (urgency == Urgency::misplaced) {
     below = score(voters_);
-    for (const Place* leaves : voters_) {
-      const Places rest = without(voters_, leaves);
+    for (const NodeLoad* leaves : voters_) {
+      const NodeLoads rest = without(voters_, leaves);
       bases.push_back({rest, score(rest)});
     }
   } else {
-    Places there;
-    for (const Seat& seat : seats_) {
+    NodeLoads there;
+    for (const ReplicaSlot& seat : seats_) {
       if (seat.voter ? seat.place->stays() : seat.place->takes()) {
         there.push_back(seat.place);
       }
     }
     bases.push_back({there, score(there)});
   }
-  return find_place(bases, below, limits, /*patient=*/false);
+  return find_node(bases, below, limits, /*patient=*/false);
 }
 
-Place* Judge::place_instead_of(const Place& from, const Limits& limits) {
-  const Places rest = without(voters_, &from);
-  return find_place({{rest, score(rest)}}, score(voters_) + 1, limits, /*patient=*/true);
+NodeLoad* ShardEvaluator::replacement_node(const NodeLoad& from, const Limits& limits) {
+  const NodeLoads rest = without(voters_, &from);
+  return find_node({{rest, score(rest)}}, score(voters_) + 1, limits, /*patient=*/true);
 }
 
 // Of the places that fit best into one of the bases, the emptiest that can begin a copy. A worse
 // place is not taken because a better one is busy: the copy would have to move again. For the sake
 // of evenness, nor is a fuller one.
-Place* Judge::find_place(const std::vector<Base>& bases, Misplacement below, const Limits& limits,
-                         bool patient) const {
-  Place* best = nullptr;
+NodeLoad* ShardEvaluator::find_node(const std::vector<Base>& bases, Misplacement below,
+                                    const Limits& limits, bool patient) const {
+  NodeLoad* best = nullptr;
   Misplacement least = below;
   double emptiest = 0;
-  const Amounts amounts = copy_of(*shard_, false);
-  for (Place& place : cluster_.places()) {
-    if (!place.takes() || std::ranges::find(seats_, &place, &Seat::place) != seats_.end()) {
+  const Amounts amounts = replica_amounts(*shard_, false);
+  for (NodeLoad& place : cluster_.places()) {
+    if (!place.takes() || std::ranges::find(seats_, &place, &ReplicaSlot::place) != seats_.end()) {
       continue;
     }
     Misplacement fit = below;
     for (const Base& base : bases) {
-      const Misplacement added = follows_partner() ? 0 : joining(*policy_, base.copies, place);
+      const Misplacement added = follows_partner() ? 0 : joining(*policy_, base.replicas, place);
       fit = std::min(fit, base.score + added + outside_partner(place));
     }
     if (fit >= below || fit > least || place.is_full(shard_->bytes)) {
@@ -408,8 +414,7 @@ Place* Judge::find_place(const std::vector<Base>& bases, Misplacement below, con
       best = nullptr;
       emptiest = std::numeric_limits<double>::max();
     }
-    const double full =
-        cluster_.burden(place, amounts) + (place.node->processor > kBusy ? 1'000 : 0);
+    const double full = cluster_.burden(place, amounts) + (place.node->cpu > kBusy ? 1'000 : 0);
     const bool is_busy = place.copies_to >= limits.copies_to_node;
     if (full < emptiest && (patient || !is_busy)) {
       best = is_busy ? nullptr : &place;
@@ -419,27 +424,27 @@ Place* Judge::find_place(const std::vector<Base>& bases, Misplacement below, con
   return best;
 }
 
-std::string Judge::reason_of(Urgency urgency) const {
-  const auto which = [this](bool NodePicture::* mark) {
+std::string ShardEvaluator::reason_of(Urgency urgency) const {
+  const auto which = [this](bool NodeInfo::* mark) {
     const auto found =
-        std::ranges::find_if(voters_, [mark](const Place* place) { return place->node->*mark; });
+        std::ranges::find_if(voters_, [mark](const NodeLoad* place) { return place->node->*mark; });
     return found == voters_.end() ? std::string("a node") : name_of(**found);
   };
   switch (urgency) {
     case Urgency::last_majority:
     case Urgency::lost:
-      return which(&NodePicture::given_up) + " is lost";
+      return which(&NodeInfo::declared_dead) + " is lost";
     case Urgency::fewer:
       return std::to_string(policy_->voters) + " replicas are wanted";
     case Urgency::draining:
-      return which(&NodePicture::draining) + " is drained";
+      return which(&NodeInfo::draining) + " is drained";
     case Urgency::misplaced:
       return partner_ != nullptr ? "to be merged with its neighbour" : "for a better spread";
   }
   return {};
 }
 
-Step Judge::step(StepKind kind, model::NodeId node, std::string reason) const {
+Step ShardEvaluator::step(StepKind kind, model::NodeId node, std::string reason) const {
   Step step;
   step.kind = kind;
   step.shard = shard_->id;

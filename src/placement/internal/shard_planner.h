@@ -32,34 +32,34 @@ struct Verdict {
   std::optional<Step> step;     // can be carried out now
   std::optional<Urgency> copy;  // without a step: needs one more copy
   // All voters are there and nothing is under way: it may be moved for the sake of others.
-  bool calm = false;
+  bool stable = false;
   // It gets one copy more than it needs, so that another one can go. The sums count that as done.
   bool moving = false;
 };
 
-class Judge {
+class ShardEvaluator {
  public:
-  explicit Judge(Cluster& cluster) : cluster_(cluster) {}
+  explicit ShardEvaluator(Cluster& cluster) : cluster_(cluster) {}
 
   // `partner`: the left neighbour that it shall be merged with; its replicas have to go there.
-  void look_at(const ShardPicture& shard, Policy& policy, const ShardPicture* partner);
+  void look_at(const ShardInfo& shard, Policy& policy, const ShardInfo* partner);
   [[nodiscard]] Verdict verdict();
   // The next step of an operator's order, by the same rules. Nothing while the shard misses another
   // copy, which comes first, or when the order is done or cannot be.
-  [[nodiscard]] std::optional<Verdict> verdict_on(const CopyMove& move);
+  [[nodiscard]] std::optional<Verdict> verdict_on(const ReplicaMove& move);
   // Where its next copy shall be. Null when there is no place for it, or the best ones have enough
   // under way.
-  [[nodiscard]] Place* place_for_copy(Urgency urgency, const Limits& limits);
+  [[nodiscard]] NodeLoad* node_for_new_replica(Urgency urgency, const Limits& limits);
   // The same for one that takes the place of the copy at `from`, in no worse a place.
-  [[nodiscard]] Place* place_instead_of(const Place& from, const Limits& limits);
+  [[nodiscard]] NodeLoad* replacement_node(const NodeLoad& from, const Limits& limits);
 
-  [[nodiscard]] const Places& voters() const { return voters_; }
+  [[nodiscard]] const NodeLoads& voters() const { return voters_; }
   // "node 2 is lost"
   [[nodiscard]] std::string reason_of(Urgency urgency) const;
 
  private:
-  struct Seat {
-    Place* place = nullptr;
+  struct ReplicaSlot {
+    NodeLoad* place = nullptr;
     bool voter = false;
     bool caught_up = false;
     bool fit = true;
@@ -67,38 +67,39 @@ class Judge {
   };
   // Copies that are there, to which one more comes.
   struct Base {
-    Places copies;
+    NodeLoads replicas;
     Misplacement score = 0;
   };
 
   [[nodiscard]] std::size_t voters_wanted() const;
   [[nodiscard]] std::size_t staying() const;
   [[nodiscard]] bool is_interrupted(std::size_t wanted) const;
-  [[nodiscard]] std::vector<Seat> next_voters(std::size_t wanted) const;
-  [[nodiscard]] std::vector<Seat> best_of(std::vector<Seat> seats, std::size_t count) const;
-  [[nodiscard]] std::size_t worst_of(const std::vector<Seat>& seats) const;
-  [[nodiscard]] double fullness(const Seat& seat) const;
-  [[nodiscard]] Place* heir(const std::vector<Seat>& seats) const;
-  [[nodiscard]] std::optional<Step> change_to(const std::vector<Seat>& next) const;
-  [[nodiscard]] const Seat* useless_learner(std::size_t wanted) const;
-  void judge_copies(std::size_t wanted, Verdict& verdict);
-  void count_as_done(std::vector<Seat> seats);
+  [[nodiscard]] std::vector<ReplicaSlot> next_voters(std::size_t wanted) const;
+  [[nodiscard]] std::vector<ReplicaSlot> best_of(std::vector<ReplicaSlot> seats,
+                                                 std::size_t count) const;
+  [[nodiscard]] std::size_t worst_of(const std::vector<ReplicaSlot>& seats) const;
+  [[nodiscard]] double fullness(const ReplicaSlot& seat) const;
+  [[nodiscard]] NodeLoad* heir(const std::vector<ReplicaSlot>& seats) const;
+  [[nodiscard]] std::optional<Step> change_to(const std::vector<ReplicaSlot>& next) const;
+  [[nodiscard]] const ReplicaSlot* useless_learner(std::size_t wanted) const;
+  void evaluate_replicas(std::size_t wanted, Verdict& verdict);
+  void count_as_done(std::vector<ReplicaSlot> seats);
   [[nodiscard]] bool follows_partner() const;
   [[nodiscard]] bool is_misplaced();
-  [[nodiscard]] Misplacement score(const Places& copies) const;
-  [[nodiscard]] Misplacement outside_partner(const Place& place) const;
+  [[nodiscard]] Misplacement score(const NodeLoads& replicas) const;
+  [[nodiscard]] Misplacement outside_partner(const NodeLoad& place) const;
   // `patient`: null also when an emptier one is busy.
-  [[nodiscard]] Place* find_place(const std::vector<Base>& bases, Misplacement below,
-                                  const Limits& limits, bool patient) const;
+  [[nodiscard]] NodeLoad* find_node(const std::vector<Base>& bases, Misplacement below,
+                                    const Limits& limits, bool patient) const;
   [[nodiscard]] Step step(StepKind kind, model::NodeId node, std::string reason) const;
 
   Cluster& cluster_;
-  const ShardPicture* shard_ = nullptr;
+  const ShardInfo* shard_ = nullptr;
   Policy* policy_ = nullptr;
-  const ShardPicture* partner_ = nullptr;
-  Place* leader_ = nullptr;
-  std::vector<Seat> seats_;  // voters first
-  Places voters_;
+  const ShardInfo* partner_ = nullptr;
+  NodeLoad* leader_ = nullptr;
+  std::vector<ReplicaSlot> seats_;  // voters first
+  NodeLoads voters_;
 };
 
 }  // namespace ostraka::placement

@@ -7,7 +7,7 @@
 namespace ostraka::protocol::clock {
 namespace {
 
-HybridStamp next(HybridStamp stamp) {
+HybridTimestamp next(HybridTimestamp stamp) {
   if (stamp.logical == std::numeric_limits<std::uint32_t>::max()) {
     return {.physical_ms = stamp.physical_ms + 1, .logical = 0};
   }
@@ -16,13 +16,13 @@ HybridStamp next(HybridStamp stamp) {
 
 }  // namespace
 
-HybridStamp HybridClock::tick(base::WallTime wall) {
-  const HybridStamp here{.physical_ms = wall.as_milliseconds(), .logical = 0};
+HybridTimestamp HybridClock::tick(base::WallTime wall) {
+  const HybridTimestamp here{.physical_ms = wall.as_milliseconds(), .logical = 0};
   last_ = std::max(here, next(last_));
   return last_;
 }
 
-base::Result<HybridStamp> HybridClock::receive(HybridStamp received, base::WallTime wall) {
+base::Result<HybridTimestamp> HybridClock::receive(HybridTimestamp received, base::WallTime wall) {
   const std::int64_t ahead = received.physical_ms - wall.as_milliseconds();
   if (ahead > ahead_max_.as_milliseconds()) {
     return base::fail(base::ErrorCode::invalid_argument,

@@ -29,27 +29,27 @@
 
 namespace ostraka::protocol::clock {
 
-struct HybridStamp {
+struct HybridTimestamp {
   std::int64_t physical_ms = 0;
   std::uint32_t logical = 0;
-  friend auto operator<=>(const HybridStamp&, const HybridStamp&) = default;
+  friend auto operator<=>(const HybridTimestamp&, const HybridTimestamp&) = default;
 };
 
 class HybridClock {
  public:
-  explicit HybridClock(base::Duration ahead_max, HybridStamp at_least = {})
+  explicit HybridClock(base::Duration ahead_max, HybridTimestamp at_least = {})
       : ahead_max_(ahead_max), last_(at_least) {}
 
   // Stamp of a local event or of a message to be sent; higher than all before it.
-  HybridStamp tick(base::WallTime wall);
+  HybridTimestamp tick(base::WallTime wall);
   // Stamp of the reception of a message; higher than `received` and than all before it.
   // invalid_argument, and nothing changes, if `received` is beyond the bound.
-  base::Result<HybridStamp> receive(HybridStamp received, base::WallTime wall);
-  [[nodiscard]] HybridStamp last() const { return last_; }
+  base::Result<HybridTimestamp> receive(HybridTimestamp received, base::WallTime wall);
+  [[nodiscard]] HybridTimestamp last() const { return last_; }
 
  private:
   base::Duration ahead_max_;
-  HybridStamp last_;
+  HybridTimestamp last_;
 };
 
 }  // namespace ostraka::protocol::clock

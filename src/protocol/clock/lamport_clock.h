@@ -12,10 +12,10 @@
 namespace ostraka::protocol::clock {
 
 // Compared by time, then by process: the total order.
-struct LamportStamp {
+struct LamportTimestamp {
   std::uint64_t time = 0;
   std::uint64_t process = 0;
-  friend auto operator<=>(const LamportStamp&, const LamportStamp&) = default;
+  friend auto operator<=>(const LamportTimestamp&, const LamportTimestamp&) = default;
 };
 
 class LamportClock {

@@ -10,12 +10,12 @@ namespace {
 TEST(LamportClock, OrdersTheWorkedExample) {
   LamportClock at_a;
   LamportClock at_b;
-  const LamportStamp a{at_a.tick(), 1};
-  const LamportStamp f{at_b.tick(), 2};
-  const LamportStamp b{at_a.tick(), 1};
-  const LamportStamp e{at_a.tick(), 1};
-  const LamportStamp c{at_b.receive(b.time), 2};
-  const LamportStamp d{at_b.tick(), 2};
+  const LamportTimestamp a{at_a.tick(), 1};
+  const LamportTimestamp f{at_b.tick(), 2};
+  const LamportTimestamp b{at_a.tick(), 1};
+  const LamportTimestamp e{at_a.tick(), 1};
+  const LamportTimestamp c{at_b.receive(b.time), 2};
+  const LamportTimestamp d{at_b.tick(), 2};
   EXPECT_EQ(d.time, 4U);
   EXPECT_LT(a, f);
   EXPECT_LT(f, b);

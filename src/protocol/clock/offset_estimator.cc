@@ -8,7 +8,7 @@ namespace ostraka::protocol::clock {
 
 using base::Duration;
 
-std::optional<OffsetSample> sample_of(const FourReadings& it) {
+std::optional<OffsetSample> sample_of(const NtpTimestamps& it) {
   const Duration there = it.was_asked - it.asked;    // delay there + offset
   const Duration back = it.has_answer - it.answers;  // delay back - offset
   if (it.answers < it.was_asked || there + back < Duration()) {

@@ -26,7 +26,7 @@ struct OffsetSample {
   [[nodiscard]] base::Duration error() const { return delay / 2; }
 };
 
-struct FourReadings {
+struct NtpTimestamps {
   base::Instant asked;       // t1, own clock
   base::Instant was_asked;   // t2, the peer's
   base::Instant answers;     // t3, the peer's
@@ -34,7 +34,7 @@ struct FourReadings {
 };
 
 // Nothing if no clock running forward reads like this: the delay would be below zero.
-[[nodiscard]] std::optional<OffsetSample> sample_of(const FourReadings& readings);
+[[nodiscard]] std::optional<OffsetSample> sample_of(const NtpTimestamps& readings);
 
 // The clock filter: of the last samples of one peer, the one with the least delay. Waiting in
 // queues lengthens one way, so the shortest round trip has the smallest error.

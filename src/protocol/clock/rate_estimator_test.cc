@@ -30,7 +30,7 @@ struct Peer {
     ahead = ahead + time / 1000 * (rate_per_mille - 1000);
   }
   RateVerdict ask(RateEstimator& estimator) {
-    FourReadings readings;
+    NtpTimestamps readings;
     readings.asked = now;
     pass(delay());
     readings.was_asked = readings.answers = now + ahead;

@@ -27,7 +27,7 @@ class AppendTokens {
   void close(Append& append, model::Term term, model::LogIndex index);
   void complete(const Durable& event);
   // An empty message that leaves now, or as soon as `behind` is durable.
-  Message& message_behind(AppendToken behind, Effects& out) const {
+  Message& message_after(AppendToken behind, Effects& out) const {
     if (is_durable(behind)) {
       return out.send_now.add();
     }

@@ -35,12 +35,12 @@ TEST(AppendTokens, AMessageWaitsForItsWrite) {
   AppendTokens tokens;
   const Durable first = write(tokens, 1);
   Effects out;
-  tokens.message_behind(first.token, out).context = 1;
+  tokens.message_after(first.token, out).context = 1;
   ASSERT_EQ(out.send_after_durable.size(), 1U);
   EXPECT_EQ(out.send_after_durable[0].token, first.token);
   EXPECT_EQ(out.send_after_durable[0].message.context, 1U);
   tokens.complete(first);
-  tokens.message_behind(first.token, out);
+  tokens.message_after(first.token, out);
   EXPECT_EQ(out.send_now.size(), 1U);
   EXPECT_EQ(out.send_after_durable.size(), 1U);
 }

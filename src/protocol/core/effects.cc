@@ -30,7 +30,7 @@ void Effects::clear() {
   log_lost.reset();
   role_change.reset();
   configuration.reset();
-  appointment.reset();
+  primary_config.reset();
   trace.clear();
 }
 

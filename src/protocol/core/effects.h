@@ -89,7 +89,7 @@ enum class Role : std::uint8_t { learner, follower, pre_candidate, candidate, le
 // The log here is shorter than what this node has acknowledged as durable: its disk forgot synced
 // writes. Nothing that this node promised can be relied on; it may take no further part.
 struct LogLost {
-  model::NodeId told_by;
+  model::NodeId reported_by;
   model::LogIndex acknowledged;
   model::LogIndex last;  // of the log as it is
 };
@@ -129,8 +129,8 @@ struct Effects {
   // set when the configuration in use changed
   std::shared_ptr<const model::Configuration> configuration;
   // To be recorded if the directory has the serial before it. What it has afterwards comes as
-  // AppointmentKnown, or nothing does: the engine asks again.
-  std::shared_ptr<const model::Appointment> appointment;
+  // PrimaryConfigKnown, or nothing does: the engine asks again.
+  std::shared_ptr<const model::PrimaryConfig> primary_config;
   std::vector<TraceRecord> trace;
 
   // Empties every outbox and keeps its capacity.

@@ -13,10 +13,11 @@ void LeasePromise::extend(base::Instant to, model::Term asking, std::uint64_t as
 }
 
 bool LeasePromise::is_released(model::Term by, std::uint64_t upto_round, base::Instant now) const {
-  return term < by || (term == by && round <= upto_round && now >= former_until);
+  return term < by || (term == by && round <= upto_round && now >= prior_promise_until);
 }
 
-base::Duration draw_election_timeout(const Settings& settings, bool leader_gone, base::Prng& prng) {
+base::Duration random_election_timeout(const Settings& settings, bool leader_gone,
+                                       base::Prng& prng) {
   std::int64_t low = settings.election_timeout_min.as_nanoseconds();
   std::int64_t high = std::max(low, settings.election_timeout_max.as_nanoseconds());
   if (leader_gone) {
@@ -26,7 +27,7 @@ base::Duration draw_election_timeout(const Settings& settings, bool leader_gone,
   return base::Duration::nanoseconds(prng.between(low, high));
 }
 
-base::Duration draw_early_campaign(const Settings& settings, base::Prng& prng) {
+base::Duration random_early_campaign(const Settings& settings, base::Prng& prng) {
   const std::int64_t spread =
       (settings.election_timeout_max - settings.election_timeout_min).as_nanoseconds() / 2;
   return base::Duration::nanoseconds(prng.between(0, std::max<std::int64_t>(spread, 0)));

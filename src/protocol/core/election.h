@@ -14,14 +14,15 @@
 
 namespace ostraka::protocol {
 
-// No help for any other candidate before `until` on this voter's own clock (protocol/core/reads/lease.h).
-// Only ever extended, or replaced by a later leader's; a lost connection does not touch it.
+// No help for any other candidate before `until` on this voter's own clock
+// (protocol/core/reads/lease.h). Only ever extended, or replaced by a later leader's; a lost
+// connection does not touch it.
 struct LeasePromise {
   base::Instant until;
   model::Term term;         // of the leader that asked
   std::uint64_t round = 0;  // of the heartbeat that asked
   // What this node may have promised in a life before this one, in whatever round, is over then.
-  base::Instant former_until;
+  base::Instant prior_promise_until;
 
   // Given now, to the heartbeat `round` of the leader of `asking`.
   void extend(base::Instant to, model::Term asking, std::uint64_t asking_round);
@@ -33,12 +34,12 @@ struct LeasePromise {
 
 // How long a follower waits for its leader, drawn anew for each period. `leader_gone`: the others
 // will notice within a few heartbeats, so ask again soon.
-[[nodiscard]] base::Duration draw_election_timeout(const Settings& settings, bool leader_gone,
-                                                   base::Prng& prng);
+[[nodiscard]] base::Duration random_election_timeout(const Settings& settings, bool leader_gone,
+                                                     base::Prng& prng);
 // Only so many rounds in a row are that short. Each round discards the answers to the one before,
 // so nodes whose round trip is longer than a short round would never elect a leader.
 inline constexpr std::uint32_t kShortRoundsMax = 8;
 // A little apart from the other followers whose leader went away.
-[[nodiscard]] base::Duration draw_early_campaign(const Settings& settings, base::Prng& prng);
+[[nodiscard]] base::Duration random_early_campaign(const Settings& settings, base::Prng& prng);
 
 }  // namespace ostraka::protocol

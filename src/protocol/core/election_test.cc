@@ -17,7 +17,7 @@ TEST(LeasePromise, IsReleasedByItsLeaderOrALaterOne) {
 }
 
 TEST(LeasePromise, OfAnEarlierLifeIsKeptToTheEnd) {
-  LeasePromise promise{.until = at(250), .term = model::Term{3}, .former_until = at(250)};
+  LeasePromise promise{.until = at(250), .term = model::Term{3}, .prior_promise_until = at(250)};
   EXPECT_FALSE(promise.is_released(model::Term{3}, 7, at(249)));
   EXPECT_TRUE(promise.is_released(model::Term{3}, 7, at(250)));
 }
@@ -38,13 +38,13 @@ TEST(Election, TimeOutsLieWithinTheirBounds) {
   const Settings settings;
   base::Prng prng(7);
   for (int i = 0; i < 1000; ++i) {
-    const base::Duration period = draw_election_timeout(settings, false, prng);
+    const base::Duration period = random_election_timeout(settings, false, prng);
     EXPECT_GE(period, settings.election_timeout_min);
     EXPECT_LE(period, settings.election_timeout_max);
-    const base::Duration soon = draw_election_timeout(settings, true, prng);
+    const base::Duration soon = random_election_timeout(settings, true, prng);
     EXPECT_GE(soon, settings.heartbeat_interval * 2);
     EXPECT_LE(soon, settings.heartbeat_interval * 5);
-    const base::Duration early = draw_early_campaign(settings, prng);
+    const base::Duration early = random_early_campaign(settings, prng);
     EXPECT_GE(early, base::Duration{});
     EXPECT_LE(early, (settings.election_timeout_max - settings.election_timeout_min) / 2);
   }

@@ -3,9 +3,9 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "model/primary_config.h"
 #include "model/ids.h"
 #include "model/membership.h"
+#include "model/primary_config.h"
 #include "protocol/core/message.h"
 
 #include <cstdint>
@@ -37,7 +37,7 @@ struct Received {
 struct Propose {
   RequestId id;
   std::uint32_t payload_bytes = 0;
-  bool needs_backups = false;  // is not answered ahead of them (Protocol::answers_ahead)
+  bool needs_backups = false;  // is not answered ahead of them (Protocol::acks_before_commit)
 };
 
 // An Append effect is on stable storage; token, term and index are those of the effect (all three,
@@ -122,14 +122,14 @@ struct DiskSpace {
 
 // What the directory says about a shard that is appointed, or said at some time. Engines that elect
 // their leader never get it.
-struct AppointmentKnown {
-  std::shared_ptr<const model::Appointment> appointment;  // not null
+struct PrimaryConfigKnown {
+  std::shared_ptr<const model::PrimaryConfig> primary_config;  // not null
 };
 
 using EventBody = std::variant<Started, TimerFired, Received, Propose, Durable, Applied,
                                ReadBarrier, ChangeMembership, TransferLeadership, SnapshotSent,
                                SnapshotReceived, SnapshotInstalled, LogCompacted, PeerUnreachable,
-                               Campaign, StepDown, DiskSpace, AppointmentKnown>;
+                               Campaign, StepDown, DiskSpace, PrimaryConfigKnown>;
 
 struct Event {
   base::Instant now;  // monotonic, never decreases over the events of an instance

@@ -31,7 +31,7 @@ const model::Member* find_member(const Members& members, model::NodeId id) {
   return at == members.end() ? nullptr : &*at;
 }
 
-bool is_proper(const model::Configuration& target) {
+bool is_valid_membership(const model::Configuration& target) {
   if (target.voters.empty() || target.is_joint() || !is_sorted_set(target.voters) ||
       !is_sorted_set(target.learners)) {
     return false;

@@ -18,7 +18,7 @@ namespace ostraka::protocol {
 [[nodiscard]] const model::Member* find_member(const std::vector<model::Member>& members,
                                                model::NodeId id);
 // A target that can be in force: voters, sorted sets, nobody both voter and learner, not joint.
-[[nodiscard]] bool is_proper(const model::Configuration& target);
+[[nodiscard]] bool is_valid_membership(const model::Configuration& target);
 // An identity stands for one disk history: another one needs another identity.
 [[nodiscard]] bool keeps_identities(const std::vector<model::Member>& before,
                                     const std::vector<model::Member>& after);

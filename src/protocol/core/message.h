@@ -76,7 +76,7 @@ struct Message {
   std::vector<ConfigurationAt> configurations;
   // Of sending, not on the wire: arrives behind the entries that were sent to `to` before, as a
   // message with entries does; others may overtake them.
-  bool behind_entries = false;
+  bool after_entries = false;
 
   void reset();  // back to defaults, keeps capacity
 };

@@ -96,11 +96,11 @@ struct ProtocolStatus {
   // payload bytes of entries that were sent again to a peer, since the instance was built
   std::uint64_t resent_bytes = 0;
   std::vector<PeerStatus> peers;  // leader only
-  // Of an engine that answers ahead (Protocol::answers_ahead); others say neither. Up to here the
-  // log is that of every later leader:
+  // Of an engine that answers ahead (Protocol::acks_before_commit); others say neither. Up to here
+  // the log is that of every later leader:
   model::LogIndex stable;
   // What was answered or applied behind this entry is lost: the copy has to be replaced.
-  std::optional<model::LogIndex> parted_behind;
+  std::optional<model::LogIndex> diverged_after;
 };
 
 class Protocol {
@@ -117,7 +117,9 @@ class Protocol {
   // The configuration in use now (the newest in the log for Raft).
   [[nodiscard]] virtual const model::Configuration& configuration() const = 0;
   // Those of its voters that commits need, all or a majority of them.
-  [[nodiscard]] virtual const model::Configuration& deciders() const { return configuration(); }
+  [[nodiscard]] virtual const model::Configuration& commit_quorum() const {
+    return configuration();
+  }
   // Whoever belongs to a configuration that may be in force: the last one known to be committed, or
   // one behind it. What this node has in its log may never have been agreed on, so it talks to all
   // of them. Sorted by id.
@@ -133,7 +135,7 @@ class Protocol {
   // The same of a node that does not lead: the tail of a chain.
   [[nodiscard]] virtual bool tail_lease_covers(base::Instant /*now*/) const { return false; }
   // A leader commits what only its own disk has, unless Propose::needs_backups.
-  [[nodiscard]] virtual bool answers_ahead() const { return false; }
+  [[nodiscard]] virtual bool acks_before_commit() const { return false; }
   // The driver drops no entry behind this one from the log, whatever its checkpoint covers.
   [[nodiscard]] virtual model::LogIndex trim_limit() const {
     return model::LogIndex{std::numeric_limits<std::uint64_t>::max()};

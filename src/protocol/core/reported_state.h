@@ -8,19 +8,19 @@
 
 namespace ostraka::protocol {
 
-struct Told {
+struct ReportedState {
   RoleChange role;
   model::LogIndex apply_upto;  // never falls
 
   // Everything up to here is committed and durable here.
-  void tell_apply(model::LogIndex ready, Effects& out) {
+  void report_apply(model::LogIndex ready, Effects& out) {
     if (ready > apply_upto) {
       apply_upto = ready;
       out.apply_upto = ready;
     }
   }
   // True when it is news.
-  bool tell_role(const RoleChange& now, Effects& out) {
+  bool report_role(const RoleChange& now, Effects& out) {
     if (role.role == now.role && role.term == now.term && role.leader == now.leader) {
       return false;
     }

@@ -79,7 +79,7 @@ class Transfer {
 // For a leader that tells another to campaign: the promises that it holds, and those of its rounds
 // so far that are still on their way, no longer count. The engine then computes its lease anew.
 template <typename Leading, typename Peer>
-void give_up_promises(Leading& leading, std::vector<Peer>& peers) {
+void release_promises(Leading& leading, std::vector<Peer>& peers) {
   leading.lease_floor = leading.round;
   for (Peer& peer : peers) {
     peer.lease_stamp = {};

@@ -1,7 +1,7 @@
 #include "protocol/engines/engines.h"
 
-#include "protocol/primary_backup/primary_backup.h"
 #include "protocol/multi_paxos/multi_paxos.h"
+#include "protocol/primary_backup/primary_backup.h"
 #include "protocol/raft/raft.h"
 #include "protocol/zab/zab.h"
 
@@ -65,10 +65,12 @@ std::string engine_names() {
   return names;
 }
 
-std::unique_ptr<Protocol> make_appointed(const ProtocolParts& parts) {
-  return std::make_unique<appointed::Appointed>(parts);
+std::unique_ptr<Protocol> make_primary_backup(const ProtocolParts& parts) {
+  return std::make_unique<primary_backup::PrimaryBackup>(parts);
 }
 
-std::uint8_t appointed_heartbeat() { return std::to_underlying(appointed::MessageKind::heartbeat); }
+std::uint8_t primary_backup_heartbeat() {
+  return std::to_underlying(primary_backup::MessageKind::heartbeat);
+}
 
 }  // namespace ostraka::protocol

@@ -21,7 +21,7 @@ struct Engine {
   std::unique_ptr<Protocol> (*make)(const ProtocolParts& parts) = nullptr;
   bool keeps_slots = false;  // Protocol::keeps_slots() of what it makes
   // Kinds of the messages by which a candidate asks for support.
-  std::array<std::uint8_t, 2> canvassing = {};
+  std::array<std::uint8_t, 2> vote_request_kinds = {};
   // Kind of the leader's heartbeat. Its `hint_index` is what the receiver has acknowledged.
   std::uint8_t heartbeat = 0;
 };
@@ -37,7 +37,7 @@ inline constexpr std::string_view kDefaultEngine = "raft";
 // "raft, multi-paxos, zab", for messages.
 [[nodiscard]] std::string engine_names();
 // For shards with an external configuration, whatever the cluster's engine is.
-[[nodiscard]] std::unique_ptr<Protocol> make_appointed(const ProtocolParts& parts);
-[[nodiscard]] std::uint8_t appointed_heartbeat();
+[[nodiscard]] std::unique_ptr<Protocol> make_primary_backup(const ProtocolParts& parts);
+[[nodiscard]] std::uint8_t primary_backup_heartbeat();
 
 }  // namespace ostraka::protocol

@@ -14,7 +14,7 @@ constexpr std::uint64_t kRounds = 10'000;
 
 std::size_t g_in_steps = 0;  // allocations of the steps alone
 
-void counted_step(Lone& node, const Event& event) {
+void counted_step(SingleNodeHarness& node, const Event& event) {
   node.out.clear();
   const std::size_t before = base::testing::g_allocations;
   node.paxos->step(event, node.out);
@@ -22,20 +22,20 @@ void counted_step(Lone& node, const Event& event) {
 }
 
 TEST(Allocation, LeaderSteadyState) {
-  Lone node;
-  node.stand();
+  SingleNodeHarness node;
+  node.start_campaign();
   const std::uint64_t ballot = node.ballot();
-  node.receive(Lone::promise(2, ballot));
+  node.receive(SingleNodeHarness::promise(2, ballot));
   const std::vector<Message> probes = node.sent(MessageKind::accept);
   ASSERT_EQ(probes.size(), 2U);
   node.durable();
   for (const Message& probe : probes) {
-    Message answer = Lone::accepted(probe.to.value(), ballot, 1);
+    Message answer = SingleNodeHarness::accepted(probe.to.value(), ballot, 1);
     answer.context = probe.context;
     node.receive(answer);
   }
   ASSERT_EQ(node.commit(), 1U);
-  Message heartbeat_ack = Lone::make(2, MessageKind::heartbeat_ack, ballot);
+  Message heartbeat_ack = SingleNodeHarness::make(2, MessageKind::heartbeat_ack, ballot);
   std::uint64_t last = 1;
   g_in_steps = 0;
   for (std::uint64_t i = 0; i < kWarmUp + kRounds; ++i) {
@@ -47,7 +47,7 @@ TEST(Allocation, LeaderSteadyState) {
     ASSERT_EQ(node.out.proposed.size(), 1U);
     const Durable written{node.out.append.token, node.out.append.term, node.out.append.index};
     ++last;
-    Message ack = Lone::accepted(i % 2 == 0 ? 2 : 3, ballot, last);
+    Message ack = SingleNodeHarness::accepted(i % 2 == 0 ? 2 : 3, ballot, last);
     counted_step(node, {node.now, Received{&ack}});
     counted_step(node, {node.now, written});
     ASSERT_EQ(node.out.apply_upto.value(), last);
@@ -69,11 +69,11 @@ TEST(Allocation, LeaderSteadyState) {
 }
 
 TEST(Allocation, FollowerSteadyState) {
-  Lone node;
+  SingleNodeHarness node;
   const std::uint64_t ballot = b(1, 2);
-  node.receive(Lone::accept(2, ballot, {{1, ballot}})).durable();
-  Message accept = Lone::accept(2, ballot, {{2, ballot}});
-  Message heartbeat = Lone::make(2, MessageKind::heartbeat, ballot);
+  node.receive(SingleNodeHarness::accept(2, ballot, {{1, ballot}})).durable();
+  Message accept = SingleNodeHarness::accept(2, ballot, {{2, ballot}});
+  Message heartbeat = SingleNodeHarness::make(2, MessageKind::heartbeat, ballot);
   heartbeat.flags = kFlagPromise;
   g_in_steps = 0;
   for (std::uint64_t i = 0; i < kWarmUp + kRounds; ++i) {

@@ -20,9 +20,11 @@ TEST(Tuning, QuorumsThatDoNotMeetAreRefused) {
 }
 
 TEST(Tuning, AChangeThatTheQuorumsDoNotFitIsRefused) {
-  Lone node({.voters = {1, 2, 3}, .tuning = {.phase1 = 3, .phase2 = 1, .alpha = 16}});
-  node.stand();
-  node.receive(Lone::promise(2, node.ballot())).receive(Lone::promise(3, node.ballot())).durable();
+  SingleNodeHarness node({.voters = {1, 2, 3}, .tuning = {.phase1 = 3, .phase2 = 1, .alpha = 16}});
+  node.start_campaign();
+  node.receive(SingleNodeHarness::promise(2, node.ballot()))
+      .receive(SingleNodeHarness::promise(3, node.ballot()))
+      .durable();
   ASSERT_EQ(node.role(), Role::leader);
   EXPECT_EQ(node.commit(), 1U) << "one acceptor chooses";
   node.step(ChangeMembership{RequestId{7},
@@ -68,11 +70,11 @@ TEST(Tuning, FlexibleQuorumsKeepTheInvariants) {
 }
 
 TEST(Phase1, ReportsComeInPieces) {
-  Lone node({.log = {b(1, 2), b(1, 2), 0, b(1, 3)},
-             .promised = b(1, 3),
-             .settings = {.max_message_bytes = 1}});
+  SingleNodeHarness node({.log = {b(1, 2), b(1, 2), 0, b(1, 3)},
+                          .promised = b(1, 3),
+                          .settings = {.max_message_bytes = 1}});
   node.after(2000);
-  Message prepare = Lone::make(2, MessageKind::prepare, b(2, 2));
+  Message prepare = SingleNodeHarness::make(2, MessageKind::prepare, b(2, 2));
   prepare.index = model::LogIndex{1};
   node.receive(prepare);
   EXPECT_TRUE(node.out.send_now.empty()) << "the promise is on disk first";
@@ -91,10 +93,10 @@ TEST(Phase1, ReportsComeInPieces) {
 }
 
 TEST(Phase1, WhatIsReportedIsDurableBeforeItIsProposed) {
-  Lone node;
-  node.stand();
+  SingleNodeHarness node;
+  node.start_campaign();
   const std::uint64_t ballot = node.ballot();
-  node.receive(Lone::promise(2, ballot, {{1, b(0, 3)}, {3, b(0, 2)}}));
+  node.receive(SingleNodeHarness::promise(2, ballot, {{1, b(0, 3)}, {3, b(0, 2)}}));
   EXPECT_EQ(node.role(), Role::candidate);
   ASSERT_EQ(node.out.append.entries.size(), 2U);
   EXPECT_EQ(node.out.append.entries[0].term.value(), b(0, 3)) << "at the ballot that it had";
@@ -107,29 +109,31 @@ TEST(Phase1, WhatIsReportedIsDurableBeforeItIsProposed) {
 
 // Node 3 may have gone on alone and then deleted its replica. A leader would fill it again.
 TEST(Phase1, ACandidateThatFindsAChangeOfVotersNeedsTheNewOnesToo) {
-  Lone node;
-  node.stand();
+  SingleNodeHarness node;
+  node.start_campaign();
   model::Configuration joint = protocol::testing::make_configuration({3}, {});
   joint.voters_outgoing = protocol::testing::make_configuration({1, 2, 3}, {}).voters;
-  Message report = Lone::promise(2, node.ballot(), {{1, b(0, 3)}});
+  Message report = SingleNodeHarness::promise(2, node.ballot(), {{1, b(0, 3)}});
   report.entries[0].kind = EntryKind::configuration;
   report.configurations.push_back(
       {model::LogIndex{1}, std::make_shared<const model::Configuration>(joint)});
   node.receive(report).durable();
   EXPECT_EQ(node.role(), Role::candidate);
-  node.receive(Lone::promise(3, node.ballot()));
+  node.receive(SingleNodeHarness::promise(3, node.ballot()));
   EXPECT_EQ(node.role(), Role::leader);
 }
 
 TEST(Acceptor, AcceptsBehindAGapAndAcknowledgesARange) {
-  Lone node;
-  node.receive(Lone::accept(2, b(1, 2), {{3, b(1, 2)}}));
+  SingleNodeHarness node;
+  node.receive(SingleNodeHarness::accept(2, b(1, 2), {{3, b(1, 2)}}));
   const auto answers = node.sent(MessageKind::accepted);
   ASSERT_EQ(answers.size(), 2U);
   EXPECT_TRUE(node.out.send_now.empty());
   const Message& range = answers.back().flags == kFlagRange ? answers.back() : answers.front();
   EXPECT_EQ(range.index, model::LogIndex{3});
-  node.durable().receive(Lone::accept(2, b(1, 2), {{1, b(1, 2)}, {2, b(1, 2)}}, 2)).durable();
+  node.durable()
+      .receive(SingleNodeHarness::accept(2, b(1, 2), {{1, b(1, 2)}, {2, b(1, 2)}}, 2))
+      .durable();
   EXPECT_EQ(node.commit(), 2U);
   EXPECT_EQ(node.out.apply_upto, model::LogIndex{2});
   const auto cumulative = node.sent(MessageKind::accepted);
@@ -138,9 +142,9 @@ TEST(Acceptor, AcceptsBehindAGapAndAcknowledgesARange) {
 }
 
 TEST(Acceptor, RefusesLowerBallots) {
-  Lone node;
-  node.receive(Lone::accept(3, b(5, 3), {{1, b(5, 3)}})).durable();
-  node.receive(Lone::accept(2, b(4, 2), {{2, b(4, 2)}}));
+  SingleNodeHarness node;
+  node.receive(SingleNodeHarness::accept(3, b(5, 3), {{1, b(5, 3)}})).durable();
+  node.receive(SingleNodeHarness::accept(2, b(4, 2), {{2, b(4, 2)}}));
   EXPECT_FALSE(node.out.append.present);
   const auto answers = node.sent(MessageKind::accepted);
   ASSERT_EQ(answers.size(), 1U);
@@ -150,24 +154,24 @@ TEST(Acceptor, RefusesLowerBallots) {
 
 // The answer tells of what was sent before the question, and nothing of what was sent since.
 TEST(Leader, DoesNotTakeWhatItSentSinceAQuestionForLost) {
-  Lone node;
+  SingleNodeHarness node;
   const auto to_2 = [&node] {
     std::vector<Message> sent = node.sent(MessageKind::accept);
     std::erase_if(sent, [](const Message& each) { return each.to != model::NodeId{2}; });
     return sent;
   };
   const auto answer = [&node](std::uint64_t upto, std::uint64_t context) {
-    Message message = Lone::accepted(2, node.ballot(), upto);
+    Message message = SingleNodeHarness::accepted(2, node.ballot(), upto);
     message.context = context;
     node.receive(message);
   };
-  node.stand().receive(Lone::promise(2, node.ballot()));
+  node.start_campaign().receive(SingleNodeHarness::promise(2, node.ballot()));
   ASSERT_EQ(to_2().size(), 1U);
   answer(1, to_2()[0].context);
   node.durable().step(Propose{RequestId{1}, 1});
   EXPECT_EQ(to_2().size(), 1U) << "sent ahead";
   node.after(300).step(TimerFired{kHeartbeatTimer});
-  Message heard = Lone::make(2, MessageKind::heartbeat_ack, node.ballot());
+  Message heard = SingleNodeHarness::make(2, MessageKind::heartbeat_ack, node.ballot());
   heard.context = node.sent(MessageKind::heartbeat).at(0).context;
   heard.index = heard.hint_index = model::LogIndex{1};
   node.receive(heard);
@@ -182,7 +186,7 @@ TEST(Leader, DoesNotTakeWhatItSentSinceAQuestionForLost) {
 
 // The leader that made it the only voter may still read by the promise of its earlier life.
 TEST(Acceptor, ASoleVoterKeepsItsPromiseToAnother) {
-  Lone node({.voters = {1}, .promised = b(6, 3)});
+  SingleNodeHarness node({.voters = {1}, .promised = b(6, 3)});
   EXPECT_EQ(node.role(), Role::follower);
   node.after(240).step(TimerFired{kElectionTimer});
   EXPECT_EQ(node.role(), Role::follower);
@@ -191,15 +195,15 @@ TEST(Acceptor, ASoleVoterKeepsItsPromiseToAnother) {
 }
 
 TEST(Acceptor, ASoleVoterThatLedLeadsAtOnce) {
-  Lone node({.voters = {1}, .promised = b(6, 1)});
+  SingleNodeHarness node({.voters = {1}, .promised = b(6, 1)});
   EXPECT_EQ(node.role(), Role::candidate);
   node.durable();
   EXPECT_EQ(node.role(), Role::leader);
 }
 
 TEST(Acceptor, TellsAWrongHistoryOfItsOwnDisk) {
-  Lone node({.log = {b(1, 2)}, .promised = b(1, 2)});
-  Message heartbeat = Lone::make(2, MessageKind::heartbeat, b(1, 2));
+  SingleNodeHarness node({.log = {b(1, 2)}, .promised = b(1, 2)});
+  Message heartbeat = SingleNodeHarness::make(2, MessageKind::heartbeat, b(1, 2));
   heartbeat.hint_index = model::LogIndex{5};
   node.receive(heartbeat);
   ASSERT_TRUE(node.out.log_lost.has_value());
@@ -208,8 +212,8 @@ TEST(Acceptor, TellsAWrongHistoryOfItsOwnDisk) {
 
 // It may have the longest log, and its repair needs a leader.
 TEST(Election, AVoterThatCannotApplyAConfigurationStillCampaigns) {
-  Lone node;
-  Message change = Lone::accept(2, b(1, 2), {{1, b(1, 2)}}, 1);
+  SingleNodeHarness node;
+  Message change = SingleNodeHarness::accept(2, b(1, 2), {{1, b(1, 2)}}, 1);
   change.entries[0].kind = EntryKind::configuration;
   change.configurations.push_back(
       {model::LogIndex{1}, std::make_shared<const model::Configuration>(

@@ -15,10 +15,10 @@ namespace {
 constexpr std::uint64_t kMost = std::numeric_limits<std::uint64_t>::max();
 
 TEST(HostilePeer, BallotsBelongToTheirProposers) {
-  Lone node;
+  SingleNodeHarness node;
   for (const MessageKind kind : {MessageKind::prepare, MessageKind::accept, MessageKind::heartbeat,
                                  MessageKind::timeout_now}) {
-    Message message = Lone::make(2, kind, b(7, 3));
+    Message message = SingleNodeHarness::make(2, kind, b(7, 3));
     message.index = model::LogIndex{1};
     node.receive(message);
     EXPECT_TRUE(node.out.message_refused);
@@ -27,14 +27,14 @@ TEST(HostilePeer, BallotsBelongToTheirProposers) {
 }
 
 TEST(HostilePeer, OrdinalsDoNotWrap) {
-  Lone node;
-  node.receive(Lone::make(2, MessageKind::heartbeat, kMost));
+  SingleNodeHarness node;
+  node.receive(SingleNodeHarness::make(2, MessageKind::heartbeat, kMost));
   EXPECT_TRUE(node.out.message_refused);
-  node.receive(Lone::accept(2, b(1, 2), {{kMost, b(1, 2)}}));
+  node.receive(SingleNodeHarness::accept(2, b(1, 2), {{kMost, b(1, 2)}}));
   EXPECT_TRUE(node.out.message_refused);
-  node.receive(Lone::accept(2, b(1, 2), {{kSlotsAheadMax + 2, b(1, 2)}}));
+  node.receive(SingleNodeHarness::accept(2, b(1, 2), {{kSlotsAheadMax + 2, b(1, 2)}}));
   EXPECT_TRUE(node.out.message_refused) << "no place for it";
-  node.receive(Lone::accept(2, b(2, 2), {{1, b(1, 2)}}));
+  node.receive(SingleNodeHarness::accept(2, b(2, 2), {{1, b(1, 2)}}));
   EXPECT_TRUE(node.out.message_refused) << "of an older ballot and not chosen";
 }
 

@@ -3,7 +3,8 @@
 //
 // It is told what happens and keeps shadow state of its own, so that it does not believe the
 // product: "chosen" here means that a quorum of the voters that decide about a slot wrote one value
-// at one ballot. One instance per group. How to use it: protocol/core/invariants/cluster_invariants.h.
+// at one ballot. One instance per group. How to use it:
+// protocol/core/invariants/cluster_invariants.h.
 //
 // Invariants, by the names that violations have: P1 promises, ballots, P2 one value is chosen
 // per slot, P3 a proposal carries the value of the highest ballot reported for its slot, P4 slots

@@ -179,8 +179,8 @@ std::optional<base::ErrorCode> MultiPaxos::refusal_of(const ChangeMembership& ev
     return leader_.is_none() ? base::ErrorCode::no_leader : base::ErrorCode::not_leader;
   }
   const model::Configuration& now = configuration();
-  if (event.target == nullptr || !is_proper(*event.target) || !has_possible_ids(*event.target) ||
-      !keeps_identities(now.voters, event.target->voters) ||
+  if (event.target == nullptr || !is_valid_membership(*event.target) ||
+      !has_possible_ids(*event.target) || !keeps_identities(now.voters, event.target->voters) ||
       !is_usable(tuning_, event.target->voters.size())) {
     return base::ErrorCode::invalid_argument;
   }
@@ -311,7 +311,7 @@ void MultiPaxos::leave_as_removed() {
     return;  // nobody could take over
   }
   send_heartbeats();
-  tell_to_campaign(*best);
+  send_timeout_now(*best);
   become_follower({});
 }
 

@@ -32,18 +32,18 @@ MultiPaxos::MultiPaxos(model::NodeId self, const Settings& settings, const Recov
   reads_.start_numbers_at(prng_.next() >> 1);
   parts_.election.campaign = prng_.next() >> 1;
   parts_.question = prng_.next() >> 1;
-  told_.apply_upto = applied_;
+  reported_.apply_upto = applied_;
   const auto trace_kind = static_cast<std::uint16_t>(TraceKind::transfer);
   parts_.transfer = Transfer(self_, settings_.trace ? trace_kind : std::uint16_t{0});
   start_from(recovered);
   role_ = is_voter() ? Role::follower : Role::learner;
-  told_.role = {role_, hard_.term, leader_};
+  reported_.role = {role_, hard_.term, leader_};
   // A node that never knew a ballot has never answered a leader. A sole voter has no other leader
   // than itself, but for the one that made it so.
   if (!hard_.term.is_none() && !(is_sole_voter() && proposer_of(hard_.term) == self_) &&
       !planted(base::PlantedBug::paxos_promise_forgotten_on_restart)) {
     const base::Instant over = started + settings_.lease;
-    parts_.promise = {.until = over, .term = hard_.term, .former_until = over};
+    parts_.promise = {.until = over, .term = hard_.term, .prior_promise_until = over};
   }
 }
 
@@ -70,9 +70,9 @@ void MultiPaxos::finish() {
       d.step_low = {};
     }
   }
-  told_.tell_apply(std::min(commit_, durable_upto()), *out_);
+  reported_.report_apply(std::min(commit_, durable_upto()), *out_);
   const RoleChange now{role_, hard_.term, leader_};
-  if (told_.tell_role(now, *out_)) {
+  if (reported_.report_role(now, *out_)) {
     trace(TraceKind::role, static_cast<std::uint64_t>(now.role), now.term.value(),
           now.leader.value());
   }
@@ -80,7 +80,7 @@ void MultiPaxos::finish() {
 
 void MultiPaxos::write(const EntryMeta& entry,
                        std::shared_ptr<const model::Configuration> configuration) {
-  OSTRAKA_ASSERT(entry.index > told_.apply_upto, "what is applied stays");
+  OSTRAKA_ASSERT(entry.index > reported_.apply_upto, "what is applied stays");
   open_append();
   Append& append = out_->append;
   OSTRAKA_ASSERT(append.entries.empty() || append.entries.back().index < entry.index,
@@ -122,7 +122,7 @@ model::LogIndex MultiPaxos::durable_upto() const {
 }
 
 Message& MultiPaxos::compose(model::NodeId to, MessageKind kind, AppendToken behind) {
-  Message& message = durability_.writes.message_behind(behind, *out_);
+  Message& message = durability_.writes.message_after(behind, *out_);
   message.from = self_;
   message.to = to;
   message.kind = static_cast<std::uint8_t>(kind);
@@ -357,7 +357,7 @@ void MultiPaxos::on(const PeerUnreachable& event) {
   parts_.election.leader_unreachable = true;
   parts_.election.short_rounds = kShortRoundsMax;
   const base::Instant deadline =
-      std::max(now_, parts_.promise.until) + draw_early_campaign(settings_, prng_);
+      std::max(now_, parts_.promise.until) + random_early_campaign(settings_, prng_);
   if (deadline < parts_.election.deadline) {
     postpone_election(deadline);
   }

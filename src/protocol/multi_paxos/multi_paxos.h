@@ -66,7 +66,7 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   void on(const PeerUnreachable& event);
   void on(const StepDown&);
   void on(const DiskSpace& event) { disk_ = event; }
-  void on(const AppointmentKnown&) {}
+  void on(const PrimaryConfigKnown&) {}
   void dispatch(const Message& message);
   bool settle_ballot(const Message& message);
   bool follow(const Message& message);
@@ -99,7 +99,7 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   void on_pre_promise(const Message& message);
   void on_prepare(const Message& message);
   [[nodiscard]] bool may_campaign() const;
-  [[nodiscard]] bool stands_against(const Message& message) const;
+  [[nodiscard]] bool competes_with(const Message& message) const;
   [[nodiscard]] bool can_report_from(model::LogIndex first) const;
   void note_candidate();
   void start_pre_prepare();
@@ -189,7 +189,7 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   void on(const TransferLeadership& event);
   void on_timeout_now(const Message& message);
   void advance_transfer();
-  void tell_to_campaign(Peer& peer);
+  void send_timeout_now(Peer& peer);
   void repeat_transfer();
 
   // membership.cc: who decides about which slot
@@ -237,7 +237,7 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   model::LogIndex applied_;
   model::LogIndex trim_limit_;  // a quorum has applied so far
   Stream stream_;
-  Told told_;
+  ReportedState reported_;
   std::optional<SnapshotMeta> installing_;
   DiskSpace disk_;
   bool log_lost_ = false;  // acknowledged slots are missing: no part in anything any more

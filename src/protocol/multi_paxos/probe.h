@@ -1,5 +1,5 @@
-// Multi-Paxos as the simulator and the tests see it (protocol/core/invariants/engine_probe.h). Not part of a
-// server.
+// Multi-Paxos as the simulator and the tests see it (protocol/core/invariants/engine_probe.h). Not
+// part of a server.
 #pragma once
 
 #include "protocol/core/invariants/engine_probe.h"

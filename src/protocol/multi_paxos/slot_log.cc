@@ -89,7 +89,7 @@ void SlotLog::trim(model::LogIndex index) {
   drop(index, term_at(index));
 }
 
-void SlotLog::start_behind(const SnapshotMeta& snapshot) {
+void SlotLog::start_after(const SnapshotMeta& snapshot) {
   OSTRAKA_ASSERT(snapshot.index > base_, "a snapshot of the past");
   drop(snapshot.index, snapshot.term);
   filled_ = std::max(filled_, base_);

@@ -50,7 +50,7 @@ bool MultiPaxos::may_campaign() const {
 }
 
 // True when a promise or a live leader forbids any answer but a refusal to this candidate.
-bool MultiPaxos::stands_against(const Message& message) const {
+bool MultiPaxos::competes_with(const Message& message) const {
   const bool transfer = (message.flags & kFlagTransfer) != 0;
   if (is_leader()) {
     if (transfer && message.hint_term == hard_.term && now_ >= parts_.leading.lease_until) {
@@ -97,7 +97,7 @@ void MultiPaxos::on_pre_prepare(const Message& message) {
   // A candidate that is still collecting reports is not disturbed either.
   const bool busy = now_ - parts_.election.heard_candidate < settings_.election_timeout_min &&
                     leader_.is_none() && parts_.election.heard_candidate != base::Instant{};
-  const bool grant = !busy && !stands_against(message) && can_report_from(message.index);
+  const bool grant = !busy && !competes_with(message) && can_report_from(message.index);
   trace(grant ? TraceKind::pre_promised : TraceKind::pre_refused, message.from.value());
   Message& answer = compose(message.from, MessageKind::pre_promise);
   answer.reject = !grant;
@@ -160,7 +160,7 @@ void MultiPaxos::on_prepare(const Message& message) {
     report(message);
     return;
   }
-  if (message.term != hard_.term && stands_against(message)) {
+  if (message.term != hard_.term && competes_with(message)) {
     trace(TraceKind::refused, message.from.value(), message.term.value(), 1);
     return;  // neither the promise nor word of a higher one is given
   }
@@ -217,7 +217,7 @@ void MultiPaxos::restart_election_period() {
   const bool is_short =
       role_ == Role::pre_candidate && election.leader_unreachable && election.short_rounds > 0;
   election.short_rounds -= is_short ? 1 : 0;
-  election.timeout = draw_election_timeout(settings_, is_short, prng_);
+  election.timeout = random_election_timeout(settings_, is_short, prng_);
   postpone_election(now_ + election.timeout);
 }
 

@@ -101,7 +101,7 @@ void MultiPaxos::ask(Peer& peer) {
   Message& message = compose(peer.id, MessageKind::accept);
   message.commit = commit_;
   message.context = peer.question;
-  message.behind_entries = true;
+  message.after_entries = true;
 }
 
 void MultiPaxos::begin_probe(Peer& peer, model::LogIndex next) {
@@ -163,7 +163,7 @@ void MultiPaxos::send_accept(Peer& peer) {
   if (peer.flow == Flow::probe) {
     peer.question = ++parts_.question;
     message.context = peer.question;
-    message.behind_entries = true;
+    message.after_entries = true;
     return;
   }
   peer.on_sent(message.entries.back().index, bytes, now_, settings_);

@@ -2,8 +2,8 @@
 //
 // Whoever wants to lead needs promises of a quorum of phase 1, and every quorum of phase 2 meets
 // it: a quorum of phase 2 that answers a round at this ballot has promised nobody else before, and
-// one that answered a heartbeat refuses every other candidate for a while (protocol/core/reads/lease.h).
-// The read-index protocol is in protocol/core/reads/read_index.h.
+// one that answered a heartbeat refuses every other candidate for a while
+// (protocol/core/reads/lease.h). The read-index protocol is in protocol/core/reads/read_index.h.
 #include "base/planted_bug.h"
 #include "protocol/core/reads/lease.h"
 #include "protocol/multi_paxos/internal/quorum_value.h"

@@ -77,10 +77,10 @@ void MultiPaxos::on(const SnapshotInstalled& event) {
   const SnapshotMeta& meta = event.meta;
   installing_.reset();
   OSTRAKA_ASSERT(meta.index > commit_, "a snapshot replaces what is chosen here");
-  log_.start_behind(meta);
+  log_.start_after(meta);
   commit_ = meta.index;
   applied_ = std::max(applied_, meta.index);
-  told_.apply_upto = std::max(told_.apply_upto, meta.index);
+  reported_.apply_upto = std::max(reported_.apply_upto, meta.index);
   chosen_ = {.index = meta.index, .exact = false, .configuration = meta.configuration};
   adopt_configuration();
   if (!leader_.is_none() && !is_leader()) {

@@ -31,20 +31,20 @@ void MultiPaxos::advance_transfer() {
   const Leading& leading = parts_.leading;
   Peer* peer = find(parts_.transfer.to());
   if (peer != nullptr && peer->match == leading.proposed && leading.proposed >= leading.inherited) {
-    tell_to_campaign(*peer);
+    send_timeout_now(*peer);
     parts_.transfer.tell(leading.round, *out_);
   }
 }
 
 // From here on no read is served by the lease until a quorum renews it in a later round.
-void MultiPaxos::tell_to_campaign(Peer& peer) {
+void MultiPaxos::send_timeout_now(Peer& peer) {
   Leading& leading = parts_.leading;
   Message& message = compose(peer.id, MessageKind::timeout_now);
   message.context = leading.round;
   if (planted(base::PlantedBug::paxos_lease_kept_in_transfer)) {
     return;
   }
-  give_up_promises(leading, peers_);
+  release_promises(leading, peers_);
   update_lease();
   trace(TraceKind::lease_given_up, leading.round);
 }

@@ -13,7 +13,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (size > 0) {
     const std::string script(data + 1, data + size);
     static_cast<void>(
-        protocol::testing::hostile_run(protocol::appointed::hostile(data[0]), script));
+        protocol::testing::hostile_run(protocol::primary_backup::hostile(data[0]), script));
   }
   return 0;
 }

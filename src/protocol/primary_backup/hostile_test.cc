@@ -8,7 +8,7 @@
 
 #include <cstddef>
 
-namespace ostraka::protocol::appointed {
+namespace ostraka::protocol::primary_backup {
 namespace {
 
 class HostilePeer : public ::testing::TestWithParam<std::size_t> {};
@@ -18,8 +18,8 @@ TEST_P(HostilePeer, FiresNoAssertion) {
                                testing::wanted_number("OSTRAKA_SEEDS").value_or(5'000));
 }
 
-INSTANTIATE_TEST_SUITE_P(Appointed, HostilePeer,
+INSTANTIATE_TEST_SUITE_P(PrimaryBackup, HostilePeer,
                          ::testing::Range<std::size_t>(0, kHostileRules.size()));
 
 }  // namespace
-}  // namespace ostraka::protocol::appointed
+}  // namespace ostraka::protocol::primary_backup

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-namespace ostraka::protocol::appointed {
+namespace ostraka::protocol::primary_backup {
 
 model::Term Invariants::committed_term(model::LogIndex index) const {
   const auto at = terms_.find(index);
@@ -35,17 +35,17 @@ void Invariants::observe_wiped(model::NodeId node) {
   end_service(node);
 }
 
-void Invariants::observe_appointment(const model::Appointment& appointment) {
-  if (appointed_.try_emplace(appointment.epoch, appointment.primary).first->second !=
-      appointment.primary) {
-    violated(fmt::format("A1: epoch {} is given twice", appointment.epoch.value()));
+void Invariants::observe_primary_config(const model::PrimaryConfig& primary_config) {
+  if (primary_backup_.try_emplace(primary_config.epoch, primary_config.primary).first->second !=
+      primary_config.primary) {
+    violated(fmt::format("A1: epoch {} is given twice", primary_config.epoch.value()));
   }
-  if (newest_ && appointment.serial <= newest_->serial) {
+  if (newest_ && primary_config.serial <= newest_->serial) {
     return;
   }
-  newest_ = appointment;
+  newest_ = primary_config;
   for (auto& [id, node] : nodes_) {
-    node.is_wiped = node.is_wiped && appointment.names(id);
+    node.is_wiped = node.is_wiped && primary_config.names(id);
   }
   check_named();
 }
@@ -126,10 +126,10 @@ void Invariants::note_stable(model::NodeId node, model::LogIndex upto) {
   note_commit(upto);
   check_named();
   if (newest_ && model::has_mode(newest_->rules, model::BackupMode::protection)) {
-    const auto copies = static_cast<std::size_t>(std::ranges::count_if(
+    const auto replicas = static_cast<std::size_t>(std::ranges::count_if(
         nodes_, [this](const auto& each) { return has_stable(each.second.disk); }));
-    if (stable_ > founded_at_ && copies <= std::max<std::size_t>(newest_->rules.synchronous, 1)) {
-      violated(fmt::format("A4: entry {} is committed on {} disks", upto.value(), copies));
+    if (stable_ > founded_at_ && replicas <= std::max<std::size_t>(newest_->rules.synchronous, 1)) {
+      violated(fmt::format("A4: entry {} is committed on {} disks", upto.value(), replicas));
     }
   }
 }
@@ -139,7 +139,7 @@ void Invariants::check_primary(model::NodeId node, model::Term epoch) {
   if (std::exchange(it.led, epoch) == epoch) {
     return;
   }
-  if (appointed_[epoch] != node) {
+  if (primary_backup_[epoch] != node) {
     violated(fmt::format("A1: node {} leads epoch {} unappointed", node.value(), epoch.value()));
   }
   if (it.disk.hard_state().term >= epoch) {
@@ -165,4 +165,4 @@ void Invariants::check_named() {
   }
 }
 
-}  // namespace ostraka::protocol::appointed
+}  // namespace ostraka::protocol::primary_backup

@@ -1,5 +1,6 @@
 // What must hold over all copies of an appointed shard, judged from outside
-// (protocol/core/invariants/cluster_invariants.h), with disks rebuilt from the writes that were seen.
+// (protocol/core/invariants/cluster_invariants.h), with disks rebuilt from the writes that were
+// seen.
 //
 //   A1  one primary in an epoch, the one that the directory names, and in one life
 //   A2  a stable entry never changes, and only the mode performance commits others
@@ -20,14 +21,14 @@
 #include <optional>
 #include <span>
 
-namespace ostraka::protocol::appointed {
+namespace ostraka::protocol::primary_backup {
 
 class Invariants final : public CommonInvariants {
  public:
   void observe_started(model::NodeId node, const Recovered& recovered) override;
   void observe_crashed(model::NodeId node) override;
   void observe_wiped(model::NodeId node) override;
-  void observe_appointment(const model::Appointment& appointment) override;
+  void observe_primary_config(const model::PrimaryConfig& primary_config) override;
   void observe_append(model::NodeId node, const Append& append,
                       std::span<const std::uint64_t> hashes) override;
   void observe_append_durable(model::NodeId node, AppendToken token) override;
@@ -57,11 +58,11 @@ class Invariants final : public CommonInvariants {
   void check_named();
 
   std::map<model::NodeId, Node> nodes_;
-  std::optional<model::Appointment> newest_;
-  std::map<model::Term, model::NodeId> appointed_;
+  std::optional<model::PrimaryConfig> newest_;
+  std::map<model::Term, model::NodeId> primary_backup_;
   std::map<model::LogIndex, model::Term> terms_;  // of stable entries
   model::LogIndex stable_;
   model::LogIndex founded_at_;  // up to here every founder has the log by itself, at its own time
 };
 
-}  // namespace ostraka::protocol::appointed
+}  // namespace ostraka::protocol::primary_backup

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-namespace ostraka::protocol::appointed {
+namespace ostraka::protocol::primary_backup {
 namespace {
 
 using Nodes = std::vector<std::uint32_t>;
@@ -55,8 +55,8 @@ class Modes : public ::testing::Test {
   }
   // The primary first.
   Nodes named() {
-    Nodes nodes{cluster_->appointment().primary.value()};
-    for (const model::NodeId backup : cluster_->appointment().backups) {
+    Nodes nodes{cluster_->primary_config().primary.value()};
+    for (const model::NodeId backup : cluster_->primary_config().backups) {
       nodes.push_back(backup.value());
     }
     return nodes;
@@ -85,7 +85,7 @@ TEST_F(Modes, ProtectionServesNothingWithoutItsBackup) {
   EXPECT_TRUE(writes(1));
 }
 
-TEST_F(Modes, ProtectionReplacesALostCopyWhileNothingIsCommitted) {
+TEST_F(Modes, ProtectionReplacesALostReplicaWhileNothingIsCommitted) {
   start(protection(), 2, 1);
   cluster_->crash(1);
   run(1500);
@@ -207,7 +207,7 @@ TEST_F(Modes, TwoThatHaveLostEachOtherDoNotDeposeEachOtherAllTheTime) {
   start(protection(), 2);
   isolate(1);
   run(20'000);
-  EXPECT_LE(cluster_->appointment().epoch, model::Term(8));
+  EXPECT_LE(cluster_->primary_config().epoch, model::Term(8));
   cluster_->heal();
   run(500);
   EXPECT_TRUE(writes(cluster_->leader()));
@@ -227,13 +227,13 @@ TEST_F(Modes, PerformanceAnswersAheadAndFindsOutWhatWasLost) {
   cluster_->heal();
   cluster_->restart(1);
   run(1000);
-  EXPECT_EQ(cluster_->counters().parted, 1U);
+  EXPECT_EQ(cluster_->counters().diverged, 1U);
   run(1000);
   EXPECT_EQ(named(), (Nodes{2, 3, 1}));
   EXPECT_EQ(cluster_->node_of(1).state_hash, cluster_->node_of(2).state_hash);
 }
 
-TEST_F(Modes, PerformanceKeepsACopyThatLostNothing) {
+TEST_F(Modes, PerformanceKeepsAReplicaThatLostNothing) {
   start(kPerformance, 2);
   run(100);
   cluster_->crash(1);
@@ -242,7 +242,7 @@ TEST_F(Modes, PerformanceKeepsACopyThatLostNothing) {
   cluster_->compact(2, 0);
   cluster_->restart(1);
   run(2000);
-  EXPECT_EQ(cluster_->counters().parted, 0U);
+  EXPECT_EQ(cluster_->counters().diverged, 0U);
   EXPECT_EQ(named(), (Nodes{2, 1}));
 }
 
@@ -256,10 +256,10 @@ TEST_F(Modes, PerformanceFindsOutWhatWasLostWhenItIsNoMemberAnyMore) {
   run(1500);
   cluster_->change(2, testing::make_configuration({2, 3}, {}), true);
   run(500);
-  ASSERT_EQ(cluster_->appointment().members.voters.size(), 2U);
+  ASSERT_EQ(cluster_->primary_config().members.voters.size(), 2U);
   cluster_->restart(1);
   run(1000);
-  EXPECT_EQ(cluster_->counters().parted, 1U);
+  EXPECT_EQ(cluster_->counters().diverged, 1U);
 }
 
 TEST_F(Modes, PerformanceInheritsNoEndsFromAPrimaryThatNeverSettled) {
@@ -270,8 +270,8 @@ TEST_F(Modes, PerformanceInheritsNoEndsFromAPrimaryThatNeverSettled) {
   ASSERT_TRUE(writes(1));
   cluster_->crash(1);
   cluster_->restart(1);
-  ASSERT_TRUE(run_until([&] { return cluster_->appointment().ends_of > kept.epoch; }));
-  ASSERT_GT(cluster_->appointment().ends.back().last, kept.last);
+  ASSERT_TRUE(run_until([&] { return cluster_->primary_config().ends_of > kept.epoch; }));
+  ASSERT_GT(cluster_->primary_config().ends.back().last, kept.last);
   cluster_->crash(1);
   cluster_->restart(2);
   ASSERT_TRUE(run_until([&] { return cluster_->leader() == 2; }));
@@ -285,10 +285,10 @@ TEST_F(Modes, PerformanceInheritsNoEndsFromAPrimaryThatNeverSettled) {
   cluster_->restart(2);
   run(2000);
   ASSERT_TRUE(writes(2));
-  EXPECT_EQ(std::ranges::count(cluster_->appointment().ends, kept), 1);
+  EXPECT_EQ(std::ranges::count(cluster_->primary_config().ends, kept), 1);
   cluster_->restart(1);
   run(1000);
-  EXPECT_EQ(cluster_->counters().parted, 1U);
+  EXPECT_EQ(cluster_->counters().diverged, 1U);
 }
 
 TEST_F(Modes, EntriesGoAlongTheChainAndTheTailCommitsFirst) {
@@ -359,4 +359,4 @@ TEST_F(Modes, TheHeadBridgesTwoLinksThatCannotReachEachOther) {
 }
 
 }  // namespace
-}  // namespace ostraka::protocol::appointed
+}  // namespace ostraka::protocol::primary_backup

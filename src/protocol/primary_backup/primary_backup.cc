@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <variant>
 
-namespace ostraka::protocol::appointed {
+namespace ostraka::protocol::primary_backup {
 namespace {
 
 // A primary that had no event for so many heartbeats did not run: its peers were not silent.
@@ -26,7 +26,7 @@ bool is_possible(const Message& message) {
 
 }  // namespace
 
-Appointed::Appointed(const ProtocolParts& parts)
+PrimaryBackup::PrimaryBackup(const ProtocolParts& parts)
     : self_(parts.self),
       settings_(parts.settings),
       now_(parts.now),
@@ -44,7 +44,7 @@ Appointed::Appointed(const ProtocolParts& parts)
   watch_.promised_until = now_ + settings_.lease;
 }
 
-void Appointed::step(const Event& event, Effects& effects) {
+void PrimaryBackup::step(const Event& event, Effects& effects) {
   OSTRAKA_ASSERT(event.now >= now_, "the monotonic clock fell");
   if (event.now - now_ > settings_.heartbeat_interval * kPausedHeartbeats) {
     leading_.awake_since = event.now;
@@ -56,16 +56,16 @@ void Appointed::step(const Event& event, Effects& effects) {
   out_ = nullptr;
 }
 
-void Appointed::finish() {
+void PrimaryBackup::finish() {
   if (out_->append.present) {
     durability_.writes.close(out_->append, hard_.term, log_.last());
     durability_.log.add(out_->append.token, log_.last());
   }
-  facts_.told.tell_apply(std::min(commit_, durable()), *out_);
-  facts_.told.tell_role({role(), hard_.term, leader()}, *out_);
+  facts_.told.report_apply(std::min(commit_, durable()), *out_);
+  facts_.told.report_role({role(), hard_.term, leader()}, *out_);
 }
 
-Role Appointed::role() const {
+Role PrimaryBackup::role() const {
   if (leads_) {
     return Role::leader;
   }
@@ -73,21 +73,21 @@ Role Appointed::role() const {
 }
 
 // A copy that may have parted must not pass for one that only lags: it would answer reads.
-model::NodeId Appointed::leader() const {
+model::NodeId PrimaryBackup::leader() const {
   if (leads_) {
     return self_;
   }
-  return following_.is_in_line ? following_.primary : model::NodeId{};
+  return following_.matches_primary ? following_.primary : model::NodeId{};
 }
 
-void Appointed::persist_hard_state() {
+void PrimaryBackup::persist_hard_state() {
   durability_.writes.open(out_->append);
   out_->append.hard_state = hard_;
   durability_.hard_state = out_->append.token;
 }
 
-Message& Appointed::compose(model::NodeId to, MessageKind kind, AppendToken behind) {
-  Message& message = durability_.writes.message_behind(behind, *out_);
+Message& PrimaryBackup::compose(model::NodeId to, MessageKind kind, AppendToken behind) {
+  Message& message = durability_.writes.message_after(behind, *out_);
   message.from = self_;
   message.to = to;
   message.kind = static_cast<std::uint8_t>(kind);
@@ -96,19 +96,19 @@ Message& Appointed::compose(model::NodeId to, MessageKind kind, AppendToken behi
 }
 
 // Every message tells the sender's epoch, so none leaves before that epoch is durable.
-Message& Appointed::compose(model::NodeId to, MessageKind kind) {
+Message& PrimaryBackup::compose(model::NodeId to, MessageKind kind) {
   return compose(to, kind, durability_.hard_state);
 }
 
-void Appointed::fail(RequestId id, base::ErrorCode code) {
+void PrimaryBackup::fail(RequestId id, base::ErrorCode code) {
   out_->failed.push_back({id, code, leads_ ? model::NodeId{} : leader()});
 }
 
-void Appointed::fail_as_no_primary(RequestId id) {
+void PrimaryBackup::fail_not_primary(RequestId id) {
   fail(id, leader().is_none() ? base::ErrorCode::no_leader : base::ErrorCode::not_leader);
 }
 
-void Appointed::on(const TimerFired& event) {
+void PrimaryBackup::on(const TimerFired& event) {
   if (event.id == kWatchTimer) {
     on_watch_timer();
   } else if (event.id == kHeartbeatTimer && leads_) {
@@ -120,7 +120,7 @@ void Appointed::on(const TimerFired& event) {
 }
 
 // From here on nothing of an earlier epoch is taken, also after a restart.
-void Appointed::enter_epoch(model::Term epoch) {
+void PrimaryBackup::enter_epoch(model::Term epoch) {
   OSTRAKA_ASSERT(epoch > hard_.term, "epochs only rise");
   watch_.was_deposed = leads_;
   stop_leading();
@@ -133,7 +133,7 @@ void Appointed::enter_epoch(model::Term epoch) {
 }
 
 // False when the message ends here because of its epoch.
-bool Appointed::settle_epoch(const Message& message) {
+bool PrimaryBackup::settle_epoch(const Message& message) {
   const auto kind = static_cast<MessageKind>(message.kind);
   const bool is_order = kind == MessageKind::append || kind == MessageKind::heartbeat;
   if (message.term < hard_.term) {
@@ -161,12 +161,12 @@ bool Appointed::settle_epoch(const Message& message) {
   }
   if (!is_passed_on) {
     following_.primary = message.from;
-    hear_primary(message);
+    note_primary_contact(message);
   }
   return !following_.primary.is_none();
 }
 
-void Appointed::on(const Received& event) {
+void PrimaryBackup::on(const Received& event) {
   OSTRAKA_ASSERT(event.message != nullptr, "an event without its message");
   const Message& message = *event.message;
   if (facts_.log_lost) {
@@ -196,11 +196,11 @@ void Appointed::on(const Received& event) {
   }
 }
 
-void Appointed::on(const Durable& event) {
+void PrimaryBackup::on(const Durable& event) {
   durability_.writes.complete(event);
   durability_.log.complete(durability_.writes.done());
   if (leads_) {
-    go_on();
+    proceed();
     return;
   }
   commit_to(std::min(following_.passed, durable()));
@@ -209,9 +209,11 @@ void Appointed::on(const Durable& event) {
   }
 }
 
-void Appointed::on(const LogCompacted& event) { log_.compact(std::min(event.index, log_.last())); }
+void PrimaryBackup::on(const LogCompacted& event) {
+  log_.compact(std::min(event.index, log_.last()));
+}
 
-void Appointed::on(const PeerUnreachable& event) {
+void PrimaryBackup::on(const PeerUnreachable& event) {
   if (!leads_) {
     if (event.peer == following_.primary) {
       watch_.is_unreachable = true;
@@ -228,12 +230,12 @@ void Appointed::on(const PeerUnreachable& event) {
   }
 }
 
-const model::Configuration& Appointed::configuration() const {
+const model::Configuration& PrimaryBackup::configuration() const {
   // NOLINTNEXTLINE(clang-analyzer-core.uninitialized.UndefReturn): a log always has one
   return known_ != nullptr ? known_->members : *log_.configuration().configuration;
 }
 
-std::vector<model::Member> Appointed::possible_members() const {
+std::vector<model::Member> PrimaryBackup::possible_members() const {
   std::vector<ConfigurationAt> possible;
   for (const auto& each : {known_, asked_}) {
     if (each != nullptr) {
@@ -243,7 +245,7 @@ std::vector<model::Member> Appointed::possible_members() const {
   return protocol::possible_members(possible.empty() ? log_.configurations() : possible, {});
 }
 
-ProtocolStatus Appointed::status() const {
+ProtocolStatus PrimaryBackup::status() const {
   ProtocolStatus status;
   status.role = role();
   status.term = hard_.term;
@@ -253,7 +255,7 @@ ProtocolStatus Appointed::status() const {
   status.durable_index = durable();
   status.commit = commit_;
   status.stable = stable_;
-  status.parted_behind = facts_.parted_behind;
+  status.diverged_after = facts_.diverged_after;
   status.resent_bytes = facts_.resent_bytes;
   if (!leads_) {
     return status;
@@ -278,4 +280,4 @@ ProtocolStatus Appointed::status() const {
   return status;
 }
 
-}  // namespace ostraka::protocol::appointed
+}  // namespace ostraka::protocol::primary_backup

@@ -1,6 +1,6 @@
 // Primary–backup and chain replication as one deterministic state machine over metadata
 // (protocol/core/protocol.h). Who leads and who counts is not elected: it comes as
-// AppointmentKnown, and a change is asked for by Effects::appointment.
+// PrimaryConfigKnown, and a change is asked for by Effects::appointment.
 // docs/design/0021-appointed.md says why that is safe.
 //
 // Threads: none. Owns its copy of the log's metadata, no payloads. Errors: a request that cannot be
@@ -9,14 +9,14 @@
 #pragma once
 
 #include "base/time.h"
-#include "model/primary_config.h"
 #include "model/ids.h"
-#include "protocol/primary_backup/state.h"
-#include "protocol/primary_backup/types.h"
+#include "model/primary_config.h"
 #include "protocol/core/log.h"
 #include "protocol/core/protocol.h"
 #include "protocol/core/reported_state.h"
 #include "protocol/core/transfer.h"
+#include "protocol/primary_backup/state.h"
+#include "protocol/primary_backup/types.h"
 
 #include <cstdint>
 #include <memory>
@@ -24,17 +24,19 @@
 #include <string>
 #include <vector>
 
-namespace ostraka::protocol::appointed {
+namespace ostraka::protocol::primary_backup {
 
-class Appointed final : public Protocol {
+class PrimaryBackup final : public Protocol {
  public:
   // Requires recovered.applied within the log.
-  explicit Appointed(const ProtocolParts& parts);
+  explicit PrimaryBackup(const ProtocolParts& parts);
 
   void step(const Event& event, Effects& effects) override;
   [[nodiscard]] ProtocolStatus status() const override;
   [[nodiscard]] const model::Configuration& configuration() const override;
-  [[nodiscard]] const model::Configuration& deciders() const override { return deciders_; }
+  [[nodiscard]] const model::Configuration& commit_quorum() const override {
+    return commit_quorum_;
+  }
   [[nodiscard]] std::vector<model::Member> possible_members() const override;
   [[nodiscard]] model::LogIndex commit_index() const override { return commit_; }
   [[nodiscard]] model::Term term_at(model::LogIndex index) const override {
@@ -42,7 +44,7 @@ class Appointed final : public Protocol {
   }
   [[nodiscard]] bool lease_covers(base::Instant now) const override;
   [[nodiscard]] bool tail_lease_covers(base::Instant now) const override;
-  [[nodiscard]] bool answers_ahead() const override {
+  [[nodiscard]] bool acks_before_commit() const override {
     return has_mode(model::BackupMode::performance);
   }
   [[nodiscard]] model::LogIndex trim_limit() const override { return stable_; }
@@ -67,7 +69,7 @@ class Appointed final : public Protocol {
   Message& compose(model::NodeId to, MessageKind kind, AppendToken behind);
   Message& compose(model::NodeId to, MessageKind kind);
   void fail(RequestId id, base::ErrorCode code);
-  void fail_as_no_primary(RequestId id);
+  void fail_not_primary(RequestId id);
   [[nodiscard]] Role role() const;
   [[nodiscard]] model::NodeId leader() const;
   [[nodiscard]] bool has_mode(model::BackupMode mode) const {
@@ -79,7 +81,7 @@ class Appointed final : public Protocol {
   [[nodiscard]] model::LogIndex durable() const { return durability_.log.index(); }
 
   // step_takeover.cc
-  void on(const AppointmentKnown& event);
+  void on(const PrimaryConfigKnown& event);
   void on(const Campaign&);
   void on(const StepDown&);
   void on(const TransferLeadership& event);
@@ -87,12 +89,12 @@ class Appointed final : public Protocol {
   void on_watch_timer();
   void watch();
   void watch_at(base::Instant due);
-  [[nodiscard]] bool has_copy() const;
+  [[nodiscard]] bool has_replica_data() const;
   [[nodiscard]] bool is_called() const;
   [[nodiscard]] bool may_take_over() const;
   [[nodiscard]] base::Instant free_at() const;
-  [[nodiscard]] base::Instant takeover_at() const;
-  void ask_to_take_over();
+  [[nodiscard]] base::Instant failover_at() const;
+  void request_failover();
   void begin_leading();
   void stop_leading();
   void advance_transfer();
@@ -108,13 +110,13 @@ class Appointed final : public Protocol {
                                   const std::vector<model::NodeId>& backups) const;
   [[nodiscard]] bool is_absent(const Peer& peer) const;
   [[nodiscard]] bool is_failing(const Peer& peer) const;
-  [[nodiscard]] base::Duration silence_of(const Peer& peer) const;
-  [[nodiscard]] base::Duration stall_of(const Peer& peer) const;
-  [[nodiscard]] base::Duration fullness_of(const Peer& peer) const;
+  [[nodiscard]] base::Duration silence_duration(const Peer& peer) const;
+  [[nodiscard]] base::Duration stall_duration(const Peer& peer) const;
+  [[nodiscard]] base::Duration disk_full_duration(const Peer& peer) const;
   [[nodiscard]] bool may_go(const Peer& peer) const;
   [[nodiscard]] bool has_caught_up(const Peer& peer) const;
   [[nodiscard]] std::vector<model::EpochEnd> epoch_ends() const;
-  void ask_for(model::Appointment next);
+  void ask_for(model::PrimaryConfig next);
   [[nodiscard]] Peer* find(model::NodeId id);
   [[nodiscard]] const Peer* find(model::NodeId id) const;
 
@@ -129,16 +131,16 @@ class Appointed final : public Protocol {
   [[nodiscard]] std::uint8_t epoch_flags() const;
   [[nodiscard]] bool is_settled() const { return stable_ >= leading_.first_of_epoch; }
   void advance_commit();
-  void go_on();
+  void proceed();
 
   // step_flow.cc
   void on(const SnapshotSent& event);
   void note_match(Peer& peer, model::LogIndex match, model::LogIndex received);
-  void ask_what_it_has(Peer& peer);
+  void send_probe(Peer& peer);
   void backtrack(Peer& peer, const Message& message);
   void want_snapshot(Peer& peer);
   void send_entries();
-  [[nodiscard]] bool is_chain_whole() const;
+  [[nodiscard]] bool is_chain_intact() const;
   void send_along_chain();
   [[nodiscard]] bool may_wait(const Peer& peer);
   void send_directly(Peer& peer);
@@ -150,9 +152,9 @@ class Appointed final : public Protocol {
   void on(const SnapshotInstalled& event);
   void on_append(const Message& message);
   void on_heartbeat(const Message& message);
-  void hear_primary(const Message& message);
+  void note_primary_contact(const Message& message);
   void compare_as_outsider();
-  [[nodiscard]] model::LogIndex vouched_for() const;
+  [[nodiscard]] model::LogIndex acknowledged_index() const;
   [[nodiscard]] model::LogIndex kept_by_primary(model::LogIndex upto) const;
   [[nodiscard]] bool store_entries(const Message& message);
   void reject_append(const Message& message);
@@ -184,10 +186,10 @@ class Appointed final : public Protocol {
   std::optional<SnapshotMeta> installing_;
   DiskSpace disk_;
 
-  std::shared_ptr<const model::Appointment> known_;  // the newest one; null until the first
+  std::shared_ptr<const model::PrimaryConfig> known_;  // the newest one; null until the first
   // Of a primary, or one that hands over: it may be recorded at any time, until a later one is.
-  std::shared_ptr<const model::Appointment> asked_;
-  model::Configuration deciders_;
+  std::shared_ptr<const model::PrimaryConfig> asked_;
+  model::Configuration commit_quorum_;
 
   bool leads_ = false;
   Leading leading_;
@@ -195,11 +197,11 @@ class Appointed final : public Protocol {
   Watch watch_;
   Transfer transfer_;
   struct {
-    Told told;
+    ReportedState told;
     std::uint64_t resent_bytes = 0;
     bool log_lost = false;  // acknowledged entries are missing: no part in anything any more
-    std::optional<model::LogIndex> parted_behind;
+    std::optional<model::LogIndex> diverged_after;
   } facts_;
 };
 
-}  // namespace ostraka::protocol::appointed
+}  // namespace ostraka::protocol::primary_backup

@@ -1,7 +1,7 @@
 #include "protocol/primary_backup/probe.h"
 
-#include "protocol/primary_backup/primary_backup.h"
 #include "protocol/primary_backup/invariants.h"
+#include "protocol/primary_backup/primary_backup.h"
 
 #include <fmt/core.h>
 
@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-namespace ostraka::protocol::appointed {
+namespace ostraka::protocol::primary_backup {
 namespace {
 
 constexpr std::array<std::string_view, 6> kKinds = {"any",       "append",        "append_ack",
@@ -35,7 +35,7 @@ std::string render(const Message& message) {
 }
 
 std::unique_ptr<Protocol> make(const ProtocolParts& parts) {
-  return std::make_unique<Appointed>(parts);
+  return std::make_unique<PrimaryBackup>(parts);
 }
 
 std::unique_ptr<ClusterInvariants> make_invariants(const Settings& /*settings*/) {
@@ -62,4 +62,4 @@ EngineProbe probe(const model::Replication& rules) {
           .rules = rules};
 }
 
-}  // namespace ostraka::protocol::appointed
+}  // namespace ostraka::protocol::primary_backup

@@ -4,9 +4,9 @@
 #include "model/replication.h"
 #include "protocol/core/invariants/engine_probe.h"
 
-namespace ostraka::protocol::appointed {
+namespace ostraka::protocol::primary_backup {
 
 // `rules`: of the appointments that the harness of the engines' tests begins with.
 [[nodiscard]] EngineProbe probe(const model::Replication& rules = {});
 
-}  // namespace ostraka::protocol::appointed
+}  // namespace ostraka::protocol::primary_backup

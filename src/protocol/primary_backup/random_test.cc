@@ -13,7 +13,7 @@
 #include <string>
 #include <string_view>
 
-namespace ostraka::protocol::appointed {
+namespace ostraka::protocol::primary_backup {
 namespace {
 
 struct Kind {
@@ -39,10 +39,10 @@ TEST_P(Schedules, KeepTheInvariantsAndEndInProgress) {
   EXPECT_GT(sum.counters.changes, 0U);
   EXPECT_GT(sum.counters.snapshots, 0U);
   EXPECT_EQ(sum.counters.tail_reads > 0, engine.rules == kChain);
-  EXPECT_EQ(sum.counters.parted > 0, engine.rules == kPerformance);
+  EXPECT_EQ(sum.counters.diverged > 0, engine.rules == kPerformance);
 }
 
-INSTANTIATE_TEST_SUITE_P(Appointed, Schedules,
+INSTANTIATE_TEST_SUITE_P(PrimaryBackup, Schedules,
                          ::testing::Values(Kind{"protection", protection()},
                                            Kind{"protection_of_one", protection(1)},
                                            Kind{"availability", availability(300)},
@@ -51,7 +51,7 @@ INSTANTIATE_TEST_SUITE_P(Appointed, Schedules,
                                            Kind{"chain", kChain}),
                          [](const auto& tested) { return std::string(tested.param.name); });
 
-TEST(AppointedConformance, HoldsWhereItsPromisesApply) {
+TEST(PrimaryBackupConformance, HoldsWhereItsPromisesApply) {
   struct Conforming {
     Kind kind;
     std::set<std::string_view> unpromised = {};
@@ -74,7 +74,7 @@ TEST(AppointedConformance, HoldsWhereItsPromisesApply) {
   }
 }
 
-TEST(AppointedBugs, AreCaughtInRandomSchedules) {
+TEST(PrimaryBackupBugs, AreCaughtInRandomSchedules) {
   struct Planted {
     model::Replication rules;
     testing::Expectation expected;
@@ -93,4 +93,4 @@ TEST(AppointedBugs, AreCaughtInRandomSchedules) {
 }
 
 }  // namespace
-}  // namespace ostraka::protocol::appointed
+}  // namespace ostraka::protocol::primary_backup

@@ -2,25 +2,25 @@
 #pragma once
 
 #include "base/time.h"
-#include "model/primary_config.h"
 #include "model/ids.h"
-#include "protocol/primary_backup/types.h"
+#include "model/primary_config.h"
 #include "protocol/core/append_tokens.h"
 #include "protocol/core/event.h"
-#include "protocol/core/lazy_timer.h"
 #include "protocol/core/flow/progress.h"
+#include "protocol/core/lazy_timer.h"
 #include "protocol/core/reads/read_queues.h"
 #include "protocol/core/ring.h"
+#include "protocol/primary_backup/types.h"
 
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <vector>
 
-namespace ostraka::protocol::appointed {
+namespace ostraka::protocol::primary_backup {
 
 // A time of a peer's clock that it has told; heartbeats of later rounds left after it.
-struct ToldTime {
+struct ReportedTime {
   model::LogIndex time;  // none: its clock is not to be relied on
   std::uint64_t round = 0;
 };
@@ -51,7 +51,8 @@ class CatchUpMark {
 struct Peer {
   model::NodeId id;
   bool votes = false;
-  bool counts = false;  // named by the appointment that is known, or by the one that is asked for
+  bool is_in_sync =
+      false;  // named by the appointment that is known, or by the one that is asked for
   std::optional<base::Instant> joining_since;  // waited for, so that it can come to count
   base::Instant joins_again_at;                // after it did not catch up in time
   CatchUpMark catch_up;
@@ -64,8 +65,8 @@ struct Peer {
   std::uint64_t round = 0;    // newest heartbeat round that it confirmed
   base::Instant lease_stamp;  // send time of the newest heartbeat that it promised on
   std::uint64_t serial = 0;   // of the appointment that it knows
-  ToldTime told;              // the newest
-  ToldTime to_grant;          // an earlier one, until all have promised since
+  ReportedTime told;          // the newest
+  ReportedTime to_grant;      // an earlier one, until all have promised since
   base::Instant reads_until;  // it may hold the lease of a tail until then
 };
 
@@ -93,7 +94,7 @@ struct Leading {
   bool lacks_backups = false;  // in the mode protection: nothing can be committed now
   std::optional<Change> change;
   PendingReads reads;
-  Ring<PendingRead> reads_behind;  // confirmed; they wait for the commit of their index
+  Ring<PendingRead> reads_after;  // confirmed; they wait for the commit of their index
   LazyTimer trailing{kTrailingTimer};
   // Of a chain:
   model::LogIndex released;    // the tail may have committed up to here
@@ -108,7 +109,7 @@ struct Following {
   model::LogIndex matched;  // up to here the log equals the primary's
   bool ack_owed = false;    // waits for a write
   // What was answered or applied here is in the primary's log. Until then nothing is taken.
-  bool is_in_line = false;
+  bool matches_primary = false;
   // Of a tail:
   model::LogIndex passed;  // came along the whole chain: committed once it is durable here
   base::Instant reads_until;
@@ -126,4 +127,4 @@ struct Watch {
   model::NodeId suspect;         // whose place this node has asked for
 };
 
-}  // namespace ostraka::protocol::appointed
+}  // namespace ostraka::protocol::primary_backup

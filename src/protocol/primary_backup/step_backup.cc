@@ -2,68 +2,69 @@
 // out whether it has answered what the primary lacks.
 #include "base/assert.h"
 #include "base/planted_bug.h"
-#include "protocol/primary_backup/primary_backup.h"
 #include "protocol/core/admission.h"
-#include "protocol/core/reads/lease.h"
 #include "protocol/core/membership.h"
+#include "protocol/core/reads/lease.h"
+#include "protocol/primary_backup/primary_backup.h"
 
 #include <algorithm>
 #include <iterator>
 
-namespace ostraka::protocol::appointed {
+namespace ostraka::protocol::primary_backup {
 
-void Appointed::hear_primary(const Message& message) {
+void PrimaryBackup::note_primary_contact(const Message& message) {
   watch_.heard = now_;
   watch_.is_unreachable = false;
   watch_.was_deposed = false;
   transfer_.settle(message.from, hard_.term, *out_);
   watch_.suspect = {};
-  if (following_.is_in_line || installing_) {
+  if (following_.matches_primary || installing_) {
     return;
   }
-  const model::LogIndex vouched = vouched_for();
+  const model::LogIndex vouched = acknowledged_index();
   if ((message.flags & kFlagAhead) == 0 || vouched <= stable_ ||
       log_.term_at(vouched) == hard_.term || planted(base::PlantedBug::appointed_parted_stays)) {
-    following_.is_in_line = true;
+    following_.matches_primary = true;
     return;
   }
   if (known_ == nullptr || known_->ends_of != hard_.term) {
     return;
   }
   const model::LogIndex kept = kept_by_primary(vouched);
-  following_.is_in_line = kept == vouched;
+  following_.matches_primary = kept == vouched;
   // Before the epoch is settled, another primary may come that has more.
   if (kept != vouched && (message.flags & kFlagSettled) != 0 && !known_->names(self_)) {
-    facts_.parted_behind = kept;
+    facts_.diverged_after = kept;
   }
 }
 
 // No primary speaks to a copy that was replaced while it was away. Members change only in a settled
 // epoch, so what the appointment says is lost is lost for good.
-void Appointed::compare_as_outsider() {
+void PrimaryBackup::compare_as_outsider() {
   const model::Configuration& members = known_->members;
   const bool is_member = find_member(members.voters, self_) != nullptr ||
                          find_member(members.learners, self_) != nullptr;
   // The appointment may be older than this copy: then its ends say nothing about this log.
   const bool is_covered = log_.term_at(log_.last()) < known_->ends_of;
-  if (!answers_ahead() || is_member || !is_covered || following_.is_in_line || installing_) {
+  if (!acks_before_commit() || is_member || !is_covered || following_.matches_primary ||
+      installing_) {
     return;
   }
-  const model::LogIndex vouched = vouched_for();
+  const model::LogIndex vouched = acknowledged_index();
   if (const model::LogIndex kept = kept_by_primary(vouched); vouched > stable_ && kept != vouched) {
-    facts_.parted_behind = kept;
+    facts_.diverged_after = kept;
   }
 }
 
 // The last entry that was applied here, or may have been answered by this node before a restart.
-model::LogIndex Appointed::vouched_for() const {
+model::LogIndex PrimaryBackup::acknowledged_index() const {
   const model::LogIndex own = log_.last_at_most(log_.last(), hard_.second_term);
   const bool has_led = !hard_.second_term.is_none() && log_.term_at(own) == hard_.second_term;
   return has_led ? std::max(commit_, own) : commit_;
 }
 
 // The last entry up to `upto` that the primary has as well; before the log when none is known.
-model::LogIndex Appointed::kept_by_primary(model::LogIndex upto) const {
+model::LogIndex PrimaryBackup::kept_by_primary(model::LogIndex upto) const {
   model::LogIndex at = upto;
   for (; !at.is_none() && at >= log_.base(); at = log_.last_at_most(at, log_.term_at(at).prev())) {
     const auto end = std::ranges::find(known_->ends, log_.term_at(at), &model::EpochEnd::epoch);
@@ -74,8 +75,8 @@ model::LogIndex Appointed::kept_by_primary(model::LogIndex upto) const {
   return at;
 }
 
-void Appointed::on_append(const Message& message) {
-  if (installing_ || !following_.is_in_line || facts_.parted_behind) {
+void PrimaryBackup::on_append(const Message& message) {
+  if (installing_ || !following_.matches_primary || facts_.diverged_after) {
     return;  // the primary will ask again
   }
   // Up to the commit index the logs are equal: only what lies behind matters.
@@ -100,7 +101,7 @@ void Appointed::on_append(const Message& message) {
 }
 
 // From the first difference on, the primary's entries replace ours. False: they cannot.
-bool Appointed::store_entries(const Message& message) {
+bool PrimaryBackup::store_entries(const Message& message) {
   const auto first = std::ranges::find_if(message.entries, [this](const EntryMeta& entry) {
     return entry.index > commit_ && log_.term_at(entry.index) != entry.term;
   });
@@ -125,7 +126,7 @@ bool Appointed::store_entries(const Message& message) {
 }
 
 // Names the last place where the logs can agree, skipping whole epochs.
-void Appointed::reject_append(const Message& message) {
+void PrimaryBackup::reject_append(const Message& message) {
   Message& answer = compose(following_.primary, MessageKind::append_ack);
   answer.reject = true;
   answer.index = message.index;
@@ -134,7 +135,7 @@ void Appointed::reject_append(const Message& message) {
 }
 
 // By any other appointment than the head's a link might be left out; the head makes up for it.
-void Appointed::pass_on(const Message& message) {
+void PrimaryBackup::pass_on(const Message& message) {
   if (known_ == nullptr || known_->serial != message.context || !known_->has_backup(self_)) {
     return;
   }
@@ -159,7 +160,7 @@ void Appointed::pass_on(const Message& message) {
 }
 
 // Cumulative: one answer for everything that is durable now.
-void Appointed::acknowledge() {
+void PrimaryBackup::acknowledge() {
   Message& answer = compose(following_.primary, MessageKind::append_ack);
   answer.index = std::min(following_.matched, durable());
   answer.hint_index = following_.matched;
@@ -167,12 +168,12 @@ void Appointed::acknowledge() {
 }
 
 // Requires an entry that is stable, and equal to the primary's.
-void Appointed::commit_to(model::LogIndex index) {
+void PrimaryBackup::commit_to(model::LogIndex index) {
   stable_ = std::max(stable_, index);
   commit_ = std::max(commit_, index);
 }
 
-void Appointed::on_heartbeat(const Message& message) {
+void PrimaryBackup::on_heartbeat(const Message& message) {
   // A primary names only what was acknowledged to it as durable, and cuts none of that.
   if (message.hint_index > log_.last() && !installing_) {
     facts_.log_lost = true;
@@ -197,11 +198,11 @@ void Appointed::on_heartbeat(const Message& message) {
   take_lease(message);
 }
 
-void Appointed::on(const SnapshotReceived& event) {
+void PrimaryBackup::on(const SnapshotReceived& event) {
   const SnapshotMeta& meta = event.meta;
   // It comes behind heartbeats of its sender, or is sent again.
   const bool is_expected = event.leader_term == hard_.term && event.from == following_.primary &&
-                           following_.is_in_line && !facts_.parted_behind && !installing_;
+                           following_.matches_primary && !facts_.diverged_after && !installing_;
   if (!is_well_formed(event)) {
     out_->message_refused = true;
   } else if (is_expected && meta.index > std::max(commit_, following_.matched) &&
@@ -214,7 +215,7 @@ void Appointed::on(const SnapshotReceived& event) {
 }
 
 // What the snapshot holds may not be stable yet, nor of the primary that there is by now.
-void Appointed::on(const SnapshotInstalled& event) {
+void PrimaryBackup::on(const SnapshotInstalled& event) {
   const SnapshotMeta& meta = event.meta;
   installing_.reset();
   OSTRAKA_ASSERT(meta.index > commit_, "a snapshot replaced what is committed here");
@@ -222,11 +223,11 @@ void Appointed::on(const SnapshotInstalled& event) {
   durability_.log.restart_at(meta.index);
   commit_ = meta.index;
   facts_.told.apply_upto = std::max(facts_.told.apply_upto, meta.index);
-  if (following_.is_in_line) {
+  if (following_.matches_primary) {
     following_.matched = meta.index;
     acknowledge();
   }
   watch();
 }
 
-}  // namespace ostraka::protocol::appointed
+}  // namespace ostraka::protocol::primary_backup

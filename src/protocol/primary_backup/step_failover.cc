@@ -1,13 +1,13 @@
 // How a node comes to lead and ceases to: news of the directory, takeover, transfer.
 #include "base/planted_bug.h"
-#include "protocol/primary_backup/primary_backup.h"
 #include "protocol/core/membership.h"
+#include "protocol/primary_backup/primary_backup.h"
 
 #include <algorithm>
 #include <iterator>
 #include <utility>
 
-namespace ostraka::protocol::appointed {
+namespace ostraka::protocol::primary_backup {
 namespace {
 
 // In heartbeats: a request is repeated so often, and backups ask so far apart.
@@ -16,8 +16,8 @@ constexpr std::int64_t kAskAgainHeartbeats = 2;
 // neither may go, would else depose each other as fast as they can.
 constexpr std::int64_t kDeposedTimeouts = 6;
 
-model::Appointment next_epoch_of(const model::Appointment& now, model::NodeId primary) {
-  model::Appointment next = now;
+model::PrimaryConfig next_epoch_of(const model::PrimaryConfig& now, model::NodeId primary) {
+  model::PrimaryConfig next = now;
   ++next.serial;
   next.epoch = now.epoch.next();
   next.primary = primary;
@@ -28,22 +28,22 @@ model::Appointment next_epoch_of(const model::Appointment& now, model::NodeId pr
 
 }  // namespace
 
-void Appointed::on(const AppointmentKnown& event) {
-  const std::shared_ptr<const model::Appointment>& news = event.appointment;
-  if (facts_.log_lost || (known_ != nullptr && news->serial <= known_->serial)) {
+void PrimaryBackup::on(const PrimaryConfigKnown& event) {
+  const std::shared_ptr<const model::PrimaryConfig>& update = event.primary_config;
+  if (facts_.log_lost || (known_ != nullptr && update->serial <= known_->serial)) {
     return;
   }
-  const bool has_handed_over = asked_ != nullptr && asked_->primary != self_ && *asked_ == *news;
+  const bool has_handed_over = asked_ != nullptr && asked_->primary != self_ && *asked_ == *update;
   if (known_ == nullptr) {
     watch_.heard = now_;  // its peers may not have been able to reach it before
   }
-  if (known_ == nullptr || known_->members != news->members) {
-    out_->configuration = {news, &news->members};
+  if (known_ == nullptr || known_->members != update->members) {
+    out_->configuration = {update, &update->members};
   }
-  known_ = news;
+  known_ = update;
   asked_.reset();
-  deciders_.voters.clear();
-  std::ranges::copy_if(known_->members.voters, std::back_inserter(deciders_.voters),
+  commit_quorum_.voters.clear();
+  std::ranges::copy_if(known_->members.voters, std::back_inserter(commit_quorum_.voters),
                        [this](const model::Member& voter) { return known_->names(voter.id); });
   if (known_->epoch > hard_.term && known_->primary != self_) {
     enter_epoch(known_->epoch);
@@ -62,19 +62,19 @@ void Appointed::on(const AppointmentKnown& event) {
   settle_change();
   send_heartbeats();
   reconsider();
-  go_on();
+  proceed();
 }
 
 // What is no change only reads the directory.
-void Appointed::on_look() { out_->appointment = known_; }
+void PrimaryBackup::on_look() { out_->primary_config = known_; }
 
-void Appointed::on(const Campaign&) {
+void PrimaryBackup::on(const Campaign&) {
   if (may_take_over() && now_ >= free_at()) {
-    ask_to_take_over();
+    request_failover();
   }
 }
 
-void Appointed::on(const StepDown&) {
+void PrimaryBackup::on(const StepDown&) {
   if (leads_) {
     stop_leading();
     asked_.reset();
@@ -83,7 +83,7 @@ void Appointed::on(const StepDown&) {
   }
 }
 
-void Appointed::on_watch_timer() {
+void PrimaryBackup::on_watch_timer() {
   watch_.timer.fired();
   const base::Duration again = settings_.heartbeat_interval * kAskAgainHeartbeats;
   // The process did not run: what the primary has sent meanwhile is read first.
@@ -94,13 +94,13 @@ void Appointed::on_watch_timer() {
   watch();
 }
 
-void Appointed::watch_at(base::Instant due) {
+void PrimaryBackup::watch_at(base::Instant due) {
   watch_.due = std::min(watch_.due, due);
   watch_.timer.arm(due, *out_);
 }
 
 // Does what is due for a node that does not lead, and sees to it that it is called again.
-void Appointed::watch() {
+void PrimaryBackup::watch() {
   if (leads_) {
     return;
   }
@@ -114,29 +114,30 @@ void Appointed::watch() {
       watch_at(free_at());
     }
   } else if (asked_ != nullptr) {
-    out_->appointment = asked_;
+    out_->primary_config = asked_;
     watch_at(again);
-  } else if (may_take_over() && now_ < takeover_at()) {
-    watch_at(takeover_at());
+  } else if (may_take_over() && now_ < failover_at()) {
+    watch_at(failover_at());
   } else if (may_take_over()) {
-    ask_to_take_over();
+    request_failover();
     watch_at(again);
   }
 }
 
-bool Appointed::has_copy() const {
+bool PrimaryBackup::has_replica_data() const {
   const bool is_begun =
       !log_.last().is_none() || !log_.configuration().configuration->voters.empty();
-  return is_begun && !installing_ && !facts_.log_lost && !facts_.parted_behind;
+  return is_begun && !installing_ && !facts_.log_lost && !facts_.diverged_after;
 }
 
 // Whoever asked for it, and in whichever life: an epoch that is not on the disk was never begun.
-bool Appointed::is_called() const {
-  return known_ != nullptr && known_->primary == self_ && known_->epoch > hard_.term && has_copy();
+bool PrimaryBackup::is_called() const {
+  return known_ != nullptr && known_->primary == self_ && known_->epoch > hard_.term &&
+         has_replica_data();
 }
 
-bool Appointed::may_take_over() const {
-  if (leads_ || known_ == nullptr || known_->epoch != hard_.term || !has_copy()) {
+bool PrimaryBackup::may_take_over() const {
+  if (leads_ || known_ == nullptr || known_->epoch != hard_.term || !has_replica_data()) {
     return false;
   }
   return known_->names(self_) ||
@@ -144,12 +145,12 @@ bool Appointed::may_take_over() const {
 }
 
 // No lease stands on this node's promise from then on.
-base::Instant Appointed::free_at() const {
+base::Instant PrimaryBackup::free_at() const {
   return planted(base::PlantedBug::appointed_leads_within_promise) ? base::Instant()
                                                                    : watch_.promised_until;
 }
 
-base::Instant Appointed::takeover_at() const {
+base::Instant PrimaryBackup::failover_at() const {
   base::Instant at = watch_.heard;
   if (known_->primary != self_) {
     const auto rank = std::ranges::find(known_->backups, self_) - known_->backups.begin();
@@ -166,19 +167,19 @@ base::Instant Appointed::takeover_at() const {
 }
 
 // Nothing is remembered of the request: whenever it is recorded, this node may lead.
-void Appointed::ask_to_take_over() {
-  model::Appointment next = next_epoch_of(*known_, self_);
+void PrimaryBackup::request_failover() {
+  model::PrimaryConfig next = next_epoch_of(*known_, self_);
   // Where a backup may go as soon as it is silent, this saves a second change.
-  if (is_chain() || answers_ahead()) {
+  if (is_chain() || acks_before_commit()) {
     std::erase(next.backups, known_->primary);
   }
   watch_.suspect = known_->primary;
-  out_->appointment = std::make_shared<const model::Appointment>(std::move(next));
+  out_->primary_config = std::make_shared<const model::PrimaryConfig>(std::move(next));
 }
 
-void Appointed::begin_leading() {
+void PrimaryBackup::begin_leading() {
   const base::Instant suspect_heard = watch_.heard;
-  if (answers_ahead()) {
+  if (acks_before_commit()) {
     hard_.second_term = known_->epoch;
   }
   enter_epoch(known_->epoch);
@@ -186,7 +187,7 @@ void Appointed::begin_leading() {
   leading_.since = now_;
   leading_.first_of_epoch = log_.last().next();
   // What was applied ahead in an earlier epoch is counted from the start of the log.
-  stable_ = answers_ahead() ? stable_ : commit_;
+  stable_ = acks_before_commit() ? stable_ : commit_;
   for (model::LogIndex i = std::max(stable_, log_.base()).next(); i <= log_.last(); i = i.next()) {
     leading_.unstable_bytes += log_.bytes_at(i) + kEntryOverheadBytes;
   }
@@ -203,7 +204,7 @@ void Appointed::begin_leading() {
   out_->timers.push_back({kHeartbeatTimer, now_ + settings_.heartbeat_interval});
 }
 
-void Appointed::stop_leading() {
+void PrimaryBackup::stop_leading() {
   if (std::exchange(leads_, false)) {
     end_reads(base::Instant::never(), base::ErrorCode::no_leader);
     if (leading_.change) {
@@ -214,7 +215,7 @@ void Appointed::stop_leading() {
   leading_ = {};
 }
 
-void Appointed::on(const TransferLeadership& event) {
+void PrimaryBackup::on(const TransferLeadership& event) {
   const bool begins =
       transfer_.begin(event,
                       {.leads = leads_,
@@ -225,26 +226,26 @@ void Appointed::on(const TransferLeadership& event) {
                        .deadline = now_ + settings_.election_timeout_max},
                       *out_);
   if (begins) {
-    go_on();
+    proceed();
   }
 }
 
 // The heir has the whole log: this node gives up for good, and only then names it.
-void Appointed::advance_transfer() {
+void PrimaryBackup::advance_transfer() {
   const Peer* heir = find(transfer_.to());
   if (heir == nullptr || transfer_.is_told() || asked_ != nullptr ||
       heir->log.match != log_.last() || is_failing(*heir)) {
     return;
   }
-  model::Appointment next = next_epoch_of(*known_, heir->id);
+  model::PrimaryConfig next = next_epoch_of(*known_, heir->id);
   next.is_handed_over = true;
   if (!next.has_backup(self_) && next.backups.size() < next.backups_wanted()) {
     next.backups.insert(next.backups.begin(), self_);
   }
   transfer_.tell(leading_.round, *out_);
   stop_leading();
-  asked_ = std::make_shared<const model::Appointment>(std::move(next));
+  asked_ = std::make_shared<const model::PrimaryConfig>(std::move(next));
   watch();
 }
 
-}  // namespace ostraka::protocol::appointed
+}  // namespace ostraka::protocol::primary_backup

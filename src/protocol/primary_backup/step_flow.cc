@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace ostraka::protocol::appointed {
+namespace ostraka::protocol::primary_backup {
 namespace {
 
 // In election time-outs: so long the head sends to each link by itself after one missed something.
@@ -14,7 +14,7 @@ constexpr std::int64_t kDirectTimeouts = 12;
 }  // namespace
 
 // What a peer tells of its log: `match` durable, `received` in memory at least.
-void Appointed::note_match(Peer& peer, model::LogIndex match, model::LogIndex received) {
+void PrimaryBackup::note_match(Peer& peer, model::LogIndex match, model::LogIndex received) {
   Progress& log = peer.log;
   received = std::max(match, received);
   if (received.is_none()) {
@@ -36,20 +36,20 @@ void Appointed::note_match(Peer& peer, model::LogIndex match, model::LogIndex re
 }
 
 // A message without entries, behind all that was sent: its answer says what did not arrive.
-void Appointed::ask_what_it_has(Peer& peer) {
+void PrimaryBackup::send_probe(Peer& peer) {
   Progress& log = peer.log;
-  if (peer.counts && log.flow == Flow::replicate) {
+  if (peer.is_in_sync && log.flow == Flow::replicate) {
     leading_.direct_until = now_ + settings_.election_timeout_max * kDirectTimeouts;
   }
   log.on_asked(leading_.round, now_, settings_);
   if (log.probe_last < log_.base()) {
     want_snapshot(peer);
   } else {
-    compose_append(peer.id, log.next).behind_entries = true;
+    compose_append(peer.id, log.next).after_entries = true;
   }
 }
 
-void Appointed::backtrack(Peer& peer, const Message& message) {
+void PrimaryBackup::backtrack(Peer& peer, const Message& message) {
   Progress& log = peer.log;
   if (log.is_stale_rejection(message.index) || log.flow == Flow::snapshot ||
       message.index.is_none()) {
@@ -59,7 +59,7 @@ void Appointed::backtrack(Peer& peer, const Message& message) {
   log.begin_probe(log_.last_at_most(hint, message.hint_term).next(), now_);
 }
 
-void Appointed::want_snapshot(Peer& peer) {
+void PrimaryBackup::want_snapshot(Peer& peer) {
   Progress& log = peer.log;
   if (now_ - peer.heard > settings_.election_timeout_max) {
     log.begin_probe(log.next, now_);
@@ -71,7 +71,7 @@ void Appointed::want_snapshot(Peer& peer) {
   out_->send_snapshot.push_back({peer.id, log_.base().prev()});
 }
 
-void Appointed::on(const SnapshotSent& event) {
+void PrimaryBackup::on(const SnapshotSent& event) {
   Peer* peer = find(event.to);
   if (peer == nullptr || peer->log.flow != Flow::snapshot) {
     return;
@@ -86,13 +86,13 @@ void Appointed::on(const SnapshotSent& event) {
   }
 }
 
-void Appointed::send_entries() {
-  const bool is_whole = is_chain_whole();
+void PrimaryBackup::send_entries() {
+  const bool is_whole = is_chain_intact();
   if (is_whole) {
     send_along_chain();
   }
   for (Peer& peer : leading_.peers) {
-    if (!is_whole || !peer.counts) {
+    if (!is_whole || !peer.is_in_sync) {
       send_directly(peer);
     }
   }
@@ -100,7 +100,7 @@ void Appointed::send_entries() {
 
 // The chain holds all that commits wait for, every link knows its place, and all have been sent the
 // same.
-bool Appointed::is_chain_whole() const {
+bool PrimaryBackup::is_chain_intact() const {
   if (known_->tail().is_none() || asked_ != nullptr || transfer_.is_under_way() ||
       now_ < leading_.direct_until) {
     return false;
@@ -108,17 +108,18 @@ bool Appointed::is_chain_whole() const {
   const Peer* tail = find(known_->tail());
   return tail != nullptr && tail->log.next > log_.base() &&
          std::ranges::all_of(leading_.peers, [&](const Peer& peer) {
-           return peer.counts ? peer.log.flow == Flow::replicate && peer.serial == known_->serial &&
-                                    peer.log.next == tail->log.next
-                              : !peer.joining_since;
+           return peer.is_in_sync
+                      ? peer.log.flow == Flow::replicate && peer.serial == known_->serial &&
+                            peer.log.next == tail->log.next
+                      : !peer.joining_since;
          });
 }
 
 // Only what is durable here: the tail will commit it.
-void Appointed::send_along_chain() {
+void PrimaryBackup::send_along_chain() {
   const Progress& first = find(known_->backups.front())->log;
   const auto is_full = [this](const Peer& peer) {
-    return peer.counts && peer.log.in_flight.is_full(settings_);
+    return peer.is_in_sync && peer.log.in_flight.is_full(settings_);
   };
   while (first.next <= durable() && std::ranges::none_of(leading_.peers, is_full)) {
     Message& message = compose_append(known_->backups.front(), first.next);
@@ -131,7 +132,7 @@ void Appointed::send_along_chain() {
     }
     leading_.released = std::max(leading_.released, batch.last);
     for (Peer& peer : leading_.peers) {
-      if (peer.counts) {
+      if (peer.is_in_sync) {
         note_sent(peer.log, message, batch);
       }
     }
@@ -139,14 +140,14 @@ void Appointed::send_along_chain() {
 }
 
 // Who holds up no answer gets entries in larger pieces.
-bool Appointed::may_wait(const Peer& peer) {
-  const bool is_awaited = (peer.counts || peer.joining_since) &&
-                          (!answers_ahead() || !is_settled() || !leading_.guarded.empty());
+bool PrimaryBackup::may_wait(const Peer& peer) {
+  const bool is_awaited = (peer.is_in_sync || peer.joining_since) &&
+                          (!acks_before_commit() || !is_settled() || !leading_.guarded.empty());
   // More: backups take less from a primary that shares their disk or cores, and a takeover loses
   // more.
   constexpr int kIntervalsAhead = 3;
   const base::Instant due =
-      peer.log.sent_at + settings_.trailing_interval * (answers_ahead() ? kIntervalsAhead : 1);
+      peer.log.sent_at + settings_.trailing_interval * (acks_before_commit() ? kIntervalsAhead : 1);
   if (is_awaited || now_ >= due || transfer_.is_under_way()) {
     return false;
   }
@@ -155,7 +156,7 @@ bool Appointed::may_wait(const Peer& peer) {
 }
 
 // Sends what the peer's window has room for.
-void Appointed::send_directly(Peer& peer) {
+void PrimaryBackup::send_directly(Peer& peer) {
   Progress& log = peer.log;
   while (log.flow != Flow::snapshot) {
     const bool waits =
@@ -175,7 +176,7 @@ void Appointed::send_directly(Peer& peer) {
   }
 }
 
-Message& Appointed::compose_append(model::NodeId to, model::LogIndex next) {
+Message& PrimaryBackup::compose_append(model::NodeId to, model::LogIndex next) {
   Message& message = compose(to, MessageKind::append);
   message.index = next.prev();
   message.log_term = log_.term_at(next.prev());
@@ -184,7 +185,7 @@ Message& Appointed::compose_append(model::NodeId to, model::LogIndex next) {
   return message;
 }
 
-void Appointed::note_sent(Progress& log, const Message& message, const Log::Batch& batch) {
+void PrimaryBackup::note_sent(Progress& log, const Message& message, const Log::Batch& batch) {
   facts_.resent_bytes += log.resent_bytes(message);
   if (log.flow == Flow::probe) {
     log.pause_probe(leading_.round);
@@ -192,4 +193,4 @@ void Appointed::note_sent(Progress& log, const Message& message, const Log::Batc
   log.on_sent(batch.last, batch.bytes, now_, settings_);
 }
 
-}  // namespace ostraka::protocol::appointed
+}  // namespace ostraka::protocol::primary_backup

@@ -1,14 +1,14 @@
 // Which backups count, as the primary judges it: who goes, who comes, and who the members are.
 // Nothing here holds before the directory has recorded it.
 #include "base/planted_bug.h"
-#include "protocol/primary_backup/primary_backup.h"
 #include "protocol/core/membership.h"
+#include "protocol/primary_backup/primary_backup.h"
 
 #include <algorithm>
 #include <iterator>
 #include <utility>
 
-namespace ostraka::protocol::appointed {
+namespace ostraka::protocol::primary_backup {
 namespace {
 
 // In election time-outs: a backup that answers and stores nothing is borne for so long, since one
@@ -21,18 +21,18 @@ bool is_voter(const model::Configuration& members, model::NodeId node) {
 
 }  // namespace
 
-Peer* Appointed::find(model::NodeId id) {
+Peer* PrimaryBackup::find(model::NodeId id) {
   const auto at = std::ranges::find(leading_.peers, id, &Peer::id);
   return at == leading_.peers.end() ? nullptr : &*at;
 }
 
-const Peer* Appointed::find(model::NodeId id) const {
+const Peer* PrimaryBackup::find(model::NodeId id) const {
   const auto at = std::ranges::find(leading_.peers, id, &Peer::id);
   return at == leading_.peers.end() ? nullptr : &*at;
 }
 
 // Those of the appointment that is known; what is known of those that stay is kept.
-void Appointed::take_peers() {
+void PrimaryBackup::take_peers() {
   const model::Configuration& members = known_->members;
   std::erase_if(leading_.peers, [&members](const Peer& peer) {
     return !is_voter(members, peer.id) && find_member(members.learners, peer.id) == nullptr;
@@ -57,14 +57,14 @@ void Appointed::take_peers() {
   std::ranges::sort(leading_.peers, {}, &Peer::id);
   for (Peer& peer : leading_.peers) {
     peer.votes = is_voter(members, peer.id);
-    peer.counts = known_->has_backup(peer.id);
+    peer.is_in_sync = known_->has_backup(peer.id);
   }
   update_lease();
 }
 
-void Appointed::on(const ChangeMembership& event) {
+void PrimaryBackup::on(const ChangeMembership& event) {
   if (!leads_) {
-    fail_as_no_primary(event.id);
+    fail_not_primary(event.id);
     return;
   }
   const model::Configuration* target = event.target.get();
@@ -73,7 +73,7 @@ void Appointed::on(const ChangeMembership& event) {
     return has_mode(model::BackupMode::protection) && voters < known_->members.voters.size() &&
            voters <= model::backups_wanted(known_->rules, voters);
   };
-  if (target == nullptr || !is_proper(*target) || !is_voter(*target, self_) ||
+  if (target == nullptr || !is_valid_membership(*target) || !is_voter(*target, self_) ||
       !keeps_identities(known_->members.voters, target->voters) ||
       leaves_too_few(target->voters.size())) {
     fail(event.id, base::ErrorCode::invalid_argument);
@@ -88,7 +88,7 @@ void Appointed::on(const ChangeMembership& event) {
   }
 }
 
-void Appointed::settle_change() {
+void PrimaryBackup::settle_change() {
   if (!leading_.change) {
     return;
   }
@@ -104,55 +104,55 @@ void Appointed::settle_change() {
   leading_.change.reset();
 }
 
-base::Duration Appointed::silence_of(const Peer& peer) const {
+base::Duration PrimaryBackup::silence_duration(const Peer& peer) const {
   return now_ - std::max(peer.heard, leading_.awake_since);
 }
 
 // For how long it has stored nothing of what it lacks; zero while that is borne.
-base::Duration Appointed::stall_of(const Peer& peer) const {
+base::Duration PrimaryBackup::stall_duration(const Peer& peer) const {
   const base::Duration stall = now_ - std::max(peer.stored_at, leading_.awake_since);
   return stall > settings_.election_timeout_max * kStalledTimeouts ? stall : base::Duration();
 }
 
 // For how long its disk is full; zero where this one is, too: nothing is won without it then.
-base::Duration Appointed::fullness_of(const Peer& peer) const {
+base::Duration PrimaryBackup::disk_full_duration(const Peer& peer) const {
   return peer.full_since && !disk_.full ? now_ - *peer.full_since : base::Duration();
 }
 
-bool Appointed::is_absent(const Peer& peer) const {
-  return peer.is_unreachable || silence_of(peer) > settings_.election_timeout_min ||
-         stall_of(peer) > base::Duration();
+bool PrimaryBackup::is_absent(const Peer& peer) const {
+  return peer.is_unreachable || silence_duration(peer) > settings_.election_timeout_min ||
+         stall_duration(peer) > base::Duration();
 }
 
 // Better replaced, or left out.
-bool Appointed::is_failing(const Peer& peer) const {
-  return is_absent(peer) || fullness_of(peer) > base::Duration() ||
+bool PrimaryBackup::is_failing(const Peer& peer) const {
+  return is_absent(peer) || disk_full_duration(peer) > base::Duration() ||
          (has_mode(model::BackupMode::availability) && may_go(peer));
 }
 
 // Of a failing backup: also without a substitute.
-bool Appointed::may_go(const Peer& peer) const {
+bool PrimaryBackup::may_go(const Peer& peer) const {
   if (has_mode(model::BackupMode::availability)) {
-    return std::max({silence_of(peer), stall_of(peer), fullness_of(peer)}) >=
+    return std::max({silence_duration(peer), stall_duration(peer), disk_full_duration(peer)}) >=
            base::Duration::milliseconds(known_->rules.alone_after_ms);
   }
   return !has_mode(model::BackupMode::protection);
 }
 
 // It has all that anybody may have committed, in this epoch or before.
-bool Appointed::has_caught_up(const Peer& peer) const {
+bool PrimaryBackup::has_caught_up(const Peer& peer) const {
   return peer.log.match >= std::max({stable_, leading_.released, leading_.first_of_epoch}) ||
          planted(base::PlantedBug::appointed_counts_at_once);
 }
 
 // Under load nobody has all that is committed unless commits wait for it. So they do, for a while.
-void Appointed::choose_joiners(const model::Configuration& members) {
+void PrimaryBackup::choose_joiners(const model::Configuration& members) {
   const std::size_t wanted = model::backups_wanted(known_->rules, members.voters.size());
   const auto can_serve = [&](const Peer& peer) {
     return is_voter(members, peer.id) && !is_failing(peer);
   };
   auto serving = static_cast<std::size_t>(std::ranges::count_if(
-      leading_.peers, [&](const Peer& peer) { return peer.counts && can_serve(peer); }));
+      leading_.peers, [&](const Peer& peer) { return peer.is_in_sync && can_serve(peer); }));
   for (Peer& peer : leading_.peers) {
     if (!peer.joining_since) {
       continue;
@@ -172,7 +172,7 @@ void Appointed::choose_joiners(const model::Configuration& members) {
     const bool is_near =
         (peer.log.flow == Flow::replicate && peer.catch_up.is_reached_by(peer.log.match)) ||
         planted(base::PlantedBug::appointed_counts_at_once);
-    if (serving < wanted && !peer.counts && !peer.joining_since && is_near && can_serve(peer) &&
+    if (serving < wanted && !peer.is_in_sync && !peer.joining_since && is_near && can_serve(peer) &&
         now_ >= peer.joins_again_at) {
       peer.joining_since = now_;
       ++serving;
@@ -181,7 +181,7 @@ void Appointed::choose_joiners(const model::Configuration& members) {
 }
 
 // Those that stay keep their order, and who comes stands behind them: a chain grows at its tail.
-std::vector<model::NodeId> Appointed::next_backups(const model::Configuration& members) const {
+std::vector<model::NodeId> PrimaryBackup::next_backups(const model::Configuration& members) const {
   const std::size_t wanted = model::backups_wanted(known_->rules, members.voters.size());
   std::vector<model::NodeId> next;
   std::ranges::copy_if(known_->backups, std::back_inserter(next),
@@ -192,7 +192,7 @@ std::vector<model::NodeId> Appointed::next_backups(const model::Configuration& m
     }
   }
   for (const Peer& peer : leading_.peers) {
-    if (peer.counts && is_failing(peer) && (next.size() > wanted || may_go(peer))) {
+    if (peer.is_in_sync && is_failing(peer) && (next.size() > wanted || may_go(peer))) {
       std::erase(next, peer.id);
     }
   }
@@ -200,14 +200,14 @@ std::vector<model::NodeId> Appointed::next_backups(const model::Configuration& m
 }
 
 // Other members must not cost a backup that serves, nor be recorded before those that count then.
-bool Appointed::is_ready_for(const model::Configuration& members,
-                             const std::vector<model::NodeId>& backups) const {
+bool PrimaryBackup::is_ready_for(const model::Configuration& members,
+                                 const std::vector<model::NodeId>& backups) const {
   std::size_t serving = 0;
   for (const Peer& peer : leading_.peers) {
     if (peer.joining_since && !has_caught_up(peer)) {
       return false;
     }
-    serving += peer.counts && !is_failing(peer) ? 1 : 0;
+    serving += peer.is_in_sync && !is_failing(peer) ? 1 : 0;
   }
   const std::size_t wanted = model::backups_wanted(known_->rules, members.voters.size());
   // There one more voter may be one more backup without which nothing is committed.
@@ -216,7 +216,7 @@ bool Appointed::is_ready_for(const model::Configuration& members,
   return backups.size() >= (needs_all ? wanted : std::min(serving, wanted));
 }
 
-void Appointed::reconsider() {
+void PrimaryBackup::reconsider() {
   const bool is_short = known_->backups.size() < known_->backups_wanted() ||
                         std::ranges::any_of(
                             known_->backups,
@@ -229,17 +229,17 @@ void Appointed::reconsider() {
     return;
   }
   // Who is left out judges by the ends what it has lost: they have to be final by then.
-  const bool changes = leading_.change && (!answers_ahead() || is_settled());
+  const bool changes = leading_.change && (!acks_before_commit() || is_settled());
   // NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a primary knows its appointment
   const model::Configuration& members =
       leading_.change && changes ? *leading_.change->target : known_->members;
   choose_joiners(members);
   std::vector<model::NodeId> backups = next_backups(members);
-  const bool owes_ends = answers_ahead() && known_->ends_of != hard_.term;
+  const bool owes_ends = acks_before_commit() && known_->ends_of != hard_.term;
   if (changes ? !is_ready_for(members, backups) : backups == known_->backups && !owes_ends) {
     return;
   }
-  model::Appointment next = *known_;
+  model::PrimaryConfig next = *known_;
   next.backups = std::move(backups);
   next.members = members;
   if (owes_ends) {
@@ -247,7 +247,7 @@ void Appointed::reconsider() {
     next.ends = epoch_ends();
   }
   const bool drops_reader = std::ranges::any_of(leading_.peers, [&](const Peer& peer) {
-    return peer.counts && !next.has_backup(peer.id) && now_ < peer.reads_until;
+    return peer.is_in_sync && !next.has_backup(peer.id) && now_ < peer.reads_until;
   });
   if (!drops_reader || planted(base::PlantedBug::appointed_tail_dropped_within_lease)) {
     ask_for(std::move(next));
@@ -255,7 +255,7 @@ void Appointed::reconsider() {
 }
 
 // As far back as this log tells; before that as the last primary's did, whose beginning it shares.
-std::vector<model::EpochEnd> Appointed::epoch_ends() const {
+std::vector<model::EpochEnd> PrimaryBackup::epoch_ends() const {
   std::vector<model::EpochEnd> ends;
   model::LogIndex at = leading_.first_of_epoch.prev();
   for (; !at.is_none() && at >= log_.base(); at = log_.last_at_most(at, log_.term_at(at).prev())) {
@@ -271,19 +271,19 @@ std::vector<model::EpochEnd> Appointed::epoch_ends() const {
 }
 
 // Until a later serial is known, either of the two may be the one that is recorded.
-void Appointed::ask_for(model::Appointment next) {
+void PrimaryBackup::ask_for(model::PrimaryConfig next) {
   ++next.serial;
   for (Peer& peer : leading_.peers) {
     if (next.has_backup(peer.id)) {
-      peer.counts = peer.counts || !planted(base::PlantedBug::appointed_asked_not_awaited);
+      peer.is_in_sync = peer.is_in_sync || !planted(base::PlantedBug::appointed_asked_not_awaited);
       peer.joining_since.reset();
     } else if (planted(base::PlantedBug::appointed_alone_unrecorded)) {
-      peer.counts = false;
+      peer.is_in_sync = false;
     }
   }
-  asked_ = std::make_shared<const model::Appointment>(std::move(next));
-  out_->appointment = asked_;
+  asked_ = std::make_shared<const model::PrimaryConfig>(std::move(next));
+  out_->primary_config = asked_;
   update_lease();
 }
 
-}  // namespace ostraka::protocol::appointed
+}  // namespace ostraka::protocol::primary_backup

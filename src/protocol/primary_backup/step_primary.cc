@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-namespace ostraka::protocol::appointed {
+namespace ostraka::protocol::primary_backup {
 
-std::optional<base::ErrorCode> Appointed::refusal_of(const Propose& event) const {
+std::optional<base::ErrorCode> PrimaryBackup::refusal_of(const Propose& event) const {
   if (transfer_.is_under_way()) {
     return base::ErrorCode::no_leader;  // the log stands still for the heir
   }
@@ -14,8 +14,9 @@ std::optional<base::ErrorCode> Appointed::refusal_of(const Propose& event) const
     return base::ErrorCode::too_large;
   }
   // Somebody may have taken over, and then all that is answered here is lost.
-  const bool is_in_doubt = answers_ahead() && now_ - settings_.election_timeout_max >
-                                                  std::max(leading_.lease_until, leading_.since);
+  const bool is_in_doubt =
+      acks_before_commit() &&
+      now_ - settings_.election_timeout_max > std::max(leading_.lease_until, leading_.since);
   if (leading_.lacks_backups || is_in_doubt) {
     return base::ErrorCode::no_quorum;
   }
@@ -27,9 +28,9 @@ std::optional<base::ErrorCode> Appointed::refusal_of(const Propose& event) const
   return std::nullopt;
 }
 
-void Appointed::on(const Propose& event) {
+void PrimaryBackup::on(const Propose& event) {
   if (!leads_) {
-    fail_as_no_primary(event.id);
+    fail_not_primary(event.id);
     return;
   }
   if (const std::optional<base::ErrorCode> refusal = refusal_of(event)) {
@@ -37,13 +38,13 @@ void Appointed::on(const Propose& event) {
     return;
   }
   out_->proposed.push_back({event.id, log_.last().next(), hard_.term});
-  if (event.needs_backups && answers_ahead()) {
+  if (event.needs_backups && acks_before_commit()) {
     leading_.guarded.push_back(log_.last().next());
   }
   append_own(EntryKind::data, event.payload_bytes);
 }
 
-void Appointed::append_own(EntryKind kind, std::uint32_t payload_bytes) {
+void PrimaryBackup::append_own(EntryKind kind, std::uint32_t payload_bytes) {
   const EntryMeta entry{log_.last().next(), hard_.term, kind, payload_bytes};
   durability_.writes.open(out_->append);
   log_.append(entry);
@@ -52,7 +53,7 @@ void Appointed::append_own(EntryKind kind, std::uint32_t payload_bytes) {
   send_entries();
 }
 
-void Appointed::on_heartbeat_timer() {
+void PrimaryBackup::on_heartbeat_timer() {
   out_->timers.push_back({kHeartbeatTimer, now_ + settings_.heartbeat_interval});
   for (Peer& peer : leading_.peers) {
     if (peer.log.match >= durable()) {
@@ -67,13 +68,13 @@ void Appointed::on_heartbeat_timer() {
   transfer_.expire(now_, self_, *out_);
   end_reads(now_, base::ErrorCode::no_quorum);
   settle_change();
-  out_->appointment = asked_;
+  out_->primary_config = asked_;
   reconsider();
   send_heartbeats();
-  go_on();
+  proceed();
 }
 
-void Appointed::on_append_ack(const Message& message) {
+void PrimaryBackup::on_append_ack(const Message& message) {
   Peer* peer = find(message.from);
   if (peer == nullptr) {
     return;
@@ -92,10 +93,10 @@ void Appointed::on_append_ack(const Message& message) {
   if (peer->joining_since || leading_.lacks_backups) {
     reconsider();
   }
-  go_on();
+  proceed();
 }
 
-void Appointed::on_heartbeat_ack(const Message& message) {
+void PrimaryBackup::on_heartbeat_ack(const Message& message) {
   Peer* peer = find(message.from);
   if (peer == nullptr || message.context > leading_.round || message.stamp > now_) {
     return;
@@ -123,20 +124,20 @@ void Appointed::on_heartbeat_ack(const Message& message) {
   }
   note_match(*peer, message.index, message.hint_index);
   if (log.is_overdue(message.context, now_)) {
-    ask_what_it_has(*peer);
+    send_probe(*peer);
   }
   if (peer->joining_since || leading_.lacks_backups) {
     reconsider();
   }
-  go_on();
+  proceed();
 }
 
-std::uint8_t Appointed::epoch_flags() const {
-  return static_cast<std::uint8_t>((answers_ahead() ? kFlagAhead : 0) |
+std::uint8_t PrimaryBackup::epoch_flags() const {
+  return static_cast<std::uint8_t>((acks_before_commit() ? kFlagAhead : 0) |
                                    (is_settled() ? kFlagSettled : 0));
 }
 
-void Appointed::send_heartbeats() {
+void PrimaryBackup::send_heartbeats() {
   ++leading_.round;
   for (Peer& peer : leading_.peers) {
     Message& message = compose(peer.id, MessageKind::heartbeat);
@@ -149,17 +150,17 @@ void Appointed::send_heartbeats() {
   }
 }
 
-void Appointed::advance_commit() {
+void PrimaryBackup::advance_commit() {
   model::LogIndex held = durable();
   for (const Peer& peer : leading_.peers) {
-    if (peer.counts || peer.joining_since) {
+    if (peer.is_in_sync || peer.joining_since) {
       held = std::min(held, peer.log.match);
     }
   }
   const bool has_backups = !has_mode(model::BackupMode::protection) ||
                            known_->backups.size() >= known_->backups_wanted();
   // What is stable may be trimmed, and then later primaries go by the ends that are recorded.
-  const bool has_ends = !answers_ahead() || known_->ends_of == hard_.term;
+  const bool has_ends = !acks_before_commit() || known_->ends_of == hard_.term;
   if (held > stable_ && held >= leading_.first_of_epoch && has_backups && has_ends) {
     for (model::LogIndex i = std::max(stable_, log_.base()).next(); i <= held; i = i.next()) {
       leading_.unstable_bytes -= log_.bytes_at(i) + kEntryOverheadBytes;
@@ -167,7 +168,7 @@ void Appointed::advance_commit() {
     stable_ = held;
     commit_ = std::max(commit_, held);
   }
-  if (!answers_ahead() || !is_settled()) {
+  if (!acks_before_commit() || !is_settled()) {
     return;
   }
   Ring<model::LogIndex>& guarded = leading_.guarded;
@@ -179,11 +180,11 @@ void Appointed::advance_commit() {
 }
 
 // All that may follow from news. Last in a step: the node may not lead afterwards.
-void Appointed::go_on() {
+void PrimaryBackup::proceed() {
   advance_commit();
   send_entries();
   advance_reads();
   advance_transfer();
 }
 
-}  // namespace ostraka::protocol::appointed
+}  // namespace ostraka::protocol::primary_backup

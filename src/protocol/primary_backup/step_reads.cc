@@ -1,16 +1,16 @@
 // Linearizable reads: the primary's lease, rounds without one, and the lease of a chain's tail.
-#include "protocol/primary_backup/primary_backup.h"
 #include "protocol/core/reads/lease.h"
+#include "protocol/primary_backup/primary_backup.h"
 
 #include <algorithm>
 #include <utility>
 
-namespace ostraka::protocol::appointed {
+namespace ostraka::protocol::primary_backup {
 
-void Appointed::update_lease() {
+void PrimaryBackup::update_lease() {
   std::uint64_t stamp = kOwnLeaseStamp;
   for (const Peer& peer : leading_.peers) {
-    if (peer.counts) {
+    if (peer.is_in_sync) {
       stamp = std::min(stamp, lease_stamp_value(peer.lease_stamp));
     }
   }
@@ -18,30 +18,30 @@ void Appointed::update_lease() {
 }
 
 // A new primary does not know what is committed before its own first entry is.
-bool Appointed::has_lease(base::Instant now) const {
+bool PrimaryBackup::has_lease(base::Instant now) const {
   return leads_ && is_settled() && now < leading_.lease_until;
 }
 
-bool Appointed::lease_covers(base::Instant now) const {
+bool PrimaryBackup::lease_covers(base::Instant now) const {
   return has_lease(now) && commit_ >= leading_.released;
 }
 
 // Nobody has committed what is not on this disk.
-bool Appointed::tail_lease_covers(base::Instant now) const {
+bool PrimaryBackup::tail_lease_covers(base::Instant now) const {
   return now < following_.reads_until && commit_ >= durable() && !installing_;
 }
 
-std::uint64_t Appointed::confirmed_round() const {
+std::uint64_t PrimaryBackup::confirmed_round() const {
   std::uint64_t confirmed = leading_.round;
   for (const Peer& peer : leading_.peers) {
-    confirmed = peer.counts ? std::min(confirmed, peer.round) : confirmed;
+    confirmed = peer.is_in_sync ? std::min(confirmed, peer.round) : confirmed;
   }
   return confirmed;
 }
 
 // From a time of the tail since which all backups have promised: the lease ends before any of them
 // leads, whatever this node's clock does.
-void Appointed::grant_lease(Peer& peer, Message& heartbeat) {
+void PrimaryBackup::grant_lease(Peer& peer, Message& heartbeat) {
   if (peer.id != known_->tail() || confirmed_round() <= peer.to_grant.round) {
     return;
   }
@@ -58,7 +58,7 @@ void Appointed::grant_lease(Peer& peer, Message& heartbeat) {
   watch_.promised_until = std::max(watch_.promised_until, peer.reads_until);
 }
 
-void Appointed::take_lease(const Message& heartbeat) {
+void PrimaryBackup::take_lease(const Message& heartbeat) {
   const auto told =
       base::Instant::from_nanoseconds(static_cast<std::int64_t>(heartbeat.index.value()));
   if ((heartbeat.flags & kFlagGrant) != 0 && told >= watch_.started && told <= now_) {
@@ -66,15 +66,15 @@ void Appointed::take_lease(const Message& heartbeat) {
   }
 }
 
-void Appointed::on(const ReadBarrier& event) {
+void PrimaryBackup::on(const ReadBarrier& event) {
   if (!leads_) {
-    fail_as_no_primary(event.id);
+    fail_not_primary(event.id);
     return;
   }
   const PendingRead read{.id = event.id,
                          .index = std::max(commit_, leading_.released),
                          .deadline = read_deadline(now_, settings_)};
-  if (leading_.reads_behind.size() >= kPendingReadsMax || !leading_.reads.add(read)) {
+  if (leading_.reads_after.size() >= kPendingReadsMax || !leading_.reads.add(read)) {
     fail(event.id, base::ErrorCode::busy);
     return;
   }
@@ -82,9 +82,9 @@ void Appointed::on(const ReadBarrier& event) {
 }
 
 // Answers what the backups have confirmed since it was asked, then starts one round for the rest.
-void Appointed::advance_reads() {
+void PrimaryBackup::advance_reads() {
   PendingReads& pending = leading_.reads;
-  Ring<PendingRead>& behind = leading_.reads_behind;
+  Ring<PendingRead>& behind = leading_.reads_after;
   if (!pending.empty() && is_settled()) {
     const std::uint64_t confirmed = confirmed_round();
     while (const auto read = pending.take_ready(has_lease(now_), confirmed)) {
@@ -100,8 +100,8 @@ void Appointed::advance_reads() {
   }
 }
 
-void Appointed::end_reads(base::Instant due_by, base::ErrorCode code) {
-  Ring<PendingRead>& behind = leading_.reads_behind;
+void PrimaryBackup::end_reads(base::Instant due_by, base::ErrorCode code) {
+  Ring<PendingRead>& behind = leading_.reads_after;
   for (; !behind.empty() && behind.front().deadline <= due_by; behind.pop_front()) {
     fail(behind.front().id, code);
   }
@@ -110,4 +110,4 @@ void Appointed::end_reads(base::Instant due_by, base::ErrorCode code) {
   }
 }
 
-}  // namespace ostraka::protocol::appointed
+}  // namespace ostraka::protocol::primary_backup

@@ -6,7 +6,7 @@
 
 #include <cstdint>
 
-namespace ostraka::protocol::appointed {
+namespace ostraka::protocol::primary_backup {
 
 enum class MessageKind : std::uint8_t {
   // index, log_term: the entry before `entries`; commit: what is stable. Along a chain, context is
@@ -45,4 +45,4 @@ inline constexpr TimerId kTrailingTimer{3};  // entries for peers that no answer
 // What an entry counts in max_uncommitted_bytes besides its payload.
 inline constexpr std::uint32_t kEntryOverheadBytes = 32;
 
-}  // namespace ostraka::protocol::appointed
+}  // namespace ostraka::protocol::primary_backup

@@ -60,20 +60,20 @@ TEST(Flexible, Table) {
 
 void property(const char* name, bool held) { EXPECT_TRUE(held) << name; }
 
-TEST(Properties, HeldByIsTheGreatestValueWithEnoughHolders) {
+TEST(Properties, HeldByIsTheGreatestValueOnEnoughReplicas) {
   property("held by", rc::check([](const Values& values, std::uint8_t count) {
              Values scratch = values;
              const std::uint64_t held = value_held_by(scratch, count);
-             const auto holders = [&](std::uint64_t v) {
+             const auto replica_nodes = [&](std::uint64_t v) {
                return static_cast<std::size_t>(std::count_if(
                    values.begin(), values.end(), [v](std::uint64_t x) { return x >= v; }));
              };
              if (count == 0 || count > values.size()) {
                return;
              }
-             RC_ASSERT(holders(held) >= count);
+             RC_ASSERT(replica_nodes(held) >= count);
              for (const std::uint64_t v : values) {
-               RC_ASSERT(v <= held || holders(v) < count);
+               RC_ASSERT(v <= held || replica_nodes(v) < count);
              }
            }));
 }

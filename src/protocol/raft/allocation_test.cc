@@ -12,7 +12,7 @@ constexpr std::uint64_t kRounds = 10'000;
 
 std::size_t g_in_steps = 0;  // allocations of the steps alone
 
-void counted_step(Lone& node, const Event& event) {
+void counted_step(SingleNodeHarness& node, const Event& event) {
   node.out.clear();
   const std::size_t before = base::testing::g_allocations;
   node.raft->step(event, node.out);
@@ -20,12 +20,12 @@ void counted_step(Lone& node, const Event& event) {
 }
 
 TEST(Allocation, LeaderSteadyState) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
-  Message third = Lone::make(3, MessageKind::append_ack, 1);
+  Message third = SingleNodeHarness::make(3, MessageKind::append_ack, 1);
   third.index = third.hint_index = model::LogIndex{1};
   node.receive(third);
-  Message heartbeat_ack = Lone::make(2, MessageKind::heartbeat_ack, 1);
+  Message heartbeat_ack = SingleNodeHarness::make(2, MessageKind::heartbeat_ack, 1);
   std::uint64_t last = 1;
   g_in_steps = 0;
   for (std::uint64_t i = 0; i < kWarmUp + kRounds; ++i) {
@@ -37,7 +37,7 @@ TEST(Allocation, LeaderSteadyState) {
     ASSERT_EQ(node.out.proposed.size(), 1U);
     const Durable written{node.out.append.token, node.out.append.term, node.out.append.index};
     ++last;
-    Message ack = Lone::make(i % 2 == 0 ? 2 : 3, MessageKind::append_ack, 1);
+    Message ack = SingleNodeHarness::make(i % 2 == 0 ? 2 : 3, MessageKind::append_ack, 1);
     ack.index = ack.hint_index = model::LogIndex{last};
     counted_step(node, {node.now, Received{&ack}});
     counted_step(node, {node.now, written});
@@ -59,10 +59,10 @@ TEST(Allocation, LeaderSteadyState) {
 }
 
 TEST(Allocation, FollowerSteadyState) {
-  Lone node;
-  node.receive(Lone::append(1, 0, 0, {1})).durable();
-  Message append = Lone::append(1, 1, 1, {1});
-  Message heartbeat = Lone::make(2, MessageKind::heartbeat, 1);
+  SingleNodeHarness node;
+  node.receive(SingleNodeHarness::append(1, 0, 0, {1})).durable();
+  Message append = SingleNodeHarness::append(1, 1, 1, {1});
+  Message heartbeat = SingleNodeHarness::make(2, MessageKind::heartbeat, 1);
   heartbeat.flags = kFlagPromise;
   g_in_steps = 0;
   for (std::uint64_t i = 0; i < kWarmUp + kRounds; ++i) {

@@ -16,10 +16,10 @@ namespace {
 constexpr std::uint64_t kMost = std::numeric_limits<std::uint64_t>::max();
 
 TEST(HostilePeer, CannotBringTermsToTheirEnd) {
-  Lone node;
+  SingleNodeHarness node;
   for (const MessageKind kind : {MessageKind::append, MessageKind::heartbeat, MessageKind::vote,
                                  MessageKind::append_ack, MessageKind::timeout_now}) {
-    node.receive(Lone::make(2, kind, kMost));
+    node.receive(SingleNodeHarness::make(2, kind, kMost));
     EXPECT_TRUE(node.out.message_refused);
   }
   EXPECT_EQ(node.term(), 0U);
@@ -28,9 +28,9 @@ TEST(HostilePeer, CannotBringTermsToTheirEnd) {
 }
 
 TEST(HostilePeer, MessagesOfNoKindAreRefused) {
-  Lone node;
+  SingleNodeHarness node;
   for (const std::uint8_t kind : {std::uint8_t{0}, std::uint8_t{12}, std::uint8_t{255}}) {
-    Message message = Lone::make(2, MessageKind::vote, 7);
+    Message message = SingleNodeHarness::make(2, MessageKind::vote, 7);
     message.kind = kind;
     node.receive(message);
     EXPECT_TRUE(node.out.message_refused);
@@ -39,18 +39,18 @@ TEST(HostilePeer, MessagesOfNoKindAreRefused) {
 }
 
 TEST(HostilePeer, IndicesDoNotWrap) {
-  Lone node;
-  Message append = Lone::append(1, kMost - 2, 0, {0, 0, 0, 1});
+  SingleNodeHarness node;
+  Message append = SingleNodeHarness::append(1, kMost - 2, 0, {0, 0, 0, 1});
   node.receive(append);
   EXPECT_TRUE(node.out.message_refused);
   EXPECT_FALSE(node.out.append.present && !node.out.append.entries.empty());
 }
 
 TEST(HostilePeer, EntriesHaveATerm) {
-  Lone node({.log = {1}, .term = 1});
-  node.receive(Lone::append(1, 1, 1, {0}));
+  SingleNodeHarness node({.log = {1}, .term = 1});
+  node.receive(SingleNodeHarness::append(1, 1, 1, {0}));
   EXPECT_TRUE(node.out.message_refused);
-  node.receive(Lone::append(1, 5, 0, {1}));
+  node.receive(SingleNodeHarness::append(1, 5, 0, {1}));
   EXPECT_TRUE(node.out.message_refused) << "an entry that is there has a term";
 }
 
@@ -63,7 +63,7 @@ SnapshotReceived snapshot(std::uint64_t leader_term, std::uint64_t index, std::u
 }
 
 TEST(HostilePeer, NoSnapshotIsLaterThanItsLeader) {
-  Lone node;
+  SingleNodeHarness node;
   node.step(snapshot(2, 10, 3));
   EXPECT_TRUE(node.out.discard_snapshot);
   EXPECT_TRUE(node.out.message_refused);
@@ -77,8 +77,8 @@ TEST(HostilePeer, NoSnapshotIsLaterThanItsLeader) {
 
 // Else the entry that this leader itself has shown could be committed while the log is replaced.
 TEST(HostilePeer, NoSnapshotContradictsWhatItsLeaderSent) {
-  Lone node;
-  node.receive(Lone::append(2, 0, 0, {1, 1, 2})).durable();
+  SingleNodeHarness node;
+  node.receive(SingleNodeHarness::append(2, 0, 0, {1, 1, 2})).durable();
   node.step(snapshot(2, 2, 2));
   EXPECT_TRUE(node.out.discard_snapshot);
   EXPECT_TRUE(node.out.message_refused);
@@ -86,8 +86,8 @@ TEST(HostilePeer, NoSnapshotContradictsWhatItsLeaderSent) {
 }
 
 TEST(HostilePeer, OneTermHasOneLeader) {
-  Lone node;
-  node.receive(Lone::append(2, 0, 0, {2}));
+  SingleNodeHarness node;
+  node.receive(SingleNodeHarness::append(2, 0, 0, {2}));
   SnapshotReceived other = snapshot(2, 9, 2);
   other.from = model::NodeId{3};
   node.step(other);
@@ -97,12 +97,12 @@ TEST(HostilePeer, OneTermHasOneLeader) {
 }
 
 TEST(HostilePeer, OnlyTheLeaderAnswersReads) {
-  Lone node;
-  node.receive(Lone::append(1, 0, 0, {1}, 1)).durable();
+  SingleNodeHarness node;
+  node.receive(SingleNodeHarness::append(1, 0, 0, {1}, 1)).durable();
   node.step(ReadBarrier{RequestId{5}});
   const auto asked = node.sent(MessageKind::read_request);
   ASSERT_EQ(asked.size(), 1U);
-  Message answer = Lone::reply(asked[0], MessageKind::read_ack);
+  Message answer = SingleNodeHarness::reply(asked[0], MessageKind::read_ack);
   answer.from = model::NodeId{3};
   node.receive(answer);
   EXPECT_TRUE(node.out.reads.empty()) << "a stale read";

@@ -17,13 +17,13 @@
 
 #include "model/ids.h"
 #include "model/membership.h"
-#include "protocol/core/invariants/common_invariants.h"
 #include "protocol/core/effects.h"
 #include "protocol/core/event.h"
+#include "protocol/core/invariants/common_invariants.h"
 #include "protocol/core/invariants/issued_writes.h"
+#include "protocol/core/invariants/shadow_log.h"
 #include "protocol/core/message.h"
 #include "protocol/core/protocol.h"
-#include "protocol/core/invariants/shadow_log.h"
 
 #include <cstdint>
 #include <map>

@@ -40,7 +40,7 @@ std::optional<base::ErrorCode> Raft::refusal_of(const ChangeMembership& event) c
     return leader_.is_none() ? base::ErrorCode::no_leader : base::ErrorCode::not_leader;
   }
   const model::Configuration& now = configuration();
-  if (event.target == nullptr || !is_proper(*event.target) ||
+  if (event.target == nullptr || !is_valid_membership(*event.target) ||
       !keeps_identities(now.voters, event.target->voters)) {
     return base::ErrorCode::invalid_argument;
   }
@@ -136,7 +136,7 @@ void Raft::leave_as_removed() {
   }
   send_heartbeats();
   if (best != nullptr) {
-    tell_to_campaign(*best);
+    send_timeout_now(*best);
   }
   become_follower(hard_.term, {});
 }

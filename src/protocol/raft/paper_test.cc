@@ -13,8 +13,8 @@ using Terms = std::vector<std::uint64_t>;
 
 // Figure 2, state: "currentTerm, votedFor, log[]: updated on stable storage before responding".
 TEST(Figure2, PersistentStateIsWrittenBeforeTheAnswerLeaves) {
-  Lone node;
-  node.receive(Lone::vote(2, 1, 0, 0));
+  SingleNodeHarness node;
+  node.receive(SingleNodeHarness::vote(2, 1, 0, 0));
   ASSERT_TRUE(node.out.append.hard_state.has_value());
   EXPECT_EQ(node.out.append.hard_state->term, model::Term{1});
   EXPECT_EQ(node.out.append.hard_state->vote, model::NodeId{2});
@@ -24,8 +24,8 @@ TEST(Figure2, PersistentStateIsWrittenBeforeTheAnswerLeaves) {
 }
 
 TEST(Figure2, EntriesAreAcknowledgedWhenDurable) {
-  Lone node;
-  node.receive(Lone::append(1, 0, 0, {1, 1}));
+  SingleNodeHarness node;
+  node.receive(SingleNodeHarness::append(1, 0, 0, {1, 1}));
   EXPECT_TRUE(node.sent(MessageKind::append_ack).empty());
   node.durable();
   ASSERT_EQ(node.sent(MessageKind::append_ack).size(), 1U);
@@ -34,8 +34,8 @@ TEST(Figure2, EntriesAreAcknowledgedWhenDurable) {
 
 // AppendEntries 1: "Reply false if term < currentTerm".
 TEST(Figure2, AppendOfAnOldTermIsRefusedWithTheTerm) {
-  Lone node({.term = 5});
-  node.receive(Lone::append(4, 0, 0, {4}));
+  SingleNodeHarness node({.term = 5});
+  node.receive(SingleNodeHarness::append(4, 0, 0, {4}));
   ASSERT_EQ(node.sent(MessageKind::append_ack).size(), 1U);
   EXPECT_TRUE(node.sent()[0].reject);
   EXPECT_EQ(node.sent()[0].term, model::Term{5});
@@ -45,11 +45,11 @@ TEST(Figure2, AppendOfAnOldTermIsRefusedWithTheTerm) {
 // AppendEntries 2: "Reply false if log doesn't contain an entry at prevLogIndex whose term
 // matches".
 TEST(Figure2, AppendWithoutThePreviousEntryIsRefused) {
-  Lone node({.log = {1, 1}, .term = 2});
-  node.receive(Lone::append(2, 3, 2, {2}));
+  SingleNodeHarness node({.log = {1, 1}, .term = 2});
+  node.receive(SingleNodeHarness::append(2, 3, 2, {2}));
   ASSERT_EQ(node.sent(MessageKind::append_ack).size(), 1U);
   EXPECT_TRUE(node.sent()[0].reject);
-  node.receive(Lone::append(2, 2, 2, {2}));
+  node.receive(SingleNodeHarness::append(2, 2, 2, {2}));
   EXPECT_TRUE(node.sent(MessageKind::append_ack)[0].reject);
   EXPECT_EQ(node.log(), (Terms{1, 1}));
 }
@@ -57,8 +57,8 @@ TEST(Figure2, AppendWithoutThePreviousEntryIsRefused) {
 // AppendEntries 3: "If an existing entry conflicts with a new one, delete it and all that follow".
 // AppendEntries 4: "Append any new entries not already in the log".
 TEST(Figure2, ConflictingEntriesAreReplaced) {
-  Lone node({.log = {1, 1, 2, 2}, .term = 2});
-  node.receive(Lone::append(3, 1, 1, {1, 3}));
+  SingleNodeHarness node({.log = {1, 1, 2, 2}, .term = 2});
+  node.receive(SingleNodeHarness::append(3, 1, 1, {1, 3}));
   EXPECT_EQ(node.log(), (Terms{1, 1, 3}));
   ASSERT_TRUE(node.out.append.truncate_from.has_value());
   EXPECT_EQ(*node.out.append.truncate_from, model::LogIndex{3});
@@ -66,24 +66,24 @@ TEST(Figure2, ConflictingEntriesAreReplaced) {
 }
 
 TEST(Figure2, EntriesThatAreThereStayAlsoWhenAnOldMessageComesLate) {
-  Lone node({.log = {1, 1, 1}, .term = 1});
-  node.receive(Lone::append(1, 0, 0, {1}));
+  SingleNodeHarness node({.log = {1, 1, 1}, .term = 1});
+  node.receive(SingleNodeHarness::append(1, 0, 0, {1}));
   EXPECT_EQ(node.log(), (Terms{1, 1, 1}));
   EXPECT_FALSE(node.out.append.present);
 }
 
 // AppendEntries 5: "commitIndex = min(leaderCommit, index of last new entry)".
 TEST(Figure2, FollowerCommitsNoFurtherThanItIsKnownToMatch) {
-  Lone node({.log = {1, 1, 1}, .term = 1});
-  node.receive(Lone::append(1, 0, 0, {1}, 3));
+  SingleNodeHarness node({.log = {1, 1, 1}, .term = 1});
+  node.receive(SingleNodeHarness::append(1, 0, 0, {1}, 3));
   EXPECT_EQ(node.commit(), 1U);
   EXPECT_EQ(node.out.apply_upto, model::LogIndex{1});
 }
 
 // RequestVote 1: "Reply false if term < currentTerm".
 TEST(Figure2, VoteOfAnOldTermIsRefused) {
-  Lone node({.term = 3});
-  node.after(300).receive(Lone::vote(2, 2, 9, 2));
+  SingleNodeHarness node({.term = 3});
+  node.after(300).receive(SingleNodeHarness::vote(2, 2, 9, 2));
   ASSERT_EQ(node.sent(MessageKind::vote_ack).size(), 1U);
   EXPECT_TRUE(node.sent()[0].reject);
 }
@@ -99,8 +99,8 @@ struct VoteCase {
 class VoteTable : public ::testing::TestWithParam<VoteCase> {};
 TEST_P(VoteTable, GrantsByLogAndEarlierVote) {
   const VoteCase& row = GetParam();
-  Lone node({.log = {1, 2}, .term = 2, .vote = row.voted_for});
-  node.after(300).receive(Lone::vote(2, 2, row.last, row.last_term));
+  SingleNodeHarness node({.log = {1, 2}, .term = 2, .vote = row.voted_for});
+  node.after(300).receive(SingleNodeHarness::vote(2, 2, row.last, row.last_term));
   ASSERT_EQ(node.sent(MessageKind::vote_ack).size(), 1U);
   EXPECT_EQ(!node.sent()[0].reject, row.granted);
 }
@@ -112,8 +112,8 @@ INSTANTIATE_TEST_SUITE_P(Rows, VoteTable,
 
 // All servers: "If commitIndex > lastApplied: apply"; never beyond the own durable log.
 TEST(Figure2, AppliesWhatIsCommittedAndDurableHere) {
-  Lone node;
-  node.receive(Lone::append(1, 0, 0, {1, 1}, 2));
+  SingleNodeHarness node;
+  node.receive(SingleNodeHarness::append(1, 0, 0, {1, 1}, 2));
   EXPECT_EQ(node.commit(), 2U);
   EXPECT_TRUE(node.out.apply_upto.is_none());
   node.durable();
@@ -123,10 +123,10 @@ TEST(Figure2, AppliesWhatIsCommittedAndDurableHere) {
 // All servers: "If RPC request or response contains term T > currentTerm: set currentTerm = T,
 // convert to follower".
 TEST(Figure2, ANewerTermMakesAFollower) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   ASSERT_EQ(node.role(), Role::leader);
-  Message answer = Lone::make(3, MessageKind::append_ack, 7);
+  Message answer = SingleNodeHarness::make(3, MessageKind::append_ack, 7);
   answer.reject = true;
   node.receive(answer);
   EXPECT_EQ(node.role(), Role::follower);
@@ -137,11 +137,12 @@ TEST(Figure2, ANewerTermMakesAFollower) {
 // Candidates: "Increment currentTerm, vote for self, reset election timer, send RequestVote to
 // all".
 TEST(Figure2, ACandidateVotesForItselfAndAsksAll) {
-  Lone node;
+  SingleNodeHarness node;
   node.election_timeout();
   EXPECT_EQ(node.role(), Role::pre_candidate);
   EXPECT_EQ(node.term(), 0U);
-  node.receive(Lone::reply(node.sent(MessageKind::pre_vote)[0], MessageKind::pre_vote_ack));
+  node.receive(
+      SingleNodeHarness::reply(node.sent(MessageKind::pre_vote)[0], MessageKind::pre_vote_ack));
   EXPECT_EQ(node.role(), Role::candidate);
   EXPECT_EQ(node.term(), 1U);
   EXPECT_EQ(node.out.append.hard_state->vote, model::NodeId{1});
@@ -152,28 +153,30 @@ TEST(Figure2, ACandidateVotesForItselfAndAsksAll) {
 
 // Candidates: "If votes received from majority of servers: become leader".
 TEST(Figure2, AMajorityElects) {
-  Lone node({.voters = {1, 2, 3, 4, 5}});
+  SingleNodeHarness node({.voters = {1, 2, 3, 4, 5}});
   node.election_timeout();
   const auto asked = node.sent(MessageKind::pre_vote);
-  node.receive(Lone::reply(asked[0], MessageKind::pre_vote_ack));
+  node.receive(SingleNodeHarness::reply(asked[0], MessageKind::pre_vote_ack));
   EXPECT_EQ(node.role(), Role::pre_candidate);
-  node.receive(Lone::reply(asked[1], MessageKind::pre_vote_ack));
+  node.receive(SingleNodeHarness::reply(asked[1], MessageKind::pre_vote_ack));
   ASSERT_EQ(node.role(), Role::candidate);
   node.durable();
-  node.receive(Lone::make(2, MessageKind::vote_ack, 1));
-  node.receive(Lone::make(2, MessageKind::vote_ack, 1));  // the same voter twice is one vote
+  node.receive(SingleNodeHarness::make(2, MessageKind::vote_ack, 1));
+  node.receive(
+      SingleNodeHarness::make(2, MessageKind::vote_ack, 1));  // the same voter twice is one vote
   EXPECT_EQ(node.role(), Role::candidate);
-  node.receive(Lone::make(3, MessageKind::vote_ack, 1));
+  node.receive(SingleNodeHarness::make(3, MessageKind::vote_ack, 1));
   EXPECT_EQ(node.role(), Role::leader);
 }
 
 // Its own vote counts like any other: when it is durable.
 TEST(Figure2, TheOwnVoteCountsWhenDurable) {
-  Lone node;
+  SingleNodeHarness node;
   node.election_timeout();
-  node.receive(Lone::reply(node.sent(MessageKind::pre_vote)[0], MessageKind::pre_vote_ack));
+  node.receive(
+      SingleNodeHarness::reply(node.sent(MessageKind::pre_vote)[0], MessageKind::pre_vote_ack));
   const Durable vote = node.issued;
-  node.receive(Lone::make(2, MessageKind::vote_ack, 1));
+  node.receive(SingleNodeHarness::make(2, MessageKind::vote_ack, 1));
   EXPECT_EQ(node.role(), Role::candidate);
   node.step(vote);
   EXPECT_EQ(node.role(), Role::leader);
@@ -181,19 +184,21 @@ TEST(Figure2, TheOwnVoteCountsWhenDurable) {
 
 // Candidates: "If AppendEntries RPC received from new leader: convert to follower".
 TEST(Figure2, ACandidateFollowsTheLeaderOfItsTerm) {
-  Lone node;
+  SingleNodeHarness node;
   node.election_timeout();
-  node.receive(Lone::reply(node.sent(MessageKind::pre_vote)[0], MessageKind::pre_vote_ack));
-  node.receive(Lone::append(1, 0, 0, {}));
+  node.receive(
+      SingleNodeHarness::reply(node.sent(MessageKind::pre_vote)[0], MessageKind::pre_vote_ack));
+  node.receive(SingleNodeHarness::append(1, 0, 0, {}));
   EXPECT_EQ(node.role(), Role::follower);
   EXPECT_EQ(node.raft->status().leader, model::NodeId{2});
 }
 
 // Candidates: "If election timeout elapses: start new election".
 TEST(Figure2, ASplitVoteIsRepeated) {
-  Lone node;
+  SingleNodeHarness node;
   node.election_timeout();
-  node.receive(Lone::reply(node.sent(MessageKind::pre_vote)[0], MessageKind::pre_vote_ack));
+  node.receive(
+      SingleNodeHarness::reply(node.sent(MessageKind::pre_vote)[0], MessageKind::pre_vote_ack));
   node.durable();
   node.election_timeout();
   EXPECT_EQ(node.role(), Role::pre_candidate);
@@ -202,7 +207,7 @@ TEST(Figure2, ASplitVoteIsRepeated) {
 
 // Leaders: "Upon election: send heartbeat to each server; repeat during idle periods".
 TEST(Figure2, ALeaderSendsHeartbeats) {
-  Lone node;
+  SingleNodeHarness node;
   node.elect();
   EXPECT_EQ(node.role(), Role::leader);
   EXPECT_EQ(node.sent(MessageKind::heartbeat).size(), 2U);
@@ -212,7 +217,7 @@ TEST(Figure2, ALeaderSendsHeartbeats) {
 
 // Leaders: "If command received: append entry to local log"; the write and the sending go together.
 TEST(Figure2, ProposalsAreWrittenAndSentInParallel) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   node.step(Propose{RequestId{9}, 100});
   ASSERT_EQ(node.out.proposed.size(), 1U);
@@ -225,9 +230,9 @@ TEST(Figure2, ProposalsAreWrittenAndSentInParallel) {
 // Leaders: "If AppendEntries fails because of log inconsistency: decrement nextIndex and retry";
 // 5.3: whole terms at once.
 TEST(Figure2, BackTracksByWholeTerms) {
-  Lone node({.log = {1, 1, 1, 4, 4, 5, 5, 6, 6, 6}, .term = 7});
+  SingleNodeHarness node({.log = {1, 1, 1, 4, 4, 5, 5, 6, 6, 6}, .term = 7});
   node.elect();
-  Message refusal = Lone::make(3, MessageKind::append_ack, 8);
+  Message refusal = SingleNodeHarness::make(3, MessageKind::append_ack, 8);
   refusal.reject = true;
   refusal.index = model::LogIndex{10};
   refusal.hint_index = model::LogIndex{7};  // node 3 has 1,1,1,4,4,4,4
@@ -242,9 +247,9 @@ TEST(Figure2, BackTracksByWholeTerms) {
 // Leaders: "If there exists an N > commitIndex, a majority of matchIndex[i] >= N, and log[N].term
 // == currentTerm: set commitIndex = N"; 5.4.2.
 TEST(Figure2, OnlyEntriesOfTheOwnTermAreCounted) {
-  Lone node({.log = {1, 2}, .term = 3});
+  SingleNodeHarness node({.log = {1, 2}, .term = 3});
   node.elect().durable();
-  Message ack = Lone::make(2, MessageKind::append_ack, 4);
+  Message ack = SingleNodeHarness::make(2, MessageKind::append_ack, 4);
   ack.index = ack.hint_index = model::LogIndex{2};
   node.receive(ack);
   EXPECT_EQ(node.commit(), 0U);
@@ -254,10 +259,10 @@ TEST(Figure2, OnlyEntriesOfTheOwnTermAreCounted) {
 }
 
 TEST(Figure2, TheLeaderCountsItselfWhenDurable) {
-  Lone node;
+  SingleNodeHarness node;
   node.elect();
   const Durable noop = node.issued;
-  Message ack = Lone::make(2, MessageKind::append_ack, 1);
+  Message ack = SingleNodeHarness::make(2, MessageKind::append_ack, 1);
   ack.index = ack.hint_index = model::LogIndex{1};
   node.receive(ack);
   EXPECT_EQ(node.commit(), 0U);
@@ -268,11 +273,11 @@ TEST(Figure2, TheLeaderCountsItselfWhenDurable) {
 // 5.1: "If a server receives a request with a stale term number, it rejects"; responses are
 // dropped.
 TEST(Section51, StaleAnswersChangeNothing) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   node.step(Propose{RequestId{1}, 1});
   node.durable();
-  Message ack = Lone::make(2, MessageKind::append_ack, 0);
+  Message ack = SingleNodeHarness::make(2, MessageKind::append_ack, 0);
   ack.index = ack.hint_index = model::LogIndex{2};
   node.receive(ack);
   EXPECT_EQ(node.commit(), 1U);
@@ -281,7 +286,7 @@ TEST(Section51, StaleAnswersChangeNothing) {
 // 5.2: "election timeouts are chosen randomly from a fixed interval".
 TEST(Section52, ElectionTimeoutsAreRandomWithinTheInterval) {
   std::vector<std::int64_t> seen;
-  Lone node;
+  SingleNodeHarness node;
   for (int i = 0; i < 20; ++i) {
     const base::Instant before = node.now;
     node.step(TimerFired{kElectionTimer});
@@ -302,12 +307,12 @@ TEST(Section52, ElectionTimeoutsAreRandomWithinTheInterval) {
 // 6: "servers disregard RequestVote RPCs when they believe a current leader exists ... within the
 // minimum election timeout: it does not update its term or grant its vote".
 TEST(Section6, ALiveLeaderProtectsFromDisturbance) {
-  Lone node;
-  node.receive(Lone::append(1, 0, 0, {1})).durable();
-  node.after(499).receive(Lone::vote(3, 9, 50, 8));
+  SingleNodeHarness node;
+  node.receive(SingleNodeHarness::append(1, 0, 0, {1})).durable();
+  node.after(499).receive(SingleNodeHarness::vote(3, 9, 50, 8));
   EXPECT_EQ(node.term(), 1U);
   EXPECT_TRUE(node.sent().empty());
-  node.after(2).receive(Lone::vote(3, 9, 50, 8));
+  node.after(2).receive(SingleNodeHarness::vote(3, 9, 50, 8));
   EXPECT_EQ(node.term(), 9U);
   ASSERT_EQ(node.sent(MessageKind::vote_ack).size(), 1U);
   EXPECT_FALSE(node.sent()[0].reject);
@@ -315,7 +320,7 @@ TEST(Section6, ALiveLeaderProtectsFromDisturbance) {
 
 // 6: "Once a given server adds the new configuration entry to its log, it uses that configuration".
 TEST(Section6, AConfigurationIsInForceWhenAppended) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   const auto target =
       std::make_shared<const model::Configuration>(make_configuration({1, 2, 3, 4}, {}));
@@ -325,17 +330,17 @@ TEST(Section6, AConfigurationIsInForceWhenAppended) {
   EXPECT_EQ(node.out.append.configurations.size(), 1U);
   // ... and a truncated one gives way to the one before it.
   node.durable();
-  Message newer = Lone::append(5, 1, 1, {5});
+  Message newer = SingleNodeHarness::append(5, 1, 1, {5});
   node.receive(newer);
   EXPECT_EQ(node.raft->configuration().voters.size(), 3U);
 }
 
 // A follower that stops answering stays in the replicate flow, where the leader sends in a loop.
 TEST(Section7, ALeaderStopsSendingToASilentFollowerBehindItsCompactedLog) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   node.step(Propose{RequestId{1}, 1});
-  Message ack = Lone::make(3, MessageKind::append_ack, 1);
+  Message ack = SingleNodeHarness::make(3, MessageKind::append_ack, 1);
   ack.index = ack.hint_index = model::LogIndex{1};
   node.receive(ack);
   for (std::uint64_t id = 2; id <= 4; ++id) {
@@ -351,11 +356,11 @@ TEST(Section7, ALeaderStopsSendingToASilentFollowerBehindItsCompactedLog) {
 
 // 7: "the leader sends snapshots to followers that lag behind".
 TEST(Section7, ACompactedLogSendsASnapshot) {
-  Lone node({.log = {1, 1, 1}, .term = 1});
+  SingleNodeHarness node({.log = {1, 1, 1}, .term = 1});
   node.after(300).lead();
   node.step(Applied{model::LogIndex{4}});
   node.step(LogCompacted{model::LogIndex{3}});
-  Message refusal = Lone::make(3, MessageKind::append_ack, 2);
+  Message refusal = SingleNodeHarness::make(3, MessageKind::append_ack, 2);
   refusal.reject = true;
   refusal.index = model::LogIndex{3};
   node.receive(refusal);
@@ -376,8 +381,8 @@ TEST(Section7, ACompactedLogSendsASnapshot) {
 TEST(Section7, AFollowerInstallsOrKeeps) {
   const auto three =
       std::make_shared<const model::Configuration>(make_configuration({1, 2, 3}, {}));
-  Lone behind({.log = {1, 1}, .term = 2});
-  behind.receive(Lone::append(2, 9, 2, {}));
+  SingleNodeHarness behind({.log = {1, 1}, .term = 2});
+  behind.receive(SingleNodeHarness::append(2, 9, 2, {}));
   behind.step(SnapshotReceived{
       model::NodeId{2}, model::Term{2}, {model::LogIndex{5}, model::Term{2}, three}});
   ASSERT_TRUE(behind.out.install_snapshot.has_value());
@@ -386,8 +391,8 @@ TEST(Section7, AFollowerInstallsOrKeeps) {
   EXPECT_EQ(behind.commit(), 5U);
   ASSERT_EQ(behind.sent(MessageKind::append_ack).size(), 1U);
 
-  Lone ahead({.log = {1, 1, 2, 2}, .term = 2});
-  ahead.receive(Lone::append(2, 4, 2, {}));
+  SingleNodeHarness ahead({.log = {1, 1, 2, 2}, .term = 2});
+  ahead.receive(SingleNodeHarness::append(2, 4, 2, {}));
   ahead.step(SnapshotReceived{
       model::NodeId{2}, model::Term{2}, {model::LogIndex{3}, model::Term{2}, three}});
   EXPECT_TRUE(ahead.out.discard_snapshot);
@@ -397,7 +402,7 @@ TEST(Section7, AFollowerInstallsOrKeeps) {
 
 // 8: "each leader commit a blank no-op entry into the log at the start of its term".
 TEST(Section8, ALeaderOpensItsTermWithANoop) {
-  Lone node;
+  SingleNodeHarness node;
   node.elect();
   ASSERT_EQ(node.out.append.entries.size(), 1U);
   EXPECT_EQ(node.out.append.entries[0].kind, EntryKind::noop);
@@ -405,17 +410,17 @@ TEST(Section8, ALeaderOpensItsTermWithANoop) {
 
 // 8: "a leader must have the latest information on which entries are committed" before it reads.
 TEST(Section8, ReadsWaitForACommitInTheOwnTerm) {
-  Lone node;
+  SingleNodeHarness node;
   node.elect().durable();
   node.step(ReadBarrier{RequestId{5}});
   EXPECT_TRUE(node.out.reads.empty());
   EXPECT_TRUE(node.out.failed.empty());
-  Message ack = Lone::make(2, MessageKind::append_ack, 1);
+  Message ack = SingleNodeHarness::make(2, MessageKind::append_ack, 1);
   ack.index = ack.hint_index = model::LogIndex{1};
   node.receive(ack);
   const auto round = node.sent(MessageKind::heartbeat);
   ASSERT_EQ(round.size(), 2U);
-  node.receive(Lone::reply(round[0], MessageKind::heartbeat_ack));
+  node.receive(SingleNodeHarness::reply(round[0], MessageKind::heartbeat_ack));
   ASSERT_EQ(node.out.reads.size(), 1U);
   EXPECT_EQ(node.out.reads[0].index, model::LogIndex{1});
 }

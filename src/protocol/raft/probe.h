@@ -1,4 +1,5 @@
-// Raft as the simulator and the tests see it (protocol/core/invariants/engine_probe.h). Not part of a server.
+// Raft as the simulator and the tests see it (protocol/core/invariants/engine_probe.h). Not part of
+// a server.
 #pragma once
 
 #include "protocol/core/invariants/engine_probe.h"

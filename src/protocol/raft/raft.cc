@@ -27,12 +27,12 @@ Raft::Raft(model::NodeId self, const Settings& settings, const Recovered& recove
   // A late answer to an earlier life must not be taken for one to this: numbers start anywhere.
   reads_.start_numbers_at(prng_.next() >> 1);
   parts_.election.campaign = prng_.next() >> 1;
-  told_.apply_upto = applied_;
+  reported_.apply_upto = applied_;
   const auto trace_kind = static_cast<std::uint16_t>(TraceKind::transfer);
   parts_.transfer = Transfer(self_, settings_.trace ? trace_kind : std::uint16_t{0});
   adopt_configuration();
   role_ = is_voter() ? Role::follower : Role::learner;
-  told_.role = {role_, hard_.term, leader_};
+  reported_.role = {role_, hard_.term, leader_};
   // A node that never knew a term has never answered a leader.
   if (!hard_.term.is_none() && !has_led_alone() &&
       !planted(base::PlantedBug::raft_vote_after_restart_within_promise)) {
@@ -40,7 +40,7 @@ Raft::Raft(model::NodeId self, const Settings& settings, const Recovered& recove
     const bool for_ever = planted(base::PlantedBug::raft_restart_promise_for_ever);
     parts_.promise = {.until = over,
                       .term = hard_.term,
-                      .former_until = for_ever ? base::Instant::never() : over};
+                      .prior_promise_until = for_ever ? base::Instant::never() : over};
   }
 }
 
@@ -58,9 +58,9 @@ void Raft::finish() {
     durability_.writes.close(out_->append, hard_.term, log_.last());
     durability_.log.add(out_->append.token, log_.last());
   }
-  told_.tell_apply(std::min(commit_, durability_.log.index()), *out_);
+  reported_.report_apply(std::min(commit_, durability_.log.index()), *out_);
   const RoleChange now{role_, hard_.term, leader_};
-  if (told_.tell_role(now, *out_)) {
+  if (reported_.report_role(now, *out_)) {
     trace(TraceKind::role, static_cast<std::uint64_t>(now.role), now.term.value(),
           now.leader.value());
   }
@@ -73,7 +73,7 @@ void Raft::persist_hard_state() {
 }
 
 Message& Raft::compose(model::NodeId to, MessageKind kind, AppendToken behind) {
-  Message& message = durability_.writes.message_behind(behind, *out_);
+  Message& message = durability_.writes.message_after(behind, *out_);
   message.from = self_;
   message.to = to;
   message.kind = static_cast<std::uint8_t>(kind);
@@ -194,7 +194,7 @@ bool Raft::settle_term(const Message& message) {
   if (kind == MessageKind::pre_vote) {
     return true;  // asks only; nobody's term changes by it (thesis 9.6)
   }
-  if (kind == MessageKind::vote && stands_against(message)) {
+  if (kind == MessageKind::vote && competes_with(message)) {
     trace(TraceKind::vote_refused, message.from.value(), message.term.value(), 1);
     return false;  // neither the vote nor the term is given (section 6, last paragraph)
   }
@@ -326,7 +326,7 @@ void Raft::on(const PeerUnreachable& event) {
   parts_.election.leader_unreachable = true;
   parts_.election.short_rounds = kShortRoundsMax;
   const base::Instant deadline =
-      std::max(now_, parts_.promise.until) + draw_early_campaign(settings_, prng_);
+      std::max(now_, parts_.promise.until) + random_early_campaign(settings_, prng_);
   if (deadline < parts_.election.deadline) {
     postpone_election(deadline);
   }

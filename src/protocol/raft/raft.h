@@ -54,7 +54,7 @@ class Raft final : public Protocol, private ReadIndexHost {
   void on(const PeerUnreachable& event);
   void on(const StepDown&);
   void on(const DiskSpace& event) { disk_ = event; }
-  void on(const AppointmentKnown&) {}
+  void on(const PrimaryConfigKnown&) {}
   bool settle_term(const Message& message);
   void answer_old_term(const Message& message);
   void on_heartbeat_timer();
@@ -87,18 +87,18 @@ class Raft final : public Protocol, private ReadIndexHost {
   void on_vote(const Message& message);
   void on_vote_ack(const Message& message);
   [[nodiscard]] bool may_campaign() const;
-  [[nodiscard]] bool stands_against(const Message& message) const;
+  [[nodiscard]] bool competes_with(const Message& message) const;
   [[nodiscard]] bool is_promise_released(const Message& message) const;
   [[nodiscard]] bool is_up_to_date(const Message& message) const;
   void start_pre_vote();
   void start_election(const Message* timeout_now);
-  void ask_for_votes(MessageKind kind, const Message* timeout_now);
+  void request_votes(MessageKind kind, const Message* timeout_now);
   void count_ballots();
   void become_leader();
   void become_follower(model::Term term, model::NodeId leader);
   void leave_leadership();
   void restart_election_period();
-  void ask_again_soon();
+  void retry_vote_requests_soon();
   void postpone_election(base::Instant deadline);
   [[nodiscard]] quorum::Tally tally(bool outgoing) const;
 
@@ -114,7 +114,7 @@ class Raft final : public Protocol, private ReadIndexHost {
   void store_entries(const Message& message);
   bool truncate(model::LogIndex from);
   void reject_append(const Message& message);
-  void owe_acknowledgement();
+  void schedule_ack();
   void acknowledge();
   void note_heard(Peer& peer);
   void send_heartbeats();
@@ -158,7 +158,7 @@ class Raft final : public Protocol, private ReadIndexHost {
   void on(const TransferLeadership& event);
   void on_timeout_now(const Message& message);
   void advance_transfer();
-  void tell_to_campaign(Peer& peer);
+  void send_timeout_now(Peer& peer);
   void repeat_transfer();
 
   // membership.cc
@@ -185,7 +185,7 @@ class Raft final : public Protocol, private ReadIndexHost {
   Durability durability_;
   model::LogIndex commit_;
   model::LogIndex applied_;
-  Told told_;
+  ReportedState reported_;
   model::LogIndex matched_;  // follower: up to here the log equals that of hard_.term's leader
   std::optional<SnapshotMeta> installing_;
   DiskSpace disk_;

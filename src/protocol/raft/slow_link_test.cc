@@ -23,7 +23,7 @@ class SlowLink : public ::testing::Test {
     node.heartbeat_timeout();
     for (const Message& heartbeat : node.sent(MessageKind::heartbeat)) {
       if (heartbeat.to == model::NodeId{2}) {
-        Message ack = Lone::reply(heartbeat, MessageKind::heartbeat_ack);
+        Message ack = SingleNodeHarness::reply(heartbeat, MessageKind::heartbeat_ack);
         ack.index = ack.hint_index = model::LogIndex{received};
         node.receive(ack);
         return;
@@ -56,12 +56,12 @@ class SlowLink : public ::testing::Test {
     return found;
   }
   void acknowledge(std::uint64_t received) {
-    Message ack = Lone::make(2, MessageKind::append_ack, 1);
+    Message ack = SingleNodeHarness::make(2, MessageKind::append_ack, 1);
     ack.index = ack.hint_index = model::LogIndex{received};
     node.receive(ack);
   }
   void reject(std::uint64_t index, std::uint64_t hint) {
-    Message ack = Lone::make(2, MessageKind::append_ack, 1);
+    Message ack = SingleNodeHarness::make(2, MessageKind::append_ack, 1);
     ack.reject = true;
     ack.index = model::LogIndex{index};
     ack.hint_index = model::LogIndex{hint};
@@ -70,7 +70,7 @@ class SlowLink : public ::testing::Test {
   }
   std::uint64_t resent() { return node.raft->status().resent_bytes; }
 
-  Lone node;
+  SingleNodeHarness node;
   int questions = 0;
   std::size_t entries = 0;
   Message question;
@@ -86,7 +86,7 @@ TEST_F(SlowLink, AWindowWithoutProgressIsAskedAboutAndNotSentAgain) {
   EXPECT_LE(questions, 14);
   EXPECT_EQ(question.index, model::LogIndex{5});
   EXPECT_EQ(question.log_term, model::Term{1});
-  EXPECT_TRUE(question.behind_entries);
+  EXPECT_TRUE(question.after_entries);
 }
 
 TEST_F(SlowLink, APlantedBugSendsTheWindowAgain) {
@@ -161,7 +161,7 @@ TEST_F(SlowLink, AnAnswerToAHeartbeatFromBeforeTheProbeProvesNothing) {
   const Message before = node.sent(MessageKind::heartbeat)[0];
   node.after(1);
   reject(5, 2);
-  Message ack = Lone::reply(before, MessageKind::heartbeat_ack);
+  Message ack = SingleNodeHarness::reply(before, MessageKind::heartbeat_ack);
   ack.index = ack.hint_index = model::LogIndex{2};
   node.after(500).receive(ack);
   EXPECT_TRUE(appends().empty());
@@ -169,12 +169,12 @@ TEST_F(SlowLink, AnAnswerToAHeartbeatFromBeforeTheProbeProvesNothing) {
 
 // The follower's side: the question is an append like any other.
 TEST(SlowLinkFollower, TheQuestionIsAcknowledgedOrRejected) {
-  Lone node({.log = {1, 1}, .term = 1});
-  node.receive(Lone::append(1, 2, 1, {}));
+  SingleNodeHarness node({.log = {1, 1}, .term = 1});
+  node.receive(SingleNodeHarness::append(1, 2, 1, {}));
   ASSERT_EQ(node.sent(MessageKind::append_ack).size(), 1U);
   EXPECT_FALSE(node.sent(MessageKind::append_ack)[0].reject);
   EXPECT_EQ(node.sent(MessageKind::append_ack)[0].index, model::LogIndex{2});
-  node.receive(Lone::append(1, 4, 1, {}));
+  node.receive(SingleNodeHarness::append(1, 4, 1, {}));
   ASSERT_EQ(node.sent(MessageKind::append_ack).size(), 1U);
   EXPECT_TRUE(node.sent(MessageKind::append_ack)[0].reject);
   EXPECT_EQ(node.sent(MessageKind::append_ack)[0].hint_index, model::LogIndex{2});

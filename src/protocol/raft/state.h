@@ -7,8 +7,8 @@
 #include "protocol/core/effects.h"
 #include "protocol/core/election.h"
 #include "protocol/core/event.h"
-#include "protocol/core/lazy_timer.h"
 #include "protocol/core/flow/progress.h"
+#include "protocol/core/lazy_timer.h"
 #include "protocol/raft/types.h"
 
 #include <cstdint>

@@ -57,7 +57,7 @@ bool Raft::is_promise_released(const Message& message) const {
 }
 
 // True when a promise or a live leader forbids a vote and a pre-vote for the sender.
-bool Raft::stands_against(const Message& message) const {
+bool Raft::competes_with(const Message& message) const {
   const bool transfer = (message.flags & kFlagTransfer) != 0;
   if (is_leader()) {
     if (transfer && message.hint_term == hard_.term && now_ >= parts_.leading.lease_until) {
@@ -94,7 +94,7 @@ void Raft::start_pre_vote() {
     peer.ballot = peer.id == self_ ? Ballot::granted : Ballot::open;
   }
   reads_.fail_forwarded();
-  ask_for_votes(MessageKind::pre_vote, nullptr);
+  request_votes(MessageKind::pre_vote, nullptr);
   count_ballots();
 }
 
@@ -114,10 +114,10 @@ void Raft::start_election(const Message* timeout_now) {
   reads_.fail_forwarded();
   OSTRAKA_ASSERT(timeout_now == nullptr || timeout_now->term == given_up,
                  "told to campaign by another term's leader");
-  ask_for_votes(MessageKind::vote, timeout_now);
+  request_votes(MessageKind::vote, timeout_now);
 }
 
-void Raft::ask_for_votes(MessageKind kind, const Message* timeout_now) {
+void Raft::request_votes(MessageKind kind, const Message* timeout_now) {
   for (const Peer& peer : peers_) {
     if (peer.id == self_ || (!peer.incoming && !peer.outgoing)) {
       continue;
@@ -135,7 +135,7 @@ void Raft::ask_for_votes(MessageKind kind, const Message* timeout_now) {
 }
 
 void Raft::on_pre_vote(const Message& message) {
-  const bool grant = !stands_against(message) && is_up_to_date(message);
+  const bool grant = !competes_with(message) && is_up_to_date(message);
   trace(grant ? TraceKind::pre_vote_granted : TraceKind::pre_vote_refused, message.from.value(),
         message.term.value() + 1);
   Message& answer = compose(message.from, MessageKind::pre_vote_ack);
@@ -151,14 +151,14 @@ void Raft::on_pre_vote_ack(const Message& message) {
   }
   peer->ballot = message.reject ? Ballot::refused : Ballot::granted;
   if (message.reject) {
-    ask_again_soon();
+    retry_vote_requests_soon();
   }
   count_ballots();
 }
 
 // Who refuses may have heard the leader a heartbeat later, and will notice soon.
-void Raft::ask_again_soon() {
-  const base::Instant soon = now_ + draw_election_timeout(settings_, true, prng_);
+void Raft::retry_vote_requests_soon() {
+  const base::Instant soon = now_ + random_election_timeout(settings_, true, prng_);
   if (soon < parts_.election.deadline) {
     postpone_election(soon);
   }
@@ -288,7 +288,7 @@ void Raft::restart_election_period() {
   const bool is_short =
       role_ == Role::pre_candidate && election.leader_unreachable && election.short_rounds > 0;
   election.short_rounds -= is_short ? 1 : 0;
-  election.timeout = draw_election_timeout(settings_, is_short, prng_);
+  election.timeout = random_election_timeout(settings_, is_short, prng_);
   postpone_election(now_ + election.timeout);
 }
 

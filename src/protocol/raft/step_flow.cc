@@ -49,7 +49,7 @@ void Raft::ask(Peer& peer) {
   message.index = peer.probe_last;
   message.log_term = log_.term_at(peer.probe_last);
   message.commit = commit_;
-  message.behind_entries = true;
+  message.after_entries = true;
 }
 
 void Raft::backtrack(Peer& peer, const Message& message) {

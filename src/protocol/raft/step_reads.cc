@@ -1,7 +1,7 @@
 // Linearizable reads without log entries: read index (thesis 6.4) and the leader's lease.
 //
-// The lease is the voters' promise to refuse every other candidate (protocol/core/reads/lease.h); the
-// read-index protocol is in protocol/core/reads/read_index.h.
+// The lease is the voters' promise to refuse every other candidate (protocol/core/reads/lease.h);
+// the read-index protocol is in protocol/core/reads/read_index.h.
 #include "base/planted_bug.h"
 #include "protocol/core/reads/lease.h"
 #include "protocol/raft/internal/quorum_value.h"

@@ -71,7 +71,7 @@ void Raft::on_append(const Message& message) {
     return;  // refused as impossible
   }
   matched_ = std::max({matched_, last, commit_});
-  owe_acknowledgement();
+  schedule_ack();
   commit_to(std::min(message.commit, last));
 }
 
@@ -138,7 +138,7 @@ void Raft::reject_append(const Message& message) {
 }
 
 // What is still under way is owed; it goes out, merged, with the next completion.
-void Raft::owe_acknowledgement() {
+void Raft::schedule_ack() {
   Durability& d = durability_;
   d.ack_owed = true;
   if (d.log.index() >= matched_ || planted(base::PlantedBug::raft_ack_before_durable)) {

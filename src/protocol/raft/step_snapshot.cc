@@ -85,7 +85,7 @@ void Raft::on(const SnapshotInstalled& event) {
   durability_.log.restart_at(meta.index);
   commit_ = meta.index;
   applied_ = std::max(applied_, meta.index);
-  told_.apply_upto = std::max(told_.apply_upto, meta.index);
+  reported_.apply_upto = std::max(reported_.apply_upto, meta.index);
   adopt_configuration();
   matched_ = meta.index;
   if (!leader_.is_none() && !is_leader()) {

@@ -15,7 +15,7 @@ std::shared_ptr<const model::Configuration> target(
 }
 
 Message promised(const Message& heartbeat) {
-  Message ack = Lone::reply(heartbeat, MessageKind::heartbeat_ack);
+  Message ack = SingleNodeHarness::reply(heartbeat, MessageKind::heartbeat_ack);
   ack.flags = heartbeat.flags;
   return ack;
 }
@@ -24,14 +24,14 @@ Message promised(const Message& heartbeat) {
 // first; it is told to time out at once; "if it does not complete after about an election timeout,
 // abort".
 TEST(Transfer, WaitsForTheLogThenTellsThenAborts) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   node.step(Propose{RequestId{1}, 1});
   node.step(TransferLeadership{RequestId{2}, model::NodeId{2}});
   EXPECT_TRUE(node.sent(MessageKind::timeout_now).empty());
   node.step(Propose{RequestId{3}, 1});
   ASSERT_EQ(node.out.failed.size(), 1U);
-  Message ack = Lone::make(2, MessageKind::append_ack, 1);
+  Message ack = SingleNodeHarness::make(2, MessageKind::append_ack, 1);
   ack.index = ack.hint_index = model::LogIndex{2};
   node.receive(ack);
   ASSERT_EQ(node.sent(MessageKind::timeout_now).size(), 1U);
@@ -43,7 +43,7 @@ TEST(Transfer, WaitsForTheLogThenTellsThenAborts) {
 }
 
 TEST(Transfer, GivesUpTheLeaseUntilALaterRound) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   node.heartbeat_timeout();
   const Message old_round = node.sent(MessageKind::heartbeat)[0];
@@ -69,13 +69,13 @@ TEST(Transfer, GivesUpTheLeaseUntilALaterRound) {
 }
 
 TEST(Transfer, TheTargetCampaignsWithoutPreVoteAndSaysWhy) {
-  Lone node;
-  node.receive(Lone::append(1, 0, 0, {1})).durable();
-  Message heartbeat = Lone::make(2, MessageKind::heartbeat, 1);
+  SingleNodeHarness node;
+  node.receive(SingleNodeHarness::append(1, 0, 0, {1})).durable();
+  Message heartbeat = SingleNodeHarness::make(2, MessageKind::heartbeat, 1);
   heartbeat.context = 7;
   heartbeat.flags = kFlagPromise;
   node.receive(heartbeat);
-  Message now = Lone::make(2, MessageKind::timeout_now, 1);
+  Message now = SingleNodeHarness::make(2, MessageKind::timeout_now, 1);
   now.context = 6;  // an earlier round: the leader has renewed its lease since
   node.receive(now);
   EXPECT_EQ(node.role(), Role::follower);
@@ -89,13 +89,13 @@ TEST(Transfer, TheTargetCampaignsWithoutPreVoteAndSaysWhy) {
 
 TEST(Transfer, AVoterReleasesOnlyTheRoundsThatWereGivenUp) {
   for (const std::uint64_t round : {6U, 7U}) {
-    Lone node;
-    node.receive(Lone::append(1, 0, 0, {1})).durable();
-    Message heartbeat = Lone::make(2, MessageKind::heartbeat, 1);
+    SingleNodeHarness node;
+    node.receive(SingleNodeHarness::append(1, 0, 0, {1})).durable();
+    Message heartbeat = SingleNodeHarness::make(2, MessageKind::heartbeat, 1);
     heartbeat.context = 7;
     heartbeat.flags = kFlagPromise;
     node.receive(heartbeat);
-    Message vote = Lone::vote(3, 2, 1, 1);
+    Message vote = SingleNodeHarness::vote(3, 2, 1, 1);
     vote.flags = kFlagTransfer;
     vote.hint_term = model::Term{1};
     vote.context = round;
@@ -106,10 +106,10 @@ TEST(Transfer, AVoterReleasesOnlyTheRoundsThatWereGivenUp) {
 
 // What a node promised before it restarted, in whatever round, is over a lease after its start.
 TEST(Transfer, ANodeThatRestartedIsTheTargetWhenItsFormerPromiseIsOver) {
-  Lone node({.log = {1}, .term = 1});
-  Message heartbeat = Lone::make(2, MessageKind::heartbeat, 1);
+  SingleNodeHarness node({.log = {1}, .term = 1});
+  Message heartbeat = SingleNodeHarness::make(2, MessageKind::heartbeat, 1);
   heartbeat.flags = kFlagPromise;
-  Message now = Lone::make(2, MessageKind::timeout_now, 1);
+  Message now = SingleNodeHarness::make(2, MessageKind::timeout_now, 1);
   for (const std::uint64_t round : {7U, 8U, 9U}) {
     heartbeat.context = now.context = round;
     node.receive(heartbeat).receive(now);
@@ -121,13 +121,13 @@ TEST(Transfer, ANodeThatRestartedIsTheTargetWhenItsFormerPromiseIsOver) {
 // 4.1: "does not allow changes that could result in disjoint majorities": one server at a time; not
 // before an entry of the term is committed; one at a time.
 TEST(Membership, RefusesWhatIsNotSafe) {
-  Lone fresh;
+  SingleNodeHarness fresh;
   fresh.elect();
   fresh.step(ChangeMembership{RequestId{1}, target({1, 2, 3, 4}), false});
   ASSERT_EQ(fresh.out.failed.size(), 1U);
   EXPECT_EQ(fresh.out.failed[0].code, ErrorCode::busy);
 
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   node.step(ChangeMembership{RequestId{2}, target({1, 2, 3, 4, 5}), false});
   EXPECT_EQ(node.out.failed.at(0).code, ErrorCode::invalid_argument);
@@ -143,10 +143,10 @@ TEST(Membership, RefusesWhatIsNotSafe) {
 
 // 4.2.1: learners get the log and are not counted.
 TEST(Membership, LearnersAreNotCounted) {
-  Lone node({.voters = {1, 2, 3}, .learners = {4, 5}});
+  SingleNodeHarness node({.voters = {1, 2, 3}, .learners = {4, 5}});
   node.elect().durable();
   for (const std::uint32_t learner : {4U, 5U}) {
-    Message ack = Lone::make(learner, MessageKind::append_ack, 1);
+    Message ack = SingleNodeHarness::make(learner, MessageKind::append_ack, 1);
     ack.index = ack.hint_index = model::LogIndex{1};
     node.receive(ack);
   }
@@ -154,7 +154,7 @@ TEST(Membership, LearnersAreNotCounted) {
 }
 
 TEST(Membership, ALearnerDoesNotCampaign) {
-  Lone node({.voters = {2, 3}, .learners = {1}});
+  SingleNodeHarness node({.voters = {2, 3}, .learners = {1}});
   node.election_timeout();
   EXPECT_EQ(node.role(), Role::learner);
   EXPECT_TRUE(node.sent().empty());
@@ -163,7 +163,7 @@ TEST(Membership, ALearnerDoesNotCampaign) {
 // 6.2: "a leader steps down if an election timeout elapses without a successful round of heartbeats
 // to a majority of its cluster".
 TEST(CheckQuorum, AnUnheardLeaderStepsDown) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   for (int i = 0; i < 18; ++i) {
     node.heartbeat_timeout();
@@ -174,7 +174,7 @@ TEST(CheckQuorum, AnUnheardLeaderStepsDown) {
 // 6.4: the leader records its commit index, confirms its leadership by a round of heartbeats that
 // began after the request, then serves; one round serves all that came before it.
 TEST(ReadIndex, OneRoundServesMany) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   node.step(ReadBarrier{RequestId{1}});
   const auto first = node.sent(MessageKind::heartbeat);
@@ -182,42 +182,43 @@ TEST(ReadIndex, OneRoundServesMany) {
   node.step(ReadBarrier{RequestId{2}});
   node.step(ReadBarrier{RequestId{3}});
   EXPECT_TRUE(node.sent().empty());
-  Message plain = Lone::reply(first[0], MessageKind::heartbeat_ack);  // confirms, promises nothing
+  Message plain =
+      SingleNodeHarness::reply(first[0], MessageKind::heartbeat_ack);  // confirms, promises nothing
   node.receive(plain);
   ASSERT_EQ(node.out.reads.size(), 1U);
   EXPECT_EQ(node.out.reads[0].id, RequestId{1});
   const auto second = node.sent(MessageKind::heartbeat);
   ASSERT_EQ(second.size(), 2U);
-  node.receive(Lone::reply(second[1], MessageKind::heartbeat_ack));
+  node.receive(SingleNodeHarness::reply(second[1], MessageKind::heartbeat_ack));
   EXPECT_EQ(node.out.reads.size(), 2U);
 }
 
 TEST(ReadIndex, NothingIsDroppedSilently) {
-  Lone leader;
+  SingleNodeHarness leader;
   leader.lead();
   leader.step(ReadBarrier{RequestId{1}});
   leader.after(1000).step(TimerFired{kDeadlineTimer});
   ASSERT_EQ(leader.out.failed.size(), 1U);
   EXPECT_EQ(leader.out.failed[0].code, ErrorCode::no_quorum);
 
-  Lone follower;
+  SingleNodeHarness follower;
   follower.step(ReadBarrier{RequestId{1}});
   EXPECT_EQ(follower.out.failed.at(0).code, ErrorCode::no_leader);
-  follower.receive(Lone::append(1, 0, 0, {1})).durable();
+  follower.receive(SingleNodeHarness::append(1, 0, 0, {1})).durable();
   follower.step(ReadBarrier{RequestId{2}});
   ASSERT_EQ(follower.sent(MessageKind::read_request).size(), 1U);
   const Message request = follower.sent()[0];
   follower.after(1000).step(TimerFired{kDeadlineTimer});
   EXPECT_EQ(follower.out.failed.at(0).id, RequestId{2});
   // The late answer is for nobody.
-  Message late = Lone::reply(request, MessageKind::read_ack);
+  Message late = SingleNodeHarness::reply(request, MessageKind::read_ack);
   late.index = model::LogIndex{1};
   follower.receive(late);
   EXPECT_TRUE(follower.out.reads.empty());
 }
 
 TEST(ReadIndex, TheQueueIsBounded) {
-  Lone node;
+  SingleNodeHarness node;
   node.elect();
   for (std::size_t i = 0; i <= kPendingReadsMax; ++i) {
     node.step(ReadBarrier{RequestId{i + 1}});
@@ -228,7 +229,7 @@ TEST(ReadIndex, TheQueueIsBounded) {
 
 // 6.4.1, as a promise: counted from the sending, shortened by the drift of both clocks.
 TEST(Lease, CountsFromTheSendingAndAllowsForDrift) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   node.heartbeat_timeout();
   const Message heartbeat = node.sent(MessageKind::heartbeat)[0];
@@ -243,7 +244,7 @@ TEST(Lease, CountsFromTheSendingAndAllowsForDrift) {
 }
 
 TEST(Lease, AForgedStampOfTheFutureIsIgnored) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   node.heartbeat_timeout();
   Message forged = promised(node.sent(MessageKind::heartbeat)[0]);
@@ -253,31 +254,31 @@ TEST(Lease, AForgedStampOfTheFutureIsIgnored) {
 }
 
 TEST(Lease, APromiseOutlivesABrokenConnectionAndARestart) {
-  Lone node;
-  node.receive(Lone::append(1, 0, 0, {1})).durable();
-  Message heartbeat = Lone::make(2, MessageKind::heartbeat, 1);
+  SingleNodeHarness node;
+  node.receive(SingleNodeHarness::append(1, 0, 0, {1})).durable();
+  Message heartbeat = SingleNodeHarness::make(2, MessageKind::heartbeat, 1);
   heartbeat.flags = kFlagPromise;
   node.receive(heartbeat);
   node.step(PeerUnreachable{model::NodeId{2}});
   node.after(249).step(Campaign{});
   EXPECT_EQ(node.role(), Role::follower);
-  node.receive(Lone::vote(3, 2, 9, 1));
+  node.receive(SingleNodeHarness::vote(3, 2, 9, 1));
   EXPECT_EQ(node.term(), 1U);
   // Over: the broken connection allows both before the ordinary timeout.
-  node.after(2).receive(Lone::vote(3, 2, 9, 1));
+  node.after(2).receive(SingleNodeHarness::vote(3, 2, 9, 1));
   EXPECT_EQ(node.term(), 2U);
 
-  Lone restarted({.log = {1}, .term = 1});
-  restarted.after(249).receive(Lone::vote(3, 2, 9, 1));
+  SingleNodeHarness restarted({.log = {1}, .term = 1});
+  restarted.after(249).receive(SingleNodeHarness::vote(3, 2, 9, 1));
   EXPECT_EQ(restarted.term(), 1U);
-  restarted.after(2).receive(Lone::vote(3, 2, 9, 1));
+  restarted.after(2).receive(SingleNodeHarness::vote(3, 2, 9, 1));
   EXPECT_EQ(restarted.term(), 2U);
 }
 
 // 9.6: "a candidate only increments its term if it learns from a majority that they would be
 // willing to grant it their votes"; a refusal tells the term.
 TEST(PreVote, AnIsolatedServerDoesNotRaiseItsTerm) {
-  Lone node({.term = 3});
+  SingleNodeHarness node({.term = 3});
   for (int i = 0; i < 10; ++i) {
     node.election_timeout();
   }
@@ -286,11 +287,11 @@ TEST(PreVote, AnIsolatedServerDoesNotRaiseItsTerm) {
 
 // The others may have heard the leader a heartbeat later.
 TEST(PreVote, WhoWasRefusedAsksAgainWithinAFewHeartbeats) {
-  Lone node({.log = {1}, .term = 1});
+  SingleNodeHarness node({.log = {1}, .term = 1});
   node.election_timeout();
   std::vector<Message> refusals;
   for (const Message& ask : node.sent(MessageKind::pre_vote)) {
-    refusals.push_back(Lone::reply(ask, MessageKind::pre_vote_ack));
+    refusals.push_back(SingleNodeHarness::reply(ask, MessageKind::pre_vote_ack));
     refusals.back().reject = true;
   }
   ASSERT_EQ(refusals.size(), 2U);
@@ -302,18 +303,19 @@ TEST(PreVote, WhoWasRefusedAsksAgainWithinAFewHeartbeats) {
 }
 
 TEST(PreVote, ARefusalTellsTheTerm) {
-  Lone node({.term = 5});
+  SingleNodeHarness node({.term = 5});
   node.after(300);
-  Message ask = Lone::make(2, MessageKind::pre_vote, 3);
+  Message ask = SingleNodeHarness::make(2, MessageKind::pre_vote, 3);
   ask.index = model::LogIndex{9};
   ask.log_term = model::Term{3};
   node.receive(ask);
   ASSERT_EQ(node.sent(MessageKind::pre_vote_ack).size(), 1U);
   EXPECT_TRUE(node.sent()[0].reject);
   EXPECT_EQ(node.sent()[0].term, model::Term{5});
-  Lone behind({.log = {1}, .term = 1});
+  SingleNodeHarness behind({.log = {1}, .term = 1});
   behind.election_timeout();
-  Message told = Lone::reply(behind.sent(MessageKind::pre_vote)[0], MessageKind::pre_vote_ack);
+  Message told =
+      SingleNodeHarness::reply(behind.sent(MessageKind::pre_vote)[0], MessageKind::pre_vote_ack);
   told.reject = true;
   told.term = model::Term{5};
   behind.receive(told);
@@ -322,9 +324,9 @@ TEST(PreVote, ARefusalTellsTheTerm) {
 
 // 10.2.2: pipelining within bounds.
 TEST(Pipelining, TheWindowIsBoundedInMessagesAndBytes) {
-  LoneOptions options;
+  SingleNodeOptions options;
   options.settings.max_in_flight_messages = 3;
-  Lone messages(options);
+  SingleNodeHarness messages(options);
   messages.lead();
   std::size_t sent = 0;
   for (std::uint64_t i = 0; i < 10; ++i) {
@@ -334,7 +336,7 @@ TEST(Pipelining, TheWindowIsBoundedInMessagesAndBytes) {
   EXPECT_EQ(sent, 3U);
   options.settings.max_in_flight_messages = 100;
   options.settings.max_in_flight_bytes = 100;
-  Lone bytes(options);
+  SingleNodeHarness bytes(options);
   bytes.lead();
   sent = 0;
   for (std::uint64_t i = 0; i < 10; ++i) {
@@ -343,7 +345,7 @@ TEST(Pipelining, TheWindowIsBoundedInMessagesAndBytes) {
   }
   EXPECT_EQ(sent, 2U);
   // One cumulative answer opens the window; what waited goes out together.
-  Message ack = Lone::make(2, MessageKind::append_ack, 1);
+  Message ack = SingleNodeHarness::make(2, MessageKind::append_ack, 1);
   ack.index = ack.hint_index = model::LogIndex{3};
   bytes.receive(ack);
   ASSERT_EQ(bytes.sent(MessageKind::append).size(), 1U);
@@ -351,10 +353,10 @@ TEST(Pipelining, TheWindowIsBoundedInMessagesAndBytes) {
 }
 
 TEST(Pipelining, AFollowerAcknowledgesOnceForManyWrites) {
-  Lone node;
-  node.receive(Lone::append(1, 0, 0, {1}));
-  node.receive(Lone::append(1, 1, 1, {1}));
-  node.receive(Lone::append(1, 2, 1, {1, 1}));
+  SingleNodeHarness node;
+  node.receive(SingleNodeHarness::append(1, 0, 0, {1}));
+  node.receive(SingleNodeHarness::append(1, 1, 1, {1}));
+  node.receive(SingleNodeHarness::append(1, 2, 1, {1, 1}));
   EXPECT_TRUE(node.sent().empty());
   node.durable();
   ASSERT_EQ(node.sent(MessageKind::append_ack).size(), 1U);
@@ -362,11 +364,11 @@ TEST(Pipelining, AFollowerAcknowledgesOnceForManyWrites) {
 }
 
 // A completion that a truncation has overtaken proves less than it says.
-TEST(Durability, ALateCompletionOfACutSuffixIsNotBelieved) {
-  Lone node;
-  node.receive(Lone::append(1, 0, 0, {1, 1, 1}));
+TEST(Durability, ALateCompletionOfATruncatedSuffixIsIgnored) {
+  SingleNodeHarness node;
+  node.receive(SingleNodeHarness::append(1, 0, 0, {1, 1, 1}));
   const Durable first = node.issued;
-  node.receive(Lone::append(2, 1, 1, {2, 2}));
+  node.receive(SingleNodeHarness::append(2, 1, 1, {2, 2}));
   const Durable second = node.issued;
   node.step(first);
   EXPECT_EQ(node.raft->status().durable_index, model::LogIndex{1});
@@ -376,8 +378,8 @@ TEST(Durability, ALateCompletionOfACutSuffixIsNotBelieved) {
 
 // A disk that forgot synced writes: the leader knows what this node acknowledged.
 TEST(Durability, AServerThatLostAcknowledgedEntriesTakesNoPartAnyMore) {
-  Lone node({.log = {1, 1}, .term = 1});
-  Message heartbeat = Lone::make(2, MessageKind::heartbeat, 1);
+  SingleNodeHarness node({.log = {1, 1}, .term = 1});
+  Message heartbeat = SingleNodeHarness::make(2, MessageKind::heartbeat, 1);
   heartbeat.hint_index = model::LogIndex{2};
   node.receive(heartbeat);
   EXPECT_FALSE(node.out.log_lost.has_value());
@@ -387,12 +389,12 @@ TEST(Durability, AServerThatLostAcknowledgedEntriesTakesNoPartAnyMore) {
   ASSERT_TRUE(node.out.log_lost.has_value());
   EXPECT_EQ(node.out.log_lost->acknowledged, model::LogIndex{3});
   EXPECT_EQ(node.out.log_lost->last, model::LogIndex{2});
-  EXPECT_EQ(node.out.log_lost->told_by, model::NodeId{2});
+  EXPECT_EQ(node.out.log_lost->reported_by, model::NodeId{2});
   EXPECT_TRUE(node.sent().empty());
-  node.receive(Lone::append(1, 2, 1, {1}));
+  node.receive(SingleNodeHarness::append(1, 2, 1, {1}));
   EXPECT_FALSE(node.out.append.present);
   EXPECT_TRUE(node.sent().empty());
-  node.after(1000).receive(Lone::vote(3, 2, 9, 1));
+  node.after(1000).receive(SingleNodeHarness::vote(3, 2, 9, 1));
   EXPECT_TRUE(node.sent().empty());
   EXPECT_EQ(node.term(), 1U);
   node.election_timeout();
@@ -402,9 +404,9 @@ TEST(Durability, AServerThatLostAcknowledgedEntriesTakesNoPartAnyMore) {
 
 // An acknowledgement that waits for the disk is not sent either.
 TEST(Durability, AServerThatLostItsLogOwesNoAcknowledgement) {
-  Lone node({.log = {1}, .term = 1});
-  node.receive(Lone::append(1, 1, 1, {1}));
-  Message heartbeat = Lone::make(2, MessageKind::heartbeat, 1);
+  SingleNodeHarness node({.log = {1}, .term = 1});
+  node.receive(SingleNodeHarness::append(1, 1, 1, {1}));
+  Message heartbeat = SingleNodeHarness::make(2, MessageKind::heartbeat, 1);
   heartbeat.hint_index = model::LogIndex{3};
   node.receive(heartbeat);
   node.durable();
@@ -412,7 +414,7 @@ TEST(Durability, AServerThatLostItsLogOwesNoAcknowledgement) {
 }
 
 TEST(Durability, TheLeaderTellsEachServerWhatItAcknowledged) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   node.heartbeat_timeout();
   for (const Message& heartbeat : node.sent(MessageKind::heartbeat)) {
@@ -423,8 +425,8 @@ TEST(Durability, TheLeaderTellsEachServerWhatItAcknowledged) {
 
 // Heartbeats go on while no entry can be stored, and tell the leader why.
 TEST(DiskSpace, AFollowerTellsItsLeader) {
-  Lone node({.log = {1}, .term = 1});
-  const Message heartbeat = Lone::make(2, MessageKind::heartbeat, 1);
+  SingleNodeHarness node({.log = {1}, .term = 1});
+  const Message heartbeat = SingleNodeHarness::make(2, MessageKind::heartbeat, 1);
   node.step(DiskSpace{true}).receive(heartbeat);
   ASSERT_EQ(node.sent(MessageKind::heartbeat_ack).size(), 1U);
   EXPECT_NE(node.sent()[0].flags & kFlagDiskFull, 0);
@@ -433,13 +435,13 @@ TEST(DiskSpace, AFollowerTellsItsLeader) {
 }
 
 TEST(DiskSpace, TheLeaderKnowsWhoseDiskIsFull) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   node.step(DiskSpace{true});
   node.heartbeat_timeout();
   for (const Message& heartbeat : node.sent(MessageKind::heartbeat)) {
     if (heartbeat.to == model::NodeId{3}) {
-      Message answer = Lone::reply(heartbeat, MessageKind::heartbeat_ack);
+      Message answer = SingleNodeHarness::reply(heartbeat, MessageKind::heartbeat_ack);
       answer.flags = kFlagDiskFull;
       node.receive(answer);
       break;
@@ -453,16 +455,16 @@ TEST(DiskSpace, TheLeaderKnowsWhoseDiskIsFull) {
 }
 
 TEST(Limits, UncommittedBytesAnswerBusy) {
-  LoneOptions options;
+  SingleNodeOptions options;
   options.settings.max_uncommitted_bytes = 1000;
-  Lone node(options);
+  SingleNodeHarness node(options);
   node.lead();
   node.step(Propose{RequestId{1}, 900});
   EXPECT_EQ(node.out.proposed.size(), 1U);
   node.step(Propose{RequestId{2}, 900});
   EXPECT_EQ(node.out.failed.at(0).code, ErrorCode::busy);
   node.durable();
-  Message ack = Lone::make(2, MessageKind::append_ack, 1);
+  Message ack = SingleNodeHarness::make(2, MessageKind::append_ack, 1);
   ack.index = ack.hint_index = model::LogIndex{2};
   node.receive(ack);
   node.step(Propose{RequestId{3}, 900});
@@ -470,7 +472,7 @@ TEST(Limits, UncommittedBytesAnswerBusy) {
 }
 
 TEST(SingleNode, LeadsAtOnceAndKeepsItsLease) {
-  Lone node({.voters = {1}, .log = {1, 1}, .term = 1});
+  SingleNodeHarness node({.voters = {1}, .log = {1, 1}, .term = 1});
   EXPECT_EQ(node.role(), Role::candidate);
   node.durable();
   EXPECT_EQ(node.role(), Role::leader);
@@ -505,8 +507,8 @@ TEST(Lease, ASoleVoterKeepsItsPromiseToAnother) {
 
 // It may have the longest log, and its repair needs a leader.
 TEST(Election, AVoterThatCannotApplyAConfigurationStillCampaigns) {
-  Lone node;
-  Message change = Lone::append(1, 0, 0, {1}, 1);
+  SingleNodeHarness node;
+  Message change = SingleNodeHarness::append(1, 0, 0, {1}, 1);
   change.entries[0].kind = EntryKind::configuration;
   change.configurations.push_back(
       {model::LogIndex{1}, std::make_shared<const model::Configuration>(

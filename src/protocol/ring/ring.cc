@@ -51,7 +51,7 @@ std::vector<model::NodeId> Ring::preference(std::uint64_t position, std::size_t 
 // A single token owns everything, which is one more than fits.
 std::uint64_t Ring::width(std::size_t place) const {
   return tokens_.size() == 1 ? std::numeric_limits<std::uint64_t>::max()
-                             : tokens_[place].position - tokens_[place_before(place)].position;
+                             : tokens_[place].position - tokens_[position_before(place)].position;
 }
 
 std::map<model::NodeId, std::uint64_t> Ring::shares() const {
@@ -114,7 +114,8 @@ void Ring::enter_first(model::NodeId node, std::size_t count) {
 // A token of `owner` whose part is at least so wide, the first from a drawn place on: so a node's
 // parts come to lie beside those of many others. If there is none, the token with the widest part,
 // which is at least what its parts are on average, and so hardly narrower than a fair piece.
-std::size_t Ring::part_to_cut(model::NodeId owner, std::uint64_t enough, std::size_t start) const {
+std::size_t Ring::range_to_split(model::NodeId owner, std::uint64_t enough,
+                                 std::size_t start) const {
   std::size_t widest = tokens_.size();
   for (std::size_t i = 0; i < tokens_.size(); ++i) {
     const std::size_t place = (start + i) % tokens_.size();
@@ -147,7 +148,8 @@ void Ring::take(model::NodeId node, std::size_t count) {
     const std::uint64_t missing = due.at(node) - std::min(due.at(node), share[node]);
     const std::uint64_t piece = std::max<std::uint64_t>(1, missing / left);
     const std::uint64_t wanted = piece << kShareShift;
-    const std::size_t place = part_to_cut(richest, wanted + wanted / 2, prng.below(tokens_.size()));
+    const std::size_t place =
+        range_to_split(richest, wanted + wanted / 2, prng.below(tokens_.size()));
     const std::uint64_t all = width(place);
     const std::uint64_t taken = wanted < all ? wanted : all / 2;
     OSTRAKA_ASSERT(taken > 0, "a ring within its limit has room for a token");
@@ -180,7 +182,7 @@ void Ring::join(std::vector<std::uint64_t>& going) {
   std::vector<std::uint64_t> last;
   for (const std::uint64_t position : going) {
     const std::size_t place = first_at(position);
-    const std::size_t behind = place_behind(place);
+    const std::size_t behind = position_after(place);
     if (behind != place && std::ranges::binary_search(going, tokens_[behind].position)) {
       tokens_.erase(tokens_.begin() + static_cast<std::ptrdiff_t>(place));
     } else {
@@ -211,8 +213,8 @@ void Ring::hand_over(const std::vector<std::uint64_t>& going) {
   }
   for (const std::uint64_t position : going) {
     const std::size_t place = first_at(position);
-    const Gap gap{.before = tokens_[place_before(place)].node,
-                  .behind = tokens_[place_behind(place)].node,
+    const Gap gap{.before = tokens_[position_before(place)].node,
+                  .behind = tokens_[position_after(place)].node,
                   .all = static_cast<std::int64_t>(width(place) >> kShareShift)};
     missing[tokens_[place].node] += gap.all;
     missing[gap.behind] -= gap.all;
@@ -232,7 +234,7 @@ void Ring::hand_over(const std::vector<std::uint64_t>& going) {
   std::vector<Token> kept;
   for (std::size_t i = 0; i < tokens_.size(); ++i) {
     if (!gaps.contains(tokens_[i].position)) {
-      const auto gap = gaps.find(tokens_[place_behind(i)].position);
+      const auto gap = gaps.find(tokens_[position_after(i)].position);
       const std::int64_t part = gap == gaps.end() ? 0 : gap->second.part;
       kept.push_back(
           {.position = tokens_[i].position + (static_cast<std::uint64_t>(part) << kShareShift),

@@ -56,10 +56,10 @@ class Ring {
 
  private:
   [[nodiscard]] std::size_t first_at(std::uint64_t position) const;
-  [[nodiscard]] std::size_t place_before(std::size_t place) const {
+  [[nodiscard]] std::size_t position_before(std::size_t place) const {
     return (place == 0 ? tokens_.size() : place) - 1;
   }
-  [[nodiscard]] std::size_t place_behind(std::size_t place) const {
+  [[nodiscard]] std::size_t position_after(std::size_t place) const {
     return (place + 1) % tokens_.size();
   }
   [[nodiscard]] std::uint64_t width(std::size_t place) const;  // of what the token owns
@@ -69,8 +69,8 @@ class Ring {
   void drop(model::NodeId node, std::size_t count);
   void join(std::vector<std::uint64_t>& going);
   void hand_over(const std::vector<std::uint64_t>& going);
-  [[nodiscard]] std::size_t part_to_cut(model::NodeId owner, std::uint64_t enough,
-                                        std::size_t start) const;
+  [[nodiscard]] std::size_t range_to_split(model::NodeId owner, std::uint64_t enough,
+                                           std::size_t start) const;
 
   std::uint32_t tokens_per_weight_;
   std::vector<Token> tokens_;

@@ -106,7 +106,7 @@ TEST_F(HundredMembers, BearTheLossOfThreePacketsInTen) {
 TEST_F(HundredMembers, FindEachOtherAfterFiveMinutesInHalves) {
   begin();
   const auto is_across = [](NodeId a, NodeId b) { return a.value() % 2 != b.value() % 2; };
-  group().is_cut = is_across;
+  group().is_partitioned = is_across;
   group().set_value(NodeId(1), "said behind the cut");
   group().run(kMinute * (base::testing::kIsSanitized ? 1 : 5));
   for (const NodeId id : group().ids) {
@@ -115,7 +115,7 @@ TEST_F(HundredMembers, FindEachOtherAfterFiveMinutesInHalves) {
     ASSERT_TRUE(std::ranges::all_of(dead, [&](NodeId other) { return is_across(id, other); }));
     group()[id].was_held_dead = false;
   }
-  group().is_cut = [](NodeId, NodeId) { return false; };
+  group().is_partitioned = [](NodeId, NodeId) { return false; };
   EXPECT_TRUE(views_become_true());
   EXPECT_EQ(held_dead(group().ids), 0) << "by what the other half had believed";
   EXPECT_THAT(group().broken, IsEmpty());

@@ -107,7 +107,7 @@ class Group {
   unsigned loss_percent = 0;
   Duration delay = Duration::milliseconds(1);  // and up to as much again
   std::function<bool(NodeId, NodeId)> is_near = [](NodeId, NodeId) { return false; };  // no delay
-  std::function<bool(NodeId, NodeId)> is_cut = [](NodeId, NodeId) { return false; };
+  std::function<bool(NodeId, NodeId)> is_partitioned = [](NodeId, NodeId) { return false; };
   std::function<void(NodeId, const Send&)> on_send = [](NodeId, const Send&) {};
   std::uint64_t suspicions = 0;  // in anybody's view
   std::set<std::string> broken;
@@ -167,7 +167,7 @@ class Group {
       check_packet(id, send);
       on_send(id, send);
       ++member.sent;
-      if (!is_cut(id, send.to) && !prng_.chance(loss_percent, 100)) {
+      if (!is_partitioned(id, send.to) && !prng_.chance(loss_percent, 100)) {
         const Duration jitter = Duration::microseconds(prng_.between(0, delay.as_microseconds()));
         agenda_.emplace(now + (is_near(id, send.to) ? Duration::milliseconds(1) : delay + jitter),
                         Due{What::arrival, send.to, id, std::move(send.packet)});

@@ -72,7 +72,7 @@ TEST(Swim, EachRoundProbesEveryMemberOnce) {
 TEST(Swim, OneBadLinkMakesNoSuspectUnlessNobodyHelps) {
   for (const unsigned helpers : {3U, 0U}) {
     Group group(5, 1, {.helpers = helpers});
-    group.is_cut = [](NodeId from, NodeId to) { return from == kSelf && to == kOther; };
+    group.is_partitioned = [](NodeId from, NodeId to) { return from == kSelf && to == kOther; };
     group.run(Duration::seconds(10));
     EXPECT_EQ(group.suspicions == 0, helpers > 0);
   }
@@ -106,12 +106,12 @@ TEST(Swim, ARumourIsToldALogarithmicNumberOfTimesAndAgainToWhoIsBehind) {
   View view = view_of(100);
   after(view, {kOther, 2});
   unsigned tellings = 0;
-  while (view.take_news(NodeId(3)).size() > 1) {
+  while (view.take_updates(NodeId(3)).size() > 1) {
     ++tellings;
   }
   EXPECT_EQ(tellings, 3U * 7U);
   after(view, suspected_by(3));
-  EXPECT_THAT(view.take_news(NodeId(3)), ElementsAre(view.own(), Rumour{kOther, 2}));
+  EXPECT_THAT(view.take_updates(NodeId(3)), ElementsAre(view.own(), Rumour{kOther, 2}));
 }
 
 TEST(Swim, PacketsAreBoundedAndWhatWasToldLeastGoesFirst) {
@@ -120,7 +120,7 @@ TEST(Swim, PacketsAreBoundedAndWhatWasToldLeastGoesFirst) {
     after(view, {.member = NodeId(i), .incarnation = 1, .value = std::string(kValueBytesMax, 'v')});
   }
   for (std::uint32_t i = 100; i >= 2; --i) {
-    EXPECT_THAT(view.take_news({}), ElementsAre(view.own(), *view.find(NodeId(i))));
+    EXPECT_THAT(view.take_updates({}), ElementsAre(view.own(), *view.find(NodeId(i))));
   }
   const Packet push{.kind = Kind::push, .rumours = view.all_from(90)};
   EXPECT_GT(push.rumours.size(), 60U);
@@ -151,9 +151,9 @@ TEST(Lifeguard, AnothersVerdictLeavesTheShortestTimeToRefute) {
 TEST(Lifeguard, EveryPacketToASuspectTellsItSo) {
   View view = view_of(3);
   after(view, suspected_by(3));
-  while (view.take_news(NodeId(3)).size() > 1) {
+  while (view.take_updates(NodeId(3)).size() > 1) {
   }
-  EXPECT_THAT(view.take_news(kOther), ElementsAre(view.own(), suspected_by(3)));
+  EXPECT_THAT(view.take_updates(kOther), ElementsAre(view.own(), suspected_by(3)));
 }
 
 TEST(Lifeguard, NacksTellAnothersCrashFromOnesOwnTrouble) {
@@ -163,10 +163,10 @@ TEST(Lifeguard, NacksTellAnothersCrashFromOnesOwnTrouble) {
     EXPECT_EQ(group.swim(kSelf).slowdown(), 0U);
     return group.all_hold(kOther, State::dead);
   }));
-  group.is_cut = [](NodeId, NodeId to) { return to == kSelf; };
+  group.is_partitioned = [](NodeId, NodeId to) { return to == kSelf; };
   group.run(Duration::seconds(10));
   EXPECT_EQ(group.swim(kSelf).slowdown(), Options().slowdown_max);
-  group.is_cut = [](NodeId, NodeId) { return false; };
+  group.is_partitioned = [](NodeId, NodeId) { return false; };
   group.run(Duration::seconds(20));
   EXPECT_EQ(group.swim(kSelf).slowdown(), 0U);
 }
@@ -212,7 +212,7 @@ TEST(PhiAccrual, HelpersFarAwayAreWaitedForWhenTheLinkToANeighbourFails) {
   group.is_near = [](NodeId from, NodeId to) { return from <= kOther && to <= kOther; };
   group.run(Duration::seconds(60));
   group.suspicions = 0;
-  group.is_cut = [](NodeId from, NodeId to) { return from == kSelf && to == kOther; };
+  group.is_partitioned = [](NodeId from, NodeId to) { return from == kSelf && to == kOther; };
   group.run(Duration::seconds(20));
   EXPECT_EQ(group.suspicions, 0U);
 }

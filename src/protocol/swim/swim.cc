@@ -7,7 +7,7 @@
 namespace ostraka::protocol::swim {
 namespace {
 
-constexpr std::size_t kErrandsMax = 64;
+constexpr std::size_t kIndirectProbesMax = 64;
 // The way by a helper is two round trips; the third is for its nack to be in time.
 constexpr std::int64_t kTimeoutsOfDetour = 3;
 
@@ -29,7 +29,9 @@ void Swim::set_members(std::span<const model::NodeId> members) {
   const auto has_left = [this](model::NodeId member) { return view_.find(member) == nullptr; };
   std::erase_if(round_trips_, [&](const auto& each) { return has_left(each.first); });
   std::erase_if(unprobed_, has_left);
-  std::erase_if(errands_, [&](const Errand& errand) { return has_left(errand.asker); });
+  std::erase_if(indirect_probes_, [&](const IndirectProbe& indirect_probe) {
+    return has_left(indirect_probe.asker);
+  });
   if (probe_.has_value() && has_left(probe_->target)) {
     probe_.reset();
   }
@@ -43,24 +45,29 @@ void Swim::set_members(std::span<const model::NodeId> members) {
 base::Instant Swim::deadline() const {
   const bool awaits_target = probe_.has_value() && probe_->overdue_at != base::Instant::never();
   base::Instant next = awaits_target ? probe_->overdue_at : period_ends_;
-  for (const Errand& errand : errands_) {
-    next = std::min(next, errand.nack_at);
+  for (const IndirectProbe& indirect_probe : indirect_probes_) {
+    next = std::min(next, indirect_probe.nack_at);
   }
   return next;
 }
 
 void Swim::tick(base::Instant now, Effects& effects) {
-  const auto is_over = [now](const Errand& errand) { return now >= errand.nack_at; };
-  for (const Errand& errand : errands_) {
-    if (is_over(errand)) {
-      send(errand.asker,
-           {.kind = Kind::nack, .stamp = errand.askers_stamp, .subject = errand.target}, effects);
+  const auto is_over = [now](const IndirectProbe& indirect_probe) {
+    return now >= indirect_probe.nack_at;
+  };
+  for (const IndirectProbe& indirect_probe : indirect_probes_) {
+    if (is_over(indirect_probe)) {
+      send(indirect_probe.asker,
+           {.kind = Kind::nack,
+            .stamp = indirect_probe.requester_stamp,
+            .subject = indirect_probe.target},
+           effects);
     }
   }
-  std::erase_if(errands_, is_over);
+  std::erase_if(indirect_probes_, is_over);
   if (probe_.has_value() && probe_->overdue_at != base::Instant::never()) {
     if (now >= probe_->overdue_at) {
-      ask_helpers(now, *probe_, effects);
+      send_ping_requests(now, *probe_, effects);
     }
   } else if (now >= period_ends_) {
     if (probe_.has_value()) {
@@ -78,7 +85,7 @@ void Swim::begin_period(base::Instant now, Effects& effects) {
     return;
   }
   // The dead keep their turn: else halves that hold each other dead would never meet again.
-  const model::NodeId member = next_in_turn();
+  const model::NodeId member = next_probe_target();
   ping(now, member, effects);
   if (view_.find(member)->state == State::dead) {
     return;
@@ -91,7 +98,7 @@ void Swim::begin_period(base::Instant now, Effects& effects) {
   }
 }
 
-model::NodeId Swim::next_in_turn() {
+model::NodeId Swim::next_probe_target() {
   if (unprobed_.empty()) {
     for (const auto& [member, round_trips] : round_trips_) {
       unprobed_.push_back(member);
@@ -112,7 +119,7 @@ base::Duration Swim::timeout_for(model::NodeId member) const {
   return std::min(usual * (1 + slowdown_), options_.timeout_max);
 }
 
-void Swim::ask_helpers(base::Instant now, Probe& probe, Effects& effects) {
+void Swim::send_ping_requests(base::Instant now, Probe& probe, Effects& effects) {
   // Helpers may be much further away than the target.
   base::Duration timeout = timeout_for(probe.target);
   std::vector<model::NodeId> candidates = view_.members_in(State::alive);
@@ -128,7 +135,7 @@ void Swim::ask_helpers(base::Instant now, Probe& probe, Effects& effects) {
          {.kind = Kind::ping_request,
           .stamp = probe.stamp,
           .subject = probe.target,
-          .patience = std::min(period_ends_ - now - timeout, kPatienceMax)},
+          .wait_timeout = std::min(period_ends_ - now - timeout, kProbeTimeoutMax)},
          effects);
   }
 }
@@ -196,36 +203,36 @@ void Swim::on_ack(base::Instant now, model::NodeId from, const Packet& ack, Effe
   if (asked <= now && asked >= now - options_.timeout_max) {
     round_trips_.at(from).add(now - asked);
   }
-  const auto is_done = [&](const Errand& errand) {
-    return errand.target == from && errand.stamp == ack.stamp;
+  const auto is_done = [&](const IndirectProbe& indirect_probe) {
+    return indirect_probe.target == from && indirect_probe.stamp == ack.stamp;
   };
-  for (const Errand& errand : errands_) {
-    if (is_done(errand)) {
-      send(errand.asker, {.kind = Kind::ack, .stamp = errand.askers_stamp, .subject = from},
-           effects);
+  for (const IndirectProbe& indirect_probe : indirect_probes_) {
+    if (is_done(indirect_probe)) {
+      send(indirect_probe.asker,
+           {.kind = Kind::ack, .stamp = indirect_probe.requester_stamp, .subject = from}, effects);
     }
   }
-  std::erase_if(errands_, is_done);
+  std::erase_if(indirect_probes_, is_done);
 }
 
 void Swim::on_ping_request(base::Instant now, model::NodeId from, const Packet& request,
                            Effects& effects) {
-  if (errands_.size() == kErrandsMax || !round_trips_.contains(request.subject)) {
+  if (indirect_probes_.size() == kIndirectProbesMax || !round_trips_.contains(request.subject)) {
     send(from, {.kind = Kind::nack, .stamp = request.stamp, .subject = request.subject}, effects);
     return;
   }
-  errands_.push_back({.asker = from,
-                      .askers_stamp = request.stamp,
-                      .target = request.subject,
-                      .stamp = now.as_nanoseconds(),
-                      .nack_at = now + request.patience});
+  indirect_probes_.push_back({.asker = from,
+                              .requester_stamp = request.stamp,
+                              .target = request.subject,
+                              .stamp = now.as_nanoseconds(),
+                              .nack_at = now + request.wait_timeout});
   ping(now, request.subject, effects);
 }
 
 void Swim::send(model::NodeId to, Packet packet, Effects& effects) {
   const bool is_exchange = packet.kind == Kind::push || packet.kind == Kind::pull;
   packet.cluster = cluster_;
-  packet.rumours = is_exchange ? view_.all_from(prng_.next()) : view_.take_news(to);
+  packet.rumours = is_exchange ? view_.all_from(prng_.next()) : view_.take_updates(to);
   effects.sends.push_back({.to = to, .packet = std::move(packet)});
 }
 

@@ -62,17 +62,17 @@ class Swim {
     std::vector<model::NodeId> silent_helpers = {};
   };
   // A ping on behalf of another member.
-  struct Errand {
+  struct IndirectProbe {
     model::NodeId asker;
-    std::int64_t askers_stamp = 0;
+    std::int64_t requester_stamp = 0;
     model::NodeId target;
     std::int64_t stamp = 0;
     base::Instant nack_at;
   };
 
   void begin_period(base::Instant now, Effects& effects);
-  [[nodiscard]] model::NodeId next_in_turn();
-  void ask_helpers(base::Instant now, Probe& probe, Effects& effects);
+  [[nodiscard]] model::NodeId next_probe_target();
+  void send_ping_requests(base::Instant now, Probe& probe, Effects& effects);
   void give_up(base::Instant now, const Probe& probe, Effects& effects);
   void on_ack(base::Instant now, model::NodeId from, const Packet& ack, Effects& effects);
   void on_ping_request(base::Instant now, model::NodeId from, const Packet& request,
@@ -91,7 +91,7 @@ class Swim {
   std::map<model::NodeId, PhiAccrual> round_trips_;  // of each other member
   std::vector<model::NodeId> unprobed_;              // in this round
   std::optional<Probe> probe_;                       // not answered yet
-  std::vector<Errand> errands_;
+  std::vector<IndirectProbe> indirect_probes_;
   base::Instant period_ends_;
   std::uint64_t periods_to_exchange_ = 0;
   unsigned slowdown_ = 0;

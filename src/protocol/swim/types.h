@@ -27,7 +27,7 @@ inline constexpr std::size_t kValueBytesMax = 1'024;
 inline constexpr std::size_t kAccusersMax = 4;  // the first one, and three who confirm it
 inline constexpr std::uint64_t kIncarnationMax = std::uint64_t{1} << 62;
 inline constexpr std::size_t kPacketBytesMax = 64U << 10;
-inline constexpr base::Duration kPatienceMax = base::Duration::seconds(60);
+inline constexpr base::Duration kProbeTimeoutMax = base::Duration::seconds(60);
 
 // All that is believed of one member.
 struct Rumour {
@@ -57,7 +57,7 @@ struct Packet {
   // When the question left, in nanoseconds of the asker's clock. Answers repeat it.
   std::int64_t stamp = 0;
   model::NodeId subject = {};
-  base::Duration patience = {};      // of a ping_request: the nack is due after it
+  base::Duration wait_timeout = {};  // of a ping_request: the nack is due after it
   std::vector<Rumour> rumours = {};  // the sender's own is the first
   friend bool operator==(const Packet&, const Packet&) = default;
 };

@@ -83,8 +83,8 @@ std::vector<model::NodeId> View::members_in(State state) const {
 
 void View::spread(Entry& entry) {
   const auto bits = static_cast<unsigned>(std::bit_width(others_.size() + 1));
-  entry.tellings_left = options_.retransmissions * bits;
-  has_news_ = true;
+  entry.retransmits_left = options_.retransmissions * bits;
+  has_updates_ = true;
 }
 
 // What differs from the truth without being older is an accusation, or of an earlier life.
@@ -176,34 +176,34 @@ void View::on_period(std::vector<Change>& changes) {
   }
 }
 
-std::vector<Rumour> View::take_news(model::NodeId receiver) {
+std::vector<Rumour> View::take_updates(model::NodeId receiver) {
   Entry* const accused = entry_of(receiver);
   if (accused != nullptr && accused->believed.state != State::alive) {
-    accused->tellings_left = std::max(accused->tellings_left, 1U);
-    has_news_ = true;
+    accused->retransmits_left = std::max(accused->retransmits_left, 1U);
+    has_updates_ = true;
   }
   std::vector<Rumour> rumours{own_};
-  if (!has_news_) {
+  if (!has_updates_) {
     return rumours;
   }
-  std::vector<Entry*> news;
+  std::vector<Entry*> updates;
   for (Entry& entry : others_) {
-    if (entry.tellings_left > 0) {
-      news.push_back(&entry);
+    if (entry.retransmits_left > 0) {
+      updates.push_back(&entry);
     }
   }
-  has_news_ = !news.empty();
-  std::ranges::sort(news, std::greater(), [accused](const Entry* entry) {
-    return std::tuple(entry == accused, entry->tellings_left, entry->believed.member);
+  has_updates_ = !updates.empty();
+  std::ranges::sort(updates, std::greater(), [accused](const Entry* entry) {
+    return std::tuple(entry == accused, entry->retransmits_left, entry->believed.member);
   });
-  rumours.reserve(1 + news.size());
+  rumours.reserve(1 + updates.size());
   std::size_t bytes = 0;
-  for (Entry* const entry : news) {
+  for (Entry* const entry : updates) {
     bytes += bytes_of(entry->believed);
     if (bytes > options_.rumour_bytes && rumours.size() > 1) {
       break;
     }
-    --entry->tellings_left;
+    --entry->retransmits_left;
     rumours.push_back(entry->believed);
   }
   return rumours;

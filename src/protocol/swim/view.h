@@ -32,7 +32,7 @@ class View {
 
   // For a packet to `receiver`: this member's own rumour, what the receiver has to refute, and the
   // news that were told least often.
-  [[nodiscard]] std::vector<Rumour> take_news(model::NodeId receiver);
+  [[nodiscard]] std::vector<Rumour> take_updates(model::NodeId receiver);
   // As much of everything as a packet holds, from any place on.
   [[nodiscard]] std::vector<Rumour> all_from(std::size_t place) const;
 
@@ -45,7 +45,7 @@ class View {
  private:
   struct Entry {
     Rumour believed;
-    unsigned tellings_left = 0;
+    unsigned retransmits_left = 0;
     unsigned periods_suspected = 0;
     bool is_dead_elsewhere = false;
   };
@@ -60,7 +60,7 @@ class View {
   Options options_;
   Rumour own_;
   std::vector<Entry> others_;  // by member
-  bool has_news_ = false;      // false: no entry has a telling left
+  bool has_updates_ = false;   // false: no entry has a telling left
 };
 
 }  // namespace ostraka::protocol::swim

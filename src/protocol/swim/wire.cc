@@ -42,7 +42,7 @@ std::string encode(const Packet& packet) {
   out.u64(packet.cluster.value());
   out.i64(packet.stamp);
   out.u32(packet.subject.value());
-  out.u32(static_cast<std::uint32_t>(packet.patience.as_microseconds()));
+  out.u32(static_cast<std::uint32_t>(packet.wait_timeout.as_microseconds()));
   out.u16(static_cast<std::uint16_t>(packet.rumours.size()));
   for (const Rumour& rumour : packet.rumours) {
     out.u32(rumour.member.value());
@@ -72,8 +72,8 @@ base::Result<Packet> decode_packet(base::ByteView bytes) {
                 .kind = static_cast<Kind>(kind),
                 .stamp = in.i64(),
                 .subject = model::NodeId(in.u32()),
-                .patience = base::Duration::microseconds(in.u32())};
-  if (bytes.size() > kPacketBytesMax || packet.patience > kPatienceMax) {
+                .wait_timeout = base::Duration::microseconds(in.u32())};
+  if (bytes.size() > kPacketBytesMax || packet.wait_timeout > kProbeTimeoutMax) {
     in.mark_bad();
   }
   for (std::uint16_t left = in.u16(); left > 0 && in.ok(); --left) {

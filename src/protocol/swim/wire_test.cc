@@ -17,7 +17,7 @@ Packet example() {
           .kind = Kind::ping_request,
           .stamp = 5,
           .subject = NodeId(3),
-          .patience = base::Duration::microseconds(258),
+          .wait_timeout = base::Duration::microseconds(258),
           .rumours = {{NodeId(3), 4, State::suspect, {NodeId(2)}, "v"}}};
 }
 
@@ -29,7 +29,7 @@ TEST(Wire, IsAsItIsWrittenDown) {
   EXPECT_EQ(bytes.size(), kHeadBytes + bytes_of(example().rumours[0]));
 }
 
-TEST(Wire, RefusesWhatIsCutShortTooLongOrOfALaterVersion) {
+TEST(Wire, RejectsTruncatedOversizedAndNewerPackets) {
   std::string bytes = encode(example());
   for (std::size_t size = 0; size < bytes.size(); ++size) {
     EXPECT_EQ(decode_packet(bytes.substr(0, size)).error().code, base::ErrorCode::malformed);
@@ -42,7 +42,7 @@ TEST(Wire, RefusesWhatIsCutShortTooLongOrOfALaterVersion) {
 TEST(Wire, RefusesWhatIsBeyondItsBounds) {
   const std::vector<std::function<void(Packet&)>> spoilers{
       [](Packet& it) { it.kind = Kind{}; },
-      [](Packet& it) { it.patience = kPatienceMax * 2; },
+      [](Packet& it) { it.wait_timeout = kProbeTimeoutMax * 2; },
       [](Packet& it) { it.rumours[0].incarnation = kIncarnationMax + 1; },
       [](Packet& it) { it.rumours[0].state = State::alive; },
       [](Packet& it) { it.rumours[0].accusers.clear(); },

@@ -99,9 +99,9 @@ void Cluster::boot(Node& node) {
   node.staged_from = {};
   ++node.starts;
   step(node, Started{});
-  if (!appointments_.empty()) {  // its own copy of the directory may be old
-    tell_appointment(node, prng_.below(appointments_.size()), options_.delay_max_us);
-    tell_appointment(node, appointments_.size() - 1, 30 * options_.delay_max_us);
+  if (!primary_configs_.empty()) {  // its own copy of the directory may be old
+    send_primary_config(node, prng_.below(primary_configs_.size()), options_.delay_max_us);
+    send_primary_config(node, primary_configs_.size() - 1, 30 * options_.delay_max_us);
   }
 }
 
@@ -469,7 +469,7 @@ Cluster::Counters& Cluster::Counters::operator+=(const Counters& other) {
   snapshots += other.snapshots;
   steps += other.steps;
   tail_reads += other.tail_reads;
-  parted += other.parted;
+  diverged += other.diverged;
   return *this;
 }
 

@@ -104,7 +104,7 @@ struct SnapshotTransfer {
 // On its way to the directory, or from there to a node.
 struct DirectoryPacket {
   model::NodeId node;
-  std::shared_ptr<const model::Appointment> appointment;
+  std::shared_ptr<const model::PrimaryConfig> primary_config;
   bool is_request = false;
   std::int64_t at = 0;
 };
@@ -154,9 +154,9 @@ class Cluster {
   void compact(std::uint32_t node, std::uint64_t keep);
 
   // The network.
-  void cut(std::uint32_t from, std::uint32_t to) { cuts_.insert({from, to}); }
-  void mend(std::uint32_t from, std::uint32_t to) { cuts_.erase({from, to}); }
-  void heal() { cuts_.clear(); }
+  void cut(std::uint32_t from, std::uint32_t to) { partitions_.insert({from, to}); }
+  void mend(std::uint32_t from, std::uint32_t to) { partitions_.erase({from, to}); }
+  void heal() { partitions_.clear(); }
   void hold(std::uint32_t from, std::uint32_t to, std::uint8_t kind);  // 0 = any
   void release();
   std::size_t drop(std::uint32_t from, std::uint32_t to, std::uint8_t kind);
@@ -164,13 +164,15 @@ class Cluster {
   std::size_t deliver(std::uint32_t from, std::uint32_t to, std::uint8_t kind);
   // One of the messages under way, by its place in packets(); held ones too.
   [[nodiscard]] std::size_t packets() const { return packets_.size(); }
-  void deliver_at(std::size_t place, bool keep_a_copy);
+  void deliver_at(std::size_t place, bool keep_a_replica);
   void drop_at(std::size_t place);
 
   // The directory, for an engine whose leaders are appointed (cluster_directory.cc). It is as slow
   // and lossy as the network, and not reached by one of several nodes that reaches no other.
   void set_directory(bool answers) { directory_answers_ = answers; }
-  [[nodiscard]] const model::Appointment& appointment() const { return *appointments_.back(); }
+  [[nodiscard]] const model::PrimaryConfig& primary_config() const {
+    return *primary_configs_.back();
+  }
 
   // Time.
   void run_for(std::int64_t microseconds);
@@ -203,7 +205,7 @@ class Cluster {
     std::uint64_t snapshots = 0;
     std::uint64_t steps = 0;
     std::uint64_t tail_reads = 0;
-    std::uint64_t parted = 0;  // copies that were replaced for it
+    std::uint64_t diverged = 0;  // copies that were replaced for it
     Counters& operator+=(const Counters& other);
   };
   [[nodiscard]] const Counters& counters() const { return counters_; }
@@ -235,10 +237,10 @@ class Cluster {
   void sample_leases();
   void found_directory();
   void ask_directory(const Node& node);
-  void tell_appointment(const Node& node, std::size_t place, std::int64_t delay_max_us);
+  void send_primary_config(const Node& node, std::size_t place, std::int64_t delay_max_us);
   [[nodiscard]] bool reaches_directory(model::NodeId node) const;
   [[nodiscard]] bool run_directory();
-  void replace_parted();
+  void replace_diverged();
   [[nodiscard]] std::int64_t delay(std::int64_t low_us, std::int64_t high_us);
 
   ClusterOptions options_;
@@ -247,10 +249,11 @@ class Cluster {
   std::vector<Node> nodes_;
   std::vector<Packet> packets_;
   std::vector<SnapshotTransfer> transfers_;
-  std::vector<std::shared_ptr<const model::Appointment>> appointments_;  // all that were recorded
+  std::vector<std::shared_ptr<const model::PrimaryConfig>>
+      primary_configs_;  // all that were recorded
   std::vector<DirectoryPacket> directory_packets_;
   bool directory_answers_ = true;
-  std::set<std::pair<std::uint32_t, std::uint32_t>> cuts_;
+  std::set<std::pair<std::uint32_t, std::uint32_t>> partitions_;
   std::vector<std::pair<std::pair<std::uint32_t, std::uint32_t>, std::uint8_t>> holds_;
   std::unique_ptr<ClusterInvariants> invariants_;
   std::optional<std::string> violation_;

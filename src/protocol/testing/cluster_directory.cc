@@ -12,8 +12,8 @@ namespace ostraka::protocol::testing {
 namespace {
 
 // News that did not get through are tried again, as a replica of the home shard catches up.
-constexpr std::int64_t kNewsAgainNs = 100'000'000;
-constexpr std::int64_t kNewsDelayMaxUs = 100'000;
+constexpr std::int64_t kUpdateResendNs = 100'000'000;
+constexpr std::int64_t kUpdateDelayMaxUs = 100'000;
 
 }  // namespace
 
@@ -21,33 +21,34 @@ void Cluster::found_directory() {
   if (!model::descriptor_of(engine().rules).has_external_configuration) {
     return;
   }
-  appointments_.push_back(std::make_shared<const model::Appointment>(model::first_appointment(
-      engine().rules, nodes_.front().disk.snapshot.configuration->voters)));
-  invariants_->observe_appointment(appointment());
+  primary_configs_.push_back(
+      std::make_shared<const model::PrimaryConfig>(model::initial_primary_config(
+          engine().rules, nodes_.front().disk.snapshot.configuration->voters)));
+  invariants_->observe_primary_config(primary_config());
 }
 
 bool Cluster::reaches_directory(model::NodeId node) const {
   return directory_answers_ && (size() <= 2 || std::ranges::any_of(nodes_, [&](const Node& other) {
                                   return other.id != node &&
-                                         !cuts_.contains({node.value(), other.id.value()});
+                                         !partitions_.contains({node.value(), other.id.value()});
                                 }));
 }
 
 void Cluster::ask_directory(const Node& node) {
-  if (node.effects.appointment == nullptr || prng_.chance(options_.loss_per_mille, 1000)) {
+  if (node.effects.primary_config == nullptr || prng_.chance(options_.loss_per_mille, 1000)) {
     return;
   }
   const bool is_late = prng_.chance(options_.loss_per_mille, 1000);
   directory_packets_.push_back(
       {.node = node.id,
-       .appointment = node.effects.appointment,
+       .primary_config = node.effects.primary_config,
        .is_request = true,
        .at = time_ns_ + delay(options_.delay_min_us, is_late ? 900'000 : options_.delay_max_us)});
 }
 
-void Cluster::tell_appointment(const Node& node, std::size_t place, std::int64_t delay_max_us) {
+void Cluster::send_primary_config(const Node& node, std::size_t place, std::int64_t delay_max_us) {
   directory_packets_.push_back({.node = node.id,
-                                .appointment = appointments_[place],
+                                .primary_config = primary_configs_[place],
                                 .at = time_ns_ + delay(options_.delay_min_us, delay_max_us)});
 }
 
@@ -63,42 +64,43 @@ bool Cluster::run_directory() {
   Node& node = node_of(packet.node.value());
   if (!reaches_directory(packet.node)) {
     if (!packet.is_request) {
-      packet.at = time_ns_ + kNewsAgainNs;
+      packet.at = time_ns_ + kUpdateResendNs;
       directory_packets_.push_back(std::move(packet));
     }
     return true;
   }
   if (!packet.is_request) {
-    step(node, AppointmentKnown{packet.appointment});
+    step(node, PrimaryConfigKnown{packet.primary_config});
     return true;
   }
-  if (packet.appointment->serial == appointment().serial + 1) {
-    appointments_.push_back(packet.appointment);
-    invariants_->observe_appointment(appointment());
-    std::string text = fmt::format("appointment {}: epoch {}, {}", appointment().serial,
-                                   appointment().epoch.value(), appointment().primary.value());
-    for (const model::NodeId backup : appointment().backups) {
+  if (packet.primary_config->serial == primary_config().serial + 1) {
+    primary_configs_.push_back(packet.primary_config);
+    invariants_->observe_primary_config(primary_config());
+    std::string text =
+        fmt::format("appointment {}: epoch {}, {}", primary_config().serial,
+                    primary_config().epoch.value(), primary_config().primary.value());
+    for (const model::NodeId backup : primary_config().backups) {
       text += fmt::format(" {}", backup.value());
     }
     say(std::move(text));
     for (const Node& each : nodes_) {
-      tell_appointment(each, appointments_.size() - 1, kNewsDelayMaxUs);
+      send_primary_config(each, primary_configs_.size() - 1, kUpdateDelayMaxUs);
     }
   }
   if (!prng_.chance(options_.loss_per_mille, 500)) {
-    tell_appointment(node, appointments_.size() - 1, options_.delay_max_us);
+    send_primary_config(node, primary_configs_.size() - 1, options_.delay_max_us);
   }
   return true;
 }
 
 // As a node does with a copy that holds lost writes.
-void Cluster::replace_parted() {
+void Cluster::replace_diverged() {
   for (Node& node : nodes_) {
-    if (appointments_.empty() || node.protocol == nullptr ||
-        !node.protocol->status().parted_behind.has_value()) {
+    if (primary_configs_.empty() || node.protocol == nullptr ||
+        !node.protocol->status().diverged_after.has_value()) {
       continue;
     }
-    ++counters_.parted;
+    ++counters_.diverged;
     say(fmt::format("{}: has parted, and is wiped", node.id.value()));
     crash(node.id.value());
     invariants_->observe_wiped(node.id);

@@ -76,7 +76,7 @@ std::size_t Cluster::drop(std::uint32_t from, std::uint32_t to, std::uint8_t kin
 void Cluster::arrive(const Packet& packet) {
   const std::uint32_t from = packet.message.from.value();
   const std::uint32_t to = packet.message.to.value();
-  if (to == 0 || to > size() || cuts_.contains({from, to})) {
+  if (to == 0 || to > size() || partitions_.contains({from, to})) {
     return;
   }
   Node& node = node_of(to);
@@ -196,9 +196,9 @@ std::size_t Cluster::deliver(std::uint32_t from, std::uint32_t to, std::uint8_t 
   return chosen.size();
 }
 
-void Cluster::deliver_at(std::size_t place, bool keep_a_copy) {
+void Cluster::deliver_at(std::size_t place, bool keep_a_replica) {
   Packet packet = packets_[place];
-  if (!keep_a_copy) {
+  if (!keep_a_replica) {
     drop_at(place);
   }
   arrive(packet);
@@ -215,7 +215,7 @@ void Cluster::finish_transfer(const SnapshotTransfer& transfer) {
     step(to, SnapshotSent{transfer.from, transfer.meta.index, !transfer.lost});
     return;
   }
-  const bool cut = cuts_.contains({transfer.from.value(), transfer.to.value()});
+  const bool cut = partitions_.contains({transfer.from.value(), transfer.to.value()});
   if (transfer.lost || cut || to.protocol == nullptr || !to.staged_from.is_none()) {
     step(node_of(transfer.from.value()), SnapshotSent{transfer.to, transfer.meta.index, false});
     return;
@@ -309,7 +309,7 @@ void Cluster::run_for(std::int64_t microseconds) {
     run_one();
   }
   time_ns_ = std::max(time_ns_, end);
-  replace_parted();
+  replace_diverged();
   const std::int64_t limit = 2 * options_.settings.election_timeout_max.as_nanoseconds();
   for (const auto& [id, asked] : open_reads_) {
     if (time_ns_ - asked.first > limit && !violation_) {

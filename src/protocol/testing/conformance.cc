@@ -489,7 +489,7 @@ Verdict steps_down(const EngineProbe& engine) {
   return stage.end();
 }
 
-Verdict tells_of_full_disks(const EngineProbe& engine) {
+Verdict reports_full_disks(const EngineProbe& engine) {
   Stage stage(of(engine));
   stage.commit(1);
   const std::uint32_t leader = stage.cluster.leader();
@@ -547,7 +547,7 @@ constexpr std::array<ConformanceCase, 17> kCases{{
     {"transfers", transfers},
     {"changes_members", changes_members},
     {"steps_down", steps_down},
-    {"tells_of_full_disks", tells_of_full_disks},
+    {"tells_of_full_disks", reports_full_disks},
     {"random_schedules", random_schedules},
 }};
 

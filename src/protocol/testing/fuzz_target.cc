@@ -26,7 +26,7 @@ Settings settings() {
 
 }  // namespace
 
-Victim::Counters& Victim::Counters::operator+=(const Counters& other) {
+FuzzTarget::Counters& FuzzTarget::Counters::operator+=(const Counters& other) {
   steps += other.steps;
   refused += other.refused;
   elections += other.elections;
@@ -38,7 +38,7 @@ Victim::Counters& Victim::Counters::operator+=(const Counters& other) {
   return *this;
 }
 
-Victim::Victim(const EngineProbe& engine, std::uint32_t voters) : engine_(engine) {
+FuzzTarget::FuzzTarget(const EngineProbe& engine, std::uint32_t voters) : engine_(engine) {
   std::vector<std::uint32_t> ids;
   for (std::uint32_t id = 1; id <= voters; ++id) {
     ids.push_back(id);
@@ -47,22 +47,24 @@ Victim::Victim(const EngineProbe& engine, std::uint32_t voters) : engine_(engine
       std::make_shared<const model::Configuration>(make_configuration(ids, {}));
   boot();
   if (model::descriptor_of(engine.rules).has_external_configuration) {
-    appoint(model::first_appointment(engine.rules, disk_.base.configuration->voters));
+    set_primary_config(
+        model::initial_primary_config(engine.rules, disk_.base.configuration->voters));
   }
 }
 
-void Victim::appoint(model::Appointment next) {
-  appointment_ = std::make_shared<const model::Appointment>(std::move(next));
-  step(AppointmentKnown{appointment_});
+void FuzzTarget::set_primary_config(model::PrimaryConfig next) {
+  primary_config_ = std::make_shared<const model::PrimaryConfig>(std::move(next));
+  step(PrimaryConfigKnown{primary_config_});
 }
 
 // Else the one that is recorded is told again: after a restart it knows none.
-void Victim::grant_wish() {
-  const bool follows = wish_ != nullptr && wish_->serial == appointment_->serial + 1;
-  appoint(follows ? *wish_ : *appointment_);
+void FuzzTarget::grant_config_request() {
+  const bool follows =
+      requested_config_ != nullptr && requested_config_->serial == primary_config_->serial + 1;
+  set_primary_config(follows ? *requested_config_ : *primary_config_);
 }
 
-void Victim::boot() {
+void FuzzTarget::boot() {
   ProtocolParts parts{.shard = {},
                       .self = kSelf,
                       .settings = settings(),
@@ -90,7 +92,7 @@ void Victim::boot() {
   step(Started{});
 }
 
-void Victim::step(const EventBody& body) {
+void FuzzTarget::step(const EventBody& body) {
   ++counters_.steps;
   out_.clear();
   protocol_->step({now_, body}, out_);
@@ -112,12 +114,12 @@ void Victim::step(const EventBody& body) {
   for (const DelayedMessage& delayed : out_.send_after_durable) {
     note_sent(delayed.message);
   }
-  if (const auto& wish = out_.appointment; wish != nullptr) {
+  if (const auto& wish = out_.primary_config; wish != nullptr) {
     const auto named = std::ranges::count_if(
         wish->members.voters, [&wish](const model::Member& each) { return wish->names(each.id); });
     OSTRAKA_ASSERT(static_cast<std::size_t>(named) == wish->backups.size() + 1,
                    "the directory can be read afterwards: voters are named, each once");
-    wish_ = wish;
+    requested_config_ = wish;
   }
   take_snapshots();
   if (out_.role_change && out_.role_change->role == Role::leader) {
@@ -136,7 +138,7 @@ void Victim::step(const EventBody& body) {
 
 // As the driver: the payload is in the proposal, in the message, in the configuration, or empty; or
 // what a slot engine writes again is here already.
-bool Victim::has_payload(const EntryMeta& entry) const {
+bool FuzzTarget::has_payload(const EntryMeta& entry) const {
   if (entry.kind == EntryKind::noop || proposing_) {
     return true;
   }
@@ -156,7 +158,7 @@ bool Victim::has_payload(const EntryMeta& entry) const {
   return engine_.slots && held_.contains(entry.index);
 }
 
-void Victim::take_append() {
+void FuzzTarget::take_append() {
   const Append& append = out_.append;
   if (append.truncate_from) {
     OSTRAKA_ASSERT(!engine_.slots, "slots are not cut off");
@@ -178,7 +180,7 @@ void Victim::take_append() {
   writes_.push_back(append);
 }
 
-void Victim::take_snapshots() {
+void FuzzTarget::take_snapshots() {
   if (out_.install_snapshot || out_.discard_snapshot) {
     OSTRAKA_ASSERT(snapshot_offered_ && !installing_, "only what is staged is decided about");
     OSTRAKA_ASSERT(out_.install_snapshot.has_value() != out_.discard_snapshot, "one of the two");
@@ -191,20 +193,20 @@ void Victim::take_snapshots() {
   }
 }
 
-void Victim::note_sent(const Message& message) {
+void FuzzTarget::note_sent(const Message& message) {
   sent_.push_back(message);
   if (sent_.size() > kSentKept) {
     sent_.pop_front();
   }
 }
 
-void Victim::receive(const Message& message) {
+void FuzzTarget::receive(const Message& message) {
   received_ = &message;
   step(Received{&message});
   received_ = nullptr;
 }
 
-void Victim::receive_snapshot(const SnapshotReceived& event) {
+void FuzzTarget::receive_snapshot(const SnapshotReceived& event) {
   if (installing_) {
     return;
   }
@@ -213,13 +215,13 @@ void Victim::receive_snapshot(const SnapshotReceived& event) {
   OSTRAKA_ASSERT(!snapshot_offered_, "a staged snapshot is installed or dropped");
 }
 
-void Victim::propose(std::uint32_t bytes) {
+void FuzzTarget::propose(std::uint32_t bytes) {
   proposing_ = true;
   step(Propose{RequestId{counters_.steps}, bytes});
   proposing_ = false;
 }
 
-void Victim::fire_timer() {
+void FuzzTarget::fire_timer() {
   auto first = timers_.end();
   for (auto at = timers_.begin(); at != timers_.end(); ++at) {
     if (first == timers_.end() || at->second < first->second) {
@@ -234,11 +236,11 @@ void Victim::fire_timer() {
   step(TimerFired{first->first});
 }
 
-void Victim::pass(std::int64_t microseconds) {
+void FuzzTarget::pass(std::int64_t microseconds) {
   now_ = now_ + base::Duration::microseconds(microseconds);
 }
 
-void Victim::write(const Append& append) {
+void FuzzTarget::write(const Append& append) {
   if (append.truncate_from) {
     const model::LogIndex from = *append.truncate_from;
     disk_.entries.erase(disk_.entries.lower_bound(from), disk_.entries.end());
@@ -259,7 +261,7 @@ void Victim::write(const Append& append) {
   }
 }
 
-void Victim::finish_write() {
+void FuzzTarget::finish_write() {
   if (writes_.empty()) {
     return;
   }
@@ -271,7 +273,7 @@ void Victim::finish_write() {
 
 // The new start of the log is a write like the others: those before it are on disk then, and the
 // instance hears of them after it.
-void Victim::finish_install() {
+void FuzzTarget::finish_install() {
   if (!installing_) {
     return;
   }
@@ -295,7 +297,7 @@ void Victim::finish_install() {
   }
 }
 
-void Victim::compact(std::uint64_t keep) {
+void FuzzTarget::compact(std::uint64_t keep) {
   if (installing_ || !writes_.empty() || applied_.value() <= disk_.base.index.value() + keep) {
     return;
   }
@@ -314,13 +316,13 @@ void Victim::compact(std::uint64_t keep) {
   step(LogCompacted{upto});
 }
 
-void Victim::drop_upto(model::LogIndex index) {
+void FuzzTarget::drop_upto(model::LogIndex index) {
   disk_.entries.erase(disk_.entries.begin(), disk_.entries.upper_bound(index));
   disk_.configurations.erase(disk_.configurations.begin(), disk_.configurations.upper_bound(index));
   held_.erase(held_.begin(), held_.upper_bound(index));
 }
 
-void Victim::restart(std::size_t survive) {
+void FuzzTarget::restart(std::size_t survive) {
   for (std::size_t i = 0; i < std::min(survive, writes_.size()); ++i) {
     write(writes_[i]);
   }

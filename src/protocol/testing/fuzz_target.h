@@ -21,12 +21,12 @@
 
 namespace ostraka::protocol::testing {
 
-class Victim {
+class FuzzTarget {
  public:
   static constexpr model::NodeId kSelf{1};
 
   // `engine` outlives it.
-  Victim(const EngineProbe& engine, std::uint32_t voters);
+  FuzzTarget(const EngineProbe& engine, std::uint32_t voters);
 
   void receive(const Message& message);
   // Does nothing while an earlier one is staged here.
@@ -44,16 +44,16 @@ class Victim {
   // The first `survive` of the writes under way have reached the disk.
   void restart(std::size_t survive);
   // Of an engine whose leaders are appointed: the directory records it, and tells.
-  void appoint(model::Appointment next);
+  void set_primary_config(model::PrimaryConfig next);
   // The same with what it has asked for last, if that still follows what is recorded.
-  void grant_wish();
+  void grant_config_request();
 
   [[nodiscard]] const EngineProbe& engine() const { return engine_; }
   [[nodiscard]] const Protocol& protocol() const { return *protocol_; }
   [[nodiscard]] base::Instant now() const { return now_; }
   [[nodiscard]] model::LogIndex applied() const { return applied_; }
   // Null of other engines.
-  [[nodiscard]] const model::Appointment* appointment() const { return appointment_.get(); }
+  [[nodiscard]] const model::PrimaryConfig* primary_config() const { return primary_config_.get(); }
   // What it sent last, newest at the end; a few.
   [[nodiscard]] const std::deque<Message>& sent() const { return sent_; }
 
@@ -101,8 +101,8 @@ class Victim {
   bool proposing_ = false;
   bool snapshot_offered_ = false;
   std::optional<SnapshotMeta> installing_;
-  std::shared_ptr<const model::Appointment> appointment_;  // as it is recorded
-  std::shared_ptr<const model::Appointment> wish_;
+  std::shared_ptr<const model::PrimaryConfig> primary_config_;  // as it is recorded
+  std::shared_ptr<const model::PrimaryConfig> requested_config_;
   model::Term term_;
   model::LogIndex applied_;
   Counters counters_;

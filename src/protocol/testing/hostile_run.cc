@@ -28,7 +28,7 @@ class Run {
   Run(const HostileEngine& engine, base::ByteView script)
       : engine_(engine), in_(script), victim_(*engine.probe, voters()) {}
 
-  Victim::Counters run() {
+  FuzzTarget::Counters run() {
     while (in_.remaining() > 0) {
       act(in_.u8());
     }
@@ -39,8 +39,8 @@ class Run {
   std::uint32_t voters() { return 1 + in_.u8() % 4U; }
 
   void act(unsigned dice) {
-    if (dice < 16 && victim_.appointment() != nullptr) {
-      dice < 12 ? victim_.grant_wish() : appoint_others();
+    if (dice < 16 && victim_.primary_config() != nullptr) {
+      dice < 12 ? victim_.grant_config_request() : configure_others();
     } else if (dice < 96) {
       victim_.receive(invented());
     } else if (dice < 160) {
@@ -81,13 +81,13 @@ class Run {
   }
 
   // What another node has had recorded: also an epoch that this one was told of.
-  void appoint_others() {
-    model::Appointment next = *victim_.appointment();
+  void configure_others() {
+    model::PrimaryConfig next = *victim_.primary_config();
     const std::vector<model::Member>& voters = next.members.voters;
     const model::NodeId primary = voters[in_.u8() % voters.size()].id;
     const unsigned dice = in_.u8();
     const model::Term said = victim_.protocol().status().term;
-    if (primary != next.primary || primary == Victim::kSelf) {
+    if (primary != next.primary || primary == FuzzTarget::kSelf) {
       next.epoch = std::max(next.epoch.next(), dice % 2 == 0 ? said : said.next());
     }
     ++next.serial;
@@ -99,12 +99,13 @@ class Run {
         next.backups.insert(dice < 128 ? next.backups.begin() : next.backups.end(), voter.id);
       }
     }
-    if (primary != Victim::kSelf && model::has_mode(next.rules, model::BackupMode::performance)) {
+    if (primary != FuzzTarget::kSelf &&
+        model::has_mode(next.rules, model::BackupMode::performance)) {
       const model::LogIndex end = index(victim_.applied());
       next.ends_of = next.epoch;
       next.ends = {{term(victim_.protocol().term_at(end)), end}};
     }
-    victim_.appoint(std::move(next));
+    victim_.set_primary_config(std::move(next));
   }
 
   RequestId request() { return RequestId{++requests_}; }
@@ -198,7 +199,7 @@ class Run {
     const unsigned dice = in_.u8();
     message.kind = static_cast<std::uint8_t>(dice < 240 ? 1 + dice % kinds : dice);
     message.from = dice % 3 == 0 && !status.leader.is_none() ? status.leader : node();
-    message.to = dice == 17 ? node() : Victim::kSelf;
+    message.to = dice == 17 ? node() : FuzzTarget::kSelf;
     message.term = term(status.term);
     const unsigned fields = in_.u8();
     message.term = (fields & 64U) != 0 ? message.term : owned(message.term, message.from);
@@ -235,7 +236,7 @@ class Run {
     Message message;
     message.kind = engine_.answer_to(asked.kind);
     message.from = asked.to;
-    message.to = Victim::kSelf;
+    message.to = FuzzTarget::kSelf;
     message.term = asked.term;
     message.context = asked.context;
     message.stamp = asked.stamp;
@@ -275,14 +276,14 @@ class Run {
 
   const HostileEngine& engine_;
   base::Reader in_;
-  Victim victim_;
+  FuzzTarget victim_;
   std::uint64_t requests_ = 0;
   std::uint64_t contexts_ = 0;
 };
 
 }  // namespace
 
-Victim::Counters hostile_run(const HostileEngine& engine, base::ByteView script) {
+FuzzTarget::Counters hostile_run(const HostileEngine& engine, base::ByteView script) {
   return Run(engine, script).run();
 }
 
@@ -295,15 +296,15 @@ std::string hostile_script(std::uint64_t seed) {
   return script;
 }
 
-Victim::Counters hostile_runs(const HostileEngine& engine, std::uint64_t seeds) {
-  Victim::Counters sum;
+FuzzTarget::Counters hostile_runs(const HostileEngine& engine, std::uint64_t seeds) {
+  FuzzTarget::Counters sum;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     sum += hostile_run(engine, hostile_script(seed));
   }
   return sum;
 }
 
-std::string too_rare(const Victim::Counters& sum, std::uint64_t tenths) {
+std::string too_rare(const FuzzTarget::Counters& sum, std::uint64_t tenths) {
   struct Count {
     const char* name;
     std::uint64_t seen;

@@ -32,16 +32,16 @@ struct HostileEngine {
   void (*shape)(Message& message, const Message* asked) = nullptr;
 };
 
-[[nodiscard]] Victim::Counters hostile_run(const HostileEngine& engine, base::ByteView script);
+[[nodiscard]] FuzzTarget::Counters hostile_run(const HostileEngine& engine, base::ByteView script);
 
 // A script drawn from a seed.
 [[nodiscard]] std::string hostile_script(std::uint64_t seed);
 
 // The scripts of seeds 1 to `seeds`, one after the other; the sum of what came of them.
-[[nodiscard]] Victim::Counters hostile_runs(const HostileEngine& engine, std::uint64_t seeds);
+[[nodiscard]] FuzzTarget::Counters hostile_runs(const HostileEngine& engine, std::uint64_t seeds);
 
 // What happened too rarely in some thousand runs, or in so many tenths of them, for them to prove
 // anything; empty when all did.
-[[nodiscard]] std::string too_rare(const Victim::Counters& sum, std::uint64_t tenths);
+[[nodiscard]] std::string too_rare(const FuzzTarget::Counters& sum, std::uint64_t tenths);
 
 }  // namespace ostraka::protocol::testing

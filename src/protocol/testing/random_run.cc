@@ -78,12 +78,12 @@ class Driver {
     return leader == 0 || prng_.chance(1, 10) ? any() : leader;
   }
 
-  [[nodiscard]] bool is_appointed() const {
+  [[nodiscard]] bool is_primary_backup() const {
     return model::descriptor_of(options_.engine->rules).has_external_configuration;
   }
 
   void act() {
-    if (is_appointed() && prng_.chance(1, 8)) {
+    if (is_primary_backup() && prng_.chance(1, 8)) {
       cluster_.set_directory(prng_.chance(3, 4));
     }
     const std::uint64_t dice = prng_.below(100);
@@ -282,7 +282,7 @@ class Driver {
     cluster_.release();
     cluster_.set_directory(true);
     // Where the membership never changed any majority must do: some of the dead stay so.
-    const bool elects = focus_ == Focus::elections && !is_appointed();
+    const bool elects = focus_ == Focus::elections && !is_primary_backup();
     std::uint64_t dead = elects ? prng_.below((voters_ + 1) / 2) : 0;
     for (std::uint32_t id = 1; id <= cluster_.size(); ++id) {
       const bool stays = dead > 0 && id <= voters_ && cluster_.protocol_of(id) == nullptr;

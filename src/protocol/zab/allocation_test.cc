@@ -12,7 +12,7 @@ constexpr std::uint64_t kRounds = 10'000;
 
 std::size_t g_in_steps = 0;  // allocations of the steps alone
 
-void counted_step(Lone& node, const Event& event) {
+void counted_step(SingleNodeHarness& node, const Event& event) {
   node.out.clear();
   const std::size_t before = base::testing::g_allocations;
   node.zab->step(event, node.out);
@@ -20,9 +20,9 @@ void counted_step(Lone& node, const Event& event) {
 }
 
 TEST(Allocation, LeaderSteadyState) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
-  Message pong = Lone::make(2, MessageKind::pong, node.epoch());
+  Message pong = SingleNodeHarness::make(2, MessageKind::pong, node.epoch());
   std::uint64_t last = 0;
   for (std::uint64_t i = 0; i < kWarmUp + kRounds; ++i) {
     if (i == kWarmUp) {
@@ -55,11 +55,11 @@ TEST(Allocation, LeaderSteadyState) {
 }
 
 TEST(Allocation, FollowerSteadyState) {
-  Lone node;
+  SingleNodeHarness node;
   node.adopt(1, {1});
-  node.receive(Lone::make(2, MessageKind::up_to_date, 1));
-  Message propose = Lone::entries(MessageKind::propose, 1, 1, 1, {1});
-  Message ping = Lone::established(2, 1);
+  node.receive(SingleNodeHarness::make(2, MessageKind::up_to_date, 1));
+  Message propose = SingleNodeHarness::entries(MessageKind::propose, 1, 1, 1, {1});
+  Message ping = SingleNodeHarness::established(2, 1);
   for (std::uint64_t i = 0; i < kWarmUp + kRounds; ++i) {
     if (i == kWarmUp) {
       g_in_steps = 0;

@@ -16,10 +16,10 @@ namespace {
 constexpr std::uint64_t kMost = std::numeric_limits<std::uint64_t>::max();
 
 TEST(HostilePeer, CannotBringEpochsToTheirEnd) {
-  Lone node;
+  SingleNodeHarness node;
   for (const MessageKind kind : {MessageKind::notification, MessageKind::new_epoch,
                                  MessageKind::ping, MessageKind::propose, MessageKind::hand_over}) {
-    Message message = Lone::make(2, kind, kMost);
+    Message message = SingleNodeHarness::make(2, kind, kMost);
     message.flags = kFlagEstablished;
     message.hint_index = model::LogIndex{2};
     node.receive(message);
@@ -31,9 +31,9 @@ TEST(HostilePeer, CannotBringEpochsToTheirEnd) {
 }
 
 TEST(HostilePeer, MessagesOfNoKindAreRefused) {
-  Lone node;
+  SingleNodeHarness node;
   for (const std::uint8_t kind : {std::uint8_t{0}, std::uint8_t{16}, std::uint8_t{255}}) {
-    Message message = Lone::make(2, MessageKind::ping, 7);
+    Message message = SingleNodeHarness::make(2, MessageKind::ping, 7);
     message.kind = kind;
     node.receive(message);
     EXPECT_TRUE(node.out.message_refused);
@@ -42,16 +42,16 @@ TEST(HostilePeer, MessagesOfNoKindAreRefused) {
 }
 
 TEST(HostilePeer, IndicesDoNotWrap) {
-  Lone node;
+  SingleNodeHarness node;
   node.accept(1);
-  node.receive(Lone::entries(MessageKind::new_leader, 1, kMost - 2, 1, {1, 1, 1, 1}));
+  node.receive(SingleNodeHarness::entries(MessageKind::new_leader, 1, kMost - 2, 1, {1, 1, 1, 1}));
   EXPECT_TRUE(node.out.message_refused);
   EXPECT_FALSE(node.out.append.present);
 }
 
 // Else the entry that this leader itself has shown could be committed while the log is replaced.
 TEST(HostilePeer, NoSnapshotContradictsWhatItsLeaderSent) {
-  Lone node;
+  SingleNodeHarness node;
   node.adopt(2, {1, 1, 2});
   SnapshotReceived other{.from = model::NodeId{2},
                          .leader_term = model::Term{2},
@@ -66,7 +66,7 @@ TEST(HostilePeer, NoSnapshotContradictsWhatItsLeaderSent) {
 
 // Of an acknowledgement that names what was never sent, nothing is believed.
 TEST(HostilePeer, AcknowledgesNothingThatWasNotSent) {
-  Lone node;
+  SingleNodeHarness node;
   node.discover();
   node.durable();
   Message ack = node.ack(2, MessageKind::ack_new_leader, 0);

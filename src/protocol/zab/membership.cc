@@ -36,7 +36,7 @@ std::optional<base::ErrorCode> Zab::refusal_of(const ChangeMembership& event) co
     return not_leading();
   }
   const model::Configuration& now = configuration();
-  if (event.target == nullptr || !is_proper(*event.target) ||
+  if (event.target == nullptr || !is_valid_membership(*event.target) ||
       !keeps_identities(now.voters, event.target->voters)) {
     return base::ErrorCode::invalid_argument;
   }

@@ -25,8 +25,8 @@ TEST(Election, AVoteIsBetterByEpochThenZxidThenIdentity) {
        {Order{3, 1, 1, 2, true}, Order{1, 4, 9, 2, false}, Order{2, 3, 1, 2, true},
         Order{2, 1, 9, 2, false}, Order{2, 2, 4, 2, true}, Order{2, 2, 2, 3, false},
         Order{2, 2, 3, 2, true}}) {
-    Lone node({.log = {1, 2, 2}, .accepted = 2, .current = 2});
-    Message other = Lone::notification(2, order.id, kLooking, 1);
+    SingleNodeHarness node({.log = {1, 2, 2}, .accepted = 2, .current = 2});
+    Message other = SingleNodeHarness::notification(2, order.id, kLooking, 1);
     other.hint_term = model::Term{order.epoch};
     other.log_term = model::Term{order.log_term};
     other.index = model::LogIndex{order.index};
@@ -37,7 +37,7 @@ TEST(Election, AVoteIsBetterByEpochThenZxidThenIdentity) {
 }
 
 TEST(Election, EveryNodeVotesForItselfFirst) {
-  Lone node({.log = {1, 1}, .accepted = 1, .current = 1});
+  SingleNodeHarness node({.log = {1, 1}, .accepted = 1, .current = 1});
   EXPECT_EQ(node.zab_vote(),
             (Vote{model::Term{1}, model::Term{1}, model::LogIndex{2}, model::NodeId{1}}));
   EXPECT_EQ(node.sent(MessageKind::notification).size(), 2U);
@@ -45,21 +45,21 @@ TEST(Election, EveryNodeVotesForItselfFirst) {
 }
 
 TEST(Election, ALaterRoundIsTakenOverAnEarlierOneAnswered) {
-  Lone node;
-  node.receive(Lone::notification(2, 2, kLooking, 5));
+  SingleNodeHarness node;
+  node.receive(SingleNodeHarness::notification(2, 2, kLooking, 5));
   ASSERT_EQ(node.sent(MessageKind::notification).size(), 2U);
   EXPECT_EQ(node.sent()[0].context, 5U);
-  node.receive(Lone::notification(3, 3, kLooking, 4));
+  node.receive(SingleNodeHarness::notification(3, 3, kLooking, 4));
   ASSERT_EQ(node.sent(MessageKind::notification).size(), 1U) << "only the one that is behind";
   EXPECT_EQ(node.sent()[0].context, 5U);
   EXPECT_EQ(node.zab_vote().id, model::NodeId{2}) << "its vote does not count";
 }
 
 TEST(Election, AQuorumWaitsForABetterVote) {
-  Lone node;
-  node.receive(Lone::notification(2, 2, kLooking, 1));
+  SingleNodeHarness node;
+  node.receive(SingleNodeHarness::notification(2, 2, kLooking, 1));
   EXPECT_EQ(node.role(), Role::pre_candidate) << "node 3 may bring a better one";
-  node.receive(Lone::notification(3, 3, kLooking, 1));
+  node.receive(SingleNodeHarness::notification(3, 3, kLooking, 1));
   EXPECT_EQ(node.zab_vote().id, model::NodeId{3});
   node.after(51).fire(kElectionTimer);
   ASSERT_EQ(node.sent(MessageKind::follower_info).size(), 1U);
@@ -67,35 +67,35 @@ TEST(Election, AQuorumWaitsForABetterVote) {
 }
 
 TEST(Election, NobodyLeftToAskMeansDecided) {
-  Lone node;
-  node.receive(Lone::notification(2, 3, kLooking, 1));
-  node.receive(Lone::notification(3, 3, kLooking, 1));
+  SingleNodeHarness node;
+  node.receive(SingleNodeHarness::notification(2, 3, kLooking, 1));
+  node.receive(SingleNodeHarness::notification(3, 3, kLooking, 1));
   ASSERT_EQ(node.sent(MessageKind::follower_info).size(), 1U);
   EXPECT_EQ(node.sent(MessageKind::follower_info)[0].to, model::NodeId{3});
 }
 
 // The candidate repeats its vote until it has decided as well: that is no reason to leave it.
 TEST(Election, WhoHasDecidedWaitsForItsCandidate) {
-  Lone node;
-  node.receive(Lone::notification(2, 3, kLooking, 1));
-  node.receive(Lone::notification(3, 3, kLooking, 1));
+  SingleNodeHarness node;
+  node.receive(SingleNodeHarness::notification(2, 3, kLooking, 1));
+  node.receive(SingleNodeHarness::notification(3, 3, kLooking, 1));
   ASSERT_EQ(node.role(), Role::follower);
   for (int i = 0; i < 3; ++i) {
-    node.after(400).receive(Lone::notification(3, 3, kLooking, 1));
+    node.after(400).receive(SingleNodeHarness::notification(3, 3, kLooking, 1));
     ASSERT_EQ(node.sent(MessageKind::notification).size(), 1U);
     EXPECT_EQ(node.sent(MessageKind::notification)[0].hint_index, model::LogIndex{3});
     node.fire(kElectionTimer);
     EXPECT_EQ(node.role(), Role::follower);
   }
-  node.after(401).receive(Lone::notification(3, 3, kLooking, 1));
+  node.after(401).receive(SingleNodeHarness::notification(3, 3, kLooking, 1));
   EXPECT_EQ(node.role(), Role::pre_candidate) << "nobody else seems to hear it";
 }
 
 TEST(Election, WhoMayNotLeadStaysWithTheCandidateThatItSupports) {
-  Lone node({.voters = {2, 3}, .learners = {1}});
+  SingleNodeHarness node({.voters = {2, 3}, .learners = {1}});
   for (std::uint64_t round = 1; round <= 3; ++round) {
     for (int repeated = 0; repeated < 2; ++repeated) {
-      node.receive(Lone::notification(3, 3, kLooking, round));
+      node.receive(SingleNodeHarness::notification(3, 3, kLooking, round));
       EXPECT_EQ(node.sent(MessageKind::notification).size(), 1U);
       EXPECT_EQ(node.sent(MessageKind::follower_info).size(), 1U);
       node.after(250).fire(kElectionTimer);
@@ -104,11 +104,11 @@ TEST(Election, WhoMayNotLeadStaysWithTheCandidateThatItSupports) {
 }
 
 TEST(Election, ALookingNodeJoinsTheLeaderThatAQuorumServes) {
-  Lone node({.voters = {1, 2, 3, 4, 5}});
-  node.receive(Lone::notification(2, 3, kFollowing, 9));
-  node.receive(Lone::notification(4, 3, kFollowing, 9));
+  SingleNodeHarness node({.voters = {1, 2, 3, 4, 5}});
+  node.receive(SingleNodeHarness::notification(2, 3, kFollowing, 9));
+  node.receive(SingleNodeHarness::notification(4, 3, kFollowing, 9));
   EXPECT_TRUE(node.sent(MessageKind::follower_info).empty()) << "the leader itself has not spoken";
-  node.receive(Lone::notification(3, 3, kLeading, 9));
+  node.receive(SingleNodeHarness::notification(3, 3, kLeading, 9));
   ASSERT_EQ(node.sent(MessageKind::follower_info).size(), 1U);
   EXPECT_EQ(node.sent(MessageKind::follower_info)[0].to, model::NodeId{3});
 }
@@ -116,27 +116,27 @@ TEST(Election, ALookingNodeJoinsTheLeaderThatAQuorumServes) {
 // ---- Phase 1: discovery ----
 
 TEST(Discovery, TheEpochIsLaterThanAllThatAQuorumAccepted) {
-  Lone node({.voters = {1, 2, 3, 4, 5}, .accepted = 4});
+  SingleNodeHarness node({.voters = {1, 2, 3, 4, 5}, .accepted = 4});
   for (const std::uint32_t from : {2U, 3U}) {
-    Message vote = Lone::notification(from, 1, kLooking, 1);
+    Message vote = SingleNodeHarness::notification(from, 1, kLooking, 1);
     node.receive(vote);
   }
   node.after(51).fire(kElectionTimer);
   ASSERT_EQ(node.role(), Role::candidate);
-  node.receive(Lone::info(2, 7, 9));
+  node.receive(SingleNodeHarness::info(2, 7, 9));
   EXPECT_EQ(node.epoch(), 4U) << "two of five are no quorum";
-  node.receive(Lone::info(3, 8, 2));
+  node.receive(SingleNodeHarness::info(3, 8, 2));
   EXPECT_EQ(node.epoch(), 10U);
   EXPECT_TRUE(node.out.send_now.empty()) << "NEWEPOCH only when its own acceptance is durable";
   EXPECT_EQ(node.sent(MessageKind::new_epoch).size(), 2U);
 }
 
 TEST(Discovery, AFollowerAcceptsALaterEpochAndTellsItsHistory) {
-  Lone node({.log = {1, 1}, .accepted = 1, .current = 1});
-  node.receive(Lone::established(2, 5));
+  SingleNodeHarness node({.log = {1, 1}, .accepted = 1, .current = 1});
+  node.receive(SingleNodeHarness::established(2, 5));
   const auto asks = node.sent(MessageKind::follower_info);
   ASSERT_EQ(asks.size(), 1U);
-  Message epoch = Lone::make(2, MessageKind::new_epoch, 5);
+  Message epoch = SingleNodeHarness::make(2, MessageKind::new_epoch, 5);
   epoch.context = asks[0].context;
   node.receive(epoch);
   ASSERT_TRUE(node.out.append.hard_state.has_value());
@@ -150,14 +150,14 @@ TEST(Discovery, AFollowerAcceptsALaterEpochAndTellsItsHistory) {
 }
 
 TEST(Discovery, AnEpochIsGivenToOneLeaderOnly) {
-  Lone node;
+  SingleNodeHarness node;
   node.accept(5);
   node.after(801).fire(kElectionTimer);
-  node.receive(Lone::notification(2, 3, kLooking, 9));
-  node.receive(Lone::notification(3, 3, kLooking, 9));
+  node.receive(SingleNodeHarness::notification(2, 3, kLooking, 9));
+  node.receive(SingleNodeHarness::notification(3, 3, kLooking, 9));
   const auto asks = node.sent(MessageKind::follower_info);
   ASSERT_EQ(asks.size(), 1U);
-  Message epoch = Lone::make(3, MessageKind::new_epoch, 5);
+  Message epoch = SingleNodeHarness::make(3, MessageKind::new_epoch, 5);
   epoch.context = asks[0].context;
   node.receive(epoch);
   ASSERT_EQ(node.sent(MessageKind::ack_epoch).size(), 1U);
@@ -172,21 +172,21 @@ TEST(Discovery, AnEpochIsGivenToOneLeaderOnly) {
 // Of five: one follower has come, another one is late. Without a word the first would leave before
 // the other comes, and then the other way round, for ever.
 TEST(Discovery, AProspectiveLeaderKeepsThoseWhoCameWhileItWaitsForMore) {
-  Lone leader({.self = 3, .voters = {1, 2, 3, 4, 5}});
+  SingleNodeHarness leader({.self = 3, .voters = {1, 2, 3, 4, 5}});
   for (const std::uint32_t voter : {1U, 2U}) {
-    leader.receive(Lone::notification(voter, 3, kLooking, 1));
+    leader.receive(SingleNodeHarness::notification(voter, 3, kLooking, 1));
   }
   leader.after(51).fire(kElectionTimer);
   ASSERT_EQ(leader.role(), Role::candidate);
-  leader.receive(Lone::info(1, 7));
+  leader.receive(SingleNodeHarness::info(1, 7));
   ASSERT_EQ(leader.sent(MessageKind::notification).size(), 1U);
   Message word = leader.sent(MessageKind::notification)[0];
   EXPECT_EQ(word.to, model::NodeId{1});
   EXPECT_EQ(word.flags, kLeading);
 
-  Lone follower({.voters = {1, 2, 3, 4, 5}});
+  SingleNodeHarness follower({.voters = {1, 2, 3, 4, 5}});
   for (const std::uint32_t voter : {2U, 3U}) {
-    follower.receive(Lone::notification(voter, 3, kLooking, 1));
+    follower.receive(SingleNodeHarness::notification(voter, 3, kLooking, 1));
   }
   follower.after(51).fire(kElectionTimer);
   ASSERT_EQ(follower.role(), Role::follower);
@@ -200,7 +200,7 @@ TEST(Discovery, AProspectiveLeaderKeepsThoseWhoCameWhileItWaitsForMore) {
 }
 
 TEST(Discovery, ALeaderGivesUpBeforeALaterHistory) {
-  Lone node({.log = {1}, .accepted = 1, .current = 1});
+  SingleNodeHarness node({.log = {1}, .accepted = 1, .current = 1});
   node.discover(2, 1, 1);
   EXPECT_EQ(node.role(), Role::pre_candidate);
   EXPECT_TRUE(node.sent(MessageKind::new_leader).empty());
@@ -209,7 +209,7 @@ TEST(Discovery, ALeaderGivesUpBeforeALaterHistory) {
 // ---- Phase 2: synchronisation ----
 
 TEST(Synchronisation, DiffIsWhatTheFollowerLacksAndEndsWithNewLeader) {
-  Lone node({.log = {1, 1, 1}, .accepted = 1, .current = 1});
+  SingleNodeHarness node({.log = {1, 1, 1}, .accepted = 1, .current = 1});
   node.discover(1, 1, 1);
   const auto sent = node.sent(MessageKind::new_leader);
   ASSERT_EQ(sent.size(), 1U);
@@ -218,7 +218,7 @@ TEST(Synchronisation, DiffIsWhatTheFollowerLacksAndEndsWithNewLeader) {
 }
 
 TEST(Synchronisation, TruncBeginsWhereTheHistoriesPart) {
-  Lone node({.log = {1, 1, 3}, .accepted = 3, .current = 3});
+  SingleNodeHarness node({.log = {1, 1, 3}, .accepted = 3, .current = 3});
   node.discover(4, 2, 2);  // [1 1 2 2], of an earlier current epoch
   const auto sent = node.sent(MessageKind::new_leader);
   ASSERT_EQ(sent.size(), 1U);
@@ -227,9 +227,9 @@ TEST(Synchronisation, TruncBeginsWhereTheHistoriesPart) {
 }
 
 TEST(Synchronisation, HistoryThenEpochAreOneWrite) {
-  Lone node({.log = {1, 1, 2, 2}, .accepted = 2, .current = 2});
+  SingleNodeHarness node({.log = {1, 1, 2, 2}, .accepted = 2, .current = 2});
   node.accept(5);
-  node.receive(Lone::entries(MessageKind::new_leader, 5, 2, 1, {3}));
+  node.receive(SingleNodeHarness::entries(MessageKind::new_leader, 5, 2, 1, {3}));
   ASSERT_TRUE(node.out.append.present);
   EXPECT_EQ(node.out.append.truncate_from, model::LogIndex{3});
   EXPECT_EQ(node.out.append.entries.size(), 1U);
@@ -242,35 +242,35 @@ TEST(Synchronisation, HistoryThenEpochAreOneWrite) {
   EXPECT_EQ(node.sent(MessageKind::ack_new_leader)[0].index.value(), 3U);
 }
 
-TEST(Synchronisation, WhatTheLeaderDoesNotHaveIsCutWithNewLeader) {
-  Lone node({.log = {1, 1, 2, 2}, .accepted = 2, .current = 2});
+TEST(Synchronisation, NewLeaderTruncatesEntriesThatTheLeaderLacks) {
+  SingleNodeHarness node({.log = {1, 1, 2, 2}, .accepted = 2, .current = 2});
   node.accept(5);
-  node.receive(Lone::entries(MessageKind::new_leader, 5, 2, 1, {}));
+  node.receive(SingleNodeHarness::entries(MessageKind::new_leader, 5, 2, 1, {}));
   EXPECT_EQ(node.out.append.truncate_from, model::LogIndex{3});
   EXPECT_EQ(node.out.append.hard_state->second_term.value(), 5U);
   EXPECT_EQ(node.log(), (std::vector<std::uint64_t>{1, 1}));
 }
 
 TEST(Synchronisation, ALongHistoryComesInPartsAndOnlyTheLastOneOpensTheEpoch) {
-  Lone node;
+  SingleNodeHarness node;
   node.accept(5);
-  node.receive(Lone::entries(MessageKind::synchronise, 5, 0, 0, {1, 1})).durable();
+  node.receive(SingleNodeHarness::entries(MessageKind::synchronise, 5, 0, 0, {1, 1})).durable();
   EXPECT_EQ(node.writes.back().hard_state, std::nullopt);
   EXPECT_EQ(node.sent(MessageKind::ack).size(), 1U);
-  node.receive(Lone::entries(MessageKind::new_leader, 5, 2, 1, {2}));
+  node.receive(SingleNodeHarness::entries(MessageKind::new_leader, 5, 2, 1, {2}));
   EXPECT_EQ(node.out.append.hard_state->second_term.value(), 5U);
 }
 
 TEST(Synchronisation, NoProposalIsTakenBeforeItsHistory) {
-  Lone node;
+  SingleNodeHarness node;
   node.accept(5);
-  node.receive(Lone::entries(MessageKind::propose, 5, 0, 0, {5}));
+  node.receive(SingleNodeHarness::entries(MessageKind::propose, 5, 0, 0, {5}));
   EXPECT_FALSE(node.out.append.present);
   EXPECT_TRUE(node.log().empty());
 }
 
 TEST(Synchronisation, TheInitialHistoryIsCommittedByAQuorumOfAcknowledgements) {
-  Lone node({.log = {1, 1}, .accepted = 1, .current = 1});
+  SingleNodeHarness node({.log = {1, 1}, .accepted = 1, .current = 1});
   node.discover();
   ASSERT_EQ(node.role(), Role::candidate);
   node.step(Propose{RequestId{1}, 8});
@@ -289,11 +289,11 @@ TEST(Synchronisation, TheInitialHistoryIsCommittedByAQuorumOfAcknowledgements) {
 }
 
 TEST(Synchronisation, AFollowerDeliversAndServesAfterUpToDate) {
-  Lone node;
+  SingleNodeHarness node;
   node.adopt(5, {1, 1});
   EXPECT_EQ(node.zab->status().leader, model::NodeId{});
   EXPECT_EQ(node.commit(), 0U);
-  Message done = Lone::make(2, MessageKind::up_to_date, 5);
+  Message done = SingleNodeHarness::make(2, MessageKind::up_to_date, 5);
   done.commit = model::LogIndex{2};
   node.receive(done);
   EXPECT_EQ(node.zab->status().leader, model::NodeId{2});
@@ -303,27 +303,27 @@ TEST(Synchronisation, AFollowerDeliversAndServesAfterUpToDate) {
 // A late invitation ends a session that the leader has opened since. The follower asks for another
 // until it has one: to the leader nothing is missing.
 TEST(Synchronisation, AFollowerAsksAgainForTheSessionThatItGaveUp) {
-  Lone node;
+  SingleNodeHarness node;
   node.adopt(1, {1});
-  Message late = Lone::established(2, 1);
+  Message late = SingleNodeHarness::established(2, 1);
   late.flags |= kFlagInvite;
   node.receive(late);
   ASSERT_EQ(node.sent(MessageKind::follower_info).size(), 1U);
   const std::uint64_t session = node.sent(MessageKind::follower_info)[0].context;
-  node.receive(Lone::established(2, 1));  // the answer, or what it answers, was lost
+  node.receive(SingleNodeHarness::established(2, 1));  // the answer, or what it answers, was lost
   ASSERT_EQ(node.sent(MessageKind::follower_info).size(), 1U);
   EXPECT_EQ(node.sent(MessageKind::follower_info)[0].context, session) << "the same session";
-  node.receive(Lone::entries(MessageKind::new_leader, 1, 1, 1, {}));
-  node.receive(Lone::established(2, 1));
+  node.receive(SingleNodeHarness::entries(MessageKind::new_leader, 1, 1, 1, {}));
+  node.receive(SingleNodeHarness::established(2, 1));
   EXPECT_TRUE(node.sent(MessageKind::follower_info).empty());
 }
 
 TEST(Synchronisation, SnapWhenTheLogNoLongerReachesBack) {
-  Lone node({.log = {1, 1, 1}, .accepted = 1, .current = 1});
+  SingleNodeHarness node({.log = {1, 1, 1}, .accepted = 1, .current = 1});
   node.lead();
   node.step(LogCompacted{model::LogIndex{2}});
-  node.receive(Lone::info(3, 9));
-  Message ack = Lone::make(3, MessageKind::ack_epoch, node.epoch());
+  node.receive(SingleNodeHarness::info(3, 9));
+  Message ack = SingleNodeHarness::make(3, MessageKind::ack_epoch, node.epoch());
   ack.context = 9;
   node.receive(ack);
   ASSERT_EQ(node.out.send_snapshot.size(), 1U);
@@ -335,11 +335,11 @@ TEST(Synchronisation, SnapWhenTheLogNoLongerReachesBack) {
 
 // A follower that stops answering stays in the replicate flow, where the leader sends in a loop.
 TEST(Synchronisation, ALeaderStopsSendingToASilentFollowerBehindItsCompactedLog) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   const std::uint64_t first = node.zab->status().last_index.value();
-  node.receive(Lone::info(3, 9));
-  Message accepted = Lone::make(3, MessageKind::ack_epoch, node.epoch());
+  node.receive(SingleNodeHarness::info(3, 9));
+  Message accepted = SingleNodeHarness::make(3, MessageKind::ack_epoch, node.epoch());
   accepted.context = 9;
   node.receive(accepted).receive(node.ack(3, MessageKind::ack_new_leader, first));
   for (std::uint64_t id = 1; id <= 3; ++id) {
@@ -356,7 +356,7 @@ TEST(Synchronisation, ALeaderStopsSendingToASilentFollowerBehindItsCompactedLog)
 // ---- Phase 3: broadcast ----
 
 TEST(Broadcast, AQuorumOfAcknowledgementsCommits) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   node.step(Propose{RequestId{1}, 8});
   ASSERT_EQ(node.out.proposed.size(), 1U);
@@ -371,18 +371,18 @@ TEST(Broadcast, AQuorumOfAcknowledgementsCommits) {
 }
 
 TEST(Broadcast, OnlyWhoAcknowledgedNewLeaderCounts) {
-  Lone node({.voters = {1, 2, 3, 4, 5}});
-  Message vote = Lone::notification(2, 1, kLooking, 1);
+  SingleNodeHarness node({.voters = {1, 2, 3, 4, 5}});
+  Message vote = SingleNodeHarness::notification(2, 1, kLooking, 1);
   node.receive(vote);
   vote.from = model::NodeId{3};
   node.receive(vote);
   node.after(51).fire(kElectionTimer);
   for (const std::uint32_t from : {2U, 3U}) {
-    node.receive(Lone::info(from, 7));
+    node.receive(SingleNodeHarness::info(from, 7));
   }
   node.durable();
   for (const std::uint32_t from : {2U, 3U}) {
-    Message ack = Lone::make(from, MessageKind::ack_epoch, node.epoch());
+    Message ack = SingleNodeHarness::make(from, MessageKind::ack_epoch, node.epoch());
     ack.context = 7;
     node.receive(ack);
   }
@@ -395,11 +395,11 @@ TEST(Broadcast, OnlyWhoAcknowledgedNewLeaderCounts) {
 }
 
 TEST(Broadcast, ProposalsAreAcknowledgedInOrderWhenDurable) {
-  Lone node;
+  SingleNodeHarness node;
   node.adopt(5, {1});
-  node.receive(Lone::entries(MessageKind::propose, 5, 1, 1, {5}));
+  node.receive(SingleNodeHarness::entries(MessageKind::propose, 5, 1, 1, {5}));
   EXPECT_TRUE(node.sent().empty());
-  node.receive(Lone::entries(MessageKind::propose, 5, 2, 5, {5, 5}));
+  node.receive(SingleNodeHarness::entries(MessageKind::propose, 5, 2, 5, {5, 5}));
   EXPECT_TRUE(node.sent().empty());
   node.durable();
   ASSERT_EQ(node.sent(MessageKind::ack).size(), 1U) << "one for both";
@@ -407,18 +407,18 @@ TEST(Broadcast, ProposalsAreAcknowledgedInOrderWhenDurable) {
 }
 
 TEST(Broadcast, AGapIsNotAccepted) {
-  Lone node;
+  SingleNodeHarness node;
   node.adopt(5, {1});
-  node.receive(Lone::entries(MessageKind::propose, 5, 3, 5, {5}));
+  node.receive(SingleNodeHarness::entries(MessageKind::propose, 5, 3, 5, {5}));
   ASSERT_EQ(node.sent(MessageKind::ack).size(), 1U);
   EXPECT_TRUE(node.sent(MessageKind::ack)[0].reject);
   EXPECT_EQ(node.log().size(), 1U);
 }
 
 TEST(Broadcast, AnOldEpochsProposalIsRefusedWithTheAcceptedEpoch) {
-  Lone node;
+  SingleNodeHarness node;
   node.adopt(5, {1});
-  Message old = Lone::entries(MessageKind::propose, 4, 1, 1, {4});
+  Message old = SingleNodeHarness::entries(MessageKind::propose, 4, 1, 1, {4});
   old.from = model::NodeId{3};
   node.receive(old);
   EXPECT_EQ(node.log().size(), 1U);
@@ -428,7 +428,7 @@ TEST(Broadcast, AnOldEpochsProposalIsRefusedWithTheAcceptedEpoch) {
 }
 
 TEST(Broadcast, ALeaderThatHearsNoQuorumGivesUp) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   const std::uint64_t epoch = node.epoch();
   node.after(700).fire(kHeartbeatTimer);
@@ -439,16 +439,16 @@ TEST(Broadcast, ALeaderThatHearsNoQuorumGivesUp) {
 }
 
 TEST(Broadcast, AFollowerThatHearsNoLeaderLooksForOne) {
-  Lone node;
+  SingleNodeHarness node;
   node.adopt(5, {1});
   node.after(801).fire(kElectionTimer);
   EXPECT_EQ(node.role(), Role::pre_candidate);
 }
 
 TEST(Broadcast, ALeaderGivesUpBeforeALaterEpoch) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
-  Message pong = Lone::make(3, MessageKind::pong, node.epoch() + 1);
+  Message pong = SingleNodeHarness::make(3, MessageKind::pong, node.epoch() + 1);
   pong.reject = true;
   node.receive(pong);
   EXPECT_EQ(node.role(), Role::pre_candidate);
@@ -457,7 +457,7 @@ TEST(Broadcast, ALeaderGivesUpBeforeALaterEpoch) {
 TEST(Broadcast, TheCounterEndsTheEpoch) {
   Settings settings;
   settings.max_epoch_entries = 2;
-  Lone node({.settings = settings});
+  SingleNodeHarness node({.settings = settings});
   node.lead();
   node.step(Propose{RequestId{1}, 8}).step(Propose{RequestId{2}, 8});
   node.step(Propose{RequestId{3}, 8});
@@ -472,9 +472,9 @@ TEST(Broadcast, TheCounterEndsTheEpoch) {
 // ---- Lease, reads, transfer ----
 
 TEST(Lease, APromiseStandsAgainstAnotherLeadersEpoch) {
-  Lone node;
+  SingleNodeHarness node;
   node.adopt(5, {1});
-  node.receive(Lone::established(2, 5));
+  node.receive(SingleNodeHarness::established(2, 5));
   ASSERT_EQ(node.sent(MessageKind::pong).size(), 1U);
   EXPECT_NE(node.sent(MessageKind::pong)[0].flags & kFlagPromise, 0);
   node.step(PeerUnreachable{model::NodeId{2}});
@@ -487,15 +487,15 @@ TEST(Lease, APromiseStandsAgainstAnotherLeadersEpoch) {
 // The quorum that gave it its epoch kept its promises, so no lease is left that this one could
 // break.
 TEST(Lease, NoPromiseStandsAgainstAnEstablishedEpoch) {
-  Lone node;
+  SingleNodeHarness node;
   node.adopt(1, {1});
-  node.receive(Lone::established(2, 1));
-  Message prospective = Lone::make(3, MessageKind::new_epoch, 2);
-  Message ping = Lone::established(3, 2);
+  node.receive(SingleNodeHarness::established(2, 1));
+  Message prospective = SingleNodeHarness::make(3, MessageKind::new_epoch, 2);
+  Message ping = SingleNodeHarness::established(3, 2);
   ping.flags = 0;
   node.receive(ping);
   EXPECT_TRUE(node.sent(MessageKind::follower_info).empty()) << "its epoch has no quorum yet";
-  node.receive(Lone::established(3, 2));
+  node.receive(SingleNodeHarness::established(3, 2));
   ASSERT_EQ(node.sent(MessageKind::follower_info).size(), 1U);
   prospective.context = node.sent(MessageKind::follower_info)[0].context;
   node.receive(prospective);
@@ -507,10 +507,10 @@ TEST(Lease, NoPromiseStandsAgainstAnEstablishedEpoch) {
 }
 
 TEST(Lease, TheLeadersOwnWordEndsThePromise) {
-  Lone node;
+  SingleNodeHarness node;
   node.adopt(5, {1});
-  node.receive(Lone::established(2, 5));
-  Message word = Lone::notification(2, 2, kLooking, 3);
+  node.receive(SingleNodeHarness::established(2, 5));
+  Message word = SingleNodeHarness::notification(2, 2, kLooking, 3);
   word.term = model::Term{4};
   node.receive(word);
   EXPECT_EQ(node.role(), Role::follower) << "said before it led this epoch";
@@ -520,12 +520,12 @@ TEST(Lease, TheLeadersOwnWordEndsThePromise) {
 }
 
 TEST(Lease, ItCountsFromTheSendingWithTheDriftTakenOff) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   node.fire(kHeartbeatTimer);
   const Message ping = node.sent(MessageKind::ping).at(0);
   const base::Instant sent = node.now;
-  Message pong = Lone::make(2, MessageKind::pong, node.epoch());
+  Message pong = SingleNodeHarness::make(2, MessageKind::pong, node.epoch());
   pong.context = ping.context;
   pong.stamp = ping.stamp;
   pong.flags = kFlagPromise;
@@ -555,13 +555,13 @@ TEST(Lease, ASoleVoterKeepsItsPromiseToAnother) {
 }
 
 TEST(Reads, SyncAsksAQuorum) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   node.step(ReadBarrier{RequestId{1}});
   EXPECT_TRUE(node.out.reads.empty());
   const auto pings = node.sent(MessageKind::ping);
   ASSERT_EQ(pings.size(), 2U);
-  Message pong = Lone::make(2, MessageKind::pong, node.epoch());
+  Message pong = SingleNodeHarness::make(2, MessageKind::pong, node.epoch());
   pong.context = pings[0].context;
   pong.stamp = pings[0].stamp;
   node.receive(pong);
@@ -569,7 +569,7 @@ TEST(Reads, SyncAsksAQuorum) {
 }
 
 TEST(Transfer, TheTargetLeadsWithoutAnElectionAndTheLeaderFollows) {
-  Lone node;
+  SingleNodeHarness node;
   node.lead();
   node.step(TransferLeadership{RequestId{1}, model::NodeId{2}});
   EXPECT_EQ(node.sent(MessageKind::hand_over).size(), 2U);
@@ -577,10 +577,10 @@ TEST(Transfer, TheTargetLeadsWithoutAnElectionAndTheLeaderFollows) {
   EXPECT_FALSE(node.zab->lease_covers(node.now));
   EXPECT_EQ(node.role(), Role::follower);
 
-  Lone target;
+  SingleNodeHarness target;
   target.adopt(5, {1});
-  target.receive(Lone::make(2, MessageKind::up_to_date, 5));
-  Message word = Lone::make(2, MessageKind::hand_over, 5);
+  target.receive(SingleNodeHarness::make(2, MessageKind::up_to_date, 5));
+  Message word = SingleNodeHarness::make(2, MessageKind::hand_over, 5);
   word.hint_index = model::LogIndex{1};
   target.receive(word);
   EXPECT_EQ(target.role(), Role::candidate);

@@ -6,8 +6,8 @@
 #include "protocol/core/append_tokens.h"
 #include "protocol/core/effects.h"
 #include "protocol/core/event.h"
-#include "protocol/core/lazy_timer.h"
 #include "protocol/core/flow/progress.h"
+#include "protocol/core/lazy_timer.h"
 #include "protocol/zab/types.h"
 
 #include <compare>

@@ -26,7 +26,7 @@ void Zab::follow(model::NodeId leader) {
   reads_.fail_forwarded();
   election.decide_at = base::Instant::never();
   election.repeat_at = base::Instant::never();
-  election.timeout = draw_election_timeout(settings_, false, prng_);
+  election.timeout = random_election_timeout(settings_, false, prng_);
   hear_leader();
   arm_election(election.deadline);
   send_follower_info();

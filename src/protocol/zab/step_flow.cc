@@ -66,7 +66,7 @@ void Zab::ask(Peer& peer) {
   message.index = peer.probe_last;
   message.log_term = log_.term_at(peer.probe_last);
   message.commit = commit_;
-  message.behind_entries = true;
+  message.after_entries = true;
 }
 
 void Zab::backtrack(Peer& peer, const Message& message) {
@@ -147,7 +147,7 @@ void Zab::send_history(Peer& peer) {
   resent_bytes_ += peer.resent_bytes(message);
   message.kind = static_cast<std::uint8_t>(kind_for(peer, batch.last));
   // An empty one has to stay behind what was sent before, as entries do.
-  message.behind_entries = message.entries.empty();
+  message.after_entries = message.entries.empty();
   peer.on_sent(batch.last, batch.bytes, now_, settings_);
 }
 

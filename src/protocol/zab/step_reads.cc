@@ -1,8 +1,8 @@
 // Linearizable reads: `sync` as a round of pings to a quorum instead of a proposal (the followers'
 // answers show that none of them has accepted a later epoch), and the leader's lease.
 //
-// The lease is the voters' promise to accept no other leader's epoch (protocol/core/reads/lease.h); the
-// read-index protocol is in protocol/core/reads/read_index.h.
+// The lease is the voters' promise to accept no other leader's epoch (protocol/core/reads/lease.h);
+// the read-index protocol is in protocol/core/reads/read_index.h.
 #include "base/planted_bug.h"
 #include "protocol/core/reads/lease.h"
 #include "protocol/zab/internal/quorum_value.h"

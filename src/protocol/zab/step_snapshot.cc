@@ -81,7 +81,7 @@ void Zab::on(const SnapshotInstalled& event) {
   durability_.log.restart_at(meta.index);
   commit_ = meta.index;
   applied_ = std::max(applied_, meta.index);
-  told_.apply_upto = std::max(told_.apply_upto, meta.index);
+  reported_.apply_upto = std::max(reported_.apply_upto, meta.index);
   adopt_configuration();
   if (!leads() && phase_ >= Phase::synchronisation) {
     parts_.following.matched = std::max(parts_.following.matched, meta.index);

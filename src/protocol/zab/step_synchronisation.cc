@@ -78,7 +78,7 @@ void Zab::on_history(const Message& message) {
     return;
   }
   parts_.following.matched = std::max({parts_.following.matched, last, commit_});
-  owe_acknowledgement();
+  schedule_ack();
   if (kind == MessageKind::propose && parts_.following.introduced &&
       phase_ == Phase::synchronisation && is_durable(durability_.adopted)) {
     begin_serving(message.commit);  // only an established leader proposes: up_to_date is late
@@ -174,7 +174,7 @@ void Zab::reject_history(const Message& message) {
 }
 
 // What is still under way is owed; it goes out, merged, with the next completion.
-void Zab::owe_acknowledgement() {
+void Zab::schedule_ack() {
   Durability& d = durability_;
   d.ack_owed = true;
   const bool new_leader = parts_.following.ack_new_leader_owed;

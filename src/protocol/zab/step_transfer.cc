@@ -71,7 +71,7 @@ void Zab::on_hand_over(const Message& message) {
 
 // One whose state machine cannot apply the initial history would never open its epoch, and be
 // followed for ever. It waits until the others have said how they are.
-bool Zab::gives_way_unfit() {
+bool Zab::steps_down_if_unfit() {
   if (phase_ != Phase::synchronisation || !parts_.leading.acknowledged || !disk_.unfit ||
       now_ - parts_.leading.began < settings_.election_timeout_min) {
     return false;

@@ -28,11 +28,11 @@ Zab::Zab(model::NodeId self, const Settings& settings, const Recovered& recovere
   // A late answer to an earlier life must not be taken for one to this: numbers start anywhere.
   reads_.start_numbers_at(prng_.next() >> 1);
   parts_.following.session = prng_.next() >> 1;
-  told_.apply_upto = applied_;
+  reported_.apply_upto = applied_;
   const auto trace_kind = static_cast<std::uint16_t>(TraceKind::transfer);
   parts_.transfer = Transfer(self_, settings_.trace ? trace_kind : std::uint16_t{0});
   adopt_configuration();
-  told_.role = {role(), hard_.term, {}};
+  reported_.role = {role(), hard_.term, {}};
   // A node that never accepted an epoch has never promised a leader anything. A sole voter has no
   // other leader than itself, but for the one that made it so.
   if (!hard_.term.is_none() && !(is_sole_voter() && hard_.vote == self_) &&
@@ -55,9 +55,9 @@ void Zab::finish() {
     durability_.writes.close(out_->append, hard_.term, log_.last());
     durability_.log.add(out_->append.token, log_.last());
   }
-  told_.tell_apply(std::min(commit_, durability_.log.index()), *out_);
+  reported_.report_apply(std::min(commit_, durability_.log.index()), *out_);
   const RoleChange now{role(), hard_.term, known_leader()};
-  if (told_.tell_role(now, *out_)) {
+  if (reported_.report_role(now, *out_)) {
     trace(TraceKind::role, static_cast<std::uint64_t>(now.role), now.term.value(),
           now.leader.value());
   }
@@ -85,7 +85,7 @@ void Zab::persist_hard_state() {
 
 // Every message tells the sender's accepted epoch, so none leaves before that is durable.
 Message& Zab::compose(model::NodeId to, MessageKind kind) {
-  Message& message = durability_.writes.message_behind(durability_.accepted, *out_);
+  Message& message = durability_.writes.message_after(durability_.accepted, *out_);
   message.from = self_;
   message.to = to;
   message.kind = static_cast<std::uint8_t>(kind);
@@ -177,7 +177,7 @@ void Zab::on_heartbeat_timer() {
     give_up(Reason::no_epoch);
     return;
   }
-  if (gives_way_unfit()) {
+  if (steps_down_if_unfit()) {
     return;
   }
   if (parts_.leading.chosen) {

@@ -56,7 +56,7 @@ class Zab final : public Protocol, private ReadIndexHost {
   void on(const PeerUnreachable& event);
   void on(const StepDown&);
   void on(const DiskSpace& event) { disk_ = event; }
-  void on(const AppointmentKnown&) {}
+  void on(const PrimaryConfigKnown&) {}
   void dispatch(const Message& message);
   bool settle_epoch(const Message& message);
   void on_heartbeat_timer();
@@ -135,7 +135,7 @@ class Zab final : public Protocol, private ReadIndexHost {
   [[nodiscard]] bool store_entries(const Message& message);
   bool truncate(model::LogIndex from);
   void reject_history(const Message& message);
-  void owe_acknowledgement();
+  void schedule_ack();
   void acknowledge();
   void on_ack_new_leader(const Message& message);
   void on_up_to_date(const Message& message);
@@ -199,7 +199,7 @@ class Zab final : public Protocol, private ReadIndexHost {
   void advance_transfer();
   void hand_over(model::NodeId to);
   void resign();
-  [[nodiscard]] bool gives_way_unfit();
+  [[nodiscard]] bool steps_down_if_unfit();
 
   // membership.cc
   void on(const ChangeMembership& event);
@@ -223,7 +223,7 @@ class Zab final : public Protocol, private ReadIndexHost {
   Durability durability_;
   model::LogIndex commit_;
   model::LogIndex applied_;
-  Told told_;
+  ReportedState reported_;
   std::optional<SnapshotMeta> installing_;
   DiskSpace disk_;
   bool log_lost_ = false;  // acknowledged entries are missing: no part in anything any more

@@ -12,12 +12,12 @@
 namespace ostraka::replica {
 namespace {
 
-constexpr std::size_t kWitnessesMax = 8;
+constexpr std::size_t kClockPeersMax = 8;
 constexpr base::Duration kFenceInterval = base::Duration::seconds(1);
 // After a start the connections are not up yet.
-constexpr base::Duration kFenceAskAgain = base::Duration::milliseconds(20);
+constexpr base::Duration kFenceRetry = base::Duration::milliseconds(20);
 // Longer: a shard with one copy serves nothing for longer when its node starts alone.
-constexpr base::Duration kVerdictPatience = base::Duration::seconds(1);
+constexpr base::Duration kClockCheckTimeout = base::Duration::seconds(1);
 constexpr base::Duration kAnswerAgeMax = base::Duration::milliseconds(2500);
 // Leaders number their questions from 1 on.
 constexpr std::uint64_t kFenceTicket = std::uint64_t{1} << 63U;
@@ -42,25 +42,23 @@ base::WallTime ClockFence::wall() {
   }
   const base::Instant now = env_.executor.now();
   watch(now, own.as_milliseconds() - whole_ms(now));
-  return standing_ < ClockStanding::doubted
-             ? own
-             : base::WallTime::from_milliseconds(whole_ms(now) + lead_);
+  return standing_ < ClockTrust::suspect ? own
+                                         : base::WallTime::from_milliseconds(whole_ms(now) + lead_);
 }
 
-bool ClockFence::wall_is_another() {
+bool ClockFence::is_wall_corrected() {
   static_cast<void>(wall());  // so that the others are asked from now on
-  return standing_ >= ClockStanding::doubted;
+  return standing_ >= ClockTrust::suspect;
 }
 
-bool ClockFence::awaits_verdict() const {
-  return is_watching_ &&
-         (standing_ == ClockStanding::unchecked || standing_ == ClockStanding::doubted) &&
-         env_.executor.now() - asking_since_ < kVerdictPatience;
+bool ClockFence::is_check_pending() const {
+  return is_watching_ && (standing_ == ClockTrust::unchecked || standing_ == ClockTrust::suspect) &&
+         env_.executor.now() - asking_since_ < kClockCheckTimeout;
 }
 
-FenceStatus ClockFence::status() const {
+ClockFenceStatus ClockFence::status() const {
   return {.standing = standing_,
-          .correction_ms = standing_ < ClockStanding::doubted ? 0 : lead_ - own_lead()};
+          .correction_ms = standing_ < ClockTrust::suspect ? 0 : lead_ - own_lead()};
 }
 
 std::int64_t ClockFence::own_lead() const {
@@ -69,14 +67,14 @@ std::int64_t ClockFence::own_lead() const {
 
 // A step is seen at once. Until the next answers came, keys would have expired by it.
 void ClockFence::watch(base::Instant now, std::int64_t lead) {
-  const bool has_stepped = is_watching_ && standing_ < ClockStanding::doubted &&
+  const bool has_stepped = is_watching_ && standing_ < ClockTrust::suspect &&
                            std::abs(lead - lead_) > offset_max_ms_ &&
                            !planted(base::PlantedBug::replica_fence_misses_step);
   if (is_watching_ && !has_stepped) {
     return;
   }
   if (has_stepped) {
-    standing_ = ClockStanding::doubted;
+    standing_ = ClockTrust::suspect;
   } else {
     lead_ = lead;
   }
@@ -88,14 +86,14 @@ void ClockFence::watch(base::Instant now, std::int64_t lead) {
 }
 
 // Evenly spread: neighbours by identifier are likely to share a rack, and its time service.
-std::vector<model::NodeId> ClockFence::witnesses() const {
+std::vector<model::NodeId> ClockFence::clock_peers() const {
   std::vector<model::NodeId> others;
   for (const model::Member& member : env_.members) {
     if (member.id != env_.self) {
       others.push_back(member.id);
     }
   }
-  std::vector<model::NodeId> chosen(std::min(others.size(), kWitnessesMax));
+  std::vector<model::NodeId> chosen(std::min(others.size(), kClockPeersMax));
   for (std::size_t i = 0; i < chosen.size(); ++i) {
     chosen[i] = others[(env_.self.value() + i * others.size() / chosen.size()) % others.size()];
   }
@@ -104,7 +102,7 @@ std::vector<model::NodeId> ClockFence::witnesses() const {
 
 // Who has not answered may say anything: there is a verdict only when that would not change it.
 ClockFence::Verdict ClockFence::verdict_on(std::int64_t lead, std::int64_t bound) const {
-  const std::vector<model::NodeId> asked = witnesses();
+  const std::vector<model::NodeId> asked = clock_peers();
   const std::size_t majority = (asked.size() + 1) / 2 + 1;
   std::vector<Answer> ahead;
   std::vector<Answer> behind;
@@ -136,18 +134,18 @@ void ClockFence::judge() {
   const std::int64_t own = own_lead();
   // Less to come back, so that a clock at the bound is not in and out all the time.
   const Verdict verdict =
-      verdict_on(own, standing_ == ClockStanding::fenced ? offset_max_ms_ * 4 / 5 : offset_max_ms_);
+      verdict_on(own, standing_ == ClockTrust::fenced ? offset_max_ms_ * 4 / 5 : offset_max_ms_);
   if (verdict.middle.has_value()) {
-    standing_ = ClockStanding::fenced;
+    standing_ = ClockTrust::fenced;
     // No further than it has to: else the time would go back and forth with every slow answer.
     const Answer& middle = *verdict.middle;
     lead_ = std::clamp(lead_, middle.lead - middle.error, middle.lead + middle.error);
     return;
   }
   // Answers may be too slow to prove the clock right, and still prove the time in use wrong.
-  if (verdict.is_within || (standing_ >= ClockStanding::doubted &&
-                            verdict_on(lead_, offset_max_ms_).middle.has_value())) {
-    standing_ = ClockStanding::trusted;
+  if (verdict.is_within ||
+      (standing_ >= ClockTrust::suspect && verdict_on(lead_, offset_max_ms_).middle.has_value())) {
+    standing_ = ClockTrust::trusted;
     lead_ = own;
   }
 }
@@ -160,16 +158,16 @@ void ClockFence::on_clock(model::NodeId from, std::uint64_t ticket, base::WallTi
   }
   const base::Instant now = env_.executor.now();
   watch(now, own_lead());
-  const auto asked_at =
+  const auto requested_at =
       base::Instant::from_nanoseconds(static_cast<std::int64_t>(ticket & ~kFenceTicket));
-  if (asked_at < asking_since_ || asked_at > now) {
+  if (requested_at < asking_since_ || requested_at > now) {
     return;
   }
-  const base::Duration way = (now - asked_at) / 2;
+  const base::Duration way = (now - requested_at) / 2;
   answers_[from] = {.lead = std::clamp<std::int64_t>(wall.as_milliseconds(), 0, kWallMsMax) -
-                            whole_ms(asked_at + way),
+                            whole_ms(requested_at + way),
                     .error = way.as_milliseconds() + 2,  // both clocks are rounded
-                    .asked_at = asked_at};
+                    .requested_at = requested_at};
   judge();
 }
 
@@ -183,21 +181,21 @@ void ClockFence::tick() {
   const base::Instant now = env_.executor.now();
   const std::int64_t lead = own_lead();
   watch(now, lead);
-  if (standing_ < ClockStanding::doubted) {
+  if (standing_ < ClockTrust::suspect) {
     lead_ = lead;  // a drift is no step
   }
   std::erase_if(answers_,
-                [now](const auto& each) { return now - each.second.asked_at > kAnswerAgeMax; });
+                [now](const auto& each) { return now - each.second.requested_at > kAnswerAgeMax; });
   judge();
   ReadIndexRequest request;
   request.kind = ReadIndexKind::clock;
   request.ticket = kFenceTicket | static_cast<std::uint64_t>(now.as_nanoseconds());
   std::string frame;
   encode(request, frame);
-  for (const model::NodeId id : witnesses()) {
-    static_cast<void>(env_.peers.send_read_index_request(model::kHomeShard, id, frame));
+  for (const model::NodeId id : clock_peers()) {
+    static_cast<void>(env_.peers.send_read_index_request(model::kMetaShard, id, frame));
   }
-  timer_->arm(now + (awaits_verdict() ? kFenceAskAgain : kFenceInterval));
+  timer_->arm(now + (is_check_pending() ? kFenceRetry : kFenceInterval));
 }
 
 }  // namespace ostraka::replica

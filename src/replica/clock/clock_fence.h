@@ -21,18 +21,18 @@
 
 namespace ostraka::replica {
 
-enum class ClockStanding : std::uint8_t {
+enum class ClockTrust : std::uint8_t {
   unchecked,  // no majority has answered yet; it is followed
   trusted,
-  doubted,  // it has made a step, and no majority has answered since; the time runs on as before
+  suspect,  // it has made a step, and no majority has answered since; the time runs on as before
   fenced,
 };
 
-struct FenceStatus {
-  ClockStanding standing = ClockStanding::unchecked;
+struct ClockFenceStatus {
+  ClockTrust standing = ClockTrust::unchecked;
   std::int64_t correction_ms = 0;  // the time that is used, minus this node's clock
 
-  [[nodiscard]] bool is_fenced() const { return standing >= ClockStanding::doubted; }
+  [[nodiscard]] bool is_fenced() const { return standing >= ClockTrust::suspect; }
 };
 
 class ClockFence {
@@ -48,10 +48,10 @@ class ClockFence {
 
   [[nodiscard]] base::WallTime wall();
   // Whether wall() is not this node's clock.
-  [[nodiscard]] bool wall_is_another();
+  [[nodiscard]] bool is_wall_corrected();
   // The others have just been asked, and wall() may be another time in a moment. Who can wait does.
-  [[nodiscard]] bool awaits_verdict() const;
-  [[nodiscard]] FenceStatus status() const;
+  [[nodiscard]] bool is_check_pending() const;
+  [[nodiscard]] ClockFenceStatus status() const;
 
   // Whether an answer with a wall clock is to a question of this one.
   [[nodiscard]] static bool is_own(std::uint64_t ticket);
@@ -64,7 +64,7 @@ class ClockFence {
   struct Answer {
     std::int64_t lead = 0;
     std::int64_t error = 0;
-    base::Instant asked_at;
+    base::Instant requested_at;
   };
 
   // Neither: the answers do not tell.
@@ -75,14 +75,14 @@ class ClockFence {
 
   [[nodiscard]] std::int64_t own_lead() const;
   [[nodiscard]] Verdict verdict_on(std::int64_t lead, std::int64_t bound) const;
-  [[nodiscard]] std::vector<model::NodeId> witnesses() const;
+  [[nodiscard]] std::vector<model::NodeId> clock_peers() const;
   void watch(base::Instant now, std::int64_t lead);
   void judge();
   void tick();
 
   Environment env_;
   const std::int64_t offset_max_ms_;
-  ClockStanding standing_ = ClockStanding::unchecked;
+  ClockTrust standing_ = ClockTrust::unchecked;
   std::int64_t lead_ = 0;  // of the time that is used
   bool is_watching_ = false;
   bool is_stopped_ = false;

@@ -15,7 +15,7 @@ using base::Duration;
 
 constexpr std::int64_t kHourMs = 3'600'000;
 
-class FenceOfClocks : public ::testing::Test {
+class ClockFenceTest : public ::testing::Test {
  protected:
   // This node is the first. All others are there, with right clocks.
   void form(std::uint32_t nodes) {
@@ -51,7 +51,7 @@ class FenceOfClocks : public ::testing::Test {
     static_cast<void>(fence.wall());
     pass(5);
   }
-  [[nodiscard]] ClockStanding standing() const { return fence.status().standing; }
+  [[nodiscard]] ClockTrust standing() const { return fence.status().standing; }
 
   sim_ports::SimScheduler scheduler;
   sim_ports::SimClock clock;
@@ -63,107 +63,107 @@ class FenceOfClocks : public ::testing::Test {
   ClockFence fence{{model::NodeId(1), executor, link, members}, Duration::milliseconds(500)};
 };
 
-TEST_F(FenceOfClocks, NobodyIsAskedUntilTheTimeIsWantedAndThenEightOnceASecond) {
+TEST_F(ClockFenceTest, NobodyIsAskedUntilTheTimeIsWantedAndThenEightOnceASecond) {
   form(30);
   pass_unanswered(5000);
   EXPECT_TRUE(link.requests.empty());
   EXPECT_EQ(error_ms(), 0);
-  EXPECT_TRUE(fence.awaits_verdict());
+  EXPECT_TRUE(fence.is_check_pending());
   pass(100);
-  EXPECT_EQ(standing(), ClockStanding::trusted);
-  EXPECT_FALSE(fence.awaits_verdict());
+  EXPECT_EQ(standing(), ClockTrust::trusted);
+  EXPECT_FALSE(fence.is_check_pending());
   pass_unanswered(2000);
   EXPECT_EQ(link.requests.size(), 16U);
 }
 
-TEST_F(FenceOfClocks, AStepIsNeverFollowedAloneAndTheClockIsUsedAgainWhenItIsRight) {
+TEST_F(ClockFenceTest, AStepIsNeverFollowedAloneAndTheClockIsUsedAgainWhenItIsRight) {
   begin(3);
   for (const std::int64_t by : {kHourMs, -kHourMs, std::int64_t{600}}) {
     step(by);
     EXPECT_NEAR(static_cast<double>(error_ms()), 0, 2);
-    EXPECT_TRUE(fence.awaits_verdict());
+    EXPECT_TRUE(fence.is_check_pending());
     pass(5);
-    EXPECT_EQ(standing(), ClockStanding::fenced);
+    EXPECT_EQ(standing(), ClockTrust::fenced);
     EXPECT_NEAR(static_cast<double>(error_ms()), 0, 2);
     EXPECT_NEAR(static_cast<double>(fence.status().correction_ms + by), 0, 2);
     step(-by);
     pass(1100);
-    EXPECT_EQ(standing(), ClockStanding::trusted);
+    EXPECT_EQ(standing(), ClockTrust::trusted);
     EXPECT_EQ(error_ms(), 0);
   }
 }
 
-TEST_F(FenceOfClocks, AStepOfAMajorityIsFollowed) {
+TEST_F(ClockFenceTest, AStepOfAMajorityIsFollowed) {
   begin(3);
   step(kHourMs);
   others_ahead_ms[2] = kHourMs;
   pass(1100);
-  EXPECT_EQ(standing(), ClockStanding::trusted);
+  EXPECT_EQ(standing(), ClockTrust::trusted);
   EXPECT_EQ(error_ms(), kHourMs);
 }
 
-TEST_F(FenceOfClocks, AClockThatIsWrongFromTheStartGetsTheMiddleOne) {
+TEST_F(ClockFenceTest, AClockThatIsWrongFromTheStartGetsTheMiddleOne) {
   step(kHourMs);
   form(5);
   others_ahead_ms = {{2, -kHourMs}, {3, -100}, {4, 0}, {5, 100}};
   static_cast<void>(fence.wall());
   pass(5);
-  EXPECT_EQ(standing(), ClockStanding::fenced);
+  EXPECT_EQ(standing(), ClockTrust::fenced);
   EXPECT_NEAR(static_cast<double>(error_ms()), 0, 4);
 }
 
-TEST_F(FenceOfClocks, ADriftIsEndedAtTheBound) {
+TEST_F(ClockFenceTest, ADriftIsEndedAtTheBound) {
   begin(3);
   for (int second = 0; second < 30; ++second) {
     step(50);
     pass(1000);
     EXPECT_LT(error_ms(), 560);
   }
-  EXPECT_EQ(standing(), ClockStanding::fenced);
+  EXPECT_EQ(standing(), ClockTrust::fenced);
   EXPECT_LT(error_ms(), 60);
 }
 
-TEST_F(FenceOfClocks, WithoutAMajorityTheTimeRunsOnAsBeforeTheStep) {
+TEST_F(ClockFenceTest, WithoutAMajorityTheTimeRunsOnAsBeforeTheStep) {
   begin(5);
   others_ahead_ms = {{2, kHourMs}};
   step(kHourMs);
   pass(10'000);
-  EXPECT_EQ(standing(), ClockStanding::doubted);
-  EXPECT_FALSE(fence.awaits_verdict());
+  EXPECT_EQ(standing(), ClockTrust::suspect);
+  EXPECT_FALSE(fence.is_check_pending());
   EXPECT_NEAR(static_cast<double>(error_ms()), 0, 2);
 }
 
-TEST_F(FenceOfClocks, AMinorityFencesNobodyWhateverItSays) {
+TEST_F(ClockFenceTest, AMinorityFencesNobodyWhateverItSays) {
   begin(5);
   others_ahead_ms = {{2, kHourMs}, {3, kHourMs}};
   pass(5000);
   fence.on_clock(model::NodeId(4), std::numeric_limits<std::uint64_t>::max(), base::WallTime());
-  EXPECT_EQ(standing(), ClockStanding::trusted);
+  EXPECT_EQ(standing(), ClockTrust::trusted);
   EXPECT_EQ(error_ms(), 0);
 }
 
-TEST_F(FenceOfClocks, SlowAnswersSayNothing) {
+TEST_F(ClockFenceTest, SlowAnswersSayNothing) {
   begin(3);
   for (int round = 0; round < 3; ++round) {
     pass_unanswered(4000);
     link.requests.resize(2);  // the oldest
     answer();
-    EXPECT_EQ(standing(), ClockStanding::trusted);
+    EXPECT_EQ(standing(), ClockTrust::trusted);
   }
 }
 
-TEST_F(FenceOfClocks, ASlowAnswerDoesNotMoveTheTimeOfAFencedNode) {
+TEST_F(ClockFenceTest, ASlowAnswerDoesNotMoveTheTimeOfAFencedNode) {
   begin(3);
   step(kHourMs);
   EXPECT_EQ(error_ms(), 0);
   pass(50);
   pass_unanswered(1400);
   answer();
-  EXPECT_EQ(standing(), ClockStanding::fenced);
+  EXPECT_EQ(standing(), ClockTrust::fenced);
   EXPECT_EQ(error_ms(), 0);
 }
 
-TEST_F(FenceOfClocks, AClockThatIsSetRightIsUsedThoughAnswersAreTooSlowToProveIt) {
+TEST_F(ClockFenceTest, AClockThatIsSetRightIsUsedThoughAnswersAreTooSlowToProveIt) {
   step(kHourMs);
   form(3);
   ASSERT_EQ(error_ms(), kHourMs);
@@ -175,24 +175,24 @@ TEST_F(FenceOfClocks, AClockThatIsSetRightIsUsedThoughAnswersAreTooSlowToProveIt
   EXPECT_EQ(error_ms(), 0);
 }
 
-TEST_F(FenceOfClocks, WrongNeighboursInALargeClusterAreNoMajority) {
+TEST_F(ClockFenceTest, WrongNeighboursInALargeClusterAreNoMajority) {
   form(30);
   for (std::uint32_t id = 2; id <= 9; ++id) {
     others_ahead_ms[id] = kHourMs;
   }
   static_cast<void>(fence.wall());
   pass(5);
-  EXPECT_EQ(standing(), ClockStanding::trusted);
+  EXPECT_EQ(standing(), ClockTrust::trusted);
 }
 
-TEST_F(FenceOfClocks, OneOrTwoMembersFollowTheirClocks) {
+TEST_F(ClockFenceTest, OneOrTwoMembersFollowTheirClocks) {
   begin(2);
   step(kHourMs);
   EXPECT_EQ(error_ms(), kHourMs);
-  EXPECT_FALSE(fence.awaits_verdict());
+  EXPECT_FALSE(fence.is_check_pending());
 }
 
-TEST_F(FenceOfClocks, WithoutABoundNothingIsAskedOrHeld) {
+TEST_F(ClockFenceTest, WithoutABoundNothingIsAskedOrHeld) {
   form(3);
   ClockFence open({model::NodeId(1), executor, link, members}, Duration());
   const base::WallTime before = open.wall();

@@ -1,6 +1,6 @@
 // How a new leader settles the log time.
-#include "replica/testing/driver_world_test.h"
 #include "replica/reads/read_index_frame.h"
+#include "replica/testing/driver_world_test.h"
 
 #include <gtest/gtest.h>
 

@@ -27,7 +27,7 @@ void LogClock::recover(base::WallTime log_time, base::Instant now) {
 }
 
 void LogClock::observe(base::WallTime log_time, base::Instant now) {
-  if (!is_news(log_time)) {
+  if (!advances_clock(log_time)) {
     return;  // anchored at one's own entries the bound would creep
   }
   last_ = log_time;
@@ -35,7 +35,7 @@ void LogClock::observe(base::WallTime log_time, base::Instant now) {
     run_from(log_time, now);
   }
   anchored_ = true;
-  anchor_ = by_itself(now);
+  anchor_ = free_running_time(now);
   anchored_at_ = now;
 }
 
@@ -61,12 +61,13 @@ base::WallTime LogClock::next(const ClockSample& sample) {
       run_from(clocks, sample.now);
     }
   }
-  last_ = std::max(last_, by_itself(sample.now));
+  last_ = std::max(last_, free_running_time(sample.now));
   return last_;
 }
 
 base::WallTime LogClock::estimate(const ClockSample& sample) const {
-  return std::max({last_, by_itself(sample.now), anchored_ ? followed(sample) : sample.wall});
+  return std::max(
+      {last_, free_running_time(sample.now), anchored_ ? followed(sample) : sample.wall});
 }
 
 base::Duration LogClock::ahead_of_wall(const ClockSample& sample) const {
@@ -90,9 +91,9 @@ bool LogClock::is_beyond(const ClockSample& sample) const {
 // A leader whose own clock alone is behind follows the others' from as far behind. Without their
 // word the anchor may be a log time that runs ahead of all clocks: it bounds nothing from below.
 base::WallTime LogClock::followed(const ClockSample& sample) const {
-  const base::WallTime anchor = projected(sample.now);
-  const base::WallTime from = confirmed_ ? minus(anchor, step_max_) : base::WallTime();
-  return std::clamp(sample.wall, from, std::max(from, plus(anchor, step_max_)));
+  const base::WallTime reference = projected(sample.now);
+  const base::WallTime from = confirmed_ ? minus(reference, step_max_) : base::WallTime();
+  return std::clamp(sample.wall, from, std::max(from, plus(reference, step_max_)));
 }
 
 std::int64_t LogClock::running(base::Instant now) const {
@@ -100,7 +101,7 @@ std::int64_t LogClock::running(base::Instant now) const {
   return run_from_ns_ + passed / 1000 * (1000 - kSlewPerMille);
 }
 
-base::WallTime LogClock::by_itself(base::Instant now) const {
+base::WallTime LogClock::free_running_time(base::Instant now) const {
   return base::WallTime::from_milliseconds(running(now) / kNanosecondsPerMillisecond);
 }
 

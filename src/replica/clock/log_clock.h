@@ -40,7 +40,7 @@ class LogClock {
   // The log time of the recovered state.
   void recover(base::WallTime log_time, base::Instant now);
   // False: observe() would learn nothing.
-  [[nodiscard]] bool is_news(base::WallTime log_time) const { return log_time > last_; }
+  [[nodiscard]] bool advances_clock(base::WallTime log_time) const { return log_time > last_; }
   // An entry with this log time was applied; one of this replica's own says nothing new.
   void observe(base::WallTime log_time, base::Instant now);
   // A majority of the voters' clocks has reached some time within `majority`.
@@ -74,7 +74,7 @@ class LogClock {
   // The log time when no clock is followed, in nanoseconds: it is asked more often than it grows by
   // a millisecond.
   [[nodiscard]] std::int64_t running(base::Instant now) const;
-  [[nodiscard]] base::WallTime by_itself(base::Instant now) const;
+  [[nodiscard]] base::WallTime free_running_time(base::Instant now) const;
   void run_from(base::WallTime log_time, base::Instant now);
 
   base::Duration step_max_;

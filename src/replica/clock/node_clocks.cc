@@ -10,8 +10,8 @@ constexpr base::Duration kWatchedFor = base::Duration::seconds(3);
 
 }  // namespace
 
-bool NodeClocks::take_question(model::NodeId node, base::Instant now) {
-  const auto [at, is_first] = asked_at_.try_emplace(node, now);
+bool NodeClocks::should_probe(model::NodeId node, base::Instant now) {
+  const auto [at, is_first] = requested_at_.try_emplace(node, now);
   if (!is_first && now - at->second < kAskInterval) {
     return false;
   }
@@ -22,7 +22,7 @@ bool NodeClocks::take_question(model::NodeId node, base::Instant now) {
 
 void NodeClocks::add(model::NodeId node, const protocol::clock::OffsetSample& sample,
                      base::Instant now, std::int64_t allowed_per_mille) {
-  if (asked_at_.contains(node)) {  // an answer that nobody asked for says nothing
+  if (requested_at_.contains(node)) {  // an answer that nobody asked for says nothing
     rates_[node].add(sample, now, allowed_per_mille);
   }
 }
@@ -32,7 +32,7 @@ const protocol::clock::RateEstimator* NodeClocks::find(model::NodeId node, base:
   if (rate == rates_.end()) {
     return nullptr;
   }
-  if (now - asked_at_.at(node) > kWatchedFor) {
+  if (now - requested_at_.at(node) > kWatchedFor) {
     rate->second = {};
   }
   return &rate->second;

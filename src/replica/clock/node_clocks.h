@@ -17,7 +17,7 @@ namespace ostraka::replica {
 class NodeClocks {
  public:
   // Whether it is time to ask this node, which the caller then does.
-  [[nodiscard]] bool take_question(model::NodeId node, base::Instant now);
+  [[nodiscard]] bool should_probe(model::NodeId node, base::Instant now);
   // What the answer tells; `allowed_per_mille` as protocol::clock::RateEstimator::add().
   void add(model::NodeId node, const protocol::clock::OffsetSample& sample, base::Instant now,
            std::int64_t allowed_per_mille);
@@ -25,7 +25,7 @@ class NodeClocks {
   [[nodiscard]] const protocol::clock::RateEstimator* find(model::NodeId node, base::Instant now);
 
  private:
-  std::map<model::NodeId, base::Instant> asked_at_;
+  std::map<model::NodeId, base::Instant> requested_at_;
   std::map<model::NodeId, protocol::clock::RateEstimator> rates_;
 };
 

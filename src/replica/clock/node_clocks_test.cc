@@ -18,7 +18,7 @@ class NodeClocksTest : public ::testing::Test {
   void watch(Duration length) {
     const base::Instant end = now + length;
     for (; now < end; now = now + Duration::milliseconds(100)) {
-      if (clocks.take_question(kPeer, now)) {
+      if (clocks.should_probe(kPeer, now)) {
         const auto sample = protocol::clock::sample_of(
             {.asked = now, .was_asked = now, .answers = now, .has_answer = now});
         clocks.add(kPeer, *sample, now, kAllowedPerMille);
@@ -32,10 +32,10 @@ class NodeClocksTest : public ::testing::Test {
 };
 
 TEST_F(NodeClocksTest, AskOnceForAllShards) {
-  EXPECT_TRUE(clocks.take_question(kPeer, now));
-  EXPECT_FALSE(clocks.take_question(kPeer, now));
-  EXPECT_TRUE(clocks.take_question(model::NodeId(3), now));
-  EXPECT_TRUE(clocks.take_question(kPeer, now + Duration::milliseconds(50)));
+  EXPECT_TRUE(clocks.should_probe(kPeer, now));
+  EXPECT_FALSE(clocks.should_probe(kPeer, now));
+  EXPECT_TRUE(clocks.should_probe(model::NodeId(3), now));
+  EXPECT_TRUE(clocks.should_probe(kPeer, now + Duration::milliseconds(50)));
 }
 
 // A shard that wakes after an hour may be the first to ask again: until it has been answered, the

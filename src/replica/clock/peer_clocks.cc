@@ -20,9 +20,9 @@ void PeerClocks::ask() {
   const model::Configuration& now = env_.protocol.configuration();
   for (const std::vector<model::Member>* voters : {&now.voters, &now.voters_outgoing}) {
     for (const model::Member& member : *voters) {
-      if (member.id != env_.self && clocks_.take_question(member.id, asked)) {
+      if (member.id != env_.self && clocks_.should_probe(member.id, asked)) {
         // Every node has a copy of the home shard, which answers.
-        static_cast<void>(env_.peers.send_read_index_request(model::kHomeShard, member.id, frame_));
+        static_cast<void>(env_.peers.send_read_index_request(model::kMetaShard, member.id, frame_));
       }
     }
   }

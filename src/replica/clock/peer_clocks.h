@@ -10,10 +10,10 @@
 #include "model/ids.h"
 #include "port/executor.h"
 #include "protocol/core/protocol.h"
-#include "replica/reads/read_index_frame.h"
-#include "replica/listener.h"
 #include "replica/clock/node_clocks.h"
+#include "replica/listener.h"
 #include "replica/options.h"
+#include "replica/reads/read_index_frame.h"
 #include "replica/replica.h"
 
 #include <string>

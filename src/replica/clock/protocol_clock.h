@@ -27,7 +27,7 @@ class ProtocolClock {
     return time == base::Instant::never() ? time : time + left_out_;
   }
 
-  void fall_asleep(base::Instant now) {
+  void enter_quiescence(base::Instant now) {
     const bool keeps = planted(base::PlantedBug::replica_clock_gap_ignored);
     stops_at_ = now + (keeps ? base::Duration() : lease_);
   }

@@ -10,13 +10,13 @@ constexpr std::int64_t kDriftPerMille = 10;
 
 }  // namespace
 
-ClockWatch::Distance ClockWatch::distance(const ClockSample& sample) {
+SuspendDetector::Distance SuspendDetector::distance(const ClockSample& sample) {
   return {.ahead = base::Duration::milliseconds(sample.wall.as_milliseconds()) -
                    base::Duration::nanoseconds(sample.now.as_nanoseconds()),
           .at = sample.now};
 }
 
-bool ClockWatch::shows_gap(const ClockSample& sample) const {
+bool SuspendDetector::shows_gap(const ClockSample& sample) const {
   const Distance now = distance(sample);
   const auto is_gap = [&now](const std::optional<Distance>& earlier) {
     return earlier &&
@@ -25,7 +25,7 @@ bool ClockWatch::shows_gap(const ClockSample& sample) const {
   return is_gap(least_) || is_gap(before_);
 }
 
-void ClockWatch::note(const ClockSample& sample) {
+void SuspendDetector::note(const ClockSample& sample) {
   const Distance now = distance(sample);
   if (!least_ || now.ahead < least_->ahead) {
     least_ = now;
@@ -37,7 +37,7 @@ void ClockWatch::note(const ClockSample& sample) {
   }
 }
 
-void ClockWatch::note_gap(const ClockSample& sample) {
+void SuspendDetector::note_gap(const ClockSample& sample) {
   least_ = distance(sample);
   before_.reset();
   window_began_ = sample.now;

@@ -13,9 +13,9 @@
 
 namespace ostraka::replica {
 
-class ClockWatch {
+class SuspendDetector {
  public:
-  explicit ClockWatch(base::Duration lease) : lease_(lease) {}
+  explicit SuspendDetector(base::Duration lease) : lease_(lease) {}
 
   // The monotonic clock stood still since an earlier sample, by these readings. Samples may be a
   // second apart.

@@ -11,7 +11,7 @@ namespace {
 // A busy engine is asked again after this.
 constexpr base::Duration kBusyRetry = base::Duration::milliseconds(20);
 // A failed engine has this long to be reopened.
-constexpr base::Duration kReopenPatience = base::Duration::seconds(10);
+constexpr base::Duration kReopenTimeout = base::Duration::seconds(10);
 
 }  // namespace
 
@@ -49,7 +49,7 @@ void ApplyLoop::resume() {
 
 void ApplyLoop::set_disk_full(bool full) {
   if (std::exchange(disk_full_, full) && !full && suspended_by_.has_value()) {
-    give_up_->arm(env_.executor.now() + kReopenPatience);
+    give_up_->arm(env_.executor.now() + kReopenTimeout);
   }
 }
 
@@ -169,7 +169,7 @@ void ApplyLoop::on_refused(base::Error error) {
     suspended_ = true;
     if (error.code == base::ErrorCode::io_error) {
       suspended_by_ = error;
-      give_up_->arm(env_.executor.now() + kReopenPatience);
+      give_up_->arm(env_.executor.now() + kReopenTimeout);
     }
     env_.observer.on_apply_suspended(error);
   } else if (error.code == base::ErrorCode::corruption && env_.observer.on_apply_damaged(error)) {

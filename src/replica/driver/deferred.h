@@ -21,13 +21,13 @@ class Deferred {
 
   // In the next turn.
   void post() {
-    if (claim()) {
+    if (mark_pending()) {
       executor_.post([state = state_] { run(*state); });
     }
   }
   // At the end of this turn.
   void post_end_of_turn() {
-    if (claim()) {
+    if (mark_pending()) {
       executor_.post_end_of_turn([state = state_] { run(*state); });
     }
   }
@@ -38,7 +38,7 @@ class Deferred {
     bool pending = false;
     bool alive = true;
   };
-  [[nodiscard]] bool claim() { return !std::exchange(state_->pending, true); }
+  [[nodiscard]] bool mark_pending() { return !std::exchange(state_->pending, true); }
   static void run(State& state) {
     if (state.alive) {
       state.pending = false;

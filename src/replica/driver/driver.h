@@ -44,7 +44,7 @@ class Driver {
   // Gives back memory of log entries that nobody needs any more.
   virtual void trim_caches() = 0;
   // Lets the shard sleep when nobody uses it.
-  virtual void look_for_sleep() = 0;
+  virtual void maybe_quiesce() = 0;
   // Ends a sleep. `by`: whose message does it; none when it comes from here.
   virtual void wake(model::NodeId by) = 0;
 };

@@ -196,7 +196,7 @@ TEST(DriverProposals, OneTurnMakesOneEntryASession) {
 // Group commit: entries leave when at least as many commands wait as are in the log.
 TEST(DriverProposals, UnderLoadCommandsWaitForCompanyAndAloneTheyDoNot) {
   Options options;
-  options.gather_max = base::Duration::seconds(100);
+  options.batch_delay_max = base::Duration::seconds(100);
   DriverWorld world(options);
   world.lead();
   world.register_session();
@@ -224,7 +224,7 @@ TEST(DriverProposals, UnderLoadCommandsWaitForCompanyAndAloneTheyDoNot) {
 
 TEST(DriverProposals, NoCommandWaitsForCompanyLongerThanTheBoundOrBeyondItsBytes) {
   Options options;
-  options.gather_bytes_max = 1000;
+  options.batch_delay_bytes_max = 1000;
   DriverWorld world(options);
   world.lead();
   world.register_session();
@@ -245,7 +245,7 @@ TEST(DriverProposals, NoCommandWaitsForCompanyLongerThanTheBoundOrBeyondItsBytes
 
 TEST(DriverProposals, WhatWaitsForCompanyIsRefusedWhenLeadershipEnds) {
   Options options;
-  options.gather_max = base::Duration::seconds(100);
+  options.batch_delay_max = base::Duration::seconds(100);
   DriverWorld world(options);
   world.lead();
   world.register_session();

@@ -16,28 +16,28 @@ constexpr base::Duration kIdleInterval = base::Duration::seconds(1);
 constexpr base::Duration kAskAgain = base::Duration::milliseconds(20);
 // A question is repeated, and answers to it count, for so long: peers may be further away than
 // kAskAgain, and an old answer tells an old time.
-constexpr base::Duration kQuestionAge = base::Duration::seconds(1);
+constexpr base::Duration kClockProbeAge = base::Duration::seconds(1);
 // An answer that is later than this is not waited for.
 constexpr base::Duration kLateAnswer = base::Duration::milliseconds(300);
 constexpr base::Duration kGarbageInterval = base::Duration::milliseconds(2);
 
 }  // namespace
 
-LeaderWork::LeaderWork(const Environment& environment)
+LeaderMaintenance::LeaderMaintenance(const Environment& environment)
     : env_(environment), timer_(environment.executor.make_timer([this] { tick(); })) {}
 
-void LeaderWork::start() { arm(kIdleInterval); }
+void LeaderMaintenance::start() { arm(kIdleInterval); }
 
 // Only the home shard, of which each node has one, has turns of its own.
-void LeaderWork::arm(base::Duration from_now) {
+void LeaderMaintenance::arm(base::Duration from_now) {
   const base::Instant now = env_.executor.now();
   const base::Instant due = now + from_now;
-  timer_->arm(env_.options.sleep_after ? common_turn(now, due) : due);
+  timer_->arm(env_.options.quiesce_after ? align_deadline(now, due) : due);
 }
 
-void LeaderWork::stop() { timer_->disarm(); }
+void LeaderMaintenance::stop() { timer_->disarm(); }
 
-void LeaderWork::resume() {
+void LeaderMaintenance::resume() {
   env_.peer_clocks.ask();
   if (!env_.driver.leads()) {
     start();
@@ -48,31 +48,31 @@ void LeaderWork::resume() {
   }
 }
 
-void LeaderWork::on_leadership() {
+void LeaderMaintenance::on_leadership() {
   expiry_proposed_at_ = {};
-  told_ready_ = false;
+  reported_ready_ = false;
   quorum_full_ = false;
-  asked_at_.reset();
+  requested_at_.reset();
   env_.peer_clocks.ask();
   env_.clock.begin_leadership();
   if (wants_clocks()) {
     ask_clocks();
   }
-  tell_ready();
-  arm(told_ready_ ? env_.options.expiry_interval : kAskAgain);
+  report_ready();
+  arm(reported_ready_ ? env_.options.expiry_interval : kAskAgain);
 }
 
-void LeaderWork::tick() {
+void LeaderMaintenance::tick() {
   base::Duration next = env_.driver.leads() ? env_.options.expiry_interval : kIdleInterval;
   if (env_.driver.leads()) {
-    if (!told_ready_) {
+    if (!reported_ready_) {
       next = kAskAgain;
     }
     if (wants_clocks()) {
       count_clocks();
       ask_clocks();
     }
-    tell_ready();  // also without answers: an entry that was applied since may have told the time
+    report_ready();  // also without answers: an entry that was applied since may have told the time
     remove_expired();
     count_space();
   }
@@ -84,13 +84,13 @@ void LeaderWork::tick() {
   }
   arm(next);
   if (next != kGarbageInterval) {
-    env_.driver.look_for_sleep();
+    env_.driver.maybe_quiesce();
   }
 }
 
-void LeaderWork::remove_expired() {
+void LeaderMaintenance::remove_expired() {
   // The removal proposed last must be applied first, else the same keys are found again.
-  if (!told_ready_ || !env_.driver.can_read() ||
+  if (!reported_ready_ || !env_.driver.can_read() ||
       env_.state_machine.applied() < expiry_proposed_at_) {
     return;
   }
@@ -104,7 +104,7 @@ void LeaderWork::remove_expired() {
   }
   const codec::EntryType type =
       moves_time ? codec::EntryType::advance_time : codec::EntryType::commands;
-  if (env_.intake.add_entry(type, model::SessionId{}, command).has_value()) {
+  if (env_.proposal_queue.add_entry(type, model::SessionId{}, command).has_value()) {
     expiry_proposed_at_ = env_.protocol.commit_index().next();
   }
 }
@@ -118,8 +118,9 @@ bool can_store(const protocol::PeerStatus& peer, model::LogIndex above) {
 }  // namespace
 
 // A majority of these voters is there and has room.
-bool LeaderWork::has_space(const std::vector<model::Member>& voters,
-                           const protocol::ProtocolStatus& status, model::LogIndex above) const {
+bool LeaderMaintenance::has_space(const std::vector<model::Member>& voters,
+                                  const protocol::ProtocolStatus& status,
+                                  model::LogIndex above) const {
   const auto count = std::ranges::count_if(voters, [&](const model::Member& member) {
     const auto peer = std::ranges::find(status.peers, member.id, &protocol::PeerStatus::id);
     return peer != status.peers.end() && can_store(*peer, above);
@@ -127,20 +128,20 @@ bool LeaderWork::has_space(const std::vector<model::Member>& voters,
   return static_cast<std::size_t>(count) >= voters.size() / 2 + 1;
 }
 
-void LeaderWork::count_space() {
+void LeaderMaintenance::count_space() {
   const protocol::ProtocolStatus status = env_.protocol.status();
   if (std::ranges::none_of(status.peers, &protocol::PeerStatus::disk_full)) {
     quorum_full_ = false;
     return;
   }
-  const model::Configuration& now = env_.protocol.deciders();
+  const model::Configuration& now = env_.protocol.commit_quorum();
   quorum_full_ = !has_space(now.voters, status, {}) ||
                  (now.is_joint() && !has_space(now.voters_outgoing, status, {}));
 }
 
-model::NodeId LeaderWork::heir(model::LogIndex above) const {
+model::NodeId LeaderMaintenance::transferee(model::LogIndex above) const {
   const protocol::ProtocolStatus status = env_.protocol.status();
-  const model::Configuration& now = env_.protocol.deciders();
+  const model::Configuration& now = env_.protocol.commit_quorum();
   model::NodeId best;
   model::LogIndex best_match;
   // An appointed heir needs no majority: it may go on without this node, or with another one.
@@ -160,30 +161,30 @@ model::NodeId LeaderWork::heir(model::LogIndex above) const {
 
 // No other voter would outvote a wrong clock: the members of the cluster do. Those of the home
 // shard are its own.
-bool LeaderWork::leans_on_fence() const {
-  return env_.fence != nullptr && env_.shard != model::kHomeShard &&
-         env_.protocol.deciders().voters.size() == 1;
+bool LeaderMaintenance::relies_on_clock_fence() const {
+  return env_.fence != nullptr && env_.shard != model::kMetaShard &&
+         env_.protocol.commit_quorum().voters.size() == 1;
 }
 
 // A clock that has drifted out of bounds has taken the anchor along: it shows no step.
-bool LeaderWork::wants_clocks() const {
+bool LeaderMaintenance::wants_clocks() const {
   return env_.clock.wants_quorum(env_.driver.sample_clocks()) ||
-         (leans_on_fence() && env_.fence->wall_is_another());
+         (relies_on_clock_fence() && env_.fence->is_wall_corrected());
 }
 
-void LeaderWork::ask_clocks() {
+void LeaderMaintenance::ask_clocks() {
   const base::Instant now = env_.executor.now();
-  if (!asked_at_ || now - *asked_at_ > kQuestionAge) {
+  if (!requested_at_ || now - *requested_at_ > kClockProbeAge) {
     ++clock_ticket_;
     clocks_.clear();
-    asked_at_ = now;
+    requested_at_ = now;
   }
   ReadIndexRequest request;
   request.kind = ReadIndexKind::clock;
   request.ticket = clock_ticket_;
   frame_.clear();
   encode(request, frame_);
-  const model::Configuration& configuration = env_.protocol.deciders();
+  const model::Configuration& configuration = env_.protocol.commit_quorum();
   for (const std::vector<model::Member>* voters :
        {&configuration.voters, &configuration.voters_outgoing}) {
     for (const model::Member& member : *voters) {
@@ -196,7 +197,7 @@ void LeaderWork::ask_clocks() {
   count_clocks();
 }
 
-void LeaderWork::on_clock_reply(model::NodeId from, const ReadIndexReply& reply) {
+void LeaderMaintenance::on_clock_reply(model::NodeId from, const ReadIndexReply& reply) {
   if (reply.ticket != clock_ticket_ || !env_.driver.leads()) {
     return;
   }
@@ -207,13 +208,13 @@ void LeaderWork::on_clock_reply(model::NodeId from, const ReadIndexReply& reply)
 // Answers that are missing may say anything. A slow clock that answers first must not stand for the
 // majority: log time would begin behind and then step over deadlines counted from it. So while they
 // could still change much, they are waited for.
-void LeaderWork::count_clocks() {
-  const model::Configuration& configuration = env_.protocol.deciders();
+void LeaderMaintenance::count_clocks() {
+  const model::Configuration& configuration = env_.protocol.commit_quorum();
   const ClockSample sample = env_.driver.sample_clocks();
   clocks_[env_.self] = sample.wall;
-  if (leans_on_fence()) {
+  if (relies_on_clock_fence()) {
     clocks_[env_.self] = env_.fence->wall();
-    if (env_.fence->awaits_verdict()) {
+    if (env_.fence->is_check_pending()) {
       return;
     }
   }
@@ -229,32 +230,32 @@ void LeaderWork::count_clocks() {
   }
   const bool settled = majority->to.as_milliseconds() - majority->from.as_milliseconds() <=
                        env_.options.log_time_step_max.as_milliseconds();
-  const bool waited = asked_at_ && sample.now - *asked_at_ >= kLateAnswer;
-  if (!settled && !waited && !has_everybody()) {
+  const bool waited = requested_at_ && sample.now - *requested_at_ >= kLateAnswer;
+  if (!settled && !waited && !has_all_clocks()) {
     return;
   }
   // The answers are a little old: the anchor is rather behind than ahead.
   env_.clock.confirm(*majority, sample.now);
-  asked_at_.reset();
-  tell_ready();
+  requested_at_.reset();
+  report_ready();
 }
 
-bool LeaderWork::has_everybody() const {
-  const model::Configuration& now = env_.protocol.deciders();
+bool LeaderMaintenance::has_all_clocks() const {
+  const model::Configuration& now = env_.protocol.commit_quorum();
   const auto known = [this](const model::Member& member) { return clocks_.contains(member.id); };
   return std::ranges::all_of(now.voters, known) && std::ranges::all_of(now.voters_outgoing, known);
 }
 
-void LeaderWork::tell_ready() {
-  if (!told_ready_ && env_.clock.is_ready(env_.driver.sample_clocks())) {
-    told_ready_ = true;
+void LeaderMaintenance::report_ready() {
+  if (!reported_ready_ && env_.clock.is_ready(env_.driver.sample_clocks())) {
+    reported_ready_ = true;
     env_.driver.on_clock_ready();
   }
 }
 
 // The time that a majority of these voters' clocks has reached: `from` if those that have not
 // answered never start, `to` if they are ahead of all others. Nothing without a majority's answers.
-std::optional<WallRange> LeaderWork::majority_of(const std::vector<model::Member>& voters) {
+std::optional<WallRange> LeaderMaintenance::majority_of(const std::vector<model::Member>& voters) {
   if (voters.empty()) {
     return std::nullopt;
   }

@@ -12,12 +12,12 @@
 #include "port/executor.h"
 #include "protocol/core/protocol.h"
 #include "replica/clock/clock_fence.h"
-#include "replica/driver/driver.h"
-#include "replica/proposals/proposal_queue.h"
 #include "replica/clock/log_clock.h"
 #include "replica/clock/peer_clocks.h"
-#include "replica/reads/read_index_frame.h"
+#include "replica/driver/driver.h"
 #include "replica/options.h"
+#include "replica/proposals/proposal_queue.h"
+#include "replica/reads/read_index_frame.h"
 #include "replica/replica.h"
 
 #include <cstdint>
@@ -28,7 +28,7 @@
 
 namespace ostraka::replica {
 
-class LeaderWork {
+class LeaderMaintenance {
  public:
   struct Environment {
     model::ShardId shard;
@@ -38,13 +38,13 @@ class LeaderWork {
     Peers& peers;
     const protocol::Protocol& protocol;
     kv::StateMachine& state_machine;
-    Intake& intake;
+    ProposalQueue& proposal_queue;
     LogClock& clock;
     PeerClocks& peer_clocks;
     ClockFence* fence;  // may be null
     const Options& options;
   };
-  explicit LeaderWork(const Environment& environment);
+  explicit LeaderMaintenance(const Environment& environment);
 
   void start();
   void stop();
@@ -53,12 +53,12 @@ class LeaderWork {
   // Leadership was gained.
   void on_leadership();
   // Leads, and the log time has settled.
-  [[nodiscard]] bool is_ready() const { return env_.driver.leads() && told_ready_; }
+  [[nodiscard]] bool is_ready() const { return env_.driver.leads() && reported_ready_; }
   // No quorum of voters has room for entries, because disks are full; as of the last tick.
   [[nodiscard]] bool is_quorum_full() const { return quorum_full_; }
   // The voter with the longest log among those that are fit to lead; none unless a quorum can store
   // entries. `above`: only those count whose log holds more than that, durably.
-  [[nodiscard]] model::NodeId heir(model::LogIndex above) const;
+  [[nodiscard]] model::NodeId transferee(model::LogIndex above) const;
   // The log time must not go on before the clocks have been asked.
   [[nodiscard]] bool wants_clocks() const;
   void on_clock_reply(model::NodeId from, const ReadIndexReply& reply);
@@ -67,11 +67,11 @@ class LeaderWork {
   void arm(base::Duration from_now);
   void tick();
   void remove_expired();
-  [[nodiscard]] bool leans_on_fence() const;
+  [[nodiscard]] bool relies_on_clock_fence() const;
   void ask_clocks();
   void count_clocks();
-  [[nodiscard]] bool has_everybody() const;  // every voter's clock is known
-  void tell_ready();
+  [[nodiscard]] bool has_all_clocks() const;  // every voter's clock is known
+  void report_ready();
   [[nodiscard]] bool has_space(const std::vector<model::Member>& voters,
                                const protocol::ProtocolStatus& status, model::LogIndex above) const;
   void count_space();
@@ -80,8 +80,8 @@ class LeaderWork {
   Environment env_;
   std::map<model::NodeId, base::WallTime> clocks_;  // answers to clock_ticket_
   std::uint64_t clock_ticket_ = 0;
-  std::optional<base::Instant> asked_at_;  // the question that is open
-  bool told_ready_ = false;                // under this leadership
+  std::optional<base::Instant> requested_at_;  // the question that is open
+  bool reported_ready_ = false;                // under this leadership
   bool quorum_full_ = false;
   model::LogIndex expiry_proposed_at_;  // commit index behind which the last removal lies
   std::vector<base::WallTime> sorted_;

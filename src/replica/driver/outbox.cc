@@ -21,7 +21,7 @@ bool take_payload(protocol::EntryMeta& meta, const port::LogEntry& entry,
 }  // namespace
 
 void Outbox::send(protocol::Message& message) {
-  if (message.entries.empty() && !message.behind_entries) {
+  if (message.entries.empty() && !message.after_entries) {
     transmit(message, {});
     return;
   }

@@ -3,7 +3,7 @@
 //
 // A message that waits for an append is held until release(). A message whose entries are not in
 // the log cache waits for a read of the log; later messages with entries to the same peer wait
-// behind it, and so do those that ask to be (Message::behind_entries); other peers and messages
+// behind it, and so do those that ask to be (Message::after_entries); other peers and messages
 // without entries (heartbeats, votes, acknowledgements) do not. Loss is allowed: what cannot be
 // sent, or whose entries have been overwritten, is dropped and counted. Threads: the shard's
 // reactor.
@@ -14,9 +14,9 @@
 #include "port/log_store.h"
 #include "protocol/core/effects.h"
 #include "replica/driver/deferred.h"
-#include "replica/log/log_cache.h"
 #include "replica/driver/ring_queue.h"
 #include "replica/listener.h"
+#include "replica/log/log_cache.h"
 #include "replica/replica.h"
 
 #include <cstddef>

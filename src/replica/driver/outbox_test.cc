@@ -1,7 +1,7 @@
 // Payloads: from the proposal, the message, the log cache, or the log, without one peer blocking
 // another.
-#include "replica/testing/driver_world_test.h"
 #include "replica/log/log_cache.h"
+#include "replica/testing/driver_world_test.h"
 
 #include <gtest/gtest.h>
 
@@ -87,7 +87,7 @@ TEST_F(Sending, AMessageThatAsksToStaysBehindTheEntries) {
     protocol::Message& question = effects.send_now.add();
     question.to = kPeer;
     question.kind = 9;
-    question.behind_entries = true;
+    question.after_entries = true;
   };
   world->replica->campaign();
   EXPECT_EQ(world->peers.sent.size(), 0U);

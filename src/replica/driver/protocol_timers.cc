@@ -27,7 +27,7 @@ void ProtocolTimers::arm(const std::vector<protocol::TimerRequest>& requests) {
       place.timer->disarm();
     } else {
       const base::Instant due = env_.protocol_clock.when(request.deadline);
-      place.timer->arm(env_.options.sleep_after ? common_turn(env_.time.now(), due) : due);
+      place.timer->arm(env_.options.quiesce_after ? align_deadline(env_.time.now(), due) : due);
     }
   }
 }

@@ -7,9 +7,9 @@
 #include "base/time.h"
 #include "port/executor.h"
 #include "protocol/core/effects.h"
-#include "replica/driver/replica_state.h"
-#include "replica/driver/driver.h"
 #include "replica/clock/protocol_clock.h"
+#include "replica/driver/driver.h"
+#include "replica/driver/replica_state.h"
 #include "replica/options.h"
 
 #include <memory>

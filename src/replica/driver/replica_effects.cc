@@ -34,7 +34,7 @@ void Replica::Impl::execute(protocol::Effects& effects) {
   if (effects.log_lost.has_value()) {
     const protocol::LogLost& lost = *effects.log_lost;
     fail({base::ErrorCode::log_lost, "it ends at entry " + std::to_string(lost.last.value()) +
-                                         ", and node " + std::to_string(lost.told_by.value()) +
+                                         ", and node " + std::to_string(lost.reported_by.value()) +
                                          " holds an acknowledgement of everything up to entry " +
                                          std::to_string(lost.acknowledged.value()) +
                                          ": the disk forgot what it had synced"});
@@ -67,12 +67,12 @@ void Replica::Impl::execute(protocol::Effects& effects) {
   if (effects.configuration != nullptr) {
     parts_.host.on_members(parts_.shard);
   }
-  if (effects.appointment != nullptr) {
-    housekeeping_.appointer->on_wanted(parts_.shard, effects.appointment);
+  if (effects.primary_config != nullptr) {
+    housekeeping_.appointer->on_wanted(parts_.shard, effects.primary_config);
   }
   if (role_changed) {
     if (led) {
-      intake_.end_leadership(base::ErrorCode::not_leader);
+      proposal_queue_.end_leadership(base::ErrorCode::not_leader);
     }
     change_role(state_.role);
   }
@@ -234,14 +234,15 @@ base::Status Replica::Impl::prepare_absorb(model::ShardId right, model::LogIndex
 }
 
 void Replica::Impl::on_applied(model::LogIndex index) {
-  intake_.on_applied(index);
+  proposal_queue_.on_applied(index);
   // Also while leading: a former leader's last entries may be applied after the change.
-  if (const base::WallTime log_time = parts_.state_machine->log_time(); clock_.is_news(log_time)) {
+  if (const base::WallTime log_time = parts_.state_machine->log_time();
+      clock_.advances_clock(log_time)) {
     clock_.observe(log_time, parts_.executor.now());
   }
   cache_.trim(index, leads() ? options_.log_cache_bytes : options_.log_cache_idle_bytes);
-  if (index > housekeeping_.told_applied) {
-    housekeeping_.told_applied = index;
+  if (index > housekeeping_.reported_applied) {
+    housekeeping_.reported_applied = index;
     feed(protocol::Applied{index});
   }
   reads_.on_progress();

@@ -26,22 +26,23 @@ Replica::Impl::Impl(Parts parts, const Options& options)
       options_(options),
       cache_(options_.log_cache_bytes, parts_.log_cache_budget),
       clock_(options_.log_time_step_max),
-      clock_watch_(options_.lease),
+      suspend_detector_(options_.lease),
       protocol_clock_(options_.lease),
       peer_clocks_({parts_.self, parts_.executor, parts_.peers, *parts_.protocol, options_,
                     parts_.node_clocks}),
       outbox_({parts_.shard, parts_.peers, parts_.log, cache_, counters_,
                options_.waiting_messages_max}),
-      intake_({parts_.shard, parts_.executor, *this, clock_, *parts_.state_machine, parts_.scripts,
-               !parts_.protocol->keeps_slots(), counters_, options_, parts_.proposal_budget}),
+      proposal_queue_({parts_.shard, parts_.executor, *this, clock_, *parts_.state_machine,
+                       parts_.scripts, !parts_.protocol->keeps_slots(), counters_, options_,
+                       parts_.proposal_budget}),
       apply_loop_({parts_.shard, parts_.executor, parts_.log, cache_, *parts_.state_machine, *this,
                    *this, counters_, options_}),
       reads_({parts_.shard, parts_.executor, *this, parts_.peers, *parts_.protocol, protocol_clock_,
-              *parts_.state_machine, intake_, clock_, counters_, options_}),
+              *parts_.state_machine, proposal_queue_, clock_, counters_, options_}),
       stale_reads_({parts_.shard, parts_.executor, *this, parts_.peers, *parts_.state_machine,
                     reads_, options_}),
       work_({parts_.shard, parts_.self, parts_.executor, *this, parts_.peers, *parts_.protocol,
-             *parts_.state_machine, intake_, clock_, peer_clocks_, parts_.fence, options_}),
+             *parts_.state_machine, proposal_queue_, clock_, peer_clocks_, parts_.fence, options_}),
       timers_({parts_.executor, *this, time_, protocol_clock_, options_}),
       log_writer_({parts_.shard, parts_.log, *parts_.protocol, time_, health_}, parts_.hard_state),
       snapshots_({parts_.shard, parts_.host, *parts_.protocol, *parts_.state_machine, cache_,
@@ -61,23 +62,23 @@ Replica::Impl::Impl(Parts parts, const Options& options)
                    *parts_.state_machine,
                    clock_,
                    protocol_clock_,
-                   clock_watch_,
+                   suspend_detector_,
                    peer_clocks_,
                    timers_,
                    work_,
-                   parts_.awake,
+                   parts_.unquiesced,
                    parts_.promises,
                    parts_.leases,
                    counters_,
                    options_}),
       read_dispatcher_({parts_.shard, parts_.executor, parts_.peers, state_, health_, quiescence_,
-                        apply_loop_, intake_, reads_, stale_reads_, work_, peer_clocks_,
+                        apply_loop_, proposal_queue_, reads_, stale_reads_, work_, peer_clocks_,
                         parts_.fence, parts_.promises, parts_.leases}) {
-  if (parts_.shard == model::kHomeShard) {
-    options_.sleep_after.reset();  // all nodes look into it all the time
+  if (parts_.shard == model::kMetaShard) {
+    options_.quiesce_after.reset();  // all nodes look into it all the time
   }
   if (!model::descriptor_of(parts_.shard).can_quiesce) {
-    options_.sleep_after.reset();  // the leases of nodes stand on majorities
+    options_.quiesce_after.reset();  // the leases of nodes stand on majorities
   }
   apply_upto_ = parts_.state_machine->applied();
   cache_.pin_from(apply_upto_.next());
@@ -89,7 +90,7 @@ Replica::Impl::Impl(Parts parts, const Options& options)
   housekeeping_.applied_configuration = parts_.state_machine->configuration();
 }
 
-Replica::Impl::~Impl() { quiescence_.count_awake(false); }
+Replica::Impl::~Impl() { quiescence_.count_unquiesced(false); }
 
 void Replica::Impl::start() {
   OSTRAKA_ASSERT(!started_, "started once");
@@ -103,10 +104,10 @@ void Replica::Impl::start() {
   health_.start();
   time_.start(parts_.executor.now());
   write_first();
-  quiescence_.count_awake(true);
+  quiescence_.count_unquiesced(true);
   work_.start();
   feed(protocol::Started{});
-  if (parts_.begins_asleep && queue_.empty() && log_writer_.idle()) {
+  if (parts_.starts_quiesced && queue_.empty() && log_writer_.idle()) {
     quiescence_.begin_quiesced();
   }
 }
@@ -128,27 +129,27 @@ void Replica::Impl::write_first() {
 
 void Replica::Impl::set_sessions(SessionListener* sessions) {
   housekeeping_.sessions = sessions;
-  intake_.set_sessions(sessions);
+  proposal_queue_.set_sessions(sessions);
 }
 
 void Replica::Impl::stop() {
   if (state_.stopped) {
     return;
   }
-  if (leads() && !asleep()) {
+  if (leads() && !quiesced()) {
     feed(protocol::StepDown{});
   }
   state_.stopped = true;
   if (parts_.promises != nullptr) {
     parts_.promises->leave(parts_.shard);
   }
-  quiescence_.count_awake(false);
+  quiescence_.count_unquiesced(false);
   work_.stop();
   apply_loop_.stop();  // its host has forgotten it, and could not follow a split or merge
   quiescence_.stop();
   timers_.clear();
   health_.stop();
-  intake_.end_leadership(base::ErrorCode::shutting_down);
+  proposal_queue_.end_leadership(base::ErrorCode::shutting_down);
   stale_reads_.fail_all(base::ErrorCode::shutting_down);
   reads_.fail_all(base::ErrorCode::shutting_down);
   while (!housekeeping_.requests.empty()) {
@@ -161,7 +162,7 @@ void Replica::Impl::stop() {
 base::Status Replica::Impl::check_writable(std::span<const base::ByteView> commands,
                                            bool into_reserve) {
   base::ErrorCode code{};
-  if (asleep() && (leads() || leader().is_none())) {
+  if (quiesced() && (leads() || leader().is_none())) {
     wake({});
   }
   if (state_.stopped) {
@@ -221,7 +222,7 @@ void Replica::Impl::receive(protocol::Message& message, std::span<const base::Bu
     // fast it would end early, and two nodes could read by a lease at once.
     message.stamp = {};
   }
-  if (asleep()) {
+  if (quiesced()) {
     if (quiescence_.awaits_answer_from(
             message.from)) {  // else the last heartbeat's answer would end each sleep
       ++counters_.messages_dropped;
@@ -268,7 +269,7 @@ void Replica::Impl::fail(base::Error reason) {
     return;
   }
   if (leads()) {
-    if (asleep()) {
+    if (quiesced()) {
       quiescence_.wake_others();
     }
     feed(protocol::StepDown{});
@@ -304,13 +305,13 @@ bool Replica::Impl::reload_state() {
     return false;
   }
   health_.set_engine_full(false);
-  if (loaded->index > housekeeping_.told_applied) {
+  if (loaded->index > housekeeping_.reported_applied) {
     apply_loop_.note_skipped();
   }
   apply_loop_.resume();
   // The engine has lost the split that created this shard. Its own log cannot recreate the state.
-  if (loaded->index.is_none() && parts_.shard != model::kHomeShard &&
-      parts_.protocol->status().first_index.prev() > kFoundedAt) {
+  if (loaded->index.is_none() && parts_.shard != model::kMetaShard &&
+      parts_.protocol->status().first_index.prev() > kBootstrapIndex) {
     apply_loop_.pause();
   }
   return true;
@@ -341,18 +342,18 @@ Status Replica::Impl::status() const {
   status.log_time_ahead = clock_.ahead_of_wall(sample);
   status.clocks = peer_clocks_.status();
   status.leads = leads();
-  status.lease_valid = leads() && clock_watch_.steady_from() <= sample.now &&
-                       !clock_watch_.shows_gap(sample) &&
+  status.lease_valid = leads() && suspend_detector_.steady_from() <= sample.now &&
+                       !suspend_detector_.shows_gap(sample) &&
                        parts_.protocol->lease_covers(protocol_clock_.at(sample.now));
-  status.asleep = asleep();
+  status.quiesced = quiesced();
   for (protocol::PeerStatus& peer : status.protocol.peers) {
     // Of a sleep the protocol knows nothing.
-    peer.recently_active = peer.recently_active && !(asleep() && parts_.host.is_silent(peer.id));
+    peer.recently_active = peer.recently_active && !(quiesced() && parts_.host.is_silent(peer.id));
   }
   status.disk_full = disk_full();
-  status.fitness = health_.fitness();
+  status.leader_health = health_.leader_health();
   status.stopped = state_.error;
-  status.proposal_bytes = intake_.bytes();
+  status.proposal_bytes = proposal_queue_.bytes();
   status.log_cache_bytes = cache_.bytes();
   return status;
 }
@@ -377,7 +378,8 @@ base::Result<model::LogIndex> Replica::Impl::propose(const base::Buffer& payload
   }
   proposing_ = {next_request(), &payload, {}, {}};
   const bool is_guarded = model::descriptor_of(parts_.shard).may_acknowledge_early &&
-                          parts_.protocol->answers_ahead() && must_not_be_lost(payload.view());
+                          parts_.protocol->acks_before_commit() &&
+                          needs_synchronous_replication(payload.view());
   feed(protocol::Propose{proposing_.id, static_cast<std::uint32_t>(payload.size()), is_guarded});
   const Proposing answer = std::exchange(proposing_, {});
   if (answer.failed.has_value()) {
@@ -399,9 +401,9 @@ bool Replica::Impl::can_read() const {
 
 bool Replica::Impl::is_idle() const {
   const bool able =
-      state_.is_running() && !disk_full() && !write_stalled_ && health_.fitness().fit();
+      state_.is_running() && !disk_full() && !write_stalled_ && health_.leader_health().fit();
   return able && can_read() && !must_wait() && queue_.empty() && log_writer_.idle() &&
-         housekeeping_.requests.empty() && intake_.bytes() == 0 && reads_.idle() &&
+         housekeeping_.requests.empty() && proposal_queue_.bytes() == 0 && reads_.idle() &&
          stale_reads_.idle();
 }
 
@@ -422,19 +424,19 @@ base::Instant Replica::Impl::trusted_from(const ClockSample& sample) {
     return {};
   }
   // Two clocks cannot be read at once; a thread that waits between them is no gap.
-  if (clock_watch_.shows_gap(sample) && clock_watch_.shows_gap(sample_clocks())) {
-    clock_watch_.note_gap(sample_clocks());
+  if (suspend_detector_.shows_gap(sample) && suspend_detector_.shows_gap(sample_clocks())) {
+    suspend_detector_.note_gap(sample_clocks());
   } else {
-    clock_watch_.note(sample);
+    suspend_detector_.note(sample);
   }
-  return clock_watch_.steady_from();
+  return suspend_detector_.steady_from();
 }
 
 void Replica::Impl::on_clock_ready() {
-  if (const model::ClusterVersion due = parts_.host.version_due(parts_.shard);
+  if (const model::ClusterVersion due = parts_.host.target_cluster_version(parts_.shard);
       leads() && due > cluster_version()) {
     // With no room for it now, whoever watches the versions proposes it again.
-    static_cast<void>(intake_.raise_cluster_version(due));
+    static_cast<void>(proposal_queue_.raise_cluster_version(due));
   }
   if (housekeeping_.sessions != nullptr) {
     housekeeping_.sessions->on_leadership(parts_.shard, leads(), leader());
@@ -452,7 +454,7 @@ void Replica::Impl::trim_caches() {
     }
   }
   cache_.trim(needed_from, options_.log_cache_idle_bytes);
-  parts_.state_machine->share_memory();
+  parts_.state_machine->trim_to_budget();
 }
 
 // A step inside a step, or while the log is being replaced, would judge by a state that is half the

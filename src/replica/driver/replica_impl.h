@@ -9,27 +9,27 @@
 #include "port/log_store.h"
 #include "protocol/core/effects.h"
 #include "protocol/core/event.h"
-#include "replica/driver/protocol_timers.h"
-#include "replica/driver/replica_state.h"
-#include "replica/driver/snapshot_installer.h"
-#include "replica/health/health.h"
-#include "replica/driver/apply_loop.h"
-#include "replica/clock/suspend_detector.h"
-#include "replica/driver/driver.h"
-#include "replica/proposals/proposal_queue.h"
-#include "replica/driver/leader_maintenance.h"
-#include "replica/log/log_cache.h"
 #include "replica/clock/log_clock.h"
-#include "replica/driver/outbox.h"
 #include "replica/clock/peer_clocks.h"
 #include "replica/clock/protocol_clock.h"
-#include "replica/reads/reads.h"
+#include "replica/clock/suspend_detector.h"
+#include "replica/driver/apply_loop.h"
+#include "replica/driver/driver.h"
+#include "replica/driver/leader_maintenance.h"
+#include "replica/driver/outbox.h"
+#include "replica/driver/protocol_timers.h"
+#include "replica/driver/replica_state.h"
 #include "replica/driver/ring_queue.h"
-#include "replica/reads/stale_reads.h"
+#include "replica/driver/snapshot_installer.h"
+#include "replica/health/health.h"
+#include "replica/log/log_cache.h"
 #include "replica/log/log_writer.h"
 #include "replica/options.h"
+#include "replica/proposals/proposal_queue.h"
 #include "replica/quiescence/quiescence.h"
 #include "replica/reads/read_dispatcher.h"
+#include "replica/reads/reads.h"
+#include "replica/reads/stale_reads.h"
 #include "replica/replica.h"
 
 #include <cstdint>
@@ -68,7 +68,7 @@ class Replica::Impl final : public Driver,
   void set_diverged(bool diverged);
   void set_write_stalled(bool stalled) { write_stalled_ = stalled; }
   [[nodiscard]] Status status() const;
-  [[nodiscard]] bool asleep() const { return quiescence_.is_quiesced(); }
+  [[nodiscard]] bool quiesced() const { return quiescence_.is_quiesced(); }
 
   // Driver
   void feed(protocol::EventBody body) override;
@@ -91,7 +91,7 @@ class Replica::Impl final : public Driver,
     return health_.on_damage(error);
   }
   void trim_caches() override;
-  void look_for_sleep() override { quiescence_.offer_if_idle(); }
+  void maybe_quiesce() override { quiescence_.offer_if_idle(); }
   void wake(model::NodeId by) override { quiescence_.wake(by); }
 
   // port::DurableListener
@@ -107,7 +107,7 @@ class Replica::Impl final : public Driver,
   [[nodiscard]] base::Status prepare_absorb(model::ShardId right,
                                             model::LogIndex frozen_at) override;
   void on_absorbed(model::ShardId right) override { parts_.host.on_absorbed(parts_.shard, right); }
-  [[nodiscard]] bool lets_pause() const override { return true; }
+  [[nodiscard]] bool allows_yield() const override { return true; }
 
   // ApplyObserver
   void on_applied(model::LogIndex index) override;
@@ -123,7 +123,7 @@ class Replica::Impl final : public Driver,
   [[nodiscard]] const Quiescence& quiescence() const { return quiescence_; }
   [[nodiscard]] SnapshotInstaller& snapshots() { return snapshots_; }
   [[nodiscard]] const ReadDispatcher& read_dispatcher() const { return read_dispatcher_; }
-  [[nodiscard]] Intake& intake() { return intake_; }
+  [[nodiscard]] ProposalQueue& proposal_queue() { return proposal_queue_; }
   [[nodiscard]] Reads& reads() { return reads_; }
   [[nodiscard]] StaleReads& stale_reads() { return stale_reads_; }
   [[nodiscard]] const LogClock& clock() const { return clock_; }
@@ -174,15 +174,15 @@ class Replica::Impl final : public Driver,
   bool write_stalled_ = false;
   LogCache cache_;
   LogClock clock_;
-  ClockWatch clock_watch_;
+  SuspendDetector suspend_detector_;
   ProtocolClock protocol_clock_;
   PeerClocks peer_clocks_;
   Outbox outbox_;
-  Intake intake_;
+  ProposalQueue proposal_queue_;
   ApplyLoop apply_loop_;
   Reads reads_;
   StaleReads stale_reads_;
-  LeaderWork work_;
+  LeaderMaintenance work_;
   ProtocolTimers timers_;
   LogWriter log_writer_;
   SnapshotInstaller snapshots_;
@@ -200,7 +200,7 @@ class Replica::Impl final : public Driver,
     SessionListener* sessions = nullptr;
     Appointer* appointer = nullptr;
     std::uint64_t last_request = 0;
-    model::LogIndex told_applied;  // by the last Applied event
+    model::LogIndex reported_applied;  // by the last Applied event
     std::map<protocol::RequestId, OnDone> requests;
     std::shared_ptr<const model::Configuration> applied_configuration;
   } housekeeping_;

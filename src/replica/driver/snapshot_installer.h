@@ -10,8 +10,8 @@
 #include "protocol/core/effects.h"
 #include "protocol/core/protocol.h"
 #include "replica/driver/apply_loop.h"
-#include "replica/log/log_cache.h"
 #include "replica/listener.h"
+#include "replica/log/log_cache.h"
 #include "replica/log/log_writer.h"
 
 namespace ostraka::replica {

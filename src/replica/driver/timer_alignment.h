@@ -10,13 +10,13 @@ namespace ostraka::replica {
 
 // The last common turn before `deadline`. What is due soon, or so late that it will be put off
 // before, stays where it is.
-[[nodiscard]] inline base::Instant common_turn(base::Instant now, base::Instant deadline) {
-  constexpr base::Duration kApart = base::Duration::milliseconds(10);
-  if (deadline < now + kApart * 4 || deadline > now + kApart * 20) {
+[[nodiscard]] inline base::Instant align_deadline(base::Instant now, base::Instant deadline) {
+  constexpr base::Duration kTickAlignment = base::Duration::milliseconds(10);
+  if (deadline < now + kTickAlignment * 4 || deadline > now + kTickAlignment * 20) {
     return deadline;
   }
   return deadline -
-         base::Duration::nanoseconds(deadline.as_nanoseconds() % kApart.as_nanoseconds());
+         base::Duration::nanoseconds(deadline.as_nanoseconds() % kTickAlignment.as_nanoseconds());
 }
 
 }  // namespace ostraka::replica

@@ -31,14 +31,14 @@ bool needs_snapshot(const protocol::ProtocolStatus& status, model::NodeId node) 
 bool begins_flush(base::ByteView command) {
   codec::Operation first;
   return codec::CommandReader(command).next(first).value_or(false) &&
-         first.code == codec::OpCode::seal &&
-         (first.flags & (codec::kSealEnds | codec::kSealKeeps)) == 0;
+         first.code == codec::OpCode::shard_lock &&
+         (first.flags & (codec::kShardLockEnds | codec::kShardLockKeepsKeys)) == 0;
 }
 
 }  // namespace
 
 void Health::start() {
-  disk_full_timer_ = env_.executor.make_timer([this] { hand_over_full(); });
+  disk_full_timer_ = env_.executor.make_timer([this] { transfer_if_disk_full(); });
   check_timer_ = env_.executor.make_timer([this] { check(); });
 }
 
@@ -75,7 +75,7 @@ void Health::check() {
   if (now - begun >= env_.options.log_slow_min) {
     is_slow_ = true;
     slow_at_ = now;
-  } else if (now - slow_at_ >= env_.options.log_quick_for) {
+  } else if (now - slow_at_ >= env_.options.log_recovery_period) {
     is_slow_ = false;
   }
   report_fitness();
@@ -91,7 +91,7 @@ void Health::check() {
   if (reported_.fit()) {
     check_due_ = begun + env_.options.log_slow_min;
   } else {
-    hand_over_unfit();
+    transfer_if_unhealthy();
     probe_log();
   }
   check_timer_->arm(check_due_);
@@ -117,17 +117,17 @@ void Health::probe_log() {
 }
 
 void Health::report_fitness() {
-  const Fitness now{.slow = is_slow_,
-                    .damaged = damage_.has_value() || env_.apply_loop.held(),
-                    .lacks_shard = lacks_shard(),
-                    .heir = {}};
+  const LeaderHealth now{.slow = is_slow_,
+                         .damaged = damage_.has_value() || env_.apply_loop.held(),
+                         .lacks_shard = lacks_shard(),
+                         .transferee = {}};
   if (now.slow == reported_.slow && now.damaged == reported_.damaged &&
       now.lacks_shard == reported_.lacks_shard) {
     return;
   }
   reported_ = now;
   env_.driver.feed(protocol::DiskSpace{.full = disk_full_, .unfit = !now.fit()});
-  env_.host.on_fitness(env_.shard, now);
+  env_.host.on_leader_health(env_.shard, now);
 }
 
 void Health::on_merge_source_missing() {
@@ -148,9 +148,9 @@ bool Health::lacks_shard() const {
 
 // To a voter that has stored what this log has not: when all disks are slow, nobody has, and
 // leadership stays where it is. Damaged data says nothing about the log here.
-void Health::hand_over_unfit() {
+void Health::transfer_if_unhealthy() {
   if (!env_.state.leads()) {
-    reported_.heir = {};
+    reported_.transferee = {};
     return;
   }
   if (env_.executor.now() - role_since_ < kAcquainted ||
@@ -159,22 +159,22 @@ void Health::hand_over_unfit() {
   }
   const bool stores = !is_slow_ || planted(base::PlantedBug::replica_hands_to_anybody);
   const model::LogIndex above = stores ? model::LogIndex{} : env_.protocol.status().durable_index;
-  const model::NodeId heir = env_.work.heir(above);
-  if (heir.is_none()) {
+  const model::NodeId transferee = env_.work.transferee(above);
+  if (transferee.is_none()) {
     return;
   }
-  if (std::exchange(reported_.heir, heir) != heir) {
-    env_.host.on_fitness(env_.shard, reported_);
+  if (std::exchange(reported_.transferee, transferee) != transferee) {
+    env_.host.on_leader_health(env_.shard, reported_);
   }
   ++env_.counters.handed_over;
   if (damage_.has_value() && env_.executor.now() - role_since_ >= kCatchUpMax &&
-      needs_snapshot(env_.protocol.status(), heir)) {
+      needs_snapshot(env_.protocol.status(), transferee)) {
     // No transfer can finish, because damaged data yields no snapshot. In Multi-Paxos the others
     // may hold those slots under an older ballot, and recover them in an election.
     env_.driver.feed(protocol::StepDown{});
     return;
   }
-  env_.driver.feed(protocol::TransferLeadership{env_.driver.next_request(), heir});
+  env_.driver.feed(protocol::TransferLeadership{env_.driver.next_request(), transferee});
 }
 
 bool Health::has_other_voters() const {
@@ -200,7 +200,7 @@ base::ErrorCode Health::on_damage(const base::Error& error) {
     env_.host.on_damaged(env_.shard, error);
   }
   const bool others =
-      env_.state.leads() ? !env_.work.heir({}).is_none() : !env_.state.leader().is_none();
+      env_.state.leads() ? !env_.work.transferee({}).is_none() : !env_.state.leader().is_none();
   return others ? base::ErrorCode::not_leader : error.code;
 }
 
@@ -215,7 +215,7 @@ void Health::set_damaged(bool damaged) {
 
 bool Health::fits_reserve(std::span<const base::ByteView> commands) const {
   return has_reserve() && std::ranges::all_of(commands, codec::only_removes) &&
-         !(env_.state_machine.keeps_past() && std::ranges::any_of(commands, begins_flush));
+         !(env_.state_machine.has_mvcc_history() && std::ranges::any_of(commands, begins_flush));
 }
 
 bool Health::has_reserve() const {
@@ -259,10 +259,10 @@ void Health::report_disk_full() {
 
 // A leader that cannot store entries any more gives way to one that can, if a quorum can. Else it
 // stays: nobody could open a term, and here linearizable reads go on.
-void Health::hand_over_full() {
+void Health::transfer_if_disk_full() {
   if (env_.state.leads()) {
-    if (const model::NodeId heir = env_.work.heir({}); !heir.is_none()) {
-      env_.driver.feed(protocol::TransferLeadership{env_.driver.next_request(), heir});
+    if (const model::NodeId transferee = env_.work.transferee({}); !transferee.is_none()) {
+      env_.driver.feed(protocol::TransferLeadership{env_.driver.next_request(), transferee});
     }
   }
   disk_full_timer_->arm(env_.executor.now() + env_.options.disk_full_step_down);

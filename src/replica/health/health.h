@@ -14,14 +14,14 @@
 #include "model/ids.h"
 #include "port/executor.h"
 #include "protocol/core/protocol.h"
-#include "replica/driver/replica_state.h"
-#include "replica/driver/snapshot_installer.h"
 #include "replica/driver/apply_loop.h"
 #include "replica/driver/driver.h"
 #include "replica/driver/leader_maintenance.h"
-#include "replica/reads/reads.h"
+#include "replica/driver/replica_state.h"
+#include "replica/driver/snapshot_installer.h"
 #include "replica/log/log_writer.h"
 #include "replica/options.h"
+#include "replica/reads/reads.h"
 #include "replica/replica.h"
 
 #include <memory>
@@ -46,7 +46,7 @@ class Health {
     const SnapshotInstaller& snapshots;
     ApplyLoop& apply_loop;
     Reads& reads;
-    const LeaderWork& work;
+    const LeaderMaintenance& work;
     Counters& counters;
     const Options& options;
   };
@@ -58,7 +58,7 @@ class Health {
   // Evaluates the fitness again in a later turn.
   void check_soon();
   // As last reported to the protocol and the host.
-  [[nodiscard]] const Fitness& fitness() const { return reported_; }
+  [[nodiscard]] const LeaderHealth& leader_health() const { return reported_; }
 
   // Slow logs. Call watch_log() when a write begins.
   void watch_log();
@@ -88,14 +88,14 @@ class Health {
   void probe_log();
   void report_fitness();
   [[nodiscard]] bool lacks_shard() const;
-  void hand_over_unfit();
+  void transfer_if_unhealthy();
   [[nodiscard]] bool has_reserve() const;
   void report_disk_full();
-  void hand_over_full();
+  void transfer_if_disk_full();
 
   Environment env_;
 
-  Fitness reported_;
+  LeaderHealth reported_;
   std::optional<base::Error> damage_;
   base::Instant role_since_;
   bool is_slow_ = false;

@@ -31,7 +31,7 @@ void write_something(DriverWorld& world) {
   world.run();
 }
 
-TEST(Fitness, ALeaderWhoseLogHangsGivesWayToWhoStores) {
+TEST(LeaderHealth, ALeaderWhoseLogHangsGivesWayToWhoStores) {
   DriverWorld world;
   write_something(world);
   world.run(Duration::milliseconds(700));
@@ -41,13 +41,13 @@ TEST(Fitness, ALeaderWhoseLogHangsGivesWayToWhoStores) {
   ASSERT_EQ(transfers.size(), 1U);
   EXPECT_EQ(transfers[0].to, kPeer);
   EXPECT_TRUE(world.protocol->seen<protocol::DiskSpace>().back().unfit);
-  ASSERT_FALSE(world.host.fitness.empty());
-  EXPECT_TRUE(world.host.fitness.back().slow);
-  EXPECT_EQ(world.host.fitness.back().heir, kPeer);
-  EXPECT_TRUE(world.replica->status().fitness.slow);
+  ASSERT_FALSE(world.host.leader_health.empty());
+  EXPECT_TRUE(world.host.leader_health.back().slow);
+  EXPECT_EQ(world.host.leader_health.back().transferee, kPeer);
+  EXPECT_TRUE(world.replica->status().leader_health.slow);
 }
 
-TEST(Fitness, NotToANodeThatIsUnfitItself) {
+TEST(LeaderHealth, NotToANodeThatIsUnfitItself) {
   DriverWorld world;
   write_something(world);
   world.protocol->status_now.peers[1].unfit = true;
@@ -57,49 +57,49 @@ TEST(Fitness, NotToANodeThatIsUnfitItself) {
   EXPECT_EQ(transfers[0].to, kThird);
 }
 
-TEST(Fitness, LeadershipStaysWhereItIsWhenAllDisksHang) {
+TEST(LeaderHealth, LeadershipStaysWhereItIsWhenAllDisksHang) {
   DriverWorld world;
   write_something(world);
   world.protocol->status_now.peers = {voter(kSelf, 1), voter(kPeer, 1), voter(kThird, 1)};
   world.run(Duration::milliseconds(5000));
   EXPECT_TRUE(world.protocol->seen<TransferLeadership>().empty());
-  EXPECT_TRUE(world.replica->status().fitness.slow);
+  EXPECT_TRUE(world.replica->status().leader_health.slow);
 }
 
-TEST(Fitness, IsRegainedByQuickWritesAlsoWhenNobodyWritesAnything) {
+TEST(LeaderHealth, IsRegainedByQuickWritesAlsoWhenNobodyWritesAnything) {
   DriverWorld world;
   write_something(world);
   world.protocol->status_now.peers = {voter(kSelf, 1)};
   world.run(Duration::milliseconds(900));
-  ASSERT_TRUE(world.replica->status().fitness.slow);
+  ASSERT_TRUE(world.replica->status().leader_health.slow);
   world.log.complete(1);
   // The disk is still slow: what the node writes to find out hangs.
   world.run(Duration::seconds(15));
-  EXPECT_TRUE(world.replica->status().fitness.slow);
+  EXPECT_TRUE(world.replica->status().leader_health.slow);
   EXPECT_GT(world.log.queued(), 0U);
   for (int i = 0; i < 60; ++i) {
     world.log.complete(world.log.queued());
     world.run(Duration::milliseconds(200));
   }
-  EXPECT_TRUE(world.replica->status().fitness.fit());
+  EXPECT_TRUE(world.replica->status().leader_health.fit());
   EXPECT_FALSE(world.protocol->seen<protocol::DiskSpace>().back().unfit);
   world.log.complete(world.log.queued());
   world.run(Duration::seconds(5));
   EXPECT_EQ(world.log.queued(), 0U) << "a disk that is quick is left alone";
 }
 
-TEST(Fitness, WaitingForSpaceIsNotSlow) {
+TEST(LeaderHealth, WaitingForSpaceIsNotSlow) {
   DriverWorld world;
   write_something(world);
   world.log.set_space(kShard, true);
   world.run(Duration::milliseconds(1500));
-  EXPECT_FALSE(world.replica->status().fitness.slow);
+  EXPECT_FALSE(world.replica->status().leader_health.slow);
   world.log.set_space(kShard, false);
   world.run(Duration::milliseconds(600));
-  EXPECT_FALSE(world.replica->status().fitness.slow);
+  EXPECT_FALSE(world.replica->status().leader_health.slow);
 }
 
-TEST(Fitness, ALeaderWithDamagedDataGivesWayAtOnce) {
+TEST(LeaderHealth, ALeaderWithDamagedDataGivesWayAtOnce) {
   DriverWorld world;
   write_something(world);
   world.run(Duration::milliseconds(300));
@@ -108,14 +108,14 @@ TEST(Fitness, ALeaderWithDamagedDataGivesWayAtOnce) {
   const auto transfers = world.protocol->seen<TransferLeadership>();
   ASSERT_EQ(transfers.size(), 1U);
   EXPECT_EQ(transfers[0].to, kPeer);
-  EXPECT_TRUE(world.host.fitness.back().damaged);
+  EXPECT_TRUE(world.host.leader_health.back().damaged);
   world.replica->set_damaged(false);
   world.run();
-  EXPECT_TRUE(world.host.fitness.back().fit());
+  EXPECT_TRUE(world.host.leader_health.back().fit());
 }
 
 // The transfer would wait for ever for a snapshot of the damaged data.
-TEST(Fitness, ALeaderWithDamagedDataStepsDownWhenItsHeirNeedsASnapshot) {
+TEST(LeaderHealth, ALeaderWithDamagedDataStepsDownWhenItsTransfereeNeedsASnapshot) {
   DriverWorld world;
   write_something(world);
   world.log.complete(1);
@@ -127,7 +127,7 @@ TEST(Fitness, ALeaderWithDamagedDataStepsDownWhenItsHeirNeedsASnapshot) {
   EXPECT_FALSE(world.protocol->seen<protocol::StepDown>().empty());
 }
 
-TEST(Fitness, ANewLeaderFirstHearsHowTheOthersAre) {
+TEST(LeaderHealth, ANewLeaderFirstHearsHowTheOthersAre) {
   DriverWorld world;
   world.lead();
   for (const model::NodeId id : {kPeer, kThird}) {
@@ -143,7 +143,7 @@ TEST(Fitness, ANewLeaderFirstHearsHowTheOthersAre) {
   EXPECT_EQ(world.protocol->seen<TransferLeadership>()[0].to, kThird);
 }
 
-TEST(Fitness, ADamagedCopyIsNotReadWhileThereIsALeader) {
+TEST(LeaderHealth, ADamagedReplicaIsNotReadWhileThereIsALeader) {
   DriverWorld world;
   write_something(world);
   world.replica->set_damaged(true);

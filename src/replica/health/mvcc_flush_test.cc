@@ -15,13 +15,13 @@ TEST(DriverFullDisk, NoFlushBeginsThatWouldHaveToKeepItsKeys) {
     return world.submit(serial, codec::command_of({&operation, 1})).has_value();
   };
   world.replica->set_space(Space::low);
-  EXPECT_TRUE(submit(1, {.code = codec::OpCode::seal}));
-  EXPECT_TRUE(submit(2, {.code = codec::OpCode::keep_past, .number = 60'000}));
+  EXPECT_TRUE(submit(1, {.code = codec::OpCode::shard_lock}));
+  EXPECT_TRUE(submit(2, {.code = codec::OpCode::retain_history, .number = 60'000}));
   world.run();
   world.log.complete(1);
   world.run();
-  EXPECT_FALSE(submit(3, {.code = codec::OpCode::seal}));
-  EXPECT_TRUE(submit(3, {.code = codec::OpCode::seal, .flags = codec::kSealEnds}));
+  EXPECT_FALSE(submit(3, {.code = codec::OpCode::shard_lock}));
+  EXPECT_TRUE(submit(3, {.code = codec::OpCode::shard_lock, .flags = codec::kShardLockEnds}));
 }
 
 }  // namespace

@@ -35,7 +35,7 @@ void LogWriter::probe() {
 void LogWriter::reset(const LogPosition& start, Kind kind) {
   const std::uint64_t cookie = begin_write(kind).cookie;
   if (env_.protocol.keeps_slots() && !planted(base::PlantedBug::replica_install_resets_slots)) {
-    env_.log.start_behind(env_.shard, cookie, start.index, start.term);
+    env_.log.start_after(env_.shard, cookie, start.index, start.term);
   } else {
     env_.log.reset(env_.shard, cookie, start.index, start.term, hard_state_);
   }

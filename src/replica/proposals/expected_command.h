@@ -18,7 +18,7 @@ class ExpectedCommand {
  public:
   // Somebody was asked for a command.
   void expect(base::Instant now) { expected_since_ = now; }
-  [[nodiscard]] bool is_on_its_way() const { return expected_since_.has_value(); }
+  [[nodiscard]] bool is_expected() const { return expected_since_.has_value(); }
   // Any command ends the wait: where others come sooner, commits are shared anyway. One that comes
   // very late, or never and another one after it, counts little.
   void on_arrival(base::Instant now) {
@@ -29,13 +29,13 @@ class ExpectedCommand {
 
   // Until when what is open should wait; none: it should not.
   [[nodiscard]] std::optional<base::Instant> wait_until() const {
-    const bool pays = is_on_its_way() && arrival_ * 2 < commit_;
+    const bool pays = is_expected() && arrival_ * 2 < commit_;
     return pays ? std::optional(*expected_since_ + commit_) : std::nullopt;
   }
 
   // Commits are timed only around an expected command: others need not read the clock for it.
   [[nodiscard]] bool wants_timing() const {
-    return (is_on_its_way() || is_timing_) && timed_.is_none();
+    return (is_expected() || is_timing_) && timed_.is_none();
   }
   void on_proposed(model::LogIndex index, base::Instant now) {
     timed_ = index;

@@ -1,8 +1,8 @@
 #include "replica/proposals/primary_backup_commands.h"
 
-#include "codec/log/entry.h"
 #include "codec/command/operation.h"
 #include "codec/command/script_stop.h"
+#include "codec/log/entry.h"
 #include "codec/txn/transaction.h"
 
 namespace ostraka::replica {
@@ -10,8 +10,8 @@ namespace {
 
 // `follows` only keeps a connection's order.
 bool is_of_transactions(codec::OpCode code) {
-  return (codec::is_step(code) && code != codec::OpCode::follows) || codec::is_about_shard(code) ||
-         code == codec::OpCode::as_of;
+  return (codec::is_txn_step(code) && code != codec::OpCode::follows) ||
+         codec::is_shard_operation(code) || code == codec::OpCode::as_of;
 }
 
 template <typename Is>
@@ -27,7 +27,7 @@ bool has_operation(base::ByteView command, Is is) {
 
 }  // namespace
 
-bool must_not_be_lost(base::ByteView entry) {
+bool needs_synchronous_replication(base::ByteView entry) {
   codec::EntryReader reader(entry);
   const base::Result<codec::EntryHeader> header = reader.header();
   if (!header.has_value() || header->type != codec::EntryType::commands) {

@@ -9,7 +9,7 @@ namespace ostraka::replica {
 
 // Whether others than the client go on from this entry: other shards of a transaction, a backup of
 // the cluster. Then it is not answered before a successor would have it.
-[[nodiscard]] bool must_not_be_lost(base::ByteView entry);
+[[nodiscard]] bool needs_synchronous_replication(base::ByteView entry);
 
 // Whether a read asks for more than the state: the leader's clock, or the script that it runs.
 [[nodiscard]] bool needs_leader(base::ByteView command);

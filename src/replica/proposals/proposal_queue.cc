@@ -17,7 +17,7 @@ constexpr std::size_t kCommandBytes = 10;
 constexpr std::size_t kFreeKept = 8;
 // For a client that has just been answered to send its next command, which would else find the log
 // busy with a release. Longer: a read of the keys that are released waits longer.
-constexpr base::Duration kUnhurriedWait = base::Duration::microseconds(300);
+constexpr base::Duration kDeferrableWait = base::Duration::microseconds(300);
 // From here on every member takes what Options::request_bytes_max allows.
 constexpr model::ClusterVersion kVersionOfLargeEntries{2};
 
@@ -37,16 +37,16 @@ bool has_script(std::span<const base::ByteView> commands) {
 
 }  // namespace
 
-Intake::Intake(const Environment& environment)
+ProposalQueue::ProposalQueue(const Environment& environment)
     : env_(environment),
       share_(environment.budget),
       flush_later_(environment.executor, [this] { flush_when_due(); }),
-      gather_over_(environment.executor.make_timer([this] { flush(); })),
-      go_on_(environment.executor.make_timer([this] { go_on_with_scripts(); })) {}
+      batch_timer_(environment.executor.make_timer([this] { flush(); })),
+      go_on_(environment.executor.make_timer([this] { resume_scripts(); })) {}
 
-base::Status Intake::add_commands(model::SessionId session, model::Serial first_serial,
-                                  model::Serial acknowledged,
-                                  std::span<const base::ByteView> commands) {
+base::Status ProposalQueue::add_commands(model::SessionId session, model::Serial first_serial,
+                                         model::Serial acknowledged,
+                                         std::span<const base::ByteView> commands) {
   OSTRAKA_ASSERT(!commands.empty(), "nothing to propose");
   OSTRAKA_ASSERT(!session.is_none() && !first_serial.is_none(), "commands belong to a session");
   const std::size_t size = encoded_size(commands);
@@ -65,7 +65,7 @@ base::Status Intake::add_commands(model::SessionId session, model::Serial first_
     known->second.accepted = acknowledged;
     known->second.proposed = acknowledged;
   }
-  if (expected_.is_on_its_way()) [[unlikely]] {
+  if (expected_.is_expected()) [[unlikely]] {
     expected_.on_arrival(env_.executor.now());
   }
   if (is_holding() || has_script(commands)) [[unlikely]] {
@@ -89,8 +89,8 @@ base::Status Intake::add_commands(model::SessionId session, model::Serial first_
   }
   open_bytes_ += size;
   share_.hold(bytes());
-  is_unhurried_ =
-      (is_unhurried_ || open_commands_ == 0) && std::ranges::all_of(commands, codec::is_unhurried);
+  is_deferrable_ = (is_deferrable_ || open_commands_ == 0) &&
+                   std::ranges::all_of(commands, codec::is_low_priority);
   open_commands_ += commands.size();
   model::Serial& accepted = taken_[session].accepted;
   accepted = std::max(accepted, serial.prev());
@@ -99,19 +99,19 @@ base::Status Intake::add_commands(model::SessionId session, model::Serial first_
   return {};
 }
 
-bool Intake::has_room(std::size_t size) const {
+bool ProposalQueue::has_room(std::size_t size) const {
   return bytes() + size <= std::min(env_.options.proposal_bytes_max, share_.allowance());
 }
 
 // An entry that no frame can carry to a member would keep it from going on for ever.
-bool Intake::is_too_large(std::size_t size) const {
+bool ProposalQueue::is_too_large(std::size_t size) const {
   const Options& options = env_.options;
   return size > std::min(options.request_bytes_max, options.proposal_bytes_max) ||
          (size > options.request_bytes_first && version_ahead() < kVersionOfLargeEntries);
 }
 
-base::Status Intake::add_entry(codec::EntryType type, model::SessionId session,
-                               base::ByteView command) {
+base::Status ProposalQueue::add_entry(codec::EntryType type, model::SessionId session,
+                                      base::ByteView command) {
   if (!has_room(command.size())) {
     return base::fail(base::ErrorCode::busy, "proposals of the shard, or of the node");
   }
@@ -134,7 +134,7 @@ base::Status Intake::add_entry(codec::EntryType type, model::SessionId session,
   return {};
 }
 
-base::Status Intake::raise_cluster_version(model::ClusterVersion version) {
+base::Status ProposalQueue::raise_cluster_version(model::ClusterVersion version) {
   std::string body;
   base::Writer(body).varint(version.value());
   OSTRAKA_TRY(add_entry(codec::EntryType::raise_cluster_version, {}, body));
@@ -142,7 +142,7 @@ base::Status Intake::raise_cluster_version(model::ClusterVersion version) {
   return {};
 }
 
-void Intake::end_leadership(base::ErrorCode code) {
+void ProposalQueue::end_leadership(base::ErrorCode code) {
   raised_to_ = {};
   expected_ = {};
   taken_.clear();
@@ -154,13 +154,13 @@ void Intake::end_leadership(base::ErrorCode code) {
     refuse(*open, code);
   }
   open_.clear();
-  stop_gathering();
+  end_batch_delay();
   refuse_held(code);
   share_.hold(bytes());
-  tell_refusals();
+  report_rejections();
 }
 
-void Intake::on_applied(model::LogIndex index) {
+void ProposalQueue::on_applied(model::LogIndex index) {
   while (!logged_.empty() && logged_.front().index <= index) {
     logged_bytes_ -= logged_.front().bytes;
     logged_commands_ -= logged_.front().commands;
@@ -175,7 +175,7 @@ void Intake::on_applied(model::LogIndex index) {
   }
 }
 
-Intake::Open& Intake::open_entry(Entries& entries, const codec::EntryHeader& header) {
+ProposalQueue::Open& ProposalQueue::open_entry(Entries& entries, const codec::EntryHeader& header) {
   std::unique_ptr<Open> open;
   if (free_.empty()) {
     open = std::make_unique<Open>();
@@ -194,8 +194,8 @@ Intake::Open& Intake::open_entry(Entries& entries, const codec::EntryHeader& hea
 }
 
 // The session's newest open entry, if the serial continues it and the bytes fit.
-Intake::Open* Intake::find_open(const Entries& entries, model::SessionId session,
-                                model::Serial next_serial, std::size_t more_bytes) {
+ProposalQueue::Open* ProposalQueue::find_open(const Entries& entries, model::SessionId session,
+                                              model::Serial next_serial, std::size_t more_bytes) {
   for (auto it = entries.rbegin(); it != entries.rend(); ++it) {
     Open& open = **it;
     if (open.header.session != session || open.header.type != codec::EntryType::commands) {
@@ -208,46 +208,46 @@ Intake::Open* Intake::find_open(const Entries& entries, model::SessionId session
   return nullptr;
 }
 
-void Intake::flush_when_due() {
+void ProposalQueue::flush_when_due() {
   if (is_holding()) [[unlikely]] {
     if (round_ == nullptr) {  // else it has its own turns
-      go_on_with_scripts();
+      resume_scripts();
     }
     return;
   }
-  const bool may_wait = !hurry_ && open_bytes_ < env_.options.gather_bytes_max;
+  const bool may_wait = !hurry_ && open_bytes_ < env_.options.batch_delay_bytes_max;
   if (may_wait && open_commands_ < logged_commands_) {
-    gather_until(base::Instant::never());
-  } else if (may_wait && is_unhurried_) {
-    gather_until(env_.executor.now() + kUnhurriedWait);
+    delay_batch_until(base::Instant::never());
+  } else if (may_wait && is_deferrable_) {
+    delay_batch_until(env_.executor.now() + kDeferrableWait);
   } else if (const auto end = expected_.wait_until(); may_wait && end.has_value()) {
-    gather_until(*end);
+    delay_batch_until(*end);
   } else {
     flush();
   }
 }
 
-void Intake::gather_until(base::Instant end) {
+void ProposalQueue::delay_batch_until(base::Instant end) {
   if (!std::exchange(gathering_, true)) {
-    gather_over_->arm(std::min(end, env_.executor.now() + env_.options.gather_max));
+    batch_timer_->arm(std::min(end, env_.executor.now() + env_.options.batch_delay_max));
   }
 }
 
-void Intake::stop_gathering() {
+void ProposalQueue::end_batch_delay() {
   open_bytes_ = 0;
   open_commands_ = 0;
   hurry_ = false;
-  is_unhurried_ = false;
+  is_deferrable_ = false;
   if (gathering_) {
     gathering_ = false;
-    gather_over_->disarm();
+    batch_timer_->disarm();
   }
 }
 
-void Intake::flush() {
+void ProposalQueue::flush() {
   OSTRAKA_ASSERT(flushing_.empty(), "one flush at a time");
   std::swap(open_, flushing_);
-  stop_gathering();
+  end_batch_delay();
   for (const std::unique_ptr<Open>& open : flushing_) {
     // Not when it was opened, which behind a script is seconds ago: a command that came since would
     // have a time before it was sent, and its key would expire that much too early.
@@ -261,10 +261,10 @@ void Intake::flush() {
   }
   flushing_.clear();
   share_.hold(bytes());
-  tell_refusals();
+  report_rejections();
 }
 
-std::optional<model::LogIndex> Intake::propose(Open& open) {
+std::optional<model::LogIndex> ProposalQueue::propose(Open& open) {
   const bool commands =
       !open.header.session.is_none() && open.header.type == codec::EntryType::commands;
   if (commands) {
@@ -305,7 +305,7 @@ std::optional<model::LogIndex> Intake::propose(Open& open) {
   return *index;
 }
 
-void Intake::refuse(const Open& open, base::ErrorCode code) {
+void ProposalQueue::refuse(const Open& open, base::ErrorCode code) {
   ++env_.counters.refused;
   if (open.header.session.is_none()) {
     return;  // background work tries again
@@ -323,13 +323,13 @@ void Intake::refuse(const Open& open, base::ErrorCode code) {
       {open.header.session, open.header.first_serial, open.header.command_count, code});
 }
 
-void Intake::tell_refusals() {
-  std::vector<Refusal> refusals;
+void ProposalQueue::report_rejections() {
+  std::vector<Rejection> refusals;
   std::swap(refusals, refusals_);
   if (sessions_ == nullptr) {
     return;
   }
-  for (const Refusal& refusal : refusals) {
+  for (const Rejection& refusal : refusals) {
     sessions_->on_refused(env_.shard, refusal.session, refusal.first_serial, refusal.count,
                           refusal.code);
   }

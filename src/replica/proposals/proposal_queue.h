@@ -3,7 +3,7 @@
 // Group commit: a proposal leaves at the end of the turn when at least as many commands wait as are
 // in the log and not yet applied. So a first command leaves at once, and under load two groups
 // alternate: one is being synced while the other is gathered. A clock bounds the wait, for links on
-// which a commit takes long (Options::gather_max).
+// which a commit takes long (Options::batch_delay_max).
 // A script needs to know what its entry will find. So from the first one on, commands wait here
 // until everything in front of them is applied, and go into the log when the scripts among them
 // have run (intake_scripts.cc).
@@ -21,16 +21,16 @@
 #include "model/ids.h"
 #include "port/executor.h"
 #include "port/script.h"
+#include "replica/clock/log_clock.h"
 #include "replica/driver/deferred.h"
 #include "replica/driver/driver.h"
-#include "replica/proposals/expected_command.h"
-#include "replica/clock/log_clock.h"
-#include "replica/proposals/open_entry.h"
 #include "replica/driver/ring_queue.h"
-#include "replica/scripts/script_round.h"
 #include "replica/listener.h"
 #include "replica/options.h"
+#include "replica/proposals/expected_command.h"
+#include "replica/proposals/open_entry.h"
 #include "replica/replica.h"
+#include "replica/scripts/script_round.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -43,7 +43,7 @@
 
 namespace ostraka::replica {
 
-class Intake {
+class ProposalQueue {
  public:
   struct Environment {
     model::ShardId shard;
@@ -57,7 +57,7 @@ class Intake {
     const Options& options;
     base::Budget* budget = nullptr;  // for bytes(); null: Options::proposal_bytes_max alone
   };
-  explicit Intake(const Environment& environment);
+  explicit ProposalQueue(const Environment& environment);
 
   void set_sessions(SessionListener* sessions) { sessions_ = sessions; }
   // Errors: busy, sequence_gap, too_large. The caller has checked that this replica leads.
@@ -95,7 +95,7 @@ class Intake {
     std::size_t bytes = 0;
     std::uint32_t commands = 0;
   };
-  struct Refusal {
+  struct Rejection {
     model::SessionId session;
     model::Serial first_serial;
     std::uint32_t count = 0;
@@ -112,20 +112,20 @@ class Intake {
   [[nodiscard]] bool is_too_large(std::size_t size) const;
   [[nodiscard]] bool has_room(std::size_t size) const;
   void flush_when_due();
-  void gather_until(base::Instant end);
-  void stop_gathering();
+  void delay_batch_until(base::Instant end);
+  void end_batch_delay();
   void flush();
   // Gives its index, or nothing: it was refused.
   std::optional<model::LogIndex> propose(Open& open);
   void refuse(const Open& open, base::ErrorCode code);
-  void tell_refusals();
+  void report_rejections();
 
   // intake_scripts.cc
   [[nodiscard]] bool is_holding() const { return !held_.empty() || round_ != nullptr; }
   [[nodiscard]] base::Status hold_back(model::SessionId session, model::Serial first_serial,
                                        model::Serial acknowledged,
                                        std::span<const base::ByteView> commands);
-  void go_on_with_scripts();
+  void resume_scripts();
   [[nodiscard]] bool begin_round();
   void end_round();
   void hold_again(Entries entries);
@@ -151,14 +151,14 @@ class Intake {
   std::size_t logged_bytes_ = 0;
   std::uint64_t open_commands_ = 0;
   std::uint64_t logged_commands_ = 0;
-  bool hurry_ = false;         // what is open includes more than commands of clients
-  bool is_unhurried_ = false;  // all that is open can wait for company
-  bool gathering_ = false;     // gather_over_ is armed
-  std::size_t size_hint_ = 0;  // of the next entry
+  bool hurry_ = false;          // what is open includes more than commands of clients
+  bool is_deferrable_ = false;  // all that is open can wait for company
+  bool gathering_ = false;      // batch_timer_ is armed
+  std::size_t size_hint_ = 0;   // of the next entry
   ExpectedCommand expected_;
-  std::vector<Refusal> refusals_;
+  std::vector<Rejection> refusals_;
   Deferred flush_later_;
-  std::unique_ptr<port::Timer> gather_over_;
+  std::unique_ptr<port::Timer> batch_timer_;
   std::unique_ptr<port::Timer> go_on_;  // to begin a round, or to go on with it
 };
 

@@ -52,9 +52,9 @@ std::unique_ptr<OpenEntry> take_rest(ScriptRound::Ran& ran, std::uint32_t reache
 
 }  // namespace
 
-base::Status Intake::hold_back(model::SessionId session, model::Serial first_serial,
-                               model::Serial acknowledged,
-                               std::span<const base::ByteView> commands) {
+base::Status ProposalQueue::hold_back(model::SessionId session, model::Serial first_serial,
+                                      model::Serial acknowledged,
+                                      std::span<const base::ByteView> commands) {
   const bool able = env_.scripts != nullptr && version_ahead() >= model::kClusterVersionCollections;
   if (!able && std::ranges::any_of(commands, is_script)) {
     return base::fail(base::ErrorCode::unsupported, "scripts");
@@ -85,13 +85,13 @@ base::Status Intake::hold_back(model::SessionId session, model::Serial first_ser
   return {};
 }
 
-void Intake::stop_script(Read& read) {
+void ProposalQueue::stop_script(Read& read) {
   std::string answer;
   codec::ResultWriter(answer).integer(kill_script() ? 1 : 0);
   read.complete(base::ByteView(answer));
 }
 
-void Intake::go_on_with_scripts() {
+void ProposalQueue::resume_scripts() {
   if (round_ == nullptr) {
     if (!open_.empty()) {
       flush();
@@ -112,7 +112,7 @@ void Intake::go_on_with_scripts() {
     } else if (over.error().code != base::ErrorCode::stale_epoch) {
       refuse_held(base::ErrorCode::busy);
     }
-    tell_refusals();
+    report_rejections();
     go_on_->arm(env_.executor.now() + kTryAgain);
   } else if (*over) {
     end_round();
@@ -122,7 +122,7 @@ void Intake::go_on_with_scripts() {
 }
 
 // Else on_applied() comes back to it, or the timer.
-bool Intake::begin_round() {
+bool ProposalQueue::begin_round() {
   round_base_ = env_.state_machine.applied();
   const bool settled = logged_.empty() && env_.driver.last_index() == round_base_;
   if (!settled && !planted(base::PlantedBug::replica_script_unsettled)) {
@@ -133,14 +133,14 @@ bool Intake::begin_round() {
     return false;
   }
   const base::WallTime log_time = env_.clock.next(env_.driver.sample_clocks());
-  base::Result<std::unique_ptr<kv::Trial>> trial = env_.state_machine.begin_trial(log_time);
-  if (!trial.has_value()) {
+  base::Result<std::unique_ptr<kv::DryRun>> dry_run = env_.state_machine.begin_dry_run(log_time);
+  if (!dry_run.has_value()) {
     go_on_->arm(env_.executor.now() + kTryAgain);
     return false;
   }
   round_ = std::make_unique<ScriptRound>(
       ScriptRound::Environment{env_.executor, *env_.scripts, env_.counters, env_.options},
-      *std::move(trial), log_time);
+      *std::move(dry_run), log_time);
   // Behind the last script nothing has to be tried.
   const auto last = std::find_if(held_.rbegin(), held_.rend(),
                                  [](const auto& entry) { return entry->scripts > 0; });
@@ -157,7 +157,7 @@ bool Intake::begin_round() {
   return true;
 }
 
-void Intake::end_round() {
+void ProposalQueue::end_round() {
   std::vector<ScriptRound::Ran> ran = std::exchange(round_, nullptr)->take();
   const std::uint64_t leaderships = leaderships_;
   model::LogIndex last = round_base_;
@@ -189,20 +189,20 @@ void Intake::end_round() {
     refuse_held(leaderships != leaderships_ ? base::ErrorCode::not_leader : base::ErrorCode::busy);
   }
   release();
-  tell_refusals();
+  report_rejections();
   if (is_holding()) {
     go_on_->arm(env_.executor.now());  // nothing may be under way that would come back to it
   }
 }
 
 // In front of what came later.
-void Intake::hold_again(Entries entries) {
+void ProposalQueue::hold_again(Entries entries) {
   held_.insert(held_.begin(), std::make_move_iterator(entries.begin()),
                std::make_move_iterator(entries.end()));
 }
 
 // What waits for no script goes into the log now.
-void Intake::release() {
+void ProposalQueue::release() {
   const auto script =
       std::ranges::find_if(held_, [](const auto& entry) { return entry->scripts > 0; });
   std::move(held_.begin(), script, std::back_inserter(open_));
@@ -218,7 +218,7 @@ void Intake::release() {
   }
 }
 
-void Intake::refuse_held(base::ErrorCode code) {
+void ProposalQueue::refuse_held(base::ErrorCode code) {
   if (round_ != nullptr) {
     for (const ScriptRound::Ran& ran : std::exchange(round_, nullptr)->take()) {
       refuse(*ran.asked, code);

@@ -12,12 +12,12 @@
 
 namespace ostraka::replica {
 
-class AwakeShards {
+class ActiveShards {
  public:
   void add() { ++count_; }
   void remove() { --count_; }
   // How long one stays awake that nobody uses: `most`, while there are few.
-  [[nodiscard]] base::Duration patience(base::Duration most) const {
+  [[nodiscard]] base::Duration wait_timeout(base::Duration most) const {
     // A hundred cost some tenths of a percent of a core. What is shorter than the least costs more
     // messages to sleep and to wake than heartbeats meanwhile.
     constexpr std::int64_t kFew = 100;

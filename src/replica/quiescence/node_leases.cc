@@ -23,7 +23,7 @@ NodeLeases::NodeLeases(port::Executor& executor, Peers& peers, NodeClocks& clock
       clocks_(clocks),
       length_(protocol::lease_of_leader(settings)),
       interval_(settings.heartbeat_interval),
-      watch_(std::make_unique<ClockWatch>(settings.lease)),
+      watch_(std::make_unique<SuspendDetector>(settings.lease)),
       timer_(executor.make_timer([this] { tick(); })) {}
 
 NodeLeases::~NodeLeases() = default;
@@ -80,10 +80,10 @@ void NodeLeases::ask(model::NodeId node, base::Instant now) {
     request.ticket = static_cast<std::uint64_t>(now.as_nanoseconds());
     std::string frame;
     encode(request, frame);
-    static_cast<void>(peers_.send_read_index_request(model::kHomeShard, node, frame));
+    static_cast<void>(peers_.send_read_index_request(model::kMetaShard, node, frame));
   };
   // A promise counts only while that node's clock is known to run as fast as this one.
-  if (clocks_.take_question(node, now)) {
+  if (clocks_.should_probe(node, now)) {
     send(ReadIndexKind::monotonic_clock);
   }
   send(ReadIndexKind::promise);
@@ -97,7 +97,7 @@ void NodeLeases::tick() {
     ask(node, now);
   }
   if (!leases_.empty()) {
-    timer_->arm(common_turn(now, now + interval_));
+    timer_->arm(align_deadline(now, now + interval_));
   }
 }
 

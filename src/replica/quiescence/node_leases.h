@@ -9,8 +9,8 @@
 #include "model/ids.h"
 #include "port/executor.h"
 #include "protocol/core/protocol.h"
-#include "replica/listener.h"
 #include "replica/clock/node_clocks.h"
+#include "replica/listener.h"
 
 #include <cstdint>
 #include <map>
@@ -18,7 +18,7 @@
 
 namespace ostraka::replica {
 
-class ClockWatch;
+class SuspendDetector;
 
 class NodeLeases {
  public:
@@ -52,7 +52,7 @@ class NodeLeases {
   NodeClocks& clocks_;
   base::Duration length_;
   base::Duration interval_;
-  std::unique_ptr<ClockWatch> watch_;
+  std::unique_ptr<SuspendDetector> watch_;
   std::map<model::NodeId, Lease> leases_;
   std::unique_ptr<port::Timer> timer_;
 };

@@ -31,7 +31,7 @@ NodePromises::NodePromises(port::Executor& executor, Peers& link, base::Duration
 
 std::uint64_t NodePromises::bind(model::ShardId shard, model::NodeId leader, model::Term term,
                                  std::uint64_t offer) {
-  if (Bond* const before = bond_of(shard); before != nullptr) {
+  if (Binding* const before = binding_of(shard); before != nullptr) {
     // An offer that comes late would be released by a word that comes late, too, while the leader
     // relies on the newer one.
     const bool stays = before->leader == leader
@@ -43,26 +43,26 @@ std::uint64_t NodePromises::bind(model::ShardId shard, model::NodeId leader, mod
   }
   ending_.erase(shard);
   const std::uint64_t generation = given_to(leader).generation;
-  bonds_[shard.value()] = {.leader = leader,
-                           .term = term,
-                           .offer = offer,
-                           .generation = generation,
-                           .free_at = {},
-                           .held = {}};
+  bindings_[shard.value()] = {.leader = leader,
+                              .term = term,
+                              .offer = offer,
+                              .generation = generation,
+                              .free_at = {},
+                              .held = {}};
   return generation;
 }
 
 void NodePromises::release(model::ShardId shard, model::NodeId leader, std::uint64_t offer) {
-  Bond* const bond = bond_of(shard);
-  if (bond != nullptr && bond->leader == leader && bond->offer == offer) {
-    untie(shard, *bond);
+  Binding* const binding = binding_of(shard);
+  if (binding != nullptr && binding->leader == leader && binding->offer == offer) {
+    unbind(shard, *binding);
   }
 }
 
 void NodePromises::leave(model::ShardId shard) {
-  if (Bond* const bond = bond_of(shard); bond != nullptr) {
-    bond->held.clear();
-    end(shard, *bond);
+  if (Binding* const binding = binding_of(shard); binding != nullptr) {
+    binding->held.clear();
+    end(shard, *binding);
   }
 }
 
@@ -74,39 +74,39 @@ std::uint64_t NodePromises::promise(model::NodeId leader) {
 
 bool NodePromises::send(model::ShardId shard, const protocol::Message& message,
                         std::span<const base::Buffer> payloads) {
-  Bond* const bond = shard == model::kHomeShard ? nullptr : bond_of(shard);
+  Binding* const binding = shard == model::kMetaShard ? nullptr : binding_of(shard);
   // Whatever the leader hears wakes it.
-  if (bond == nullptr || message.to == bond->leader || end(shard, *bond)) {
+  if (binding == nullptr || message.to == binding->leader || end(shard, *binding)) {
     return link_.send(shard, message, payloads);
   }
-  if (bond->held.size() >= kHeldMessagesMax) {
+  if (binding->held.size() >= kHeldMessagesMax) {
     return false;
   }
-  bond->held.push_back({.message = message, .payloads = {payloads.begin(), payloads.end()}});
+  binding->held.push_back({.message = message, .payloads = {payloads.begin(), payloads.end()}});
   return true;
 }
 
 NodePromises::Given& NodePromises::given_to(model::NodeId leader) {
-  const Given first{.generation = first_generation_, .until = {}, .former_until = {}};
+  const Given first{.generation = first_generation_, .until = {}, .prior_promise_until = {}};
   return given_.try_emplace(leader, first).first->second;
 }
 
-NodePromises::Bond* NodePromises::bond_of(model::ShardId shard) {
-  const auto found = bonds_.find(shard.value());
-  return found == bonds_.end() ? nullptr : &found->second;
+NodePromises::Binding* NodePromises::binding_of(model::ShardId shard) {
+  const auto found = bindings_.find(shard.value());
+  return found == bindings_.end() ? nullptr : &found->second;
 }
 
-bool NodePromises::end(model::ShardId shard, Bond& bond) {
-  Given& given = given_to(bond.leader);
-  if (bond.generation == given.generation) {
+bool NodePromises::end(model::ShardId shard, Binding& binding) {
+  Given& given = given_to(binding.leader);
+  if (binding.generation == given.generation) {
     ++given.generation;
-    given.former_until = given.until;
+    given.prior_promise_until = given.until;
   }
   // Generations that end later must not keep it waiting.
-  const base::Instant free_at = bond.free_at.value_or(given.former_until);
-  bond.free_at = free_at;
+  const base::Instant free_at = binding.free_at.value_or(given.prior_promise_until);
+  binding.free_at = free_at;
   if (executor_.now() >= free_at || planted(base::PlantedBug::replica_sleeper_speaks)) {
-    untie(shard, bond);
+    unbind(shard, binding);
     return true;
   }
   ending_.insert(shard);
@@ -117,9 +117,9 @@ bool NodePromises::end(model::ShardId shard, Bond& bond) {
   return false;
 }
 
-void NodePromises::untie(model::ShardId shard, Bond& bond) {
-  const std::vector<Held> held = std::move(bond.held);
-  bonds_.erase(shard.value());
+void NodePromises::unbind(model::ShardId shard, Binding& binding) {
+  const std::vector<Held> held = std::move(binding.held);
+  bindings_.erase(shard.value());
   ending_.erase(shard);
   for (const Held& each : held) {
     link_.send(shard, each.message, each.payloads);
@@ -129,7 +129,7 @@ void NodePromises::untie(model::ShardId shard, Bond& bond) {
 void NodePromises::look() {
   looks_at_ = base::Instant::never();
   for (const model::ShardId shard : std::exchange(ending_, {})) {
-    end(shard, *bond_of(shard));
+    end(shard, *binding_of(shard));
   }
 }
 

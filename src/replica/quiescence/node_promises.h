@@ -56,13 +56,13 @@ class NodePromises final : public Peers {
   struct Given {
     std::uint64_t generation = 0;
     base::Instant until;
-    base::Instant former_until;  // of the generations before
+    base::Instant prior_promise_until;  // of the generations before
   };
   struct Held {
     protocol::Message message;
     std::vector<base::Buffer> payloads;
   };
-  struct Bond {
+  struct Binding {
     model::NodeId leader;
     model::Term term;
     std::uint64_t offer = 0;
@@ -72,10 +72,10 @@ class NodePromises final : public Peers {
   };
 
   [[nodiscard]] Given& given_to(model::NodeId leader);
-  [[nodiscard]] Bond* bond_of(model::ShardId shard);
+  [[nodiscard]] Binding* binding_of(model::ShardId shard);
   // No promise speaks of it from now on. True: those that did are over, and the bond is gone.
-  bool end(model::ShardId shard, Bond& bond);
-  void untie(model::ShardId shard, Bond& bond);
+  bool end(model::ShardId shard, Binding& binding);
+  void unbind(model::ShardId shard, Binding& binding);
   void look();
 
   port::Executor& executor_;
@@ -83,7 +83,7 @@ class NodePromises final : public Peers {
   base::Duration lease_;
   std::uint64_t first_generation_;
   std::map<model::NodeId, Given> given_;
-  std::unordered_map<std::uint64_t, Bond> bonds_;  // by shard; each message looks for one
+  std::unordered_map<std::uint64_t, Binding> bindings_;  // by shard; each message looks for one
   std::set<model::ShardId> ending_;
   base::Instant looks_at_ = base::Instant::never();
   std::unique_ptr<port::Timer> timer_;

@@ -2,8 +2,8 @@
 // no more than it says.
 #include "replica/quiescence/node_promises.h"
 
-#include "replica/testing/driver_world_test.h"
 #include "replica/quiescence/node_leases.h"
+#include "replica/testing/driver_world_test.h"
 
 #include <gtest/gtest.h>
 
@@ -12,8 +12,8 @@ namespace {
 
 using base::Duration;
 
-constexpr model::ShardId kSleeper{7};
-constexpr model::ShardId kOtherSleeper{8};
+constexpr model::ShardId kQuiescedShard{7};
+constexpr model::ShardId kOtherQuiescedShard{8};
 constexpr model::Term kTerm{3};
 
 class PromisesBetweenNodes : public ::testing::Test {
@@ -41,41 +41,41 @@ class PromisesBetweenNodes : public ::testing::Test {
 };
 
 TEST_F(PromisesBetweenNodes, WhoIsBoundSpeaksToItsLeaderAloneUntilThePromiseIsOver) {
-  const std::uint64_t generation = promises.bind(kSleeper, kPeer, kTerm, 1);
+  const std::uint64_t generation = promises.bind(kQuiescedShard, kPeer, kTerm, 1);
   ASSERT_EQ(promises.promise(kPeer), generation);
-  EXPECT_TRUE(speaks(kSleeper, kPeer));
-  EXPECT_TRUE(speaks(kOtherSleeper, kOther));
-  EXPECT_FALSE(speaks(kSleeper, kOther));
+  EXPECT_TRUE(speaks(kQuiescedShard, kPeer));
+  EXPECT_TRUE(speaks(kOtherQuiescedShard, kOther));
+  EXPECT_FALSE(speaks(kQuiescedShard, kOther));
   pass(249);
   EXPECT_NE(promises.promise(kPeer), generation);  // and it does not prolong the wait
   EXPECT_EQ(link.sent.size(), 2U);
   pass(2);
   ASSERT_EQ(link.sent.size(), 3U);
   EXPECT_EQ(link.sent.back().message.to, kOther);
-  EXPECT_TRUE(speaks(kSleeper, kOther));
+  EXPECT_TRUE(speaks(kQuiescedShard, kOther));
 }
 
 TEST_F(PromisesBetweenNodes, NoLaterPromiseCoversWhoHasSpokenOrIsGone) {
-  const std::uint64_t first = promises.bind(kSleeper, kPeer, kTerm, 1);
-  EXPECT_TRUE(speaks(kSleeper, kOther));  // nothing was promised
-  const std::uint64_t second = promises.bind(kOtherSleeper, kPeer, kTerm, 1);
+  const std::uint64_t first = promises.bind(kQuiescedShard, kPeer, kTerm, 1);
+  EXPECT_TRUE(speaks(kQuiescedShard, kOther));  // nothing was promised
+  const std::uint64_t second = promises.bind(kOtherQuiescedShard, kPeer, kTerm, 1);
   EXPECT_NE(second, first);
   EXPECT_EQ(promises.promise(kPeer), second);
-  promises.leave(kOtherSleeper);
+  promises.leave(kOtherQuiescedShard);
   EXPECT_NE(promises.promise(kPeer), second);
-  EXPECT_FALSE(speaks(kOtherSleeper, kOther));  // as a copy that was opened again
+  EXPECT_FALSE(speaks(kOtherQuiescedShard, kOther));  // as a copy that was opened again
   NodePromises restarted(executor, link, protocol::Settings().lease, 2);
   EXPECT_NE(restarted.promise(kPeer), first);
 }
 
 TEST_F(PromisesBetweenNodes, GenerationsThatEndLaterKeepNobodyWaiting) {
-  static_cast<void>(promises.bind(kSleeper, kPeer, kTerm, 1));
+  static_cast<void>(promises.bind(kQuiescedShard, kPeer, kTerm, 1));
   static_cast<void>(promises.promise(kPeer));
-  ASSERT_FALSE(speaks(kSleeper, kOther));
+  ASSERT_FALSE(speaks(kQuiescedShard, kOther));
   pass(200);
-  static_cast<void>(promises.bind(kOtherSleeper, kPeer, kTerm, 2));
+  static_cast<void>(promises.bind(kOtherQuiescedShard, kPeer, kTerm, 2));
   static_cast<void>(promises.promise(kPeer));
-  ASSERT_FALSE(speaks(kOtherSleeper, kOther));
+  ASSERT_FALSE(speaks(kOtherQuiescedShard, kOther));
   pass(51);
   EXPECT_EQ(link.sent.size(), 1U);
   pass(200);
@@ -83,21 +83,21 @@ TEST_F(PromisesBetweenNodes, GenerationsThatEndLaterKeepNobodyWaiting) {
 }
 
 TEST_F(PromisesBetweenNodes, ALeaderThatHasWokenSetsItFreeAndKeepsItsLeaseForTheOthers) {
-  static_cast<void>(promises.bind(kSleeper, kPeer, kTerm, 1));
+  static_cast<void>(promises.bind(kQuiescedShard, kPeer, kTerm, 1));
   const std::uint64_t generation = promises.promise(kPeer);
-  promises.release(kSleeper, kPeer, 1);
-  EXPECT_TRUE(speaks(kSleeper, kOther));
+  promises.release(kQuiescedShard, kPeer, 1);
+  EXPECT_TRUE(speaks(kQuiescedShard, kOther));
   EXPECT_EQ(promises.promise(kPeer), generation);
 }
 
 TEST_F(PromisesBetweenNodes, WordsThatComeLateSetNobodyFree) {
-  static_cast<void>(promises.bind(kSleeper, kPeer, kTerm, 2));
+  static_cast<void>(promises.bind(kQuiescedShard, kPeer, kTerm, 2));
   static_cast<void>(promises.promise(kPeer));
-  EXPECT_EQ(promises.bind(kSleeper, kPeer, kTerm, 1), 0U);
-  promises.release(kSleeper, kPeer, 1);
-  promises.release(kSleeper, kOther, 2);
-  EXPECT_EQ(promises.bind(kSleeper, kOther, kTerm.next(), 3), 0U);
-  EXPECT_FALSE(speaks(kSleeper, kOther));
+  EXPECT_EQ(promises.bind(kQuiescedShard, kPeer, kTerm, 1), 0U);
+  promises.release(kQuiescedShard, kPeer, 1);
+  promises.release(kQuiescedShard, kOther, 2);
+  EXPECT_EQ(promises.bind(kQuiescedShard, kOther, kTerm.next(), 3), 0U);
+  EXPECT_FALSE(speaks(kQuiescedShard, kOther));
 }
 
 TEST_F(PromisesBetweenNodes, ALeaseCountsFromTheQuestionAndForOneGeneration) {

@@ -13,17 +13,17 @@ namespace {
 
 // An acknowledgement that comes back from before a restart is for another offer: they are numbered
 // by the clock.
-std::uint64_t number_of_offer(base::Instant now) {
+std::uint64_t quiesce_request_number(base::Instant now) {
   return static_cast<std::uint64_t>(now.as_nanoseconds());
 }
 
 std::size_t majority(std::size_t voters) { return voters / 2 + 1; }
 
 // Somebody did not agree, or was not heard: asked again after this, then after twice as long.
-constexpr base::Duration kAskToSleepAgain = base::Duration::milliseconds(200);
+constexpr base::Duration kQuiesceRetry = base::Duration::milliseconds(200);
 
 // In a second. Each of them goes to the engine; more cost more than heartbeats and a cache.
-constexpr std::uint32_t kSleepingReadsMax = 64;
+constexpr std::uint32_t kQuiescedReadsMax = 64;
 
 }  // namespace
 
@@ -38,7 +38,7 @@ bool Quiescence::is_idle(const protocol::ProtocolStatus& now) const {
 // since it woke, or since it has this leader, sleeps as soon as everybody has everything: thousands
 // that are new, or that the loss or return of a node woke, would keep the nodes busy for nothing.
 void Quiescence::offer_if_idle() {
-  if (!env_.options.sleep_after || !env_.state.leads() || is_quiesced_) {
+  if (!env_.options.quiesce_after || !env_.state.leads() || is_quiesced_) {
     return;
   }
   const base::Instant now = env_.executor.now();
@@ -52,9 +52,9 @@ void Quiescence::offer_if_idle() {
     used_at_ = now;
   }
   in_use_ = asked != std::exchange(requests_, asked) || in_use_;
-  const base::Duration most = env_.awake == nullptr
-                                  ? *env_.options.sleep_after
-                                  : env_.awake->patience(*env_.options.sleep_after);
+  const base::Duration most = env_.unquiesced == nullptr
+                                  ? *env_.options.quiesce_after
+                                  : env_.unquiesced->wait_timeout(*env_.options.quiesce_after);
   const base::Duration quiet_for = in_use_ ? most : std::min(backoff_, most);
   if (now - used_at_ < quiet_for || !env_.work.is_ready()) {
     return;
@@ -105,10 +105,10 @@ bool Quiescence::choose_participants(const protocol::ProtocolStatus& now) {
 // From here on this replica sends no heartbeat: one that comes behind the offer would wake who has
 // just fallen asleep.
 void Quiescence::send_offer(const protocol::ProtocolStatus& status, base::Instant now) {
-  offer_ = number_of_offer(now);
+  offer_ = quiesce_request_number(now);
   in_use_ = false;
   binds_members_ = true;
-  backoff_ = std::max(backoff_ * 2, kAskToSleepAgain);
+  backoff_ = std::max(backoff_ * 2, kQuiesceRetry);
   quiesce(now);
   if (timer_ == nullptr) {
     timer_ = env_.executor.make_timer([this] { wake({}); });
@@ -120,7 +120,7 @@ void Quiescence::send_offer(const protocol::ProtocolStatus& status, base::Instan
   // Silence is a refusal. Who has not heard of the offer waits for a heartbeat meanwhile.
   timer_->arm(now + env_.options.lease);
   ReadIndexRequest request;
-  request.kind = ReadIndexKind::sleep;
+  request.kind = ReadIndexKind::quiesce;
   request.ticket = offer_;
   request.term = status.term;
   request.last = status.last_index;
@@ -140,7 +140,7 @@ bool Quiescence::awaits_answer_from(model::NodeId from) const {
 
 void Quiescence::on_offer(model::NodeId from, const ReadIndexRequest& offer) {
   const protocol::ProtocolStatus status = env_.protocol.status();
-  const bool agrees = env_.options.sleep_after && from == env_.state.leader() &&
+  const bool agrees = env_.options.quiesce_after && from == env_.state.leader() &&
                       !env_.state.leads() && status.term == offer.term &&
                       status.last_index == offer.last && is_idle(status) &&
                       !env_.state_machine.collect_garbage(env_.options.garbage_keys_max);
@@ -171,7 +171,7 @@ void Quiescence::on_reply(model::NodeId from, const ReadIndexReply& reply) {
 void Quiescence::send_reply(model::NodeId to, std::uint64_t ticket, bool agrees,
                             std::uint64_t generation) {
   ReadIndexReply reply;
-  reply.kind = ReadIndexKind::sleep;
+  reply.kind = ReadIndexKind::quiesce;
   reply.ticket = ticket;
   reply.ok = agrees;
   reply.generation = generation;
@@ -183,23 +183,23 @@ void Quiescence::send_reply(model::NodeId to, std::uint64_t ticket, bool agrees,
 // A node that starts has thousands of copies that nobody may want, and heard of no leader yet. The
 // store wakes them, some at a time.
 void Quiescence::begin_quiesced() {
-  if (env_.options.sleep_after && !env_.state.leads()) {
+  if (env_.options.quiesce_after && !env_.state.leads()) {
     quiesce(env_.executor.now());
   }
 }
 
-void Quiescence::count_awake(bool awake) {
-  if (env_.awake != nullptr && env_.options.sleep_after && is_counted_ != awake) {
-    is_counted_ = awake;
-    awake ? env_.awake->add() : env_.awake->remove();
+void Quiescence::count_unquiesced(bool unquiesced) {
+  if (env_.unquiesced != nullptr && env_.options.quiesce_after && is_counted_ != unquiesced) {
+    is_counted_ = unquiesced;
+    unquiesced ? env_.unquiesced->add() : env_.unquiesced->remove();
   }
 }
 
 void Quiescence::quiesce(base::Instant now) {
   is_quiesced_ = true;
-  ++env_.counters.sleeps;
-  count_awake(false);
-  env_.protocol_clock.fall_asleep(now);
+  ++env_.counters.quiesce_count;
+  count_unquiesced(false);
+  env_.protocol_clock.enter_quiescence(now);
   env_.timers.suspend();
   env_.work.stop();
 }
@@ -214,8 +214,8 @@ void Quiescence::on_agreed() {
   }
   timer_->disarm();
   if (env_.state.leads()) {
-    constexpr base::Duration kNoDeadline = base::Duration::seconds(std::int64_t{1} << 32U);
-    if (const auto left = time_to_expiry(kNoDeadline); left) {
+    constexpr base::Duration kNoExpiry = base::Duration::seconds(std::int64_t{1} << 32U);
+    if (const auto left = time_to_expiry(kNoExpiry); left) {
       timer_->arm(env_.executor.now() + *left);
     }
   }
@@ -227,12 +227,12 @@ void Quiescence::wake(model::NodeId by) {
   }
   const base::Instant now = env_.executor.now();
   is_quiesced_ = false;
-  count_awake(true);
+  count_unquiesced(true);
   env_.state_machine.use_memory();
   agreed_.clear();
   if (env_.protocol_clock.wake(now)) {
     // No promise of before counts any more, so the clock is watched anew.
-    env_.clock_watch = ClockWatch(env_.options.lease);
+    env_.clock_watch = SuspendDetector(env_.options.lease);
     env_.clock_watch.note(env_.driver.sample_clocks());
   }
   env_.timers.resume();
@@ -305,7 +305,7 @@ bool Quiescence::admit_quiesced_read() {
     reads_since_ = sample.now;
     quiesced_reads_ = 0;
   }
-  if (++quiesced_reads_ > kSleepingReadsMax) {
+  if (++quiesced_reads_ > kQuiescedReadsMax) {
     return false;
   }
   // Deadlines are judged by the log time, which follows a step of the clock only with a quorum.

@@ -20,17 +20,17 @@
 #include "port/executor.h"
 #include "protocol/core/event.h"
 #include "protocol/core/protocol.h"
-#include "replica/quiescence/active_shards.h"
-#include "replica/driver/protocol_timers.h"
-#include "replica/driver/replica_state.h"
-#include "replica/clock/suspend_detector.h"
-#include "replica/driver/driver.h"
-#include "replica/driver/leader_maintenance.h"
 #include "replica/clock/log_clock.h"
 #include "replica/clock/peer_clocks.h"
 #include "replica/clock/protocol_clock.h"
-#include "replica/reads/read_index_frame.h"
+#include "replica/clock/suspend_detector.h"
+#include "replica/driver/driver.h"
+#include "replica/driver/leader_maintenance.h"
+#include "replica/driver/protocol_timers.h"
+#include "replica/driver/replica_state.h"
 #include "replica/options.h"
+#include "replica/quiescence/active_shards.h"
+#include "replica/reads/read_index_frame.h"
 #include "replica/replica.h"
 
 #include <cstdint>
@@ -70,13 +70,13 @@ class Quiescence {
     kv::StateMachine& state_machine;
     const LogClock& clock;
     ProtocolClock& protocol_clock;
-    ClockWatch& clock_watch;
+    SuspendDetector& clock_watch;
     PeerClocks& peer_clocks;
     ProtocolTimers& timers;
-    LeaderWork& work;
-    AwakeShards* awake;      // may be null
-    NodePromises* promises;  // may be null
-    NodeLeases* leases;      // may be null
+    LeaderMaintenance& work;
+    ActiveShards* unquiesced;  // may be null
+    NodePromises* promises;    // may be null
+    NodeLeases* leases;        // may be null
     Counters& counters;
     const Options& options;
   };
@@ -85,7 +85,7 @@ class Quiescence {
   // Also true while a leader waits for the answers to its offer.
   [[nodiscard]] bool is_quiesced() const { return is_quiesced_; }
   // Adds this replica to the node's count of awake replicas, or removes it. Idempotent.
-  void count_awake(bool awake);
+  void count_unquiesced(bool unquiesced);
   // Quiesces a replica that has just started, without an agreement.
   void begin_quiesced();
   void stop() { timer_.reset(); }

@@ -71,7 +71,7 @@ class ExpiryTest : public ::testing::Test {
     return write({.code = OpCode::set_for,
                   .keyspace = kSpace,
                   .flags = flags,
-                  .deadline_ms = ttl_ms,
+                  .expiry_ms = ttl_ms,
                   .key = key,
                   .value = "v"});
   }
@@ -179,7 +179,7 @@ TEST_F(ExpiryTest, TheTimeThatIsLeftGoesDownWithoutAnyWrite) {
   set("a", 60'000);
   wait_ms(10'000);
   const std::int64_t deadline =
-      answer(ask({.code = OpCode::deadline, .keyspace = kSpace, .key = "a"})).at(0).integer;
+      answer(ask({.code = OpCode::expiry_of, .keyspace = kSpace, .key = "a"})).at(0).integer;
   const std::int64_t time = answer(ask({.code = OpCode::log_time})).at(0).integer;
   EXPECT_NEAR(static_cast<double>(deadline - time), 50'000, 10);
 }
@@ -194,7 +194,7 @@ class ExpiryModelTest : public ExpiryTest, public ::testing::WithParamInterface<
     const bool there = now() < deadline;
     const std::array<TestRead*, 5> asked{
         &get(key), &ask({.code = OpCode::exists, .keyspace = kSpace, .key = key}),
-        &ask({.code = OpCode::deadline, .keyspace = kSpace, .key = key}),
+        &ask({.code = OpCode::expiry_of, .keyspace = kSpace, .key = key}),
         &ask({.code = OpCode::scan, .keyspace = kSpace, .number = 1000}),
         &ask({.code = OpCode::string_length, .keyspace = kSpace, .key = key})};
     ASSERT_EQ(answer(*asked[0]).at(0).kind == ValueKind::bytes, there) << key;
@@ -222,7 +222,7 @@ TEST_P(ExpiryModelTest, AgreesWithTheClock) {
       ASSERT_TRUE(!absent || told.kind == ValueKind::ok);
       if (told.kind == ValueKind::ok) {
         const Value deadline =
-            answer(ask({.code = OpCode::deadline, .keyspace = kSpace, .key = key})).at(0);
+            answer(ask({.code = OpCode::expiry_of, .keyspace = kSpace, .key = key})).at(0);
         deadlines[key] = deadline.integer == -2 ? now() : deadline.integer;
       }
     } else {

@@ -42,7 +42,7 @@ void ReadDispatcher::read(Read& read) const {
   switch (read.kind) {
     case ReadKind::linearizable:
       if (codec::is_script_stop(read.command.view()) && env_.state.leads()) [[unlikely]] {
-        env_.intake.stop_script(read);
+        env_.proposal_queue.stop_script(read);
       } else {
         env_.reads.linearizable(read);
       }
@@ -76,7 +76,7 @@ void ReadDispatcher::on_request(model::NodeId from, base::ByteView body) const {
     env_.reads.remote(from, request->ticket);
     return;
   }
-  if (request->kind == ReadIndexKind::sleep) {
+  if (request->kind == ReadIndexKind::quiesce) {
     env_.quiescence.on_offer(from, *request);
     return;
   }
@@ -110,7 +110,7 @@ void ReadDispatcher::on_reply(model::NodeId from, base::ByteView body) const {
     env_.fence->on_clock(from, reply->ticket, reply->wall);
   } else if (reply->kind == ReadIndexKind::clock) {
     env_.work.on_clock_reply(from, *reply);
-  } else if (reply->kind == ReadIndexKind::sleep) {
+  } else if (reply->kind == ReadIndexKind::quiesce) {
     env_.quiescence.on_reply(from, *reply);
   } else if (reply->kind == ReadIndexKind::monotonic_clock) {
     env_.peer_clocks.on_reply(from, *reply);

@@ -7,16 +7,16 @@
 #include "base/bytes.h"
 #include "model/ids.h"
 #include "port/executor.h"
+#include "replica/clock/peer_clocks.h"
+#include "replica/driver/apply_loop.h"
+#include "replica/driver/leader_maintenance.h"
 #include "replica/driver/replica_state.h"
 #include "replica/health/health.h"
-#include "replica/driver/apply_loop.h"
 #include "replica/proposals/proposal_queue.h"
-#include "replica/driver/leader_maintenance.h"
-#include "replica/clock/peer_clocks.h"
+#include "replica/quiescence/quiescence.h"
 #include "replica/reads/read_index_frame.h"
 #include "replica/reads/reads.h"
 #include "replica/reads/stale_reads.h"
-#include "replica/quiescence/quiescence.h"
 #include "replica/replica.h"
 
 namespace ostraka::replica {
@@ -31,10 +31,10 @@ class ReadDispatcher {
     const Health& health;
     Quiescence& quiescence;
     const ApplyLoop& apply_loop;
-    Intake& intake;
+    ProposalQueue& proposal_queue;
     Reads& reads;
     StaleReads& stale_reads;
-    LeaderWork& work;
+    LeaderMaintenance& work;
     PeerClocks& peer_clocks;
     ClockFence* fence;       // may be null
     NodePromises* promises;  // may be null

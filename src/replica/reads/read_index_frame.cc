@@ -11,7 +11,7 @@ bool is_known(std::uint8_t kind) {
 }
 
 bool has_generation(ReadIndexKind kind) {
-  return kind == ReadIndexKind::sleep || kind == ReadIndexKind::promise;
+  return kind == ReadIndexKind::quiesce || kind == ReadIndexKind::promise;
 }
 
 }  // namespace
@@ -21,7 +21,7 @@ void encode(const ReadIndexRequest& request, std::string& out) {
   writer.u8(kVersion);
   writer.u8(static_cast<std::uint8_t>(request.kind));
   writer.u64(request.ticket);
-  if (request.kind == ReadIndexKind::sleep) {
+  if (request.kind == ReadIndexKind::quiesce) {
     writer.u64(request.term.value());
     writer.u64(request.last.value());
   }
@@ -52,7 +52,7 @@ base::Result<ReadIndexRequest> decode_read_index_request(base::ByteView body) {
   ReadIndexRequest request;
   request.kind = static_cast<ReadIndexKind>(kind);
   request.ticket = reader.u64();
-  if (request.kind == ReadIndexKind::sleep) {
+  if (request.kind == ReadIndexKind::quiesce) {
     request.term = model::Term(reader.u64());
     request.last = model::LogIndex(reader.u64());
   }

@@ -17,7 +17,7 @@ enum class ReadIndexKind : std::uint8_t {
   commit_index = 1,  // the leader's commit index, its leadership confirmed after receipt
   clock = 2,         // the wall clock of the receiver
   monotonic_clock = 3,
-  sleep = 4,    // the leader asks a member to sleep until somebody needs the shard
+  quiesce = 4,  // the leader asks a member to sleep until somebody needs the shard
   promise = 5,  // of a node, for all that sleeps there under the one that asks (node_promises.h)
   woken = 6,    // the leader, from the sleep with this ticket; has no answer
 };

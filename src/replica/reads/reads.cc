@@ -10,7 +10,7 @@ namespace ostraka::replica {
 namespace {
 
 // An entry that moves the log time and is not applied by then was refused, or is slow.
-constexpr base::Duration kMoveAgain = base::Duration::milliseconds(200);
+constexpr base::Duration kAdvanceTimeRetry = base::Duration::milliseconds(200);
 // Room for an answer is kept for the next one up to this.
 constexpr std::size_t kResultBytesKept = std::size_t{1} << 20;
 
@@ -20,9 +20,9 @@ Reads::Reads(const Environment& environment)
     : env_(environment),
       issue_later_(environment.executor, [this] { issue_barrier(); }),
       issue_trusted_(environment.executor.make_timer([this] { issue_barrier(); })),
-      move_again_(environment.executor.make_timer([this] {
+      advance_time_retry_(environment.executor.make_timer([this] {
         moving_to_ = {};
-        move_log_time();
+        advance_log_time();
       })) {}
 
 void Reads::linearizable(Read& read) {
@@ -58,7 +58,7 @@ void Reads::at_tail(Read& read) {
 void Reads::by_node_leases(Read& read) {
   if (admit(read)) {
     ++env_.counters.lease_reads;
-    ++env_.counters.sleeping_reads;
+    ++env_.counters.quiesced_reads;
     wait_or_serve(read, env_.protocol.commit_index());
   }
 }
@@ -75,12 +75,12 @@ bool Reads::is_leased() {
   if (planted(base::PlantedBug::replica_lease_by_cached_clock)) {
     now = std::exchange(cached_clock_, now);
   }
-  return (env_.driver.trusted_from(sample) <= sample.now || needs_nobody()) &&
+  return (env_.driver.trusted_from(sample) <= sample.now || is_sole_voter()) &&
          env_.protocol.lease_covers(env_.protocol_clock.at(now));
 }
 
 // The only voter's lease has no end.
-bool Reads::needs_nobody() const {
+bool Reads::is_sole_voter() const {
   return env_.protocol.status().lease_until == base::Instant::never();
 }
 
@@ -233,8 +233,8 @@ void Reads::serve(Read& read) {
   serving_ = &read;
   const base::Status status = env_.state_machine.read(
       read.command.view(), result, follows_clock(read) ? this : nullptr,
-      read.kind == ReadKind::stale && !read.heeds_claims ? kv::Claimed::ignored
-                                                         : kv::Claimed::heeded);
+      read.kind == ReadKind::stale && !read.checks_intents ? kv::IntentCheck::ignored
+                                                           : kv::IntentCheck::enforced);
   if (!status.has_value() && status.error().code == base::ErrorCode::too_stale &&
       env_.driver.leads()) {
     result_ = std::move(result);
@@ -280,19 +280,19 @@ base::WallTime Reads::log_time() {
 void Reads::wait_for_expiry(Read& read) {
   ++env_.counters.expiry_reads;
   overdue_.push_back(&read);
-  move_log_time();
+  advance_log_time();
 }
 
 // One entry at a time, whatever the number of reads: who comes meanwhile waits for the next. It may
 // be refused: another follows.
-void Reads::move_log_time() {
+void Reads::advance_log_time() {
   if (overdue_.empty() || moving_to_ > env_.state_machine.log_time()) {
     return;
   }
   const ClockSample sample = env_.driver.sample_clocks();
   moving_to_ = env_.clock.next(sample);
-  move_again_->arm(sample.now + kMoveAgain);
-  static_cast<void>(env_.intake.add_entry(codec::EntryType::advance_time, {}, {}));
+  advance_time_retry_->arm(sample.now + kAdvanceTimeRetry);
+  static_cast<void>(env_.proposal_queue.add_entry(codec::EntryType::advance_time, {}, {}));
 }
 
 void Reads::serve_expired() {
@@ -307,7 +307,7 @@ void Reads::serve_expired() {
     overdue_.erase(ready);
     serve(read);
   }
-  move_log_time();
+  advance_log_time();
 }
 
 void Reads::end_leadership() {
@@ -342,7 +342,7 @@ void Reads::issue_barrier() {
   // The protocol would answer by the very lease that is in doubt: it has to be renewed first.
   const ClockSample sample = env_.driver.sample_clocks();
   if (const base::Instant from = env_.driver.trusted_from(sample);
-      from > sample.now && !needs_nobody() &&
+      from > sample.now && !is_sole_voter() &&
       env_.protocol.status().lease_until > env_.protocol_clock.at(sample.now)) {
     issue_trusted_->arm(from);
     return;

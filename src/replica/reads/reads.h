@@ -17,14 +17,14 @@
 #include "model/ids.h"
 #include "port/executor.h"
 #include "protocol/core/protocol.h"
-#include "replica/driver/deferred.h"
-#include "replica/driver/driver.h"
-#include "replica/proposals/proposal_queue.h"
 #include "replica/clock/log_clock.h"
 #include "replica/clock/protocol_clock.h"
-#include "replica/reads/read_index_frame.h"
+#include "replica/driver/deferred.h"
+#include "replica/driver/driver.h"
 #include "replica/driver/ring_queue.h"
 #include "replica/options.h"
+#include "replica/proposals/proposal_queue.h"
+#include "replica/reads/read_index_frame.h"
 #include "replica/replica.h"
 
 #include <cstdint>
@@ -44,7 +44,7 @@ class Reads final : private kv::ReadClock {
     const protocol::Protocol& protocol;
     const ProtocolClock& protocol_clock;
     kv::StateMachine& state_machine;
-    Intake& intake;
+    ProposalQueue& proposal_queue;
     LogClock& clock;
     Counters& counters;
     const Options& options;
@@ -91,7 +91,7 @@ class Reads final : private kv::ReadClock {
   // Of those that do not lead, only the tail of a chain answers.
   void at_tail(Read& read);
   [[nodiscard]] bool is_leased();
-  [[nodiscard]] bool needs_nobody() const;
+  [[nodiscard]] bool is_sole_voter() const;
   [[nodiscard]] bool admit(Read& read);
   void wait_or_serve(Read& read, model::LogIndex index);
   void serve(Read& read);
@@ -100,7 +100,7 @@ class Reads final : private kv::ReadClock {
   [[nodiscard]] base::WallTime log_time() override;
   void wait_for_expiry(Read& read);
   void serve_expired();
-  void move_log_time();
+  void advance_log_time();
   void complete(Read& read, base::ErrorCode code);
   void answer(const Remote& remote, bool ok, model::LogIndex index);
   void issue_barrier();
@@ -118,7 +118,7 @@ class Reads final : private kv::ReadClock {
   base::Instant cached_clock_;  // of the planted bug
   Deferred issue_later_;
   std::unique_ptr<port::Timer> issue_trusted_;
-  std::unique_ptr<port::Timer> move_again_;
+  std::unique_ptr<port::Timer> advance_time_retry_;
 };
 
 }  // namespace ostraka::replica

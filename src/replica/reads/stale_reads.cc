@@ -7,13 +7,13 @@ namespace ostraka::replica {
 namespace {
 
 // A question that was not answered is asked again after this.
-constexpr base::Duration kAskForProofAgain = base::Duration::milliseconds(50);
+constexpr base::Duration kReadIndexRetry = base::Duration::milliseconds(50);
 // Covers more than the time-out of a read. Beyond it the oldest request or answer is forgotten.
-constexpr std::size_t kProofsKeptMax = 64;
+constexpr std::size_t kReadIndexesMax = 64;
 
 template <typename Item>
 void append_bounded(std::vector<Item>& items, const Item& item) {
-  if (items.size() == kProofsKeptMax) {
+  if (items.size() == kReadIndexesMax) {
     items.erase(items.begin());
   }
   items.push_back(item);
@@ -38,7 +38,7 @@ void StaleReads::read(Read& read) {
   const bool first = waiting_.empty();
   waiting_.push_back(&read);
   if (first) {
-    timer_->arm(now + kAskForProofAgain);
+    timer_->arm(now + kReadIndexRetry);
   }
   if (first || asked_.empty()) {
     ask();
@@ -148,7 +148,7 @@ void StaleReads::on_timer() {
   if (confirmed_.empty()) {
     ask();
   }
-  timer_->arm(now + kAskForProofAgain);
+  timer_->arm(now + kReadIndexRetry);
 }
 
 }  // namespace ostraka::replica

@@ -13,9 +13,9 @@
 #include "model/ids.h"
 #include "port/executor.h"
 #include "replica/driver/driver.h"
+#include "replica/options.h"
 #include "replica/reads/read_index_frame.h"
 #include "replica/reads/reads.h"
-#include "replica/options.h"
 #include "replica/replica.h"
 
 #include <cstdint>

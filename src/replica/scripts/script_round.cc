@@ -17,10 +17,10 @@ constexpr base::Duration kRound = base::Duration::milliseconds(10);
 
 }  // namespace
 
-ScriptRound::ScriptRound(const Environment& environment, std::unique_ptr<kv::Trial> trial,
+ScriptRound::ScriptRound(const Environment& environment, std::unique_ptr<kv::DryRun> dry_run,
                          base::WallTime log_time)
     : env_(environment),
-      trial_(std::move(trial)),
+      dry_run_(std::move(dry_run)),
       log_time_(log_time),
       began_(environment.executor.now()) {}
 
@@ -37,7 +37,7 @@ bool ScriptRound::kill() {
 base::Result<bool> ScriptRound::advance() {
   const base::Instant end = env_.executor.now() + kTurn;
   do {
-    OSTRAKA_ASSIGN(const bool more, go_on());
+    OSTRAKA_ASSIGN(const bool more, proceed());
     if (!more) {
       return true;
     }
@@ -46,7 +46,7 @@ base::Result<bool> ScriptRound::advance() {
 }
 
 // False: the round is over.
-base::Result<bool> ScriptRound::go_on() {
+base::Result<bool> ScriptRound::proceed() {
   if (run_ != nullptr) {
     OSTRAKA_TRY(run_script());
   } else {
@@ -59,7 +59,7 @@ base::Result<bool> ScriptRound::go_on() {
 }
 
 bool ScriptRound::next_entry() {
-  if (at_ == entries_.size() || (is_blind_ && entries_[at_].asked->scripts > 0)) {
+  if (at_ == entries_.size() || (has_unknown_effects_ && entries_[at_].asked->scripts > 0)) {
     return false;
   }
   Ran& ran = entries_[at_++];
@@ -68,7 +68,7 @@ bool ScriptRound::next_entry() {
   reader_.emplace(ran.asked->bytes);
   OSTRAKA_ASSERT(reader_->header().has_value(), "an entry of this replica's own");
   serial_ = header.first_serial;
-  done_upto_ = trial_->begin_entry(header.session, serial_, header.command_count);
+  done_upto_ = dry_run_->begin_entry(header.session, serial_, header.command_count);
   ran.entry = std::make_unique<OpenEntry>();
   ran.entry->header = header;
   ran.entry->header.log_time = log_time_;
@@ -87,7 +87,7 @@ base::Result<bool> ScriptRound::next_command() {
   const bool executes = done_upto_.has_value() && serial_ > *done_upto_;
   serial_ = serial_.next();
   if (codec::is_only(command, codec::OpCode::run_script)) {
-    if (is_blind_) {
+    if (has_unknown_effects_) {
       return false;
     }
     --scripts_left_;
@@ -98,10 +98,11 @@ base::Result<bool> ScriptRound::next_command() {
     }
     return true;
   }
-  is_blind_ = is_blind_ || (executes && scripts_left_ > 0 && codec::changes_claims(command));
-  if (executes && scripts_left_ > 0 && !is_blind_) {
+  has_unknown_effects_ =
+      has_unknown_effects_ || (executes && scripts_left_ > 0 && codec::changes_locks(command));
+  if (executes && scripts_left_ > 0 && !has_unknown_effects_) {
     results_.clear();
-    const base::Status tried = trial_->execute(command, results_);
+    const base::Status tried = dry_run_->execute(command, results_);
     if (!tried.has_value() && tried.error().code != base::ErrorCode::malformed) {
       return std::unexpected(tried.error());
     }
@@ -117,14 +118,14 @@ base::Status ScriptRound::begin_script(base::ByteView command) {
     put(command);
     return {};
   }
-  const bool is_cut = model::is_partitioned(script.keyspace);
-  OSTRAKA_ASSIGN(const bool admitted, is_cut ? admit(script) : true);
+  const bool is_sharded = model::is_partitioned(script.keyspace);
+  OSTRAKA_ASSIGN(const bool admitted, is_sharded ? admit(script) : true);
   if (!admitted) {
     return {};
   }
   const Options& options = env_.options;
   view_ = std::make_unique<ScriptView>(
-      *trial_, log_time_,
+      *dry_run_, log_time_,
       options.request_bytes_max - std::min(options.entry_bytes_max, options.request_bytes_max / 2));
   run_ = env_.runner.begin(script.keyspace, script.value, *view_);
   writer_ = script.number;
@@ -139,13 +140,15 @@ base::Result<bool> ScriptRound::admit(const codec::Operation& script) {
   const codec::Operation asks{
       .code = codec::OpCode::exists, .keyspace = script.keyspace, .key = script.key};
   results_.clear();
-  OSTRAKA_TRY(trial_->execute(codec::command_of({&asks, 1}), results_));
+  OSTRAKA_TRY(dry_run_->execute(codec::command_of({&asks, 1}), results_));
   if (codec::is_sole_failure(results_, codec::Failure::wrong_shard)) {
     put(asks);
     return false;
   }
-  if (codec::is_sole_failure(results_, codec::Failure::claimed)) {
-    put({.code = codec::OpCode::script_done, .flags = codec::kScriptMetClaim, .key = script.key});
+  if (codec::is_sole_failure(results_, codec::Failure::locked)) {
+    put({.code = codec::OpCode::script_done,
+         .flags = codec::kScriptLockConflict,
+         .key = script.key});
     over_ = true;  // the trial has counted its refusal in another way than the entry will
     return false;
   }
@@ -157,23 +160,23 @@ base::Result<bool> ScriptRound::admit(const codec::Operation& script) {
                                  .flags = codec::kFollowsAnyKey,
                                  .number = script.number2};
   results_.clear();
-  OSTRAKA_TRY(trial_->execute(codec::command_of({&follows, 1}), results_));
-  if (codec::is_sole_failure(results_, codec::Failure::claimed)) {
+  OSTRAKA_TRY(dry_run_->execute(codec::command_of({&follows, 1}), results_));
+  if (codec::is_sole_failure(results_, codec::Failure::locked)) {
     put({.code = codec::OpCode::script_done, .flags = codec::kScriptFollows});
-    is_blind_ = true;  // the entry turns more away than the trial knows
+    has_unknown_effects_ = true;  // the entry turns more away than the trial knows
     return false;
   }
   return true;
 }
 
 // Its router has it run again, here or over shards.
-void ScriptRound::turn_away_script() {
-  const std::optional<std::string> claimed = view_->claimed();
+void ScriptRound::reject_script() {
+  const std::optional<std::string> locked = view_->locked();
   run_.reset();
   view_.reset();
   put({.code = codec::OpCode::script_done,
-       .flags = claimed.has_value() ? codec::kScriptMetClaim : codec::kScriptSpreads,
-       .key = claimed.has_value() ? base::ByteView(*claimed) : base::ByteView()});
+       .flags = locked.has_value() ? codec::kScriptLockConflict : codec::kScriptCrossShard,
+       .key = locked.has_value() ? base::ByteView(*locked) : base::ByteView()});
   over_ = true;  // the trial has what it wrote until then
 }
 
@@ -185,7 +188,7 @@ base::Status ScriptRound::run_script() {
   ++slices_;
   const bool has_ended = run_->advance();
   if (view_->error().has_value() && view_->error()->code == base::ErrorCode::conflict) {
-    turn_away_script();
+    reject_script();
   } else if (!view_->barred().empty()) {
     put(view_->barred());  // in the log the gate answers it as the whole script
     run_.reset();

@@ -7,15 +7,15 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "codec/log/entry.h"
 #include "codec/command/operation.h"
+#include "codec/log/entry.h"
 #include "kv/trial.h"
 #include "port/executor.h"
 #include "port/script.h"
-#include "replica/proposals/open_entry.h"
-#include "replica/scripts/script_view.h"
 #include "replica/options.h"
+#include "replica/proposals/open_entry.h"
 #include "replica/replica.h"
+#include "replica/scripts/script_view.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -42,7 +42,7 @@ class ScriptRound {
   };
 
   // `log_time` is that of all entries.
-  ScriptRound(const Environment& environment, std::unique_ptr<kv::Trial> trial,
+  ScriptRound(const Environment& environment, std::unique_ptr<kv::DryRun> dry_run,
               base::WallTime log_time);
 
   // Before advance(): `asked` is finished.
@@ -55,7 +55,7 @@ class ScriptRound {
   [[nodiscard]] std::vector<Ran> take() { return std::move(entries_); }
 
  private:
-  [[nodiscard]] base::Result<bool> go_on();
+  [[nodiscard]] base::Result<bool> proceed();
   // False: there is no more.
   [[nodiscard]] base::Result<bool> next_command();
   [[nodiscard]] bool next_entry();
@@ -63,7 +63,7 @@ class ScriptRound {
   // False: it was turned away, and the entry has its answer.
   [[nodiscard]] base::Result<bool> admit(const codec::Operation& script);
   [[nodiscard]] base::Status run_script();
-  void turn_away_script();
+  void reject_script();
   [[nodiscard]] base::Status finish_script();
   void end_script(base::ByteView why);
   void put(const codec::Operation& operation);
@@ -71,7 +71,7 @@ class ScriptRound {
   [[nodiscard]] bool is_late() const;
 
   Environment env_;
-  std::unique_ptr<kv::Trial> trial_;
+  std::unique_ptr<kv::DryRun> dry_run_;
   base::WallTime log_time_;
   base::Instant began_;
   std::vector<Ran> entries_;
@@ -84,7 +84,7 @@ class ScriptRound {
   bool over_ = false;
   // A step of a transaction over shards has gone by, which cannot be tried: what it leaves is known
   // to the next round only.
-  bool is_blind_ = false;
+  bool has_unknown_effects_ = false;
 
   // The script that is running. The view goes last.
   std::unique_ptr<ScriptView> view_;

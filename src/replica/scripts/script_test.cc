@@ -1,8 +1,8 @@
 // Scripts: run once, on the state in which their entry is applied.
 #include "base/planted_bug.h"
 #include "codec/txn/transaction.h"
-#include "replica/testing/driver_world_test.h"
 #include "replica/scripts/script_runner_test.h"
+#include "replica/testing/driver_world_test.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -90,8 +90,9 @@ TEST_F(Scripts, SeeWhatWasProposedBeforeThemAndEachOther) {
 TEST_F(Scripts, SeeWhatATransactionHasCommittedBetweenThem) {
   begin();
   const model::KeyspaceId keyspace(1);
-  const std::string name = codec::encode_name({.id = std::string(codec::kTransactionIdBytes, 't'),
-                                               .anchor = {.keyspace = keyspace, .key = {}}});
+  const std::string name =
+      codec::encode_txn_meta({.id = std::string(codec::kTransactionIdBytes, 't'),
+                              .primary_key = {.keyspace = keyspace, .key = {}}});
   script("add n 1");
   submit(codec::with_first({.code = codec::OpCode::commit, .keyspace = keyspace, .key2 = name},
                            set_command("n", "40")));
@@ -123,7 +124,7 @@ TEST_F(Scripts, ATimeToLiveBehindThemBeginsNoEarlierThanItsCommand) {
   submit(set_command("early", "1"));
   const codec::Operation lock{.code = codec::OpCode::set_for,
                               .keyspace = model::KeyspaceId(1),
-                              .deadline_ms = 150,
+                              .expiry_ms = 150,
                               .key = "lock",
                               .value = "mine"};
   world->clock().jump_wall(

@@ -1,9 +1,9 @@
 #include "replica/scripts/script_view.h"
 
-#include "codec/types/collection.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
 #include "codec/txn/transaction.h"
+#include "codec/types/collection.h"
 #include "model/shard.h"
 
 namespace ostraka::replica {
@@ -12,7 +12,7 @@ namespace {
 struct Kind {
   bool writes = false;
   bool is_script = false;
-  bool is_about_all_shards = false;
+  bool needs_all_shards = false;
 };
 
 base::Result<Kind> kind_of(base::ByteView command) {
@@ -25,8 +25,8 @@ base::Result<Kind> kind_of(base::ByteView command) {
       return kind;
     }
     kind.writes = kind.writes || !codec::is_read(operation.code);
-    kind.is_about_all_shards |=
-        codec::is_about_many(operation.code) && model::is_partitioned(operation.keyspace);
+    kind.needs_all_shards |=
+        codec::is_range_operation(operation.code) && model::is_partitioned(operation.keyspace);
     kind.is_script = kind.is_script || operation.code == codec::OpCode::run_script ||
                      operation.code == codec::OpCode::script_done;
   }
@@ -56,15 +56,15 @@ base::Status ScriptView::execute(base::ByteView command, std::string& results) {
     return {};
   }
   const std::size_t before = results.size();
-  base::Status status = kind.is_about_all_shards ? base::fail(base::ErrorCode::conflict)
-                                                 : trial_.execute(command, results);
+  base::Status status = kind.needs_all_shards ? base::fail(base::ErrorCode::conflict)
+                                              : dry_run_.execute(command, results);
   const base::ByteView answer = base::ByteView(results).substr(before);
-  if (codec::is_sole_failure(answer, codec::Failure::claimed)) {
-    claimed_ = codec::read_refusal(answer).value_or(codec::Refusal()).key;
+  if (codec::is_sole_failure(answer, codec::Failure::locked)) {
+    locked_ = codec::read_lock_conflict(answer).value_or(codec::LockConflict()).key;
     status = base::fail(base::ErrorCode::conflict);
   } else if (codec::is_sole_failure(answer, codec::Failure::wrong_shard)) {
     status = base::fail(base::ErrorCode::conflict);
-  } else if (codec::is_sole_failure(answer, codec::Failure::gate_closed)) {
+  } else if (codec::is_sole_failure(answer, codec::Failure::fence_closed)) {
     barred_ = command;
     status = base::fail(base::ErrorCode::database_moves);
   }

@@ -6,8 +6,8 @@
 #include "engine_memory/engine_memory.h"
 #include "protocol/core/effects.h"
 #include "replica/reads/read_index_frame.h"
-#include "replica/testing/memory_log_test.h"
 #include "replica/replica.h"
+#include "replica/testing/memory_log_test.h"
 #include "replica/testing/scripted_protocol_test.h"
 #include "sim_ports/sim_disk.h"
 #include "sim_ports/sim_executor.h"
@@ -77,11 +77,13 @@ class TestHost final : public Host {
   void on_stopped(model::ShardId, const base::Error& reason) override { stopped = reason; }
   void on_state_hash(model::ShardId, model::LogIndex, std::uint64_t) override {}
   void on_damaged(model::ShardId, const base::Error& error) override { damaged = error; }
-  void on_fitness(model::ShardId, const Fitness& now) override { fitness.push_back(now); }
+  void on_leader_health(model::ShardId, const LeaderHealth& now) override {
+    leader_health.push_back(now);
+  }
 
   std::vector<protocol::RoleChange> roles;
   std::optional<base::Error> damaged;
-  std::vector<Fitness> fitness;
+  std::vector<LeaderHealth> leader_health;
   std::optional<base::Error> stopped;
   std::function<void()> on_role_change;
 };

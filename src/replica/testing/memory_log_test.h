@@ -128,11 +128,11 @@ class TestLog final : public port::LogStore {
     queue_.push_back({shard, cookie, std::move(write), Kind::reset, index, term});
     sync_later();
   }
-  void start_behind(model::ShardId shard, std::uint64_t cookie, model::LogIndex index,
-                    model::Term term) override {
+  void start_after(model::ShardId shard, std::uint64_t cookie, model::LogIndex index,
+                   model::Term term) override {
     OSTRAKA_ASSERT(cookie > cookies_[shard], "cookies rise");
     cookies_[shard] = cookie;
-    queue_.push_back({shard, cookie, {}, Kind::start_behind, index, term});
+    queue_.push_back({shard, cookie, {}, Kind::start_after, index, term});
     sync_later();
   }
   std::uint64_t pinned_bytes(model::ShardId shard) const override {
@@ -153,7 +153,7 @@ class TestLog final : public port::LogStore {
   [[nodiscard]] std::uint64_t reads() const { return reads_; }
 
  private:
-  enum class Kind : std::uint8_t { write, reset, start_behind };
+  enum class Kind : std::uint8_t { write, reset, start_after };
   struct Write {
     model::ShardId shard;
     std::uint64_t cookie = 0;

@@ -1,8 +1,8 @@
 // Waiters of three nodes and the leader's waiting room: over forwarding, lost connections and
 // changes of the leader.
+#include "router/blocking/blocking_world_test.h"
 #include "router/cluster_world_test.h"
 #include "router/forward/frames.h"
-#include "router/blocking/blocking_world_test.h"
 
 #include <gtest/gtest.h>
 
@@ -31,7 +31,7 @@ class LinkedTransport final : public SilentTransport {
 
 class TestWaiter final : public Waiter {
  public:
-  void on_turn(std::size_t key) override { turns.push_back(key); }
+  void on_wakeup(std::size_t key) override { turns.push_back(key); }
   std::vector<std::size_t> turns;
 };
 

@@ -1,9 +1,9 @@
 // A state machine whose keys are waited for, written by hand: what tests of waiting stand on.
 #pragma once
 
-#include "codec/types/collection.h"
-#include "codec/log/entry.h"
 #include "codec/command/operation.h"
+#include "codec/log/entry.h"
+#include "codec/types/collection.h"
 #include "engine_memory/engine_memory.h"
 #include "kv/state_machine.h"
 #include "sim_ports/sim_disk.h"
@@ -52,7 +52,7 @@ class WaitedState final : private kv::ApplyListener {
   void pop(std::string_view key) {
     apply({.code = codec::OpCode::list_pop,
            .keyspace = kWaitKeyspace,
-           .flags = codec::kElementAlone,
+           .flags = codec::kElementSingle,
            .key = key});
   }
   void set(std::string_view key) {

@@ -10,14 +10,14 @@
 namespace ostraka::router {
 
 // The other parts stay until the whole leaves: one of them may yet have to tell of another type.
-void ShardedWaits::Part::on_turn(std::size_t key) {
+void ShardedWaits::Part::on_wakeup(std::size_t key) {
   whole->link.met_other_type = whole->link.met_other_type || link.met_other_type;
   if (std::exchange(whole->link.waits, false)) {
-    whole->on_turn(keys[key]);  // which may be the end of this part
+    whole->on_wakeup(keys[key]);  // which may be the end of this part
   }
 }
 
-model::ShardId ShardedWaits::shard_of(const Wish& wish, std::size_t key) const {
+model::ShardId ShardedWaits::shard_of(const WaitRequest& wish, std::size_t key) const {
   const ShardMap& map = context_.map();
   const model::KeyspaceRecord* keyspace = map.keyspace(wish.keyspace);
   if (keyspace == nullptr) {
@@ -29,7 +29,7 @@ model::ShardId ShardedWaits::shard_of(const Wish& wish, std::size_t key) const {
   return shard == nullptr ? model::ShardId() : shard->id;
 }
 
-bool ShardedWaits::is_all_in(const Wish& wish, model::ShardId shard) const {
+bool ShardedWaits::is_all_in(const WaitRequest& wish, model::ShardId shard) const {
   for (std::size_t key = 0; key < wish.keys.size(); ++key) {
     if (shard_of(wish, key) != shard) {
       return false;
@@ -46,20 +46,20 @@ void ShardedWaits::wait(Waiter& waiter) {
     waiter.link.shard = shard;
   } else {
     waiter.link = {.number = ++last_without_shard_, .shard = {}, .waits = true};
-    waiter.link.is_in_parts = wait_in_parts(waiter);
+    waiter.link.is_cross_shard_wait = wait_cross_shard(waiter);
   }
   all_[{waiter.link.shard, waiter.link.number}] = &waiter;
-  if (waiter.link.shard.is_none() && !waiter.link.is_in_parts) {
+  if (waiter.link.shard.is_none() && !waiter.link.is_cross_shard_wait) {
     context_.executor.post([alive = alive_] {
       if (*alive != nullptr) {
-        (*alive)->call_lost();
+        (*alive)->wake_unroutable();
       }
     });
   }
 }
 
-bool ShardedWaits::wait_in_parts(Waiter& waiter) {
-  const Wish& wish = waiter.wish;
+bool ShardedWaits::wait_cross_shard(Waiter& waiter) {
+  const WaitRequest& wish = waiter.wish;
   Parts parts;
   for (std::size_t key = 0; key < wish.keys.size(); ++key) {
     Part& part = parts[shard_of(wish, key)];
@@ -90,7 +90,7 @@ void ShardedWaits::leave(Waiter& waiter) {
     }
   };
   all_.erase({waiter.link.shard, waiter.link.number});
-  if (waiter.link.is_in_parts) {
+  if (waiter.link.is_cross_shard_wait) {
     auto parts = parts_.extract(waiter.link.number);
     for (auto& [shard, part] : parts.mapped()) {
       leave_shard(shard, part);
@@ -102,7 +102,7 @@ void ShardedWaits::leave(Waiter& waiter) {
 }
 
 bool ShardedWaits::has_moved(const Waiter& waiter) const {
-  if (!waiter.link.is_in_parts) {
+  if (!waiter.link.is_cross_shard_wait) {
     return !is_all_in(waiter.wish, waiter.link.shard);
   }
   return !std::ranges::all_of(parts_.at(waiter.link.number), [this](const auto& part) {
@@ -122,16 +122,16 @@ void ShardedWaits::on_map_changed() {
   }
 }
 
-void ShardedWaits::call_lost() {
+void ShardedWaits::wake_unroutable() {
   std::vector<Waiter*> lost;
   for (const auto& [place, waiter] : all_) {
-    if (place.first.is_none() && !waiter->link.is_in_parts &&
+    if (place.first.is_none() && !waiter->link.is_cross_shard_wait &&
         std::exchange(waiter->link.waits, false)) {
       lost.push_back(waiter);
     }
   }
   for (Waiter* waiter : lost) {
-    waiter->on_turn(0);
+    waiter->on_wakeup(0);
   }
 }
 

@@ -6,8 +6,8 @@
 #pragma once
 
 #include "model/ids.h"
-#include "router/sharded/sharded_context.h"
 #include "router/blocking/waiter.h"
+#include "router/sharded/sharded_context.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -32,7 +32,7 @@ class ShardedWaits {
 
  private:
   struct Part final : Waiter {
-    void on_turn(std::size_t key) override;
+    void on_wakeup(std::size_t key) override;
 
     Waiter* whole = nullptr;
     std::vector<std::size_t> keys;  // their numbers in the wish of the whole
@@ -40,12 +40,12 @@ class ShardedWaits {
   using Parts = std::map<model::ShardId, Part>;
 
   // None: the keyspace is unknown.
-  [[nodiscard]] model::ShardId shard_of(const Wish& wish, std::size_t key) const;
-  [[nodiscard]] bool is_all_in(const Wish& wish, model::ShardId shard) const;
+  [[nodiscard]] model::ShardId shard_of(const WaitRequest& wish, std::size_t key) const;
+  [[nodiscard]] bool is_all_in(const WaitRequest& wish, model::ShardId shard) const;
   [[nodiscard]] bool has_moved(const Waiter& waiter) const;
   // False: a key is nowhere.
-  [[nodiscard]] bool wait_in_parts(Waiter& waiter);
-  void call_lost();
+  [[nodiscard]] bool wait_cross_shard(Waiter& waiter);
+  void wake_unroutable();
 
   ShardedContext& context_;
   // That have not left. Without a shard: they wait in parts, or their keys are nowhere, and their

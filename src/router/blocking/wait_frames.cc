@@ -8,7 +8,7 @@ namespace {
 constexpr std::uint64_t kWaitedMsMax = std::uint64_t{10} * 365 * 24 * 3'600'000;
 constexpr std::uint8_t kNew = 1;
 
-bool read_wish(base::Reader& in, WaitRecord& record) {
+bool read_wait_request(base::Reader& in, WaitRecord& record) {
   const std::uint64_t waited = in.varint();
   record.waited = base::Duration::microseconds(static_cast<std::int64_t>(waited));
   const std::uint8_t flags = in.u8();
@@ -26,7 +26,7 @@ bool read_wish(base::Reader& in, WaitRecord& record) {
   }
   record.wish.marks.clear();
   const bool has_marks =
-      record.wish.type == codec::DataType::stream || record.wish.type == kWaitsForClaim;
+      record.wish.type == codec::DataType::stream || record.wish.type == kWaitsForLock;
   for (std::uint64_t i = 0; has_marks && i < keys && in.ok(); ++i) {
     record.wish.marks.emplace_back(in.bytes());
   }
@@ -72,7 +72,7 @@ base::Result<bool> next_wait(base::Reader& in, WaitRecord& record) {
   const bool known = kind >= static_cast<std::uint8_t>(WaitKind::enter) &&
                      kind <= static_cast<std::uint8_t>(WaitKind::leave_all);
   record.number = known && record.kind != WaitKind::leave_all ? in.varint() : 0;
-  if (!known || !in.ok() || (record.kind == WaitKind::enter && !read_wish(in, record))) {
+  if (!known || !in.ok() || (record.kind == WaitKind::enter && !read_wait_request(in, record))) {
     return base::fail(base::ErrorCode::malformed, "waiters of another node");
   }
   return true;

@@ -1,7 +1,7 @@
 #include "router/blocking/wait_path.h"
 
-#include "router/forward/frames.h"
 #include "router/blocking/wait_frames.h"
+#include "router/forward/frames.h"
 
 #include <algorithm>
 #include <utility>
@@ -19,7 +19,7 @@ constexpr base::Duration kNewFor = base::Duration::seconds(1);
 
 }  // namespace
 
-WaitPath::WaitPath(Context& context, LeaderSide& others)
+WaitPath::WaitPath(Context& context, ForwardingServer& others)
     : context_(context), others_(others), room_([&context] { return context.shard.state(); }) {}
 
 void WaitPath::wait(Waiter& waiter) {
@@ -29,7 +29,7 @@ void WaitPath::wait(Waiter& waiter) {
   ++present_;
   is_used_ = true;
   waiting_.emplace(waiter.link.number, &waiter);
-  if (!tells_all_) {
+  if (!needs_full_sync_) {
     add(waiter, context_.executor.now());
   }
   context_.request_flush();
@@ -43,7 +43,7 @@ void WaitPath::leave(Waiter& waiter) {
   }
   waiting_.erase(number);
   --present_;
-  if (!tells_all_) {
+  if (!needs_full_sync_) {
     add_wait(frame_, {.kind = WaitKind::leave, .number = number, .waited = {}, .wish = {}});
   }
   context_.request_flush();
@@ -58,12 +58,12 @@ void WaitPath::add(const Waiter& waiter, base::Instant now) {
 }
 
 void WaitPath::restart_later() {
-  tells_all_ = true;
+  needs_full_sync_ = true;
   retry_at_ = context_.executor.now() + kUnknownRetry;
   context_.request_flush();
 }
 
-void WaitPath::on_turn(std::uint64_t number, std::size_t key, bool is_other_type) {
+void WaitPath::on_wakeup(std::uint64_t number, std::size_t key, bool is_other_type) {
   const auto found = waiting_.find(number);
   if (found == waiting_.end() || key >= found->second->wish.keys.size()) {
     return;  // it has left meanwhile, and the leader is being told
@@ -72,7 +72,7 @@ void WaitPath::on_turn(std::uint64_t number, std::size_t key, bool is_other_type
   waiting_.erase(found);
   waiter.link.waits = false;
   waiter.link.met_other_type = is_other_type;
-  waiter.on_turn(key);
+  waiter.on_wakeup(key);
 }
 
 void WaitPath::on_request(model::NodeId from, base::ByteView body) {
@@ -82,15 +82,15 @@ void WaitPath::on_request(model::NodeId from, base::ByteView body) {
   is_used_ = true;
   WaitRecord record;
   while (next_wait(in, record).value_or(false)) {
-    const GuestId guest{.node = from, .number = record.number};
+    const BlockedClientId blocked_client{.node = from, .number = record.number};
     switch (record.kind) {
       case WaitKind::enter:
         record.wish.since = now - record.waited;
-        room_.enter(guest, record.wish);
-        record.wish = Wish();
+        room_.enter(blocked_client, record.wish);
+        record.wish = WaitRequest();
         break;
       case WaitKind::leave:
-        room_.leave(guest);
+        room_.leave(blocked_client);
         break;
       case WaitKind::leave_all:
         room_.leave_all(from);
@@ -101,7 +101,7 @@ void WaitPath::on_request(model::NodeId from, base::ByteView body) {
 }
 
 void WaitPath::on_disconnected(model::NodeId peer) {
-  if (has_guests()) {
+  if (has_blocked_clients()) {
     room_.leave_all(peer);
     context_.request_flush();  // one of them may have been called: it is the next one's turn
   }
@@ -115,14 +115,14 @@ void WaitPath::on_written(const std::vector<std::uint64_t>& awaited) {
 void WaitPath::on_leadership(bool leads_here) {
   room_.close();
   if (leads_here) {
-    first_call_ = context_.executor.now() + kGathering;
+    first_wakeup_ = context_.executor.now() + kGathering;
   }
 }
 
 void WaitPath::work(base::Instant now) {
   follow_leader();
-  tell_leader(now);
-  call_next(now);
+  sync_with_leader(now);
+  wake_next(now);
   is_used_ = present_ > 0 || is_known_ || room_.size() > 0 || !frame_.empty();
 }
 
@@ -144,15 +144,15 @@ void WaitPath::follow_leader() {
                                                     context_.options.shard, goodbye));
   }
   is_known_ = false;
-  tells_all_ = true;
+  needs_full_sync_ = true;
   retry_at_ = base::Instant();
 }
 
-void WaitPath::tell_leader(base::Instant now) {
+void WaitPath::sync_with_leader(base::Instant now) {
   if (target_.node.is_none() || now < retry_at_) {
     return;
   }
-  if (!std::exchange(tells_all_, false)) {
+  if (!std::exchange(needs_full_sync_, false)) {
     send(now);
     return;
   }
@@ -165,7 +165,7 @@ void WaitPath::tell_leader(base::Instant now) {
     if (frame_.size() >= context_.options.frame_bytes_max) {
       send(now);
     }
-    if (tells_all_) {
+    if (needs_full_sync_) {
       return;  // it was not sent
     }
   }
@@ -187,30 +187,30 @@ void WaitPath::send(base::Instant now) {
                                             peer::FrameType::forward_request,
                                             context_.options.shard, body)) {
     is_known_ = true;  // of what was told before
-    tells_all_ = true;
+    needs_full_sync_ = true;
     retry_at_ = now + context_.options.retry_interval;
   }
 }
 
-void WaitPath::call_next(base::Instant now) {
+void WaitPath::wake_next(base::Instant now) {
   const bool leads = context_.shard.leads();
   if (leads && !room_.is_open()) {
-    room_.open(first_call_);
+    room_.open(first_wakeup_);
   } else if (!leads && room_.is_open()) {
     room_.close();
   }
-  for (const Turn& turn : room_.call_next(now)) {
-    if (turn.guest.node == context_.options.self) {
-      on_turn(turn.guest.number, turn.key, turn.is_other_type);
+  for (const Wakeup& turn : room_.wake_next(now)) {
+    if (turn.blocked_client.node == context_.options.self) {
+      on_wakeup(turn.blocked_client.number, turn.key, turn.is_other_type);
     } else {
-      others_.tell_turn(turn);
+      others_.send_wakeup(turn);
       context_.shard.expect_command();
     }
   }
 }
 
 base::Instant WaitPath::work_at(base::Instant now) const {
-  const bool tells = tells_all_ && !waiting_.empty() && !target_.node.is_none();
+  const bool tells = needs_full_sync_ && !waiting_.empty() && !target_.node.is_none();
   const base::Instant retry = tells && retry_at_ > now ? retry_at_ : base::Instant::never();
   return std::min(retry, room_.wake_at());
 }

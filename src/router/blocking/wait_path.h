@@ -9,10 +9,10 @@
 #include "base/bytes.h"
 #include "base/time.h"
 #include "model/ids.h"
-#include "router/forward/forward_context.h"
-#include "router/forward/leader_side.h"
 #include "router/blocking/waiter.h"
 #include "router/blocking/waiting_room.h"
+#include "router/forward/forward_context.h"
+#include "router/forward/leader_side.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -24,23 +24,23 @@ namespace ostraka::router {
 
 class WaitPath {
  public:
-  WaitPath(Context& context, LeaderSide& others);
+  WaitPath(Context& context, ForwardingServer& others);
 
   void wait(Waiter& waiter);
   void leave(Waiter& waiter);
   // The leader may have lost what it was told, or what it said.
-  void restart() { tells_all_ = true; }
+  void restart() { needs_full_sync_ = true; }
   // The same, but it takes a while until it can know.
   void restart_later();
   // From the leader: the key of this number.
-  void on_turn(std::uint64_t number, std::size_t key, bool is_other_type);
+  void on_wakeup(std::uint64_t number, std::size_t key, bool is_other_type);
 
   // For others, while this node leads.
   void on_request(model::NodeId from, base::ByteView body);
   void on_disconnected(model::NodeId peer);
   void on_written(const std::vector<std::uint64_t>& awaited);
-  [[nodiscard]] bool has_guests() const { return room_.size() > 0; }
-  void foresee(base::ByteView command) { room_.foresee(command); }
+  [[nodiscard]] bool has_blocked_clients() const { return room_.size() > 0; }
+  void anticipate_write(base::ByteView command) { room_.anticipate_write(command); }
   void on_leadership(bool leads_here);
 
   // Before writes are sent: whoever is called writes. Nearly nothing while nobody waits.
@@ -60,22 +60,22 @@ class WaitPath {
   [[nodiscard]] base::Instant work_at(base::Instant now) const;
   void add(const Waiter& waiter, base::Instant now);
   void follow_leader();
-  void tell_leader(base::Instant now);
+  void sync_with_leader(base::Instant now);
   void send(base::Instant now);
-  void call_next(base::Instant now);
+  void wake_next(base::Instant now);
 
   Context& context_;
-  LeaderSide& others_;
-  WaitingRoom room_;
+  ForwardingServer& others_;
+  BlockedClients room_;
   std::map<std::uint64_t, Waiter*> waiting_;  // by number, so in the order of their coming
   std::uint64_t last_number_ = 0;
   Target target_;
   bool is_used_ = false;     // somebody waits, or there is something to tell
   std::size_t present_ = 0;  // waiters that have not left, also those whose turn it is
-  bool tells_all_ = true;
-  bool is_known_ = false;     // the target may have waiters of this node
-  base::Instant first_call_;  // as a leader
-  std::string frame_;         // that has not been sent; empty: nothing to tell
+  bool needs_full_sync_ = true;
+  bool is_known_ = false;       // the target may have waiters of this node
+  base::Instant first_wakeup_;  // as a leader
+  std::string frame_;           // that has not been sent; empty: nothing to tell
   base::Instant retry_at_;
 };
 

@@ -19,10 +19,10 @@ namespace ostraka::router {
 
 // In place of a type that has elements: a transaction waits for its turn at a key. Its mark is its
 // identifier.
-inline constexpr codec::DataType kWaitsForClaim = codec::DataType::string;
+inline constexpr codec::DataType kWaitsForLock = codec::DataType::string;
 
 // Any of these keys is to have elements.
-struct Wish {
+struct WaitRequest {
   model::KeyspaceId keyspace;
   codec::DataType type = codec::DataType::list;
   std::vector<std::string> keys;
@@ -42,11 +42,11 @@ class Waiter {
   virtual ~Waiter() = default;
 
   // Filled before Router::wait().
-  Wish wish;
+  WaitRequest wish;
 
   // Its turn, by the key of this number. Never from within wait(). Others may be kept waiting until
   // it leaves, or waits again.
-  virtual void on_turn(std::size_t key) = 0;
+  virtual void on_wakeup(std::size_t key) = 0;
 
   // Used by the router.
   struct Link {
@@ -56,7 +56,7 @@ class Waiter {
     // Why it is its turn: the key had another type when it came, and not elements.
     bool met_other_type = false;
     // Its keys are in several shards: one in front of that of its turn may have elements, too.
-    bool is_in_parts = false;
+    bool is_cross_shard_wait = false;
   } link;
 };
 

@@ -1,16 +1,16 @@
 #include "router/blocking/waiting_room.h"
 
 #include "base/assert.h"
-#include "codec/types/collection.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
+#include "codec/types/collection.h"
 
 #include <algorithm>
 #include <utility>
 
 namespace ostraka::router {
 
-WaitingRoom::Queue& WaitingRoom::queue_of(const Wish& wish, std::size_t key) {
+BlockedClients::Queue& BlockedClients::queue_of(const WaitRequest& wish, std::size_t key) {
   const auto [place, is_new] =
       queues_.try_emplace(QueueId{.keyspace = wish.keyspace,
                                   .type = wish.type,
@@ -26,14 +26,14 @@ WaitingRoom::Queue& WaitingRoom::queue_of(const Wish& wish, std::size_t key) {
   return place->second;
 }
 
-void WaitingRoom::await(Queue& queue) {
+void BlockedClients::await(Queue& queue) {
   if (kv::StateMachine* state = state_()) {
     queue.awaited = state->await(queue.id->keyspace, queue.id->key);
     by_awaited_.emplace(queue.awaited, &queue);
   }
 }
 
-void WaitingRoom::forget(Queue& queue) {
+void BlockedClients::forget(Queue& queue) {
   const auto [first, last] = by_awaited_.equal_range(queue.awaited);
   const auto found =
       std::find_if(first, last, [&queue](const auto& entry) { return entry.second == &queue; });
@@ -46,90 +46,91 @@ void WaitingRoom::forget(Queue& queue) {
   }
 }
 
-void WaitingRoom::look_later(Queue& queue) {
-  if (open_ && !queue.to_be_looked_at) {
-    queue.to_be_looked_at = true;
-    to_look_at_.push_back(&queue);
+void BlockedClients::look_later(Queue& queue) {
+  if (open_ && !queue.needs_check) {
+    queue.needs_check = true;
+    queues_to_check_.push_back(&queue);
   }
 }
 
-void WaitingRoom::drop(Queue& queue) {
-  std::erase(to_look_at_, &queue);
+void BlockedClients::drop(Queue& queue) {
+  std::erase(queues_to_check_, &queue);
   forget(queue);
   queues_.erase(queues_.find(*queue.id));
 }
 
-void WaitingRoom::enter(const GuestId& id, const Wish& wish) {
+void BlockedClients::enter(const BlockedClientId& id, const WaitRequest& wish) {
   leave(id);
-  Guest& guest = guests_[id];
-  guest.id = id;
-  guest.since = wish.since;
+  BlockedClient& blocked_client = blocked_clients_[id];
+  blocked_client.id = id;
+  blocked_client.since = wish.since;
   for (std::size_t key = 0; key < wish.keys.size(); ++key) {
     Queue& queue = queue_of(wish, key);
     ++queue.named;
-    queue.waiting.emplace(Place{.since = guest.since, .guest = id}, &guest);
-    guest.queues.push_back(&queue);
+    queue.waiting.emplace(Place{.since = blocked_client.since, .blocked_client = id},
+                          &blocked_client);
+    blocked_client.queues.push_back(&queue);
     look_later(queue);
   }
-  guest.is_new = wish.is_new;
-  if (guest.is_new && open_) {
-    new_guests_.push_back(id);
+  blocked_client.is_new = wish.is_new;
+  if (blocked_client.is_new && open_) {
+    new_clients_.push_back(id);
   }
 }
 
-void WaitingRoom::leave(const GuestId& id) {
-  const auto found = guests_.find(id);
-  if (found == guests_.end()) {
+void BlockedClients::leave(const BlockedClientId& id) {
+  const auto found = blocked_clients_.find(id);
+  if (found == blocked_clients_.end()) {
     return;
   }
-  Guest& guest = found->second;
-  if (guest.called_for != nullptr) {
-    --guest.called_for->called;
-    look_later(*guest.called_for);
+  BlockedClient& blocked_client = found->second;
+  if (blocked_client.woken_for != nullptr) {
+    --blocked_client.woken_for->called;
+    look_later(*blocked_client.woken_for);
   }
-  for (Queue* queue : guest.queues) {
-    queue->waiting.erase(Place{.since = guest.since, .guest = id});
+  for (Queue* queue : blocked_client.queues) {
+    queue->waiting.erase(Place{.since = blocked_client.since, .blocked_client = id});
     if (--queue->named == 0) {
       drop(*queue);
     }
   }
-  guests_.erase(found);
+  blocked_clients_.erase(found);
 }
 
-void WaitingRoom::leave_all(model::NodeId node) {
-  for (auto next = guests_.lower_bound({.node = node, .number = 0});
-       next != guests_.end() && next->first.node == node;
-       next = guests_.lower_bound({.node = node, .number = 0})) {
-    leave(GuestId(next->first));
+void BlockedClients::leave_all(model::NodeId node) {
+  for (auto next = blocked_clients_.lower_bound({.node = node, .number = 0});
+       next != blocked_clients_.end() && next->first.node == node;
+       next = blocked_clients_.lower_bound({.node = node, .number = 0})) {
+    leave(BlockedClientId(next->first));
   }
 }
 
-void WaitingRoom::open(base::Instant first_call) {
+void BlockedClients::open(base::Instant first_wakeup) {
   open_ = true;
-  first_call_ = first_call;
+  first_wakeup_ = first_wakeup;
   for (auto& [id, queue] : queues_) {
     await(queue);
     look_later(queue);
   }
-  for (const auto& [id, guest] : guests_) {
-    if (guest.is_new) {
-      new_guests_.push_back(id);
+  for (const auto& [id, blocked_client] : blocked_clients_) {
+    if (blocked_client.is_new) {
+      new_clients_.push_back(id);
     }
   }
 }
 
-void WaitingRoom::close() {
+void BlockedClients::close() {
   open_ = false;
   for (auto& [id, queue] : queues_) {
     forget(queue);
-    queue.to_be_looked_at = false;
+    queue.needs_check = false;
     queue.coming = 0;
   }
-  to_look_at_.clear();
-  new_guests_.clear();
+  queues_to_check_.clear();
+  new_clients_.clear();
 }
 
-void WaitingRoom::on_written(const std::vector<std::uint64_t>& awaited) {
+void BlockedClients::on_written(const std::vector<std::uint64_t>& awaited) {
   for (const std::uint64_t key : awaited) {
     const auto [first, last] = by_awaited_.equal_range(key);
     std::for_each(first, last, [this](const auto& entry) { look_later(*entry.second); });
@@ -137,7 +138,7 @@ void WaitingRoom::on_written(const std::vector<std::uint64_t>& awaited) {
 }
 
 // Not within a transaction: that may take the element away again, or put a string in its place.
-void WaitingRoom::foresee(base::ByteView command) {
+void BlockedClients::anticipate_write(base::ByteView command) {
   const bool pushes = codec::is_only(command, codec::OpCode::list_push);
   if (!open_ || (!pushes && !codec::is_only(command, codec::OpCode::sorted_put))) {
     return;
@@ -158,29 +159,30 @@ void WaitingRoom::foresee(base::ByteView command) {
   }
 }
 
-std::vector<Turn> WaitingRoom::call_next(base::Instant now) {
-  std::vector<Turn> turns;
-  if (!open_ || now < first_call_) {
+std::vector<Wakeup> BlockedClients::wake_next(base::Instant now) {
+  std::vector<Wakeup> turns;
+  if (!open_ || now < first_wakeup_) {
     return turns;
   }
-  for (const GuestId& id : std::exchange(new_guests_, {})) {
-    if (const auto guest = guests_.find(id); guest != guests_.end()) {
-      greet(guest->second, turns);
+  for (const BlockedClientId& id : std::exchange(new_clients_, {})) {
+    if (const auto blocked_client = blocked_clients_.find(id);
+        blocked_client != blocked_clients_.end()) {
+      greet(blocked_client->second, turns);
     }
   }
-  for (Queue* queue : std::exchange(to_look_at_, {})) {
-    queue->to_be_looked_at = false;
-    call_from(*queue, turns);
+  for (Queue* queue : std::exchange(queues_to_check_, {})) {
+    queue->needs_check = false;
+    wake_from(*queue, turns);
   }
   return turns;
 }
 
-base::Instant WaitingRoom::wake_at() const {
-  return open_ && (!to_look_at_.empty() || !new_guests_.empty()) ? first_call_
-                                                                 : base::Instant::never();
+base::Instant BlockedClients::wake_at() const {
+  return open_ && (!queues_to_check_.empty() || !new_clients_.empty()) ? first_wakeup_
+                                                                       : base::Instant::never();
 }
 
-std::optional<std::uint64_t> WaitingRoom::elements_of(const Queue& queue) const {
+std::optional<std::uint64_t> BlockedClients::elements_of(const Queue& queue) const {
   kv::StateMachine* state = state_();
   if (state == nullptr) {
     return 0;
@@ -192,7 +194,7 @@ std::optional<std::uint64_t> WaitingRoom::elements_of(const Queue& queue) const 
                  .number = static_cast<std::int64_t>(queue.called + queue.waiting.size()),
                  .key = queue.id->key,
                  .value = queue.id->mark});
-  } else if (queue.id->type == kWaitsForClaim) {
+  } else if (queue.id->type == kWaitsForLock) {
     builder.add({.code = codec::OpCode::has_turn,
                  .keyspace = queue.id->keyspace,
                  .key = queue.id->key,
@@ -214,7 +216,7 @@ std::optional<std::uint64_t> WaitingRoom::elements_of(const Queue& queue) const 
     return static_cast<std::uint64_t>(value.integer);
   }
   // A transaction may have committed an element. Who is called waits for it as any command does.
-  if (codec::is_sole_failure(results, codec::Failure::claimed)) {
+  if (codec::is_sole_failure(results, codec::Failure::locked)) {
     return 1;
   }
   const bool is_other_type = value.kind == codec::ValueKind::failure &&
@@ -223,12 +225,12 @@ std::optional<std::uint64_t> WaitingRoom::elements_of(const Queue& queue) const 
 }
 
 // The first key that is there decides what a command does at once.
-void WaitingRoom::greet(Guest& guest, std::vector<Turn>& turns) {
-  guest.is_new = false;
-  for (Queue* queue : guest.queues) {
+void BlockedClients::greet(BlockedClient& blocked_client, std::vector<Wakeup>& turns) {
+  blocked_client.is_new = false;
+  for (Queue* queue : blocked_client.queues) {
     const std::optional<std::uint64_t> elements = elements_of(*queue);
     if (!elements.has_value()) {
-      call(guest, *queue, turns);
+      call(blocked_client, *queue, turns);
       turns.back().is_other_type = true;
     }
     if (elements != 0) {
@@ -237,7 +239,7 @@ void WaitingRoom::greet(Guest& guest, std::vector<Turn>& turns) {
   }
 }
 
-void WaitingRoom::call_from(Queue& queue, std::vector<Turn>& turns) {
+void BlockedClients::wake_from(Queue& queue, std::vector<Wakeup>& turns) {
   const std::size_t coming = std::exchange(queue.coming, 0);
   if (queue.waiting.empty()) {
     return;
@@ -248,14 +250,14 @@ void WaitingRoom::call_from(Queue& queue, std::vector<Turn>& turns) {
   }
 }
 
-void WaitingRoom::call(Guest& guest, Queue& queue, std::vector<Turn>& turns) {
-  for (Queue* each : guest.queues) {
-    each->waiting.erase(Place{.since = guest.since, .guest = guest.id});
+void BlockedClients::call(BlockedClient& blocked_client, Queue& queue, std::vector<Wakeup>& turns) {
+  for (Queue* each : blocked_client.queues) {
+    each->waiting.erase(Place{.since = blocked_client.since, .blocked_client = blocked_client.id});
   }
-  guest.called_for = &queue;
+  blocked_client.woken_for = &queue;
   ++queue.called;
-  const auto key = std::ranges::find(guest.queues, &queue) - guest.queues.begin();
-  turns.push_back({.guest = guest.id, .key = static_cast<std::size_t>(key)});
+  const auto key = std::ranges::find(blocked_client.queues, &queue) - blocked_client.queues.begin();
+  turns.push_back({.blocked_client = blocked_client.id, .key = static_cast<std::size_t>(key)});
 }
 
 }  // namespace ostraka::router

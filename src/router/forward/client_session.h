@@ -51,7 +51,7 @@ class ClientSession final : public Session {
   std::deque<Call*> waiting;
   std::size_t waiting_writes = 0;  // of these
   // A call has met a claim and will come again: what waits behind it must not be done before.
-  bool turns_away = false;
+  bool has_pending_retry = false;
   bool ready_queued = false;       // in the owner's list of sessions that can start something
   std::size_t position = 0;        // in the owner's list of sessions
   ReadSlot* first_read = nullptr;  // reads in flight, oldest first

@@ -110,7 +110,7 @@ void encode_reply(std::string& out, const ReplyRecord& record) {
   if (record.kind == ReplyKind::lost || record.kind == ReplyKind::unknown_shard) {
     return;
   }
-  if (is_turn(record.kind)) {
+  if (is_wakeup(record.kind)) {
     writer.varint(record.number);
     writer.varint(record.count);
     return;
@@ -142,18 +142,18 @@ base::Result<bool> next_reply(base::Reader& in, ReplyRecord& record) {
   if (record.kind == ReplyKind::lost || record.kind == ReplyKind::unknown_shard) {
     return true;
   }
-  if (record.kind != ReplyKind::read_result && !is_turn(record.kind)) {
+  if (record.kind != ReplyKind::read_result && !is_wakeup(record.kind)) {
     record.session = model::SessionId(in.u64());
   }
   record.number = in.varint();
-  if (record.kind == ReplyKind::refused || is_turn(record.kind)) {
+  if (record.kind == ReplyKind::refused || is_wakeup(record.kind)) {
     const std::uint64_t count = in.varint();
     if (count > UINT32_MAX) {
       return base::fail(base::ErrorCode::malformed, "forwarded reply");
     }
     record.count = static_cast<std::uint32_t>(count);
   }
-  if (is_turn(record.kind)) {
+  if (is_wakeup(record.kind)) {
     return in.ok() ? base::Result<bool>(true)
                    : base::fail(base::ErrorCode::malformed, "forwarded reply");
   }

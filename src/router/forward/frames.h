@@ -31,7 +31,7 @@ enum class ReplyKind : std::uint8_t {
   unknown_shard = 6,  // here: who waits is to be told again
   other_type = 7,     // as turn: the key that the waiter came for has another type
 };
-[[nodiscard]] constexpr bool is_turn(ReplyKind kind) {
+[[nodiscard]] constexpr bool is_wakeup(ReplyKind kind) {
   return kind == ReplyKind::turn || kind == ReplyKind::other_type;
 }
 
@@ -65,7 +65,7 @@ struct ForwardRequest {
   std::vector<ForwardedRead> reads;      // reads, bounded_reads
 };
 // Whether it is read by wait_frames.h.
-[[nodiscard]] inline bool tells_of_waiters(base::ByteView body) {
+[[nodiscard]] inline bool is_wait_request(base::ByteView body) {
   return body.starts_with(static_cast<char>(RequestKind::waits));
 }
 // Fills `request`, reusing its capacity.

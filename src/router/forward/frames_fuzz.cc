@@ -2,8 +2,8 @@
 // decoded again, is the same.
 #include "base/assert.h"
 #include "base/testing/one_of_test.h"
-#include "router/forward/frames.h"
 #include "router/blocking/wait_frames.h"
+#include "router/forward/frames.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -62,7 +62,7 @@ std::string encode_waits(base::ByteView body) {
 }
 
 void request(base::ByteView input) {
-  if (router::tells_of_waiters(input)) {
+  if (router::is_wait_request(input)) {
     const std::string once = encode_waits(input);
     OSTRAKA_ASSERT(once.empty() || encode_waits(once) == once, "decode and encode are inverse");
     return;

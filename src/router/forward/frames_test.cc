@@ -34,7 +34,7 @@ TEST(Frames, TheRoomOfAnUnusuallyLargeOneIsGivenBack) {
   EXPECT_LT(frame.capacity(), 1000U);
 }
 
-TEST(Frames, AReadOfACopySaysHowStaleItMayBe) {
+TEST(Frames, AReplicaReadReportsItsStalenessBound) {
   std::string frame;
   begin_bounded_reads(frame);
   add_bounded_read(frame, 7, base::Duration::milliseconds(500), "get");
@@ -66,7 +66,7 @@ TEST(Frames, WaitersAreReadAsTheyWereTold) {
                                  .since = {},
                                  .is_new = false}};
   add_wait(frame, told);
-  EXPECT_TRUE(tells_of_waiters(frame));
+  EXPECT_TRUE(is_wait_request(frame));
   base::Reader in(base::ByteView(frame).substr(1));
   WaitRecord record;
   ASSERT_TRUE(next_wait(in, record).value_or(false));

@@ -47,25 +47,26 @@ void RemoteRead::complete(const base::Result<base::ByteView>& results) {
   owner->on_read(*this, results);
 }
 
-LeaderSide::Asker& LeaderSide::asker(model::NodeId node) {
-  const auto found = std::ranges::find(askers_, node, &Asker::node);
-  if (found != askers_.end()) {
+ForwardingServer::ForwardingNode& ForwardingServer::forwarding_node(model::NodeId node) {
+  const auto found = std::ranges::find(forwarding_nodes_, node, &ForwardingNode::node);
+  if (found != forwarding_nodes_.end()) {
     return *found;
   }
-  askers_.push_back(Asker{.node = node, .session = {}, .replies = {}, .began = {}});
-  return askers_.back();
+  forwarding_nodes_.push_back(
+      ForwardingNode{.node = node, .session = {}, .replies = {}, .began = {}});
+  return forwarding_nodes_.back();
 }
 
-LeaderSide::Asker* LeaderSide::asker_of(model::SessionId session) {
-  const auto found = std::ranges::find(askers_, session, &Asker::session);
-  return found == askers_.end() ? nullptr : &*found;
+ForwardingServer::ForwardingNode* ForwardingServer::forwarding_node_of(model::SessionId session) {
+  const auto found = std::ranges::find(forwarding_nodes_, session, &ForwardingNode::session);
+  return found == forwarding_nodes_.end() ? nullptr : &*found;
 }
 
-void LeaderSide::on_request(model::NodeId from, base::ByteView body) {
+void ForwardingServer::on_request(model::NodeId from, base::ByteView body) {
   if (!decode_request(body, request_).has_value()) {
     return;  // a later version of a peer, or noise: the sender's retry ends at its deadline
   }
-  Asker& asking = asker(from);
+  ForwardingNode& asking = forwarding_node(from);
   asking.connected = true;
   switch (request_.kind) {
     case RequestKind::commands:
@@ -88,7 +89,7 @@ void LeaderSide::on_request(model::NodeId from, base::ByteView body) {
   }
 }
 
-void LeaderSide::take_commands(Asker& from, const CommandsHeader& header) {
+void ForwardingServer::take_commands(ForwardingNode& from, const CommandsHeader& header) {
   from.session = header.session;
   context_.counters.served += request_.commands.size();
   base::Status status = check_readable(request_.commands);
@@ -101,7 +102,7 @@ void LeaderSide::take_commands(Asker& from, const CommandsHeader& header) {
   }
 }
 
-void LeaderSide::take_reads(model::NodeId from, base::ByteView body) {
+void ForwardingServer::take_reads(model::NodeId from, base::ByteView body) {
   context_.counters.served += request_.reads.size();
   const base::Buffer frame = base::Buffer::copy(body);
   // A read that completes at once may not use request_: walk a copy of what it says.
@@ -127,7 +128,7 @@ void LeaderSide::take_reads(model::NodeId from, base::ByteView body) {
   }
 }
 
-void LeaderSide::on_read(RemoteRead& read, const base::Result<base::ByteView>& results) {
+void ForwardingServer::on_read(RemoteRead& read, const base::Result<base::ByteView>& results) {
   const model::NodeId from = read.from;
   ReplyRecord record{.kind = ReplyKind::read_result, .session = {}, .number = read.id};
   if (results.has_value()) {
@@ -138,11 +139,11 @@ void LeaderSide::on_read(RemoteRead& read, const base::Result<base::ByteView>& r
   read.command = base::Buffer();
   read.waiting = false;
   free_.push_back(&read);
-  add_reply(asker(from), record);
+  add_reply(forwarding_node(from), record);
 }
 
-void LeaderSide::refuse(Asker& to, const CommandsHeader& header, std::uint32_t count,
-                        base::ErrorCode code) {
+void ForwardingServer::refuse(ForwardingNode& to, const CommandsHeader& header, std::uint32_t count,
+                              base::ErrorCode code) {
   add_reply(to, {.kind = ReplyKind::refused,
                  .session = header.session,
                  .number = header.first_serial.value(),
@@ -151,9 +152,9 @@ void LeaderSide::refuse(Asker& to, const CommandsHeader& header, std::uint32_t c
                  .results = {}});
 }
 
-void LeaderSide::on_result(model::SessionId session, model::Serial serial,
-                           const base::Result<base::ByteView>& results) {
-  Asker* to = asker_of(session);
+void ForwardingServer::on_result(model::SessionId session, model::Serial serial,
+                                 const base::Result<base::ByteView>& results) {
+  ForwardingNode* to = forwarding_node_of(session);
   if (to == nullptr) {
     return;
   }
@@ -166,29 +167,29 @@ void LeaderSide::on_result(model::SessionId session, model::Serial serial,
   add_reply(*to, record);
 }
 
-void LeaderSide::on_refused(model::SessionId session, model::Serial first, std::uint32_t count,
-                            base::ErrorCode code) {
-  if (Asker* to = asker_of(session)) {
+void ForwardingServer::on_refused(model::SessionId session, model::Serial first,
+                                  std::uint32_t count, base::ErrorCode code) {
+  if (ForwardingNode* to = forwarding_node_of(session)) {
     refuse(*to, {.session = session, .first_serial = first, .acknowledged = {}}, count, code);
   }
 }
 
-void LeaderSide::tell_turn(const Turn& turn) {
-  add_reply(asker(turn.guest.node),
+void ForwardingServer::send_wakeup(const Wakeup& turn) {
+  add_reply(forwarding_node(turn.blocked_client.node),
             {.kind = turn.is_other_type ? ReplyKind::other_type : ReplyKind::turn,
              .session = {},
-             .number = turn.guest.number,
+             .number = turn.blocked_client.number,
              .count = static_cast<std::uint32_t>(turn.key)});
 }
 
 // Programs of the first cluster version take less than a client may be sent.
-bool LeaderSide::fits(const Asker& to, const ReplyRecord& record) const {
+bool ForwardingServer::fits(const ForwardingNode& to, const ReplyRecord& record) const {
   return record.results.size() <= kReplyFrameBytes ||
          record.results.size() + 2 * kReplyFrameBytes <=
              context_.transport.frame_bytes_max(to.node);
 }
 
-void LeaderSide::add_reply(Asker& to, const ReplyRecord& record) {
+void ForwardingServer::add_reply(ForwardingNode& to, const ReplyRecord& record) {
   if (!to.connected) {
     return;
   }
@@ -207,7 +208,7 @@ void LeaderSide::add_reply(Asker& to, const ReplyRecord& record) {
 
 // By the bytes of all recent replies, not of this one: many small ones fill a link as well, and
 // under a steady load replies do not overtake each other.
-peer::Channel LeaderSide::channel_for(Asker& to) const {
+peer::Channel ForwardingServer::channel_for(ForwardingNode& to) const {
   const base::Instant now = context_.executor.now();
   if (now - to.began >= kControlInterval) {
     to.bytes_before = now - to.began < kControlInterval * 2 ? to.bytes : 0;
@@ -219,7 +220,7 @@ peer::Channel LeaderSide::channel_for(Asker& to) const {
                                                                 : peer::Channel::control;
 }
 
-void LeaderSide::send(Asker& to) {
+void ForwardingServer::send(ForwardingNode& to) {
   if (!context_.transport.send_frame(to.node, channel_for(to), peer::FrameType::forward_reply,
                                      context_.options.shard, to.replies)) {
     to.lost = true;
@@ -229,41 +230,41 @@ void LeaderSide::send(Asker& to) {
 }
 
 // Behind every reply that was not lost: bulk, as the slower of the two.
-void LeaderSide::tell_lost(Asker& to) {
+void ForwardingServer::report_lost_replies(ForwardingNode& to) {
   std::string frame;
   encode_reply(frame, {.kind = ReplyKind::lost, .session = {}});
   to.lost = !context_.transport.send_frame(
       to.node, peer::Channel::bulk, peer::FrameType::forward_reply, context_.options.shard, frame);
 }
 
-void LeaderSide::flush() {
-  for (Asker& to : askers_) {
+void ForwardingServer::flush() {
+  for (ForwardingNode& to : forwarding_nodes_) {
     if (!to.replies.empty()) {
       send(to);
     }
     if (to.lost && to.connected) {
-      tell_lost(to);
+      report_lost_replies(to);
     }
   }
 }
 
-base::Instant LeaderSide::wake_at(base::Instant now) const {
-  const bool owes =
-      std::ranges::any_of(askers_, [](const Asker& each) { return each.lost && each.connected; });
+base::Instant ForwardingServer::wake_at(base::Instant now) const {
+  const bool owes = std::ranges::any_of(
+      forwarding_nodes_, [](const ForwardingNode& each) { return each.lost && each.connected; });
   return owes ? now + context_.options.retry_interval : base::Instant::never();
 }
 
-void LeaderSide::on_connected(model::NodeId peer) {
-  const auto found = std::ranges::find(askers_, peer, &Asker::node);
-  if (found != askers_.end()) {
+void ForwardingServer::on_connected(model::NodeId peer) {
+  const auto found = std::ranges::find(forwarding_nodes_, peer, &ForwardingNode::node);
+  if (found != forwarding_nodes_.end()) {
     found->connected = true;
     context_.request_flush();
   }
 }
 
-void LeaderSide::on_disconnected(model::NodeId peer) {
-  const auto gone = std::ranges::find(askers_, peer, &Asker::node);
-  if (gone == askers_.end()) {
+void ForwardingServer::on_disconnected(model::NodeId peer) {
+  const auto gone = std::ranges::find(forwarding_nodes_, peer, &ForwardingNode::node);
+  if (gone == forwarding_nodes_.end()) {
     return;
   }
   gone->connected = false;
@@ -280,7 +281,7 @@ void LeaderSide::on_disconnected(model::NodeId peer) {
   }
 }
 
-void LeaderSide::stop() {
+void ForwardingServer::stop() {
   for (RemoteRead& read : pool_) {
     if (read.waiting) {
       context_.shard.cancel_read(read);

@@ -9,9 +9,9 @@
 #include "base/result.h"
 #include "model/ids.h"
 #include "replica/replica.h"
+#include "router/blocking/waiting_room.h"
 #include "router/forward/forward_context.h"
 #include "router/forward/frames.h"
-#include "router/blocking/waiting_room.h"
 
 #include <cstdint>
 #include <deque>
@@ -20,20 +20,20 @@
 
 namespace ostraka::router {
 
-class LeaderSide;
+class ForwardingServer;
 
 struct RemoteRead final : replica::Read {
   void complete(const base::Result<base::ByteView>& results) override;
 
-  LeaderSide* owner = nullptr;
+  ForwardingServer* owner = nullptr;
   model::NodeId from;
   std::uint64_t id = 0;
   bool waiting = false;
 };
 
-class LeaderSide {
+class ForwardingServer {
  public:
-  explicit LeaderSide(Context& context) : context_(context) {}
+  explicit ForwardingServer(Context& context) : context_(context) {}
 
   void on_request(model::NodeId from, base::ByteView body);
   // For sessions of other nodes; ignored when none of them asked here.
@@ -42,7 +42,7 @@ class LeaderSide {
   void on_refused(model::SessionId session, model::Serial first, std::uint32_t count,
                   base::ErrorCode code);
   // To a node one of whose waiters is called for a key.
-  void tell_turn(const Turn& turn);
+  void send_wakeup(const Wakeup& turn);
   void on_connected(model::NodeId peer);
   void on_disconnected(model::NodeId peer);
   void flush();
@@ -52,7 +52,7 @@ class LeaderSide {
 
  private:
   friend struct RemoteRead;
-  struct Asker {
+  struct ForwardingNode {
     model::NodeId node;
     model::SessionId session;  // its latest
     std::string replies;
@@ -64,20 +64,21 @@ class LeaderSide {
     std::size_t bytes_before = 0;
   };
 
-  Asker& asker(model::NodeId node);
-  Asker* asker_of(model::SessionId session);
-  void take_commands(Asker& from, const CommandsHeader& header);
+  ForwardingNode& forwarding_node(model::NodeId node);
+  ForwardingNode* forwarding_node_of(model::SessionId session);
+  void take_commands(ForwardingNode& from, const CommandsHeader& header);
   void take_reads(model::NodeId from, base::ByteView body);
-  void refuse(Asker& to, const CommandsHeader& header, std::uint32_t count, base::ErrorCode code);
+  void refuse(ForwardingNode& to, const CommandsHeader& header, std::uint32_t count,
+              base::ErrorCode code);
   void on_read(RemoteRead& read, const base::Result<base::ByteView>& results);
-  [[nodiscard]] bool fits(const Asker& to, const ReplyRecord& record) const;
-  void add_reply(Asker& to, const ReplyRecord& record);
-  void send(Asker& to);
-  void tell_lost(Asker& to);
-  [[nodiscard]] peer::Channel channel_for(Asker& to) const;
+  [[nodiscard]] bool fits(const ForwardingNode& to, const ReplyRecord& record) const;
+  void add_reply(ForwardingNode& to, const ReplyRecord& record);
+  void send(ForwardingNode& to);
+  void report_lost_replies(ForwardingNode& to);
+  [[nodiscard]] peer::Channel channel_for(ForwardingNode& to) const;
 
   Context& context_;
-  std::vector<Asker> askers_;  // one per node that ever asked
+  std::vector<ForwardingNode> forwarding_nodes_;  // one per node that ever asked
   ForwardRequest request_;
   std::deque<RemoteRead> pool_;
   std::vector<RemoteRead*> free_;

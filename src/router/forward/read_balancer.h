@@ -16,9 +16,9 @@ namespace ostraka::router {
 
 struct ReadSlot;
 
-class ReadSpread {
+class ReadRouting {
  public:
-  ReadSpread(base::ChoicePolicy policy, std::uint64_t seed)
+  ReadRouting(base::ChoicePolicy policy, std::uint64_t seed)
       : policy_(policy), choice_(policy, seed) {}
 
   [[nodiscard]] base::ChoicePolicy policy() const { return policy_; }

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::size_t kReadHeaderBytes = 20;  // id and length of one in a frame, at most
 // A copy that says nothing for so long is not waited for: the leader is asked.
-constexpr base::Duration kCopyPatience = base::Duration::milliseconds(100);
+constexpr base::Duration kReplicaReadTimeout = base::Duration::milliseconds(100);
 // A tail that has refused a read is left alone for so long: the chain is being mended.
 constexpr base::Duration kTailPause = base::Duration::milliseconds(500);
 
@@ -59,7 +59,7 @@ void ReadPath::submit(ClientSession& session, Call& call) {
 void ReadPath::start(ReadSlot& slot) {
   const ConsistencyKind kind = slot.call->consistency.kind;
   if (kind != ConsistencyKind::linearizable) {
-    slot.heeds_claims = false;
+    slot.checks_intents = false;
     if (slot.call->consistency.mark != nullptr && ask_for_session(slot)) {
       return;
     }
@@ -83,15 +83,15 @@ void ReadPath::ask_replica(ReadSlot& slot, replica::ReadKind kind) {
   context_.shard.read(slot);
 }
 
-void ReadPath::set_spread(std::optional<base::ChoicePolicy> policy,
-                          std::vector<base::ReplicaWeight> replicas) {
+void ReadPath::set_routing(std::optional<base::ChoicePolicy> policy,
+                           std::vector<base::ReplicaWeight> replicas) {
   const bool is_same = spread_ != nullptr && policy.has_value() && spread_->policy() == *policy;
   if (!is_same && (spread_ != nullptr || policy.has_value())) {
     if (spread_ != nullptr) {
       give_back([](const ReadSlot&) { return true; });
     }
-    spread_ =
-        policy.has_value() ? std::make_unique<ReadSpread>(*policy, context_.options.seed) : nullptr;
+    spread_ = policy.has_value() ? std::make_unique<ReadRouting>(*policy, context_.options.seed)
+                                 : nullptr;
   }
   if (spread_ != nullptr) {
     spread_->set_replicas(std::move(replicas));
@@ -124,7 +124,7 @@ bool ReadPath::ask_any(ReadSlot& slot) {
     return false;
   }
   slot.asked = node;
-  slot.asked_at = now;
+  slot.requested_at = now;
   if (node == context_.options.self) {
     ask_replica(slot, replica::ReadKind::bounded_staleness);
   } else {
@@ -142,14 +142,14 @@ void ReadPath::settle(ReadSlot& slot, bool answered) {
   const base::Instant now = context_.executor.now();
   const model::NodeId node = std::exchange(slot.asked, {});
   if (spread_ != nullptr) {
-    spread_->done(node, now - slot.asked_at);
+    spread_->done(node, now - slot.requested_at);
     if (!answered) {
       spread_->avoid(node, now);
     }
   }
 }
 
-void ReadPath::send_spread(base::Instant now) {
+void ReadPath::send_routed(base::Instant now) {
   for (auto& [node, slots] : spread_->waiting()) {
     if (!slots.empty()) {
       std::vector<ReadSlot*> sending = std::exchange(slots, {});
@@ -179,7 +179,7 @@ void ReadPath::send_to(model::NodeId node, std::vector<ReadSlot*>& slots, base::
     end_frame(frame_);
     if (sent) {
       context_.counters.forwarded += next - first;
-      spread_look_at_ = std::min(spread_look_at_, now + kCopyPatience);
+      spread_check_at_ = std::min(spread_check_at_, now + kReplicaReadTimeout);
       continue;
     }
     for (std::size_t i = first; i < next; ++i) {
@@ -279,7 +279,7 @@ void ReadPath::flush(base::Instant now) {
     restart();
   }
   if (spread_ != nullptr) {
-    send_spread(now);
+    send_routed(now);
   }
   if (target_.node.is_none() || now < retry_at_ || queue_.empty()) {
     if (target_.node.is_none() && !queue_.empty()) {
@@ -386,12 +386,13 @@ void ReadPath::restart() {
 }
 
 void ReadPath::tick(base::Instant now) {
-  if (now >= spread_look_at_) {
-    spread_look_at_ = base::Instant::never();
-    give_back([now](const ReadSlot& slot) { return now - slot.asked_at >= kCopyPatience; });
+  if (now >= spread_check_at_) {
+    spread_check_at_ = base::Instant::never();
+    give_back(
+        [now](const ReadSlot& slot) { return now - slot.requested_at >= kReplicaReadTimeout; });
     for (const ReadSlot* slot : active_) {
       if (!slot->asked.is_none()) {
-        spread_look_at_ = std::min(spread_look_at_, slot->asked_at + kCopyPatience);
+        spread_check_at_ = std::min(spread_check_at_, slot->requested_at + kReplicaReadTimeout);
       }
     }
   }
@@ -420,7 +421,7 @@ void ReadPath::tick(base::Instant now) {
 }
 
 base::Instant ReadPath::wake_at(base::Instant now) const {
-  base::Instant at = std::min(earliest_deadline_, spread_look_at_);
+  base::Instant at = std::min(earliest_deadline_, spread_check_at_);
   if (!target_.node.is_none() && !queue_.empty() && retry_at_ > now) {
     at = std::min(at, retry_at_);
   }

@@ -41,7 +41,7 @@ struct ReadSlot final : replica::Read {
   bool redirected = false;  // to the leader: the local replica cannot answer
   // By the spread: whose copy was asked; none: nobody's, or it has answered.
   model::NodeId asked = {};
-  base::Instant asked_at = {};
+  base::Instant requested_at = {};
   // Of a session's read: the copy here was asked for all commits up to then.
   std::optional<base::Instant> fresh_for;
   std::uint64_t number = 0;  // in the ring, when sent
@@ -54,8 +54,8 @@ class ReadPath {
 
   void submit(ClientSession& session, Call& call);
   // Reads that any copy may answer are spread over these. Without one they go to the copy here.
-  void set_spread(std::optional<base::ChoicePolicy> policy,
-                  std::vector<base::ReplicaWeight> replicas);
+  void set_routing(std::optional<base::ChoicePolicy> policy,
+                   std::vector<base::ReplicaWeight> replicas);
   // Linearizable reads go to the tail of a chain while it answers them; none: to the leader.
   void set_tail(model::NodeId tail);
   void abandon(ClientSession& session);
@@ -79,14 +79,14 @@ class ReadPath {
   void ask_replica(ReadSlot& slot, replica::ReadKind kind);
   void queue(ReadSlot& slot);
   [[nodiscard]] bool ask_any(ReadSlot& slot);
-  void send_spread(base::Instant now);
+  void send_routed(base::Instant now);
   void send_to(model::NodeId node, std::vector<ReadSlot*>& slots, base::Instant now);
   void settle(ReadSlot& slot, bool answered);
   // Of those that were sent to copies: whom `is_over` says so about is done by the leader.
   void give_back(const std::function<bool(const ReadSlot&)>& is_over);
   // Sessions of clients (read_path_sessions.cc).
-  [[nodiscard]] CopyState state_here() const;
-  [[nodiscard]] bool has_last_read(const SessionMark& mark) const;
+  [[nodiscard]] ReplicaProgress state_here() const;
+  [[nodiscard]] bool has_last_read(const SessionProgress& mark) const;
   // False: it goes the usual way.
   [[nodiscard]] bool ask_for_session(ReadSlot& slot);
   // Notes the answer in the mark. False: it may be older than what the session has seen.
@@ -113,10 +113,10 @@ class ReadPath {
   base::Instant retry_at_;
   base::Instant earliest_deadline_ = base::Instant::never();
   std::vector<ReadSlot*> batch_;
-  std::unique_ptr<ReadSpread> spread_;
-  base::Instant spread_look_at_ = base::Instant::never();  // for copies that do not answer
+  std::unique_ptr<ReadRouting> spread_;
+  base::Instant spread_check_at_ = base::Instant::never();  // for copies that do not answer
   std::string frame_;
-  CopyState noticed_;         // of the copy here, by the last read of a session
+  ReplicaProgress noticed_;   // of the copy here, by the last read of a session
   base::Instant noticed_at_;  // by the first one that found it so
 };
 

@@ -7,15 +7,15 @@
 
 namespace ostraka::router {
 
-CopyState ReadPath::state_here() const {
+ReplicaProgress ReadPath::state_here() const {
   const kv::StateMachine* const state = context_.shard.state();
-  return state == nullptr ? CopyState()
-                          : CopyState{.shard = context_.options.shard,
-                                      .term = state->applied_term(),
-                                      .index = state->applied()};
+  return state == nullptr ? ReplicaProgress()
+                          : ReplicaProgress{.shard = context_.options.shard,
+                                            .term = state->applied_term(),
+                                            .index = state->applied()};
 }
 
-bool ReadPath::has_last_read(const SessionMark& mark) const {
+bool ReadPath::has_last_read(const SessionProgress& mark) const {
   if (mark.last_read.shard.is_none()) {
     return false;
   }
@@ -29,20 +29,20 @@ bool ReadPath::has_last_read(const SessionMark& mark) const {
 
 bool ReadPath::ask_for_session(ReadSlot& slot) {
   const Consistency& wanted = slot.call->consistency;
-  const SessionMark& mark = *wanted.mark;
+  const SessionProgress& mark = *wanted.mark;
   const base::Instant now = context_.executor.now();
   if (now < mark.leader_until) {
     slot.redirected = true;
     return false;
   }
-  if (!mark.binds_copies) {
+  if (!mark.restricts_replicas) {
     return false;
   }
   const bool is_unbounded = wanted.kind == ConsistencyKind::stale;
   if (has_last_read(mark)) {
     slot.fresh_for.reset();
     // A transaction that the session has seen elsewhere may be no more than staged here.
-    slot.heeds_claims = true;
+    slot.checks_intents = true;
     ask_replica(slot,
                 is_unbounded ? replica::ReadKind::stale : replica::ReadKind::bounded_staleness);
     return true;
@@ -56,11 +56,11 @@ bool ReadPath::ask_for_session(ReadSlot& slot) {
 
 bool ReadPath::takes_for_session(ReadSlot& slot) {
   Consistency& wanted = slot.call->consistency;
-  SessionMark& mark = *wanted.mark;
+  SessionProgress& mark = *wanted.mark;
   if (slot.redirected) {
     wanted.kind = ConsistencyKind::linearizable;
   }
-  if (wanted.kind == ConsistencyKind::linearizable || !mark.binds_copies) {
+  if (wanted.kind == ConsistencyKind::linearizable || !mark.restricts_replicas) {
     return true;
   }
   // Other calls of a pipeline may have taken the session further while this one waited.
@@ -68,13 +68,13 @@ bool ReadPath::takes_for_session(ReadSlot& slot) {
     return false;
   }
   // Not the present time: while nothing is written, a session needs no newer word of any leader.
-  if (const CopyState here = state_here(); here != noticed_) {
+  if (const ReplicaProgress here = state_here(); here != noticed_) {
     noticed_ = here;
     noticed_at_ = context_.executor.now();
   }
   mark.seen_by = std::max(mark.seen_by, noticed_at_);
   mark.last_read = noticed_;
-  wanted.is_marked = true;
+  wanted.is_progress_updated = true;
   return true;
 }
 

@@ -14,11 +14,11 @@ constexpr std::size_t kAnswerMin = std::size_t{8} << 10;
 bool is_small(codec::OpCode code) {
   using codec::OpCode;
   constexpr OpCode kSmall[] = {
-      OpCode::get,           OpCode::exists,          OpCode::string_length, OpCode::get_range,
-      OpCode::deadline,      OpCode::log_time,        OpCode::type_of,       OpCode::encoding_of,
-      OpCode::element_count, OpCode::element_get,     OpCode::list_index,    OpCode::sorted_rank,
-      OpCode::get_bit,       OpCode::count_bits,      OpCode::find_bit,      OpCode::refuse,
-      OpCode::note,          OpCode::field_deadlines, OpCode::follows};
+      OpCode::get,           OpCode::exists,         OpCode::string_length, OpCode::get_range,
+      OpCode::expiry_of,     OpCode::log_time,       OpCode::type_of,       OpCode::encoding_of,
+      OpCode::element_count, OpCode::element_get,    OpCode::list_index,    OpCode::sorted_rank,
+      OpCode::get_bit,       OpCode::count_bits,     OpCode::find_bit,      OpCode::refuse,
+      OpCode::note,          OpCode::field_expiries, OpCode::follows};
   return std::ranges::find(kSmall, code) != std::end(kSmall);
 }
 

@@ -16,7 +16,7 @@ constexpr std::uint32_t kBatchCallsMax = 1024;
 // Silence is no loss: on a slow link an answer takes as long as the commands before it. So what is
 // repeated because of it never takes more of a link than this.
 constexpr std::int64_t kResendBytesPerSecond = 128 << 10;
-constexpr std::int64_t kRegistrationPatienceMax = 16;  // times resend_after
+constexpr std::int64_t kRegistrationBackoffMax = 16;  // times resend_after
 
 base::Buffer encoded_touch() {
   codec::CommandBuilder builder;
@@ -146,8 +146,8 @@ bool WritePath::ensure_registered(base::Instant now) {
   }
   ++context_.counters.registrations;
   state_ = State::registering;
-  registration_deadline_ = now + context_.options.resend_after * registration_patience_;
-  registration_patience_ = std::min(registration_patience_ * 2, kRegistrationPatienceMax);
+  registration_deadline_ = now + context_.options.resend_after * registration_backoff_;
+  registration_backoff_ = std::min(registration_backoff_ * 2, kRegistrationBackoffMax);
   return false;
 }
 
@@ -199,7 +199,7 @@ bool WritePath::send_batch(base::Instant now) {
     return true;
   }
   hold_back(now, status.error().code);
-  make_way(status.error().code);
+  unblock_removals(status.error().code);
   return false;
 }
 
@@ -245,7 +245,7 @@ void WritePath::on_result(model::Serial serial, const base::Result<base::ByteVie
   if (serial.is_none()) {
     if (state_ == State::registering) {
       state_ = results.has_value() ? State::active : State::none;
-      registration_patience_ = 1;
+      registration_backoff_ = 1;
       clear_window();
       context_.request_flush();
     }
@@ -324,7 +324,7 @@ void WritePath::on_refused(model::Serial first, std::uint32_t count, base::Error
   context_.request_flush();
   if (!is_final(code)) {
     hold_back(now, code);
-    make_way(code);
+    unblock_removals(code);
     return;
   }
   if (count > 1) {
@@ -356,7 +356,7 @@ void WritePath::restart() {
 
 // A full disk refuses writes and takes removals. As long as none waits, writes wait for space until
 // their deadline; else those that were certainly not done end now, since serials leave no gaps.
-void WritePath::make_way(base::ErrorCode refusal) {
+void WritePath::unblock_removals(base::ErrorCode refusal) {
   if (refusal != base::ErrorCode::disk_full || !has_removal()) {
     return;
   }

@@ -84,7 +84,7 @@ class WritePath {
   void lose_session(std::uint64_t serial);
   void clear_window();
   void replace_by_touch(Slot& slot);
-  void make_way(base::ErrorCode refusal);
+  void unblock_removals(base::ErrorCode refusal);
   [[nodiscard]] bool has_removal();
   void retry_first_alone();
   void expire_pending(base::Instant now);
@@ -109,7 +109,7 @@ class WritePath {
   base::Instant retry_at_;  // not sent before
   base::Instant registration_deadline_;
   // of the next attempt, times resend_after
-  std::int64_t registration_patience_ = 1;
+  std::int64_t registration_backoff_ = 1;
   base::Instant heard_at_;  // the last answer, or the sending after silence
   base::Instant earliest_deadline_ = base::Instant::never();  // a lower bound
   std::vector<base::ByteView> views_;

@@ -1,8 +1,8 @@
 #include "router/sharded/async_calls.h"
 
 #include "codec/command/result_value.h"
-#include "router/sharded/shard_routers.h"
 #include "router/blocking/sharded_waits.h"
+#include "router/sharded/shard_routers.h"
 
 #include <algorithm>
 #include <iterator>
@@ -11,39 +11,42 @@
 namespace ostraka::router {
 
 // A session of its own for each: in a shared one reads and writes would wait for each other.
-struct Errands::Asked final : Call {
+struct AsyncCalls::Asked final : Call {
   void complete(const base::Result<base::ByteView>& results) override {
     owner->on_answer(*this, results);
   }
 
-  Errands* owner = nullptr;
+  AsyncCalls* owner = nullptr;
   std::list<Asked>::iterator place;
-  std::unique_ptr<Branch> branch;
-  std::unique_ptr<Session> at_home;
+  std::unique_ptr<ShardChannel> shard_channel;
+  std::unique_ptr<Session> on_meta_shard;
   OnAnswer done;
 };
 
-struct Errands::Waiting final : Waiter {
-  void on_turn(std::size_t /*key*/) override { owner->end_waiting(*this, true); }
+struct AsyncCalls::Waiting final : Waiter {
+  void on_wakeup(std::size_t /*key*/) override { owner->end_waiting(*this, true); }
 
-  Errands* owner = nullptr;
+  AsyncCalls* owner = nullptr;
   std::list<Waiting>::iterator place;
-  std::optional<Pauses::iterator> patience;
+  std::optional<Pauses::iterator> wait_timeout;
   std::move_only_function<void(bool)> done;
   bool has_ended = false;
 };
 
-Errands::Errands(ShardedContext& context, NodeRouter& home, ShardedWaits& waits)
-    : context_(context), home_(home), waits_(waits), alive_(std::make_shared<Errands*>(this)) {}
+AsyncCalls::AsyncCalls(ShardedContext& context, NodeRouter& meta_shard, ShardedWaits& waits)
+    : context_(context),
+      meta_shard_(meta_shard),
+      waits_(waits),
+      alive_(std::make_shared<AsyncCalls*>(this)) {}
 
-Errands::~Errands() {
+AsyncCalls::~AsyncCalls() {
   *alive_ = nullptr;
   is_ending_ = true;
   for (Asked& asked : asked_) {
-    asked.at_home.reset();
-    if (asked.branch != nullptr) {
-      asked.branch->session.reset();
-      context_.routers.give_back(std::move(asked.branch));
+    asked.on_meta_shard.reset();
+    if (asked.shard_channel != nullptr) {
+      asked.shard_channel->session.reset();
+      context_.routers.give_back(std::move(asked.shard_channel));
     }
   }
   for (Waiting& waiting : waiting_) {
@@ -51,7 +54,7 @@ Errands::~Errands() {
   }
 }
 
-void Errands::ask(Question question, OnAnswer done) {
+void AsyncCalls::ask(ShardRequest question, OnAnswer done) {
   if (context_.stopped()) {
     soon([then = std::move(done)]() mutable { then(base::fail(base::ErrorCode::shutting_down)); });
     return;
@@ -65,26 +68,26 @@ void Errands::ask(Question question, OnAnswer done) {
   asked.consistency = question.consistency;
   asked.deadline = question.deadline;
   if (question.shard != context_.options.shard) {
-    asked.branch = context_.routers.take_branch(question.shard);
-    asked.branch->session->submit(asked);
+    asked.shard_channel = context_.routers.take_shard_channel(question.shard);
+    asked.shard_channel->session->submit(asked);
     return;
   }
-  if (idle_at_home_.empty()) {
-    idle_at_home_.push_back(home_.open_session());
+  if (idle_meta_sessions_.empty()) {
+    idle_meta_sessions_.push_back(meta_shard_.open_session());
   }
-  asked.at_home = std::move(idle_at_home_.back());
-  idle_at_home_.pop_back();
-  asked.at_home->submit(asked);
+  asked.on_meta_shard = std::move(idle_meta_sessions_.back());
+  idle_meta_sessions_.pop_back();
+  asked.on_meta_shard->submit(asked);
 }
 
-void Errands::on_answer(Asked& asked, const base::Result<base::ByteView>& results) {
+void AsyncCalls::on_answer(Asked& asked, const base::Result<base::ByteView>& results) {
   if (is_ending_) {
     return;
   }
-  if (asked.branch != nullptr) {
-    context_.routers.give_back(std::move(asked.branch));
+  if (asked.shard_channel != nullptr) {
+    context_.routers.give_back(std::move(asked.shard_channel));
   } else {
-    idle_at_home_.push_back(std::move(asked.at_home));
+    idle_meta_sessions_.push_back(std::move(asked.on_meta_shard));
   }
   Answer copy = results.has_value() ? Answer(*results) : std::unexpected(results.error());
   // The call goes later: who completes it may still look at it.
@@ -95,7 +98,7 @@ void Errands::on_answer(Asked& asked, const base::Result<base::ByteView>& result
   });
 }
 
-void Errands::soon(port::Closure closure) {
+void AsyncCalls::soon(port::Closure closure) {
   ready_.push_back(std::move(closure));
   if (!context_.stopped() && !std::exchange(is_posted_, true)) {
     context_.executor.post_end_of_turn([alive = alive_] {
@@ -108,7 +111,7 @@ void Errands::soon(port::Closure closure) {
 
 // What comes meanwhile has the next round: a script whose reads are answered here would else keep
 // the reactor until its end.
-void Errands::run_ready() {
+void AsyncCalls::run_ready() {
   is_posted_ = false;
   for (std::size_t left = ready_.size(); left > 0 && !ready_.empty(); --left) {
     port::Closure closure = std::move(ready_.front());
@@ -117,7 +120,7 @@ void Errands::run_ready() {
   }
 }
 
-void Errands::after(base::Duration pause, port::Closure closure) {
+void AsyncCalls::after(base::Duration pause, port::Closure closure) {
   if (context_.stopped()) {
     soon(std::move(closure));
   } else {
@@ -125,7 +128,7 @@ void Errands::after(base::Duration pause, port::Closure closure) {
   }
 }
 
-Errands::Pauses::iterator Errands::pause_until(base::Instant end, port::Closure closure) {
+AsyncCalls::Pauses::iterator AsyncCalls::pause_until(base::Instant end, port::Closure closure) {
   if (timer_ == nullptr) {
     timer_ = context_.executor.make_timer([this] { end_pauses(context_.executor.now()); });
   }
@@ -136,7 +139,7 @@ Errands::Pauses::iterator Errands::pause_until(base::Instant end, port::Closure 
   return place;
 }
 
-void Errands::end_pauses(base::Instant now) {
+void AsyncCalls::end_pauses(base::Instant now) {
   while (!pauses_.empty() && pauses_.begin()->first <= now) {
     port::Closure closure = std::move(pauses_.begin()->second);
     pauses_.erase(pauses_.begin());
@@ -147,8 +150,9 @@ void Errands::end_pauses(base::Instant now) {
   }
 }
 
-void Errands::wait_for_turn(const codec::KeyName& key, base::ByteView id, base::Duration patience,
-                            std::move_only_function<void(bool)> done) {
+void AsyncCalls::wait_for_lock(const codec::QualifiedKey& key, base::ByteView id,
+                               base::Duration wait_timeout,
+                               std::move_only_function<void(bool)> done) {
   if (context_.stopped()) {
     soon([then = std::move(done)]() mutable { then(false); });
     return;
@@ -159,24 +163,24 @@ void Errands::wait_for_turn(const codec::KeyName& key, base::ByteView id, base::
   waiting.place = std::prev(waiting_.end());
   waiting.done = std::move(done);
   waiting.wish = {.keyspace = key.keyspace,
-                  .type = kWaitsForClaim,
+                  .type = kWaitsForLock,
                   .keys = {key.key},
                   .marks = {std::string(id)},
                   .since = now,
                   .is_new = false};
-  waiting.patience = pause_until(now + patience, [this, &waiting] {
-    waiting.patience.reset();
+  waiting.wait_timeout = pause_until(now + wait_timeout, [this, &waiting] {
+    waiting.wait_timeout.reset();
     end_waiting(waiting, false);
   });
   waits_.wait(waiting);
 }
 
-void Errands::end_waiting(Waiting& waiting, bool has_turn) {
+void AsyncCalls::end_waiting(Waiting& waiting, bool has_turn) {
   if (std::exchange(waiting.has_ended, true)) {
     return;
   }
-  if (waiting.patience.has_value()) {
-    pauses_.erase(*waiting.patience);
+  if (waiting.wait_timeout.has_value()) {
+    pauses_.erase(*waiting.wait_timeout);
   }
   soon([this, place = waiting.place, has_turn] {
     waits_.leave(*place);
@@ -186,17 +190,17 @@ void Errands::end_waiting(Waiting& waiting, bool has_turn) {
   });
 }
 
-bool Errands::has_moved(const Answer& answer) const {
+bool AsyncCalls::has_moved(const Answer& answer) const {
   return answer.has_value()
              ? codec::is_sole_failure(*answer, codec::Failure::wrong_shard)
              : answer.error().code == base::ErrorCode::shutting_down && !context_.stopped();
 }
 
-base::Duration Errands::pause_after_moves(unsigned moves) {
+base::Duration AsyncCalls::backoff_after_moves(unsigned moves) {
   return base::Duration::milliseconds(std::int64_t{4} << std::min(moves, 4U));
 }
 
-std::optional<base::Error> Errands::reason_to_end(base::Instant deadline) const {
+std::optional<base::Error> AsyncCalls::abort_reason(base::Instant deadline) const {
   if (context_.stopped()) {
     return base::Error{base::ErrorCode::shutting_down, {}};
   }
@@ -207,7 +211,7 @@ std::optional<base::Error> Errands::reason_to_end(base::Instant deadline) const 
   return std::nullopt;
 }
 
-void Errands::stop() {
+void AsyncCalls::stop() {
   end_pauses(base::Instant::never());
   while (!ready_.empty()) {
     run_ready();

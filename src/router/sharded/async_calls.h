@@ -36,7 +36,7 @@ using OnAnswer = std::move_only_function<void(Answer)>;
                             : std::unexpected(answer.error());
 }
 
-struct Question {
+struct ShardRequest {
   model::ShardId shard;
   base::Buffer command;
   bool read_only = false;
@@ -44,27 +44,27 @@ struct Question {
   Consistency consistency = {};
 };
 
-class Errands {
+class AsyncCalls {
  public:
-  Errands(ShardedContext& context, NodeRouter& home, ShardedWaits& waits);
-  Errands(const Errands&) = delete;
-  Errands& operator=(const Errands&) = delete;
-  ~Errands();
+  AsyncCalls(ShardedContext& context, NodeRouter& meta_shard, ShardedWaits& waits);
+  AsyncCalls(const AsyncCalls&) = delete;
+  AsyncCalls& operator=(const AsyncCalls&) = delete;
+  ~AsyncCalls();
 
   // Writes to one shard are done in the order in which they are asked.
-  void ask(Question question, OnAnswer done);
+  void ask(ShardRequest question, OnAnswer done);
   void soon(port::Closure closure);
   void after(base::Duration pause, port::Closure closure);
   // True: the claim need not wait any longer. False: the patience has run out.
-  void wait_for_turn(const codec::KeyName& key, base::ByteView id, base::Duration patience,
+  void wait_for_lock(const codec::QualifiedKey& key, base::ByteView id, base::Duration wait_timeout,
                      std::move_only_function<void(bool)> done);
 
   // Certainly not done, and the keys are elsewhere, or will be.
   [[nodiscard]] bool has_moved(const Answer& answer) const;
   // Before asking again, after so many answers of that kind in a row.
-  [[nodiscard]] static base::Duration pause_after_moves(unsigned moves);
+  [[nodiscard]] static base::Duration backoff_after_moves(unsigned moves);
   // A definite error, when the node stops or the deadline has passed.
-  [[nodiscard]] std::optional<base::Error> reason_to_end(base::Instant deadline) const;
+  [[nodiscard]] std::optional<base::Error> abort_reason(base::Instant deadline) const;
 
   // Behind that of the routers: pauses are over, and all closures are called until none is left.
   void stop();
@@ -81,10 +81,10 @@ class Errands {
   void run_ready();
 
   ShardedContext& context_;
-  NodeRouter& home_;
+  NodeRouter& meta_shard_;
   ShardedWaits& waits_;
   std::list<Asked> asked_;
-  std::vector<std::unique_ptr<Session>> idle_at_home_;
+  std::vector<std::unique_ptr<Session>> idle_meta_sessions_;
   std::list<Waiting> waiting_;
   Pauses pauses_;
   std::deque<port::Closure> ready_;
@@ -92,7 +92,7 @@ class Errands {
   bool is_posted_ = false;
   bool is_ending_ = false;
   // Outlived by closures in the executor's queue.
-  std::shared_ptr<Errands*> alive_;
+  std::shared_ptr<AsyncCalls*> alive_;
 };
 
 }  // namespace ostraka::router

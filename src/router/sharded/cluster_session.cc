@@ -11,7 +11,7 @@ namespace ostraka::router {
 namespace {
 
 // Asked, not told: to be told, every call of every connection would have to pass by here again.
-constexpr base::Duration kHeldLookAgain = base::Duration::microseconds(500);
+constexpr base::Duration kHeldRetryInterval = base::Duration::microseconds(500);
 
 }  // namespace
 
@@ -51,7 +51,7 @@ void ClusterSession::pass_on(Call& call, bool is_mixed) {
         codec::is_only(call.command.view(), codec::OpCode::run_script)) [[unlikely]] {
       pass_script(call);
     } else {
-      home_->submit(call);
+      meta_shard_->submit(call);
     }
     return;
   }
@@ -92,14 +92,14 @@ void ClusterSession::pass_script(Call& call) {
                                "in its pipeline: wait for its reply, or call it in that one"));
     }
   });
-  home_->submit(*script);
+  meta_shard_->submit(*script);
 }
 
 // Nothing has overtaken it, and from here on nothing can.
 void ClusterSession::spread(Call& call) {
   codec::Operation script;
   static_cast<void>(codec::CommandReader(call.command.view()).next(script));  // a shard has read it
-  script.flags |= codec::kScriptSpreads;
+  script.flags |= codec::kScriptCrossShard;
   call.command = base::Buffer::take(codec::command_of({&script, 1}));
   held_.push_front(&call);
   if (held_.size() == 1) {
@@ -111,7 +111,7 @@ void ClusterSession::look_later() {
   if (alive_ == nullptr) {
     alive_ = std::make_shared<ClusterSession*>(this);
   }
-  services_.errands.after(kHeldLookAgain, [alive = alive_] {
+  services_.async_calls.after(kHeldRetryInterval, [alive = alive_] {
     if (*alive != nullptr) {
       (*alive)->pass_held();
     }

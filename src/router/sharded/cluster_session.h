@@ -4,12 +4,12 @@
 // Threads: one reactor.
 #pragma once
 
-#include "router/sharded/meta_shard_script.h"
-#include "router/sharded/sharded_session.h"
 #include "router/keyspace_server.h"
 #include "router/node_router.h"
 #include "router/router.h"
+#include "router/sharded/meta_shard_script.h"
 #include "router/sharded/session_services.h"
+#include "router/sharded/sharded_session.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -21,8 +21,8 @@ namespace ostraka::router {
 
 class ClusterSession final : public Session {
  public:
-  ClusterSession(NodeRouter& home, SessionServices& services, KeyspaceServer* leaderless)
-      : home_(home.open_session()), services_(services), leaderless_(leaderless) {}
+  ClusterSession(NodeRouter& meta_shard, SessionServices& services, KeyspaceServer* leaderless)
+      : meta_shard_(meta_shard.open_session()), services_(services), leaderless_(leaderless) {}
   ClusterSession(const ClusterSession&) = delete;
   ClusterSession& operator=(const ClusterSession&) = delete;
   ~ClusterSession() override;
@@ -32,7 +32,7 @@ class ClusterSession final : public Session {
 
  private:
   [[nodiscard]] std::size_t passed_on() const {
-    return home_->in_flight() + (sharded_ == nullptr ? 0 : sharded_->in_flight()) +
+    return meta_shard_->in_flight() + (sharded_ == nullptr ? 0 : sharded_->in_flight()) +
            (on_ring_ == nullptr ? 0 : on_ring_->in_flight());
   }
   [[nodiscard]] bool may_pass(bool is_mixed);
@@ -43,9 +43,9 @@ class ClusterSession final : public Session {
   void pass_held();
 
   // Before the session, which ends them.
-  std::list<HomeScript> scripts_;
+  std::list<MetaShardScript> scripts_;
   std::uint64_t passed_ = 0;  // calls so far
-  std::unique_ptr<Session> home_;
+  std::unique_ptr<Session> meta_shard_;
   SessionServices& services_;
   std::unique_ptr<ShardedSession> sharded_;
   KeyspaceServer* leaderless_;  // null: there are no such keyspaces

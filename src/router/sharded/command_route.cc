@@ -1,8 +1,8 @@
 #include "router/sharded/command_route.h"
 
-#include "codec/types/collection.h"
 #include "codec/cluster/position.h"
 #include "codec/txn/transaction.h"
+#include "codec/types/collection.h"
 
 #include <algorithm>
 #include <cstring>
@@ -16,7 +16,7 @@ namespace ostraka::router {
 
 namespace {
 
-using codec::is_about_many;
+using codec::is_range_operation;
 using codec::OpCode;
 
 // Of the length and both ends: the time does not grow with the key.
@@ -64,38 +64,39 @@ base::Result<const model::KeyspaceRecord*> find_keyspace(const ShardMap& map,
   return record;
 }
 
-base::Result<CommandRoute> route_of_walk(const ShardMap& map, const codec::Operation& operation) {
+base::Result<CommandRoute> route_of_scan(const ShardMap& map, const codec::Operation& operation) {
   const model::KeyspaceId keyspace = operation.keyspace;
   OSTRAKA_TRY(find_keyspace(map, keyspace));
   if (operation.code == OpCode::random_key) {
-    return CommandRoute{.shard = {}, .keys = kAllKeys, .draws = true, .walks = true};
+    return CommandRoute{.shard = {}, .keys = kAllKeys, .draws = true, .scans = true};
   }
-  if (operation.code == OpCode::flush_keyspace || operation.code == OpCode::fix_moment ||
+  if (operation.code == OpCode::flush_keyspace ||
+      operation.code == OpCode::choose_snapshot_timestamp ||
       operation.code == OpCode::swap_keyspaces) {
-    return CommandRoute{.shard = {}, .keys = kAllKeys, .several = true, .walks = true};
+    return CommandRoute{.shard = {}, .keys = kAllKeys, .several = true, .scans = true};
   }
   OSTRAKA_ASSIGN(CommandRoute route,
                  route_to(operation.code == OpCode::scan_reverse
                               ? shard_below(map.shards(keyspace), operation.key2)
                               : map.find(keyspace, operation.key),
                           kAllKeys));
-  route.walks = true;
+  route.scans = true;
   return route;
 }
 
 // Of a walk in a keyspace that is cut: nobody will ask the next shard with another command.
-bool wants_all(const codec::Operation& walk, const codec::CommandReader& command) {
-  if (walk.code == OpCode::random_key) {
+bool wants_all(const codec::Operation& scan, const codec::CommandReader& command) {
+  if (scan.code == OpCode::random_key) {
     return command.operation_count() > 1;
   }
-  return (walk.code == OpCode::scan || walk.code == OpCode::count) &&
-         walk.number == codec::kAllAtOnce;
+  return (scan.code == OpCode::scan || scan.code == OpCode::count) &&
+         scan.number == codec::kAllKeysAtOnce;
 }
 
 void add_route(CommandRoute& whole, const CommandRoute& part) {
   whole.keys |= part.keys;
   whole.draws |= part.draws;
-  whole.walks |= part.walks;
+  whole.scans |= part.scans;
   whole.several |= part.several ||
                    (!part.shard.is_none() && !whole.shard.is_none() && part.shard != whole.shard);
   whole.shard = part.shard.is_none() ? whole.shard : part.shard;
@@ -112,7 +113,7 @@ std::optional<std::vector<KeyOfKeyspace>> keys_of(base::ByteView command) {
     if (codec::has_no_key(operation.code)) {
       continue;
     }
-    if (is_about_many(operation.code) || operation.code == OpCode::run_script) {
+    if (is_range_operation(operation.code) || operation.code == OpCode::run_script) {
       return std::nullopt;
     }
     codec::visit_keys(operation, [&keys](model::KeyspaceId keyspace, base::ByteView key) {
@@ -135,7 +136,7 @@ bool can_be_committed(const codec::Operation& operation) {
     return true;
   }
   return !codec::has_second_key(operation.code) && !codec::has_key_list(operation.code) &&
-         !codec::is_about_many(operation.code);
+         !codec::is_range_operation(operation.code);
 }
 
 bool have_common_key(base::ByteView command, base::ByteView other) {
@@ -156,10 +157,10 @@ bool mixes_keyspaces(base::ByteView command) {
       !codec::is_only(command, OpCode::swap_keyspaces)) {
     return false;
   }
-  bool has_whole = false;
-  bool has_cut = false;
+  bool has_unsharded = false;
+  bool has_sharded = false;
   const auto note = [&](model::KeyspaceId keyspace) {
-    (model::is_partitioned(keyspace) ? has_cut : has_whole) = true;
+    (model::is_partitioned(keyspace) ? has_sharded : has_unsharded) = true;
   };
   codec::CommandReader reader(command);
   for (codec::Operation operation; reader.next(operation).value_or(false);) {
@@ -169,14 +170,14 @@ bool mixes_keyspaces(base::ByteView command) {
     note(operation.keyspace);
     note(operation.keyspace2.is_none() ? operation.keyspace : operation.keyspace2);
     if (operation.code == OpCode::run_script) {
-      has_cut = has_cut || (operation.flags & codec::kScriptSpreads) != 0;
-      for (const codec::KeyName& name :
-           codec::decode_key_names(operation.key2).value_or(std::vector<codec::KeyName>())) {
+      has_sharded = has_sharded || (operation.flags & codec::kScriptCrossShard) != 0;
+      for (const codec::QualifiedKey& name : codec::decode_qualified_keys(operation.key2)
+                                                 .value_or(std::vector<codec::QualifiedKey>())) {
         note(name.keyspace);
       }
     }
   }
-  return has_whole && has_cut;
+  return has_unsharded && has_sharded;
 }
 
 base::Result<CommandRoute> RouteFinder::find(const ShardMap& map, base::ByteView command) {
@@ -190,7 +191,7 @@ base::Result<CommandRoute> RouteFinder::find(const ShardMap& map, base::ByteView
     }
     OSTRAKA_ASSIGN(const CommandRoute part, find(map, operation));
     add_route(whole, part);
-    if (part.walks && wants_all(operation, reader)) {
+    if (part.scans && wants_all(operation, reader)) {
       whole.wants_all = true;
       whole.several = true;
     }
@@ -213,12 +214,12 @@ base::Result<CommandRoute> RouteFinder::find(const ShardMap& map,
     return CommandRoute{};
   }
   if (operation.code == OpCode::swap_keyspaces && model::is_partitioned(operation.keyspace2)) {
-    return route_of_walk(map, {.code = operation.code, .keyspace = operation.keyspace2});
+    return route_of_scan(map, {.code = operation.code, .keyspace = operation.keyspace2});
   }
-  if (is_about_many(operation.code)) {
+  if (is_range_operation(operation.code)) {
     return model::is_partitioned(keyspace)
-               ? route_of_walk(map, operation)
-               : CommandRoute{.shard = model::kHomeShard, .keys = kAllKeys};
+               ? route_of_scan(map, operation)
+               : CommandRoute{.shard = model::kMetaShard, .keys = kAllKeys};
   }
   if (operation.code == OpCode::run_script) {
     return find_script(map, operation);
@@ -247,12 +248,13 @@ base::Result<CommandRoute> RouteFinder::find_keys(const ShardMap& map,
 base::Result<CommandRoute> RouteFinder::find_script(const ShardMap& map,
                                                     const codec::Operation& script) {
   OSTRAKA_ASSIGN(CommandRoute whole, find_key(map, script.keyspace, script.key));
-  OSTRAKA_ASSIGN(const std::vector<codec::KeyName> named, codec::decode_key_names(script.key2));
-  for (const codec::KeyName& name : named) {
+  OSTRAKA_ASSIGN(const std::vector<codec::QualifiedKey> named,
+                 codec::decode_qualified_keys(script.key2));
+  for (const codec::QualifiedKey& name : named) {
     OSTRAKA_ASSIGN(const CommandRoute part, find_key(map, name.keyspace, name.key));
     add_route(whole, part);
   }
-  whole.several |= (script.flags & codec::kScriptSpreads) != 0;
+  whole.several |= (script.flags & codec::kScriptCrossShard) != 0;
   whole.keys = kAllKeys;  // it may use other keys than it says
   return whole;
 }
@@ -260,7 +262,7 @@ base::Result<CommandRoute> RouteFinder::find_script(const ShardMap& map,
 base::Result<CommandRoute> RouteFinder::find_key(const ShardMap& map, model::KeyspaceId keyspace,
                                                  base::ByteView key) {
   if (!model::is_partitioned(keyspace)) {
-    return CommandRoute{.shard = model::kHomeShard, .keys = bit_of(key)};
+    return CommandRoute{.shard = model::kMetaShard, .keys = bit_of(key)};
   }
   OSTRAKA_ASSIGN(const model::KeyspaceRecord* record, find_keyspace(map, keyspace));
   position_.clear();

@@ -26,7 +26,7 @@ struct CommandRoute {
   KeyBits keys = 0;
   bool several = false;    // shards have its keys, or what has to be removed
   bool draws = false;      // a key at random, which may be in any shard
-  bool walks = false;      // over keys of a keyspace that is cut, without naming them
+  bool scans = false;      // over keys of a keyspace that is cut, without naming them
   bool wants_all = false;  // of them, at one moment
 };
 

@@ -16,7 +16,8 @@ base::Duration commit_wait_of(const ShardMap& map, base::ByteView command) {
   codec::CommandReader reader(command);
   for (codec::Operation operation; reader.next(operation).value_or(false);) {
     // The cluster's own work: clients of a database that moves are held until it is done.
-    if (codec::is_about_shard(operation.code) || operation.code == codec::OpCode::put_piece) {
+    if (codec::is_shard_operation(operation.code) ||
+        operation.code == codec::OpCode::import_chunk) {
       return {};
     }
     for (const model::KeyspaceId id : {operation.keyspace, operation.keyspace2}) {

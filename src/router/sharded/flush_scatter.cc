@@ -33,9 +33,9 @@ bool FlushScatter::skip_removed(const Part& part, std::string& begin) {
   }
 }
 
-base::Result<std::vector<Piece>> FlushScatter::next_pieces(const ShardMap& map,
-                                                           RouteFinder& /*finder*/) {
-  std::vector<Piece> pieces;
+base::Result<std::vector<ShardSubrequest>> FlushScatter::next_requests(const ShardMap& map,
+                                                                       RouteFinder& /*finder*/) {
+  std::vector<ShardSubrequest> pieces;
   for (std::size_t i = 0; i < parts_.size(); ++i) {
     const Part& part = parts_[i];
     if (map.keyspace(part.keyspace) == nullptr) {
@@ -44,13 +44,13 @@ base::Result<std::vector<Piece>> FlushScatter::next_pieces(const ShardMap& map,
     if (map.shards(part.keyspace).empty()) {
       return base::fail(base::ErrorCode::stale_epoch, "no shard has these keys yet");
     }
-    add_pieces(part, i, map, pieces);
+    add_requests(part, i, map, pieces);
   }
   return pieces;
 }
 
-void FlushScatter::add_pieces(const Part& part, std::size_t number, const ShardMap& map,
-                              std::vector<Piece>& pieces) const {
+void FlushScatter::add_requests(const Part& part, std::size_t number, const ShardMap& map,
+                                std::vector<ShardSubrequest>& pieces) const {
   for (const model::ShardRecord& shard : map.shards(part.keyspace)) {
     std::string begin = shard.bounds.lower;
     if (!skip_removed(part, begin) ||
@@ -69,7 +69,7 @@ void FlushScatter::add_pieces(const Part& part, std::size_t number, const ShardM
 }
 
 // ok, then an integer, or an array of a position and an integer.
-base::Status FlushScatter::take(const Piece& piece, base::ByteView results) {
+base::Status FlushScatter::take(const ShardSubrequest& piece, base::ByteView results) {
   codec::ResultReader reader(results);
   codec::ResultValue value;
   OSTRAKA_ASSIGN(const bool has_first, reader.next(value));

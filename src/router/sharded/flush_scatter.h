@@ -18,9 +18,9 @@ class FlushScatter final : public Scatter {
  public:
   explicit FlushScatter(const std::vector<codec::Operation>& operations);
 
-  [[nodiscard]] base::Result<std::vector<Piece>> next_pieces(const ShardMap& map,
-                                                             RouteFinder& finder) override;
-  [[nodiscard]] base::Status take(const Piece& piece, base::ByteView results) override;
+  [[nodiscard]] base::Result<std::vector<ShardSubrequest>> next_requests(
+      const ShardMap& map, RouteFinder& finder) override;
+  [[nodiscard]] base::Status take(const ShardSubrequest& piece, base::ByteView results) override;
   [[nodiscard]] std::string results() const override;
   [[nodiscard]] std::string rest() const override;
   [[nodiscard]] bool is_partly_done() const override;
@@ -34,8 +34,8 @@ class FlushScatter final : public Scatter {
 
   // The first position from `begin` on that is not removed; false when there is none.
   static bool skip_removed(const Part& part, std::string& begin);
-  void add_pieces(const Part& part, std::size_t number, const ShardMap& map,
-                  std::vector<Piece>& pieces) const;
+  void add_requests(const Part& part, std::size_t number, const ShardMap& map,
+                    std::vector<ShardSubrequest>& pieces) const;
 
   std::vector<Part> parts_;
 };

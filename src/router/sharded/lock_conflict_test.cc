@@ -12,12 +12,12 @@
 namespace ostraka::router::testing {
 namespace {
 
-class TurnedAwayTest : public ClusterRouterTest {
+class LockConflictTest : public ClusterRouterTest {
  protected:
-  static std::string claimed() {
+  static std::string locked() {
     std::string results;
     codec::ResultWriter out(results);
-    codec::write_refusal({.refusals = 1, .key = "a"}, out);
+    codec::write_lock_conflict({.refusals = 1, .key = "a"}, out);
     return results;
   }
   // Another key of the second shard that a session cannot tell from `key` by its bit.
@@ -33,7 +33,7 @@ class TurnedAwayTest : public ClusterRouterTest {
   }
 };
 
-TEST_F(TurnedAwayTest, AReadOfAnotherKeyIsNotDoneAgain) {
+TEST_F(LockConflictTest, AReadOfAnotherKeyIsNotDoneAgain) {
   const std::string twin = twin_of("a");
   shards_[3].answer_reads = false;
   Session& session = open();
@@ -41,7 +41,7 @@ TEST_F(TurnedAwayTest, AReadOfAnotherKeyIsNotDoneAgain) {
   const TestCall& read = submit(session, get(twin), true);
   submit(session, set(twin));
   register_at(2);
-  answer(2, 1, claimed());
+  answer(2, 1, locked());
   ASSERT_EQ(shards_[3].reads.size(), 1U);
   shards_[3].reads.front()->complete(base::ByteView(text("old")));
   register_at(3);
@@ -52,7 +52,7 @@ TEST_F(TurnedAwayTest, AReadOfAnotherKeyIsNotDoneAgain) {
   EXPECT_EQ(first.text, nil());
 }
 
-TEST_F(TurnedAwayTest, WhatWaitsForARefusedWriteGoesBehindIt) {
+TEST_F(LockConflictTest, WhatWaitsForARefusedWriteGoesBehindIt) {
   const std::string both =
       command_of({{.code = codec::OpCode::element_all, .keyspace = kRange, .key = "a"},
                   {.code = codec::OpCode::get, .keyspace = kRange, .key = "b"}});
@@ -61,7 +61,7 @@ TEST_F(TurnedAwayTest, WhatWaitsForARefusedWriteGoesBehindIt) {
   const TestCall& read = submit(session, both, true);
   submit(session, set("b"));
   register_at(2);
-  answer(2, 1, claimed());
+  answer(2, 1, locked());
   run(Duration::milliseconds(5));
   EXPECT_EQ(given(2), (std::vector{set("a"), set("a")}));
   answer(2, 2, nil());
@@ -70,12 +70,12 @@ TEST_F(TurnedAwayTest, WhatWaitsForARefusedWriteGoesBehindIt) {
   EXPECT_EQ(given(2).back(), set("b"));
 }
 
-TEST_F(TurnedAwayTest, AWriteWaitsForAReadThatWasRefused) {
+TEST_F(LockConflictTest, AWriteWaitsForAReadThatWasRefused) {
   shards_[2].answer_reads = false;
   Session& session = open();
   const TestCall& read = submit(session, get("a"), true);
   submit(session, set("a"));
-  shards_[2].reads.back()->complete(base::ByteView(claimed()));
+  shards_[2].reads.back()->complete(base::ByteView(locked()));
   run(Duration::milliseconds(5));
   EXPECT_TRUE(shards_[2].registered.empty());
   ASSERT_EQ(shards_[2].reads.size(), 2U);
@@ -85,14 +85,14 @@ TEST_F(TurnedAwayTest, AWriteWaitsForAReadThatWasRefused) {
   EXPECT_EQ(given(2), std::vector{set("a")});
 }
 
-TEST_F(TurnedAwayTest, AScriptOfAnotherShardDoesNotOvertake) {
+TEST_F(LockConflictTest, AScriptOfAnotherShardDoesNotOvertake) {
   Session& session = open();
   const TestCall& first = submit(session, set("a"));
   submit(session,
          command_of({{.code = codec::OpCode::run_script, .keyspace = kRange, .key = "z"}}));
   register_at(2);
   register_at(3);
-  answer(2, 1, claimed());
+  answer(2, 1, locked());
   answer(3, 1, nil());
   run(Duration::milliseconds(5));
   answer(2, 2, nil());

@@ -12,7 +12,7 @@
 
 namespace ostraka::router {
 
-struct HomeScript final : Call {
+struct MetaShardScript final : Call {
   using OnResults = std::move_only_function<void(const base::Result<base::ByteView>&)>;
 
   void take_over(const Call& call, OnResults on_results) {

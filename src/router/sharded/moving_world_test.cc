@@ -132,18 +132,18 @@ MovingWorld::MovingWorld(std::uint64_t seed) : prng(seed) {
   add_shard();  // the home shard, which nobody uses here
   for (const char* lower : {"", "d", "g", "j"}) {
     TrueShard& shard = add_shard();
-    cuts_.push_back({.shard = shard.id.value(), .lower = lower});
+    boundaries_.push_back({.shard = shard.id.value(), .lower = lower});
     shard.lower = lower;
   }
-  for (std::size_t i = 0; i < cuts_.size(); ++i) {
-    shards_.at(model::ShardId(cuts_[i].shard)).upper =
-        i + 1 == cuts_.size() ? std::string(kEnd) : cuts_[i + 1].lower;
+  for (std::size_t i = 0; i < boundaries_.size(); ++i) {
+    shards_.at(model::ShardId(boundaries_[i].shard)).upper =
+        i + 1 == boundaries_.size() ? std::string(kEnd) : boundaries_[i + 1].lower;
   }
   for (std::uint32_t node = 1; node <= kNodes; ++node) {
     const RouterOptions options{.shard = kShard, .self = model::NodeId(node), .seed = prng.next()};
     routers_.push_back(std::make_unique<ClusterRouter>(
         executor, *seen_[node - 1], *transports_[node - 1], options, &NoTransactions::make));
-    routers_.back()->set_map(map_of(cuts_));
+    routers_.back()->set_map(map_of(boundaries_));
   }
   for (auto& [id, shard] : shards_) {
     elect(shard);
@@ -162,7 +162,7 @@ TrueShard& MovingWorld::add_shard() {
     seen.truth = &shard;
     seen.node = node;
     if (node != without) {
-      shard.copies.insert(node);
+      shard.replicas.insert(node);
     }
   }
   return shard;
@@ -178,7 +178,7 @@ void MovingWorld::disturb() {
     case 0:
     case 1:
     case 2:
-      move_cut();
+      move_boundary();
       return;
     case 3:
       replace_shard();
@@ -189,7 +189,7 @@ void MovingWorld::disturb() {
                 ->second);
       return;
     case 6:
-      cut_link();
+      partition_link();
       return;
     default:
       return;
@@ -198,20 +198,20 @@ void MovingWorld::disturb() {
 
 // One shard gives keys away, and later its neighbour has them. Maps come when they come: also
 // before that, so that the shard is behind them.
-void MovingWorld::move_cut() {
-  const std::size_t i = prng.below(cuts_.size() - 1) + 1;
-  const std::string below = i == 1 ? "a" : cuts_[i - 1].lower;
-  const char end = i + 1 == cuts_.size() ? 'm' : cuts_[i + 1].lower.front();
+void MovingWorld::move_boundary() {
+  const std::size_t i = prng.below(boundaries_.size() - 1) + 1;
+  const std::string below = i == 1 ? "a" : boundaries_[i - 1].lower;
+  const char end = i + 1 == boundaries_.size() ? 'm' : boundaries_[i + 1].lower.front();
   const std::string to(1, static_cast<char>(prng.between(below.front() + 1, end - 1)));
-  if (moving_ || to == cuts_[i].lower) {
+  if (moving_ || to == boundaries_[i].lower) {
     return;
   }
   moving_ = true;
-  TrueShard& left = shards_.at(model::ShardId(cuts_[i - 1].shard));
-  TrueShard& right = shards_.at(model::ShardId(cuts_[i].shard));
-  const bool to_the_right = to < cuts_[i].lower;
+  TrueShard& left = shards_.at(model::ShardId(boundaries_[i - 1].shard));
+  TrueShard& right = shards_.at(model::ShardId(boundaries_[i].shard));
+  const bool to_the_right = to < boundaries_[i].lower;
   (to_the_right ? left.upper : right.lower) = to;
-  cuts_[i].lower = to;
+  boundaries_[i].lower = to;
   hear_maps();
   later(Duration::milliseconds(30), [this, &left, &right, to, to_the_right] {
     (to_the_right ? right.lower : left.upper) = to;
@@ -225,7 +225,7 @@ void MovingWorld::replace_shard() {
     return;
   }
   moving_ = true;
-  Cut& cut = cuts_[prng.below(cuts_.size())];
+  ShardBoundary& cut = boundaries_[prng.below(boundaries_.size())];
   TrueShard& old = shards_.at(model::ShardId(cut.shard));
   TrueShard& heir = add_shard();
   cut.shard = heir.id.value();
@@ -241,7 +241,7 @@ void MovingWorld::replace_shard() {
 
 void MovingWorld::hear_maps() {
   for (std::uint32_t node = 1; node <= kNodes; ++node) {
-    later(Duration::milliseconds(60), [this, node] { router(node).set_map(map_of(cuts_)); });
+    later(Duration::milliseconds(60), [this, node] { router(node).set_map(map_of(boundaries_)); });
   }
 }
 
@@ -251,10 +251,10 @@ void MovingWorld::elect(TrueShard& shard) {
     shard.log.pop_back();
   }
   shard.proposed.clear();
-  const auto chosen = static_cast<std::ptrdiff_t>(prng.below(shard.copies.size()));
-  shard.leader = *std::next(shard.copies.begin(), chosen);
+  const auto chosen = static_cast<std::ptrdiff_t>(prng.below(shard.replicas.size()));
+  shard.leader = *std::next(shard.replicas.begin(), chosen);
   for (std::uint32_t node = 1; node <= kNodes; ++node) {
-    if (shard.copies.contains(node)) {
+    if (shard.replicas.contains(node)) {
       router(node).on_leadership(shard.id, shard.leader == node, model::NodeId(shard.leader));
       continue;
     }
@@ -265,7 +265,7 @@ void MovingWorld::elect(TrueShard& shard) {
   }
 }
 
-void MovingWorld::cut_link() {
+void MovingWorld::partition_link() {
   const auto a = static_cast<std::uint32_t>(prng.below(kNodes) + 1);
   const std::uint32_t b = a % kNodes + 1;
   Link& between = link(a, b);
@@ -318,7 +318,7 @@ void MovingWorld::apply_next(TrueShard& shard) {
 
 void MovingWorld::tell(const TrueShard& shard, const TrueShard::Entry& entry,
                        const base::Result<base::ByteView>& results) {
-  for (const std::uint32_t node : shard.copies) {
+  for (const std::uint32_t node : shard.replicas) {
     router(node).on_result(shard.id, model::SessionId(entry.session), model::Serial(entry.serial),
                            results);
   }

@@ -41,8 +41,8 @@ struct TrueShard {
   std::string lower;
   std::string upper;  // nothing is here when it is not above `lower`
   std::uint32_t leader = 0;
-  std::set<std::uint32_t> copies;  // nodes
-  std::deque<Entry> log;           // not applied
+  std::set<std::uint32_t> replicas;  // nodes
+  std::deque<Entry> log;             // not applied
   std::map<std::uint64_t, Session> sessions;
   std::map<std::uint64_t, std::uint64_t> proposed;  // the last serial of a session by this leader
 
@@ -54,7 +54,7 @@ class SeenShard final : public Shard {
  public:
   [[nodiscard]] bool leads() const override { return truth->leader == node; }
   [[nodiscard]] model::NodeId leader() const override {
-    return model::NodeId(truth->copies.contains(node) ? truth->leader : heard);
+    return model::NodeId(truth->replicas.contains(node) ? truth->leader : heard);
   }
   [[nodiscard]] base::Status submit_commands(model::SessionId session, model::Serial first_serial,
                                              model::Serial acknowledged,
@@ -116,11 +116,11 @@ class MovingWorld {
   // Between 0 and `most` from now.
   void later(Duration most, port::Closure closure);
   TrueShard& add_shard();
-  void move_cut();
+  void move_boundary();
   void replace_shard();
   void hear_maps();
   void elect(TrueShard& shard);
-  void cut_link();
+  void partition_link();
   void append(TrueShard& shard, TrueShard::Entry entry);
   void apply_next(TrueShard& shard);
   void tell(const TrueShard& shard, const TrueShard::Entry& entry,
@@ -128,7 +128,7 @@ class MovingWorld {
   std::string execute(const TrueShard& shard, base::ByteView command);
 
   std::map<model::ShardId, TrueShard> shards_;
-  std::vector<Cut> cuts_;  // of the newest map
+  std::vector<ShardBoundary> boundaries_;  // of the newest map
   bool moving_ = false;
   std::vector<std::unique_ptr<SeenShards>> seen_;
   std::vector<std::unique_ptr<WorldTransport>> transports_;

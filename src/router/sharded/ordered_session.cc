@@ -167,9 +167,9 @@ void OrderedSession::advance_soon() {
     }
   };
   if (has_unwatched_ && inner_->in_flight() > 0) {
-    services_.errands.after(kUnwatchedPoll, std::move(closure));
+    services_.async_calls.after(kUnwatchedPoll, std::move(closure));
   } else {
-    services_.errands.soon(std::move(closure));
+    services_.async_calls.soon(std::move(closure));
   }
 }
 

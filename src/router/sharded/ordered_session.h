@@ -9,9 +9,9 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "router/sharded/write_run.h"
 #include "router/router.h"
 #include "router/sharded/session_services.h"
+#include "router/sharded/write_run.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -34,8 +34,8 @@ base::Result<model::ShardId> ReadScatter::shard_of(Item& item, const ShardMap& m
   return route.shard;
 }
 
-base::Result<std::vector<Piece>> ReadScatter::next_pieces(const ShardMap& map,
-                                                          RouteFinder& finder) {
+base::Result<std::vector<ShardSubrequest>> ReadScatter::next_requests(const ShardMap& map,
+                                                                      RouteFinder& finder) {
   std::map<model::ShardId, std::vector<std::size_t>> by_shard;
   // What any shard can do goes with the operation before it, whose shard's time it may ask for;
   // in front of all with the first.
@@ -57,7 +57,7 @@ base::Result<std::vector<Piece>> ReadScatter::next_pieces(const ShardMap& map,
     std::vector<std::size_t>& with = by_shard.begin()->second;
     with.insert(with.begin(), first_ones.begin(), first_ones.end());
   }
-  std::vector<Piece> pieces;
+  std::vector<ShardSubrequest> pieces;
   for (auto& [to, operations] : by_shard) {
     codec::CommandBuilder builder;
     for (const std::size_t i : operations) {
@@ -69,7 +69,7 @@ base::Result<std::vector<Piece>> ReadScatter::next_pieces(const ShardMap& map,
   return pieces;
 }
 
-base::Status ReadScatter::take(const Piece& piece, base::ByteView results) {
+base::Status ReadScatter::take(const ShardSubrequest& piece, base::ByteView results) {
   for (const std::size_t i : piece.operations) {
     OSTRAKA_ASSIGN(const base::ByteView value, codec::take_value(results));
     Item& item = items_[i];

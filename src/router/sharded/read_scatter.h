@@ -15,9 +15,9 @@ class ReadScatter final : public Scatter {
  public:
   explicit ReadScatter(const std::vector<codec::Operation>& operations);
 
-  [[nodiscard]] base::Result<std::vector<Piece>> next_pieces(const ShardMap& map,
-                                                             RouteFinder& finder) override;
-  [[nodiscard]] base::Status take(const Piece& piece, base::ByteView results) override;
+  [[nodiscard]] base::Result<std::vector<ShardSubrequest>> next_requests(
+      const ShardMap& map, RouteFinder& finder) override;
+  [[nodiscard]] base::Status take(const ShardSubrequest& piece, base::ByteView results) override;
   [[nodiscard]] std::string results() const override;
   [[nodiscard]] std::string rest() const override;
   [[nodiscard]] bool is_partly_done() const override { return false; }

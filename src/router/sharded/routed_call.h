@@ -17,7 +17,7 @@ namespace ostraka::router {
 
 class CommandTransaction;
 class ShardedSession;
-struct Branch;
+struct ShardChannel;
 struct RoutedCall;
 
 // What one shard is asked for it.
@@ -26,17 +26,17 @@ class ShardCall final : public Call {
   void complete(const base::Result<base::ByteView>& results) override;
 
   RoutedCall* of = nullptr;
-  Branch* branch = nullptr;
-  Piece piece;  // when others are asked as well
+  ShardChannel* shard_channel = nullptr;
+  ShardSubrequest piece;  // when others are asked as well
 };
 
 // Of a call that several shards have a part in.
 struct Scattered {
   std::unique_ptr<Scatter> scatter;
-  std::deque<ShardCall> calls;  // of the present round
-  std::size_t open = 0;         // of these, without an answer
-  bool returned = false;        // one of them, in this round
-  bool holds_up = false;        // what is behind it: some of it may have to go again
+  std::deque<ShardCall> calls;      // of the present round
+  std::size_t open = 0;             // of these, without an answer
+  bool returned = false;            // one of them, in this round
+  bool blocks_later_calls = false;  // what is behind it: some of it may have to go again
   std::size_t answer_bytes = 0;
   std::optional<base::Error> error;  // the first
 };
@@ -47,27 +47,27 @@ struct RoutedState {
   RoutedCall* earlier = nullptr;  // of the same session, in program order
   RoutedCall* later = nullptr;
   bool sent = false;
-  bool waiting = false;          // in its session: never sent, or returned
-  bool returned = false;         // by a shard that does not have its keys, or there was none
-  bool overtaken = false;        // a later one with the same key was done meanwhile
-  std::uint32_t returns = 0;     // how often
-  std::uint64_t map_number = 0;  // by which its shard was looked up last
+  bool waiting = false;              // in its session: never sent, or returned
+  bool returned = false;             // by a shard that does not have its keys, or there was none
+  bool overtaken = false;            // a later one with the same key was done meanwhile
+  std::uint32_t returns = 0;         // how often
+  std::uint64_t map_generation = 0;  // by which its shard was looked up last
   KeyBits keys = kAllKeys;
-  KeyBits sent_behind = 0;  // keys of later calls that are in flight
+  KeyBits sent_later = 0;  // keys of later calls that are in flight
   base::Instant retry_at;
   std::unique_ptr<Scattered> scattered;
 
   // Where there are transactions over shards.
   struct Horizon {
-    std::uint64_t map_number = 0;
+    std::uint64_t map_generation = 0;
     std::uint64_t version = 0;
   };
-  model::ShardId shard;          // by the map that it was looked up in last
-  bool walks = false;            // CommandRoute::walks
-  bool was_turned_away = false;  // and has not gone again
-  bool runs_alone = false;       // as a transaction, with no other call on its keys beside it
-  bool spreads = false;          // a script that has used keys of several shards
-  std::uint32_t claims_met = 0;
+  model::ShardId shard;                // by the map that it was looked up in last
+  bool scans = false;                  // CommandRoute::walks
+  bool had_lock_conflict = false;      // and has not gone again
+  bool runs_alone = false;             // as a transaction, with no other call on its keys beside it
+  bool is_cross_shard_script = false;  // a script that has used keys of several shards
+  std::uint32_t lock_conflicts = 0;
   std::optional<Horizon> horizon;  // of a walk: what is staged later does not hold it up
   std::shared_ptr<CommandTransaction> run;
 
@@ -82,8 +82,8 @@ struct RoutedCall : RoutedState {
   void renew() { static_cast<RoutedState&>(*this) = RoutedState{}; }
 
   // Some of it goes again, to wherever the keys are then, or may have to.
-  [[nodiscard]] bool holds_up() const {
-    return returned || run != nullptr || (scattered != nullptr && scattered->holds_up);
+  [[nodiscard]] bool blocks_later_calls() const {
+    return returned || run != nullptr || (scattered != nullptr && scattered->blocks_later_calls);
   }
 
   ShardCall whole;

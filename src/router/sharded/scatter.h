@@ -1,7 +1,7 @@
 // A command that several shards have a part in: what each is asked, and one answer made of theirs.
 //
-// Rounds: next_pieces() says what is still to be asked by the present map, take() is given what was
-// answered; what was not answered comes again in the next round. Threads: none.
+// Rounds: next_requests() says what is still to be asked by the present map, take() is given what
+// was answered; what was not answered comes again in the next round. Threads: none.
 #pragma once
 
 #include "base/bytes.h"
@@ -17,7 +17,7 @@
 
 namespace ostraka::router {
 
-struct Piece {
+struct ShardSubrequest {
   model::ShardId shard;
   std::string command;
   std::vector<std::size_t> operations;  // of the whole command
@@ -32,10 +32,10 @@ class Scatter {
   virtual ~Scatter() = default;
 
   // One for each shard; empty when there is an answer to everything. Errors: those of RouteFinder.
-  [[nodiscard]] virtual base::Result<std::vector<Piece>> next_pieces(const ShardMap& map,
-                                                                     RouteFinder& finder) = 0;
+  [[nodiscard]] virtual base::Result<std::vector<ShardSubrequest>> next_requests(
+      const ShardMap& map, RouteFinder& finder) = 0;
   // What the shard answered. Errors: malformed.
-  [[nodiscard]] virtual base::Status take(const Piece& piece, base::ByteView results) = 0;
+  [[nodiscard]] virtual base::Status take(const ShardSubrequest& piece, base::ByteView results) = 0;
   // Of the whole command. Requires that there is an answer to everything.
   [[nodiscard]] virtual std::string results() const = 0;
   // A command of the operations that have no answer.

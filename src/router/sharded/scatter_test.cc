@@ -35,12 +35,12 @@ class ScatterTest : public ::testing::Test {
     ASSERT_TRUE(made.has_value()) << made.error().to_string();
     scatter_ = std::move(*made);
   }
-  std::vector<Piece> pieces() {
-    base::Result<std::vector<Piece>> pieces = scatter_->next_pieces(*map_, finder_);
+  std::vector<ShardSubrequest> pieces() {
+    base::Result<std::vector<ShardSubrequest>> pieces = scatter_->next_requests(*map_, finder_);
     EXPECT_TRUE(pieces.has_value());
-    return pieces.value_or(std::vector<Piece>());
+    return pieces.value_or(std::vector<ShardSubrequest>());
   }
-  void take(const Piece& piece, const std::string& results) {
+  void take(const ShardSubrequest& piece, const std::string& results) {
     EXPECT_TRUE(scatter_->take(piece, results).has_value());
   }
 
@@ -56,7 +56,7 @@ TEST_F(ScatterTest, AnswersComeInTheOrderOfTheOperations) {
          {.code = OpCode::get, .keyspace = kRange, .key = "a"},
          {.code = OpCode::get, .keyspace = kRange, .key = "y"}},
         /*read_only=*/true);
-  const std::vector<Piece> asked = pieces();
+  const std::vector<ShardSubrequest> asked = pieces();
   ASSERT_EQ(asked.size(), 2U);
   EXPECT_EQ(asked[0].shard, model::ShardId(2));
   EXPECT_EQ(asked[0].command, get("a"));
@@ -69,12 +69,12 @@ TEST_F(ScatterTest, AnswersComeInTheOrderOfTheOperations) {
 
 // Time left = deadline - log time, of the same shard.
 TEST_F(ScatterTest, TheTimeIsAskedOfTheShardThatHasTheKeyBeforeIt) {
-  begin({{.code = OpCode::deadline, .keyspace = kRange, .key = "x"},
+  begin({{.code = OpCode::expiry_of, .keyspace = kRange, .key = "x"},
          {.code = OpCode::log_time, .keyspace = kRange},
-         {.code = OpCode::deadline, .keyspace = kRange, .key = "a"},
+         {.code = OpCode::expiry_of, .keyspace = kRange, .key = "a"},
          {.code = OpCode::log_time, .keyspace = kRange}},
         /*read_only=*/true);
-  for (const Piece& piece : pieces()) {
+  for (const ShardSubrequest& piece : pieces()) {
     EXPECT_EQ(piece.operations.size(), 2U);
     EXPECT_EQ(piece.operations[0] + 1, piece.operations[1]);
   }
@@ -87,7 +87,7 @@ TEST_F(ScatterTest, WhatHasNoAnswerIsAskedAgainByTheNextMap) {
   take(pieces()[0], text("A"));
   EXPECT_EQ(scatter_->rest(), get("x"));
   map_ = map_of({{.shard = 2, .lower = ""}, {.shard = 7, .lower = "h"}});
-  const std::vector<Piece> again = pieces();
+  const std::vector<ShardSubrequest> again = pieces();
   ASSERT_EQ(again.size(), 1U);
   EXPECT_EQ(again[0].shard, model::ShardId(7));
   EXPECT_EQ(again[0].command, get("x"));
@@ -104,7 +104,7 @@ TEST_F(ScatterTest, ArraysAreOneValue) {
   writer.bytes("h");
   writer.array(1);
   writer.bytes("b");
-  const std::vector<Piece> asked = pieces();
+  const std::vector<ShardSubrequest> asked = pieces();
   take(asked[0], scanned + text("B"));
   take(asked[1], nil());
   EXPECT_EQ(scatter_->results(), scanned + text("B") + nil());
@@ -115,7 +115,7 @@ TEST_F(ScatterTest, AKeyAtRandomIsLookedForUntilOneIsFoundOrAllShardsAreEmpty) {
   for (const int empty_shards : {1, 3}) {
     begin({{.code = OpCode::random_key, .keyspace = kRange, .number = 5}}, /*read_only=*/true);
     std::vector<std::uint64_t> asked;
-    for (std::vector<Piece> next = pieces(); !next.empty(); next = pieces()) {
+    for (std::vector<ShardSubrequest> next = pieces(); !next.empty(); next = pieces()) {
       asked.push_back(next[0].shard.value());
       take(next[0], static_cast<int>(asked.size()) > empty_shards ? text("k") : nil());
     }
@@ -127,7 +127,7 @@ TEST_F(ScatterTest, AKeyAtRandomIsLookedForUntilOneIsFoundOrAllShardsAreEmpty) {
 
 TEST_F(ScatterTest, AFlushIsDoneWhenEveryPositionWasRemoved) {
   begin({{.code = OpCode::flush_keyspace, .keyspace = kRange}}, /*read_only=*/false);
-  std::vector<Piece> asked = pieces();
+  std::vector<ShardSubrequest> asked = pieces();
   ASSERT_EQ(asked.size(), 3U);
   EXPECT_FALSE(scatter_->is_partly_done());
   take(asked[0], removed_to("h"));
@@ -162,7 +162,7 @@ TEST_F(ScatterTest, WritesAreNotTakenApart) {
   }
 }
 
-TEST_F(ScatterTest, AWalkDownwardsGoesToTheShardBelow) {
+TEST_F(ScatterTest, AScanDownwardsGoesToTheShardBelow) {
   const auto shard_of = [this](base::ByteView below) {
     return finder_
         .find(*map_,

@@ -15,7 +15,10 @@ namespace ostraka::router {
 class SessionServices {
  public:
   SessionServices(const TransactionHost& host, TransactionLayer& layer)
-      : context(host.context), shards(host.shards), errands(host.errands), transactions(layer) {}
+      : context(host.context),
+        shards(host.shards),
+        async_calls(host.async_calls),
+        transactions(layer) {}
 
   // Whether all members support cross-shard transactions. The cluster version never decreases, so
   // a positive answer is cached.
@@ -23,14 +26,14 @@ class SessionServices {
 
   ShardedContext& context;
   ShardAccess& shards;
-  Errands& errands;
+  AsyncCalls& async_calls;
   TransactionLayer& transactions;
 
  private:
   [[nodiscard]] bool check_cluster_version() {
-    const kv::StateMachine* const home = shards.at(context.options.shard).state();
-    has_transactions_ =
-        home != nullptr && home->cluster_version() >= model::kClusterVersionTransactions;
+    const kv::StateMachine* const meta_shard = shards.at(context.options.shard).state();
+    has_transactions_ = meta_shard != nullptr &&
+                        meta_shard->cluster_version() >= model::kClusterVersionTransactions;
     return has_transactions_;
   }
 

@@ -10,7 +10,7 @@ namespace ostraka::router {
 namespace {
 
 // In flight to one shard after a refusal: what follows a call that is refused is sent in vain.
-constexpr std::size_t kWindowAfterRefusal = 16;
+constexpr std::size_t kWindowAfterConflict = 16;
 
 base::Buffer as_follower(base::ByteView command, std::uint64_t refusals) {
   codec::Operation first{.code = codec::OpCode::follows,
@@ -29,20 +29,20 @@ base::Buffer as_follower(base::ByteView command, std::uint64_t refusals) {
 
 // A claim may come and go between two calls that are on their way to one key: the first is turned
 // away, and the second must be, too. So it says how many refusals there were before either left.
-base::Buffer ShardPipelines::keep_order(Branch& branch, const RoutedCall& routed,
+base::Buffer ShardPipelines::keep_order(ShardChannel& shard_channel, const RoutedCall& routed,
                                         base::Buffer command) {
   const bool reads = routed.call->read_only;
-  if (branch.calls == 0) {
-    branch.order = {.refusals = branch.entry->refusals};
+  if (shard_channel.calls == 0) {
+    shard_channel.order = {.refusals = shard_channel.entry->refusals};
   }
-  BranchOrder& order = branch.order;
+  ShardChannelOrder& order = shard_channel.order;
   // A read behind a read matters where both may go through the log, which is among writes only.
   const bool follows =
       (!reads || order.written != 0) && (routed.keys & (order.written | order.read)) != 0;
   (reads ? order.read : order.written) |= routed.keys;
-  if (routed.horizon.has_value() && routed.horizon->map_number == context_.map_number()) {
+  if (routed.horizon.has_value() && routed.horizon->map_generation == context_.map_generation()) {
     command = base::Buffer::take(
-        codec::with_first({.code = codec::OpCode::walk_past,
+        codec::with_first({.code = codec::OpCode::scan_horizon,
                            .keyspace = codec::first_keyspace(command.view()),
                            .number = static_cast<std::int64_t>(routed.horizon->version)},
                           command.view()));
@@ -51,34 +51,36 @@ base::Buffer ShardPipelines::keep_order(Branch& branch, const RoutedCall& routed
                                                  : std::move(command);
 }
 
-Branch& ShardPipelines::branch_to(model::ShardId shard) {
+ShardChannel& ShardPipelines::shard_channel_to(model::ShardId shard) {
   const auto place = std::ranges::lower_bound(
-      branches_, shard, {}, [](const std::unique_ptr<Branch>& each) { return each->shard; });
-  if (place != branches_.end() && (*place)->shard == shard) {
+      shard_channels_, shard, {},
+      [](const std::unique_ptr<ShardChannel>& each) { return each->shard; });
+  if (place != shard_channels_.end() && (*place)->shard == shard) {
     return **place;
   }
-  return **branches_.insert(place, context_.routers.take_branch(shard));
+  return **shard_channels_.insert(place, context_.routers.take_shard_channel(shard));
 }
 
-void ShardPipelines::release(Branch& branch) {
-  --branch.calls;
-  if (branch.calls > 0 || is_closing_) {
+void ShardPipelines::release(ShardChannel& shard_channel) {
+  --shard_channel.calls;
+  if (shard_channel.calls > 0 || is_closing_) {
     return;
   }
   const auto place = std::ranges::lower_bound(
-      branches_, branch.shard, {}, [](const std::unique_ptr<Branch>& each) { return each->shard; });
-  std::unique_ptr<Branch> idle = std::move(*place);
-  branches_.erase(place);
+      shard_channels_, shard_channel.shard, {},
+      [](const std::unique_ptr<ShardChannel>& each) { return each->shard; });
+  std::unique_ptr<ShardChannel> idle = std::move(*place);
+  shard_channels_.erase(place);
   context_.routers.give_back(std::move(idle));
 }
 
 void ShardPipelines::close() {
   is_closing_ = true;
-  for (const std::unique_ptr<Branch>& branch : branches_) {
-    branch->session.reset();  // ends what was sent there
+  for (const std::unique_ptr<ShardChannel>& shard_channel : shard_channels_) {
+    shard_channel->session.reset();  // ends what was sent there
   }
-  for (std::unique_ptr<Branch>& branch : branches_) {
-    context_.routers.give_back(std::move(branch));
+  for (std::unique_ptr<ShardChannel>& shard_channel : shard_channels_) {
+    context_.routers.give_back(std::move(shard_channel));
   }
 }
 
@@ -87,14 +89,15 @@ bool ShardPipelines::is_full(model::ShardId shard) const {
     return false;
   }
   const auto place = std::ranges::lower_bound(
-      branches_, shard, {}, [](const std::unique_ptr<Branch>& each) { return each->shard; });
-  return place != branches_.end() && (*place)->shard == shard &&
-         ((*place)->order.is_spent || (*place)->calls >= window_);
+      shard_channels_, shard, {},
+      [](const std::unique_ptr<ShardChannel>& each) { return each->shard; });
+  return place != shard_channels_.end() && (*place)->shard == shard &&
+         ((*place)->order.has_conflict || (*place)->calls >= window_);
 }
 
-void ShardPipelines::on_refusal(Branch& branch) {
-  branch.order.is_spent = true;
-  window_ = kWindowAfterRefusal;
+void ShardPipelines::on_refusal(ShardChannel& shard_channel) {
+  shard_channel.order.has_conflict = true;
+  window_ = kWindowAfterConflict;
 }
 
 }  // namespace ostraka::router

@@ -6,9 +6,9 @@
 
 #include "base/bytes.h"
 #include "model/ids.h"
-#include "router/sharded/shard_routers.h"
 #include "router/sharded/routed_call.h"
 #include "router/sharded/session_services.h"
+#include "router/sharded/shard_routers.h"
 
 #include <cstddef>
 #include <memory>
@@ -22,19 +22,19 @@ class ShardPipelines {
       : services_(services), context_(services.context) {}
 
   // Opens the pipeline if it has nothing in flight.
-  Branch& branch_to(model::ShardId shard);
+  ShardChannel& shard_channel_to(model::ShardId shard);
   // Returns the command to send, with the steps that keep it behind earlier calls on its keys.
-  [[nodiscard]] base::Buffer keep_order(Branch& branch, const RoutedCall& routed,
+  [[nodiscard]] base::Buffer keep_order(ShardChannel& shard_channel, const RoutedCall& routed,
                                         base::Buffer command);
   // One call of the pipeline has its answer.
-  void release(Branch& branch);
+  void release(ShardChannel& shard_channel);
   // Completes all calls in flight with `cancelled`. Required before destruction.
   void close();
 
   // The window is the number of calls that one pipeline may have in flight. It is unlimited until a
   // shard refuses a call, and then grows by one with each answer that is not a refusal.
   [[nodiscard]] bool is_full(model::ShardId shard) const;
-  void on_refusal(Branch& branch);
+  void on_refusal(ShardChannel& shard_channel);
   void grow_window() { window_ += window_ == kWindowOpen ? 0 : 1; }
   void open_window() { window_ = kWindowOpen; }
 
@@ -43,7 +43,7 @@ class ShardPipelines {
 
   SessionServices& services_;
   ShardedContext& context_;
-  std::vector<std::unique_ptr<Branch>> branches_;  // sorted by shard
+  std::vector<std::unique_ptr<ShardChannel>> shard_channels_;  // sorted by shard
   std::size_t window_ = kWindowOpen;
   bool is_closing_ = false;
 };

@@ -30,23 +30,23 @@ void add(RouterCounters& sum, const RouterCounters& more) {
   sum.deadlines += more.deadlines;
 }
 
-std::optional<base::ChoicePolicy> policy_of(model::ReadSpread reads) {
+std::optional<base::ChoicePolicy> policy_of(model::ReadRouting reads) {
   switch (reads) {
-    case model::ReadSpread::near:
+    case model::ReadRouting::near:
       return std::nullopt;
-    case model::ReadSpread::round_robin:
+    case model::ReadRouting::round_robin:
       return base::ChoicePolicy::round_robin;
-    case model::ReadSpread::weighted:
+    case model::ReadRouting::weighted:
       return base::ChoicePolicy::weighted_round_robin;
-    case model::ReadSpread::random:
+    case model::ReadRouting::random:
       return base::ChoicePolicy::random;
-    case model::ReadSpread::least_connections:
+    case model::ReadRouting::least_connections:
       return base::ChoicePolicy::least_connections;
-    case model::ReadSpread::weighted_least_connections:
+    case model::ReadRouting::weighted_least_connections:
       return base::ChoicePolicy::weighted_least_connections;
-    case model::ReadSpread::source:
+    case model::ReadRouting::source:
       return base::ChoicePolicy::source_hash;
-    case model::ReadSpread::latency:
+    case model::ReadRouting::latency:
       return base::ChoicePolicy::two_by_latency;
   }
   return std::nullopt;
@@ -88,7 +88,7 @@ ShardRouters::ShardRouters(port::Executor& executor, ShardAccess& shards,
       transport_(transport),
       options_(for_others(options)),
       seeds_(base::Prng(options.seed).fork()),
-      timer_(executor.make_timer([this] { tidy(); })) {}
+      timer_(executor.make_timer([this] { evict_unused(); })) {}
 
 NodeRouter* ShardRouters::find(model::ShardId shard) {
   const auto found = entries_.find(shard);
@@ -107,42 +107,42 @@ ShardEntry& ShardRouters::entry(model::ShardId shard) {
     options.shard = shard;
     options.seed = seeds_.next();
     entry.router = std::make_unique<NodeRouter>(executor_, shards_.at(shard), transport_, options);
-    spread_reads(shard, *entry.router);
-    if (look_at_ == base::Instant::never()) {  // arm() goes through all entries
+    set_read_routing(shard, *entry.router);
+    if (check_at_ == base::Instant::never()) {  // arm() goes through all entries
       arm();
     }
   }
   return entry;
 }
 
-std::unique_ptr<Branch> ShardRouters::take_branch(model::ShardId shard) {
+std::unique_ptr<ShardChannel> ShardRouters::take_shard_channel(model::ShardId shard) {
   ShardEntry& from = entry(shard);
   ++from.taken;
   if (!from.idle.empty()) {
-    std::unique_ptr<Branch> branch = std::move(from.idle.back());
+    std::unique_ptr<ShardChannel> shard_channel = std::move(from.idle.back());
     from.idle.pop_back();
-    return branch;
+    return shard_channel;
   }
-  auto branch = std::make_unique<Branch>();
-  branch->shard = shard;
-  branch->entry = &from;
-  branch->session = from.router->open_session();
-  return branch;
+  auto shard_channel = std::make_unique<ShardChannel>();
+  shard_channel->shard = shard;
+  shard_channel->entry = &from;
+  shard_channel->session = from.router->open_session();
+  return shard_channel;
 }
 
-void ShardRouters::give_back(std::unique_ptr<Branch> branch) {
-  OSTRAKA_ASSERT(branch->calls == 0, "something is in flight");
-  ShardEntry& entry = *branch->entry;
+void ShardRouters::give_back(std::unique_ptr<ShardChannel> shard_channel) {
+  OSTRAKA_ASSERT(shard_channel->calls == 0, "something is in flight");
+  ShardEntry& entry = *shard_channel->entry;
   --entry.taken;
-  if (branch->session != nullptr) {  // else its connection has ended
-    entry.idle.push_back(std::move(branch));
+  if (shard_channel->session != nullptr) {  // else its connection has ended
+    entry.idle.push_back(std::move(shard_channel));
   }
 }
 
-void ShardRouters::set_copies(const ShardMap& now) {
+void ShardRouters::set_replica_map(const ShardMap& now) {
   map_ = &now;
   for (auto& [shard, entry] : entries_) {
-    spread_reads(shard, *entry.router);
+    set_read_routing(shard, *entry.router);
   }
 }
 
@@ -150,7 +150,7 @@ const model::ShardRecord* ShardRouters::record_of(model::ShardId shard) const {
   return map_ == nullptr ? nullptr : map_->shard(shard);
 }
 
-void ShardRouters::spread_reads(model::ShardId shard, NodeRouter& router) const {
+void ShardRouters::set_read_routing(model::ShardId shard, NodeRouter& router) const {
   const model::ShardRecord* record = record_of(shard);
   const model::KeyspaceRecord* keyspace =
       record == nullptr ? nullptr : map_->keyspace(record->bounds.keyspace);
@@ -158,13 +158,14 @@ void ShardRouters::spread_reads(model::ShardId shard, NodeRouter& router) const 
       keyspace == nullptr ? std::nullopt : policy_of(keyspace->reads);
   std::vector<base::ReplicaWeight> replicas;
   if (policy.has_value()) {
-    for (const model::Holder& holder : record->holders) {
-      replicas.push_back({.id = holder.node.value(), .weight = weight_of(*map_, holder.node)});
+    for (const model::ReplicaNode& replica_node : record->replica_nodes) {
+      replicas.push_back(
+          {.id = replica_node.node.value(), .weight = weight_of(*map_, replica_node.node)});
     }
   }
-  router.spread_reads(policy, std::move(replicas));
-  router.read_at(record != nullptr && record->appointment ? record->appointment->tail()
-                                                          : model::NodeId{});
+  router.set_read_routing(policy, std::move(replicas));
+  router.read_at(record != nullptr && record->primary_config ? record->primary_config->tail()
+                                                             : model::NodeId{});
 }
 
 void ShardRouters::set_map(const ShardMap& before, const ShardMap& now) {
@@ -179,19 +180,19 @@ void ShardRouters::set_map(const ShardMap& before, const ShardMap& now) {
 }
 
 void ShardRouters::arm() {
-  if (!entries_.empty() && look_at_ == base::Instant::never()) {
-    look_at_ = executor_.now() + kIdleMax;
+  if (!entries_.empty() && check_at_ == base::Instant::never()) {
+    check_at_ = executor_.now() + kIdleMax;
   }
-  base::Instant at = look_at_;
+  base::Instant at = check_at_;
   for (const auto& [shard, entry] : entries_) {
     at = std::min(at, entry.ends);
   }
   timer_->arm(at);
 }
 
-void ShardRouters::tidy() {
+void ShardRouters::evict_unused() {
   const base::Instant now = executor_.now();
-  const bool looks = now >= look_at_;
+  const bool looks = now >= check_at_;
   for (auto place = entries_.begin(); place != entries_.end();) {
     ShardEntry& entry = place->second;
     if (now >= entry.ends || (looks && is_unused(entry))) {
@@ -205,7 +206,7 @@ void ShardRouters::tidy() {
     }
     ++place;
   }
-  look_at_ = looks ? base::Instant::never() : look_at_;
+  check_at_ = looks ? base::Instant::never() : check_at_;
   arm();
 }
 

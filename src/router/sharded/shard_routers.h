@@ -24,26 +24,26 @@ namespace ostraka::router {
 struct ShardEntry;
 
 // Of the calls that a branch has had since it last had none.
-struct BranchOrder {
+struct ShardChannelOrder {
   std::uint64_t refusals = 0;  // of the shard, as far as known before the first of them
   KeyBits written = 0;
   KeyBits read = 0;
-  bool is_spent = false;  // one was turned away: so would be what follows
+  bool has_conflict = false;  // one was turned away: so would be what follows
 };
 
 // A session with one shard. Has one client connection as long as something of it is in flight there
 // and another one afterwards, so that there are no more of them than calls.
-struct Branch {
+struct ShardChannel {
   model::ShardId shard;
   ShardEntry* entry = nullptr;
   std::unique_ptr<Session> session;
   std::size_t calls = 0;
-  BranchOrder order;
+  ShardChannelOrder order;
 };
 
 struct ShardEntry {
   std::unique_ptr<NodeRouter> router;
-  std::vector<std::unique_ptr<Branch>> idle;
+  std::vector<std::unique_ptr<ShardChannel>> idle;
   std::size_t taken = 0;                        // branches
   std::uint64_t refusals = 0;                   // the highest count that the shard has told
   bool used = false;                            // since the last look
@@ -59,12 +59,12 @@ class ShardRouters {
   // Null when nobody used it.
   [[nodiscard]] NodeRouter* find(model::ShardId shard);
   NodeRouter& at(model::ShardId shard) { return *entry(shard).router; }
-  [[nodiscard]] std::unique_ptr<Branch> take_branch(model::ShardId shard);
+  [[nodiscard]] std::unique_ptr<ShardChannel> take_shard_channel(model::ShardId shard);
   // Requires that nothing of it is in flight.
-  void give_back(std::unique_ptr<Branch> branch);
+  void give_back(std::unique_ptr<ShardChannel> shard_channel);
 
   // Who has copies, and how reads of them are spread. `now` lives until the next call.
-  void set_copies(const ShardMap& now);
+  void set_replica_map(const ShardMap& now);
   // Whether a node that is asked for a read by its own copy may have one.
   [[nodiscard]] bool is_known(model::ShardId shard) const { return record_of(shard) != nullptr; }
   // Calls to shards that are not in it any more have a little time to be answered.
@@ -81,9 +81,9 @@ class ShardRouters {
 
  private:
   ShardEntry& entry(model::ShardId shard);
-  void spread_reads(model::ShardId shard, NodeRouter& router) const;
+  void set_read_routing(model::ShardId shard, NodeRouter& router) const;
   [[nodiscard]] const model::ShardRecord* record_of(model::ShardId shard) const;
-  void tidy();
+  void evict_unused();
   void arm();
   [[nodiscard]] static bool is_unused(const ShardEntry& entry);
   void end(ShardEntry& entry);
@@ -96,7 +96,7 @@ class ShardRouters {
   std::map<model::ShardId, ShardEntry> entries_;
   RouterCounters ended_;
   const ShardMap* map_ = nullptr;
-  base::Instant look_at_ = base::Instant::never();  // for what nobody uses
+  base::Instant check_at_ = base::Instant::never();  // for what nobody uses
   std::unique_ptr<port::Timer> timer_;
 };
 

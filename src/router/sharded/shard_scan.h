@@ -15,9 +15,9 @@
 
 namespace ostraka::router {
 
-class ShardWalk {
+class ShardScan {
  public:
-  ShardWalk(const ShardMap& map, model::KeyspaceId keyspace) {
+  ShardScan(const ShardMap& map, model::KeyspaceId keyspace) {
     add({});
     for (const model::ShardRecord& shard : map.shards(keyspace)) {
       add(shard.bounds.lower);

@@ -11,7 +11,7 @@ namespace ostraka::router {
 namespace {
 
 // Whether each key is in the same shard by both.
-bool is_cut_alike(const ShardMap& a, const ShardMap& b) {
+bool has_same_boundaries(const ShardMap& a, const ShardMap& b) {
   const model::Directory& one = a.directory();
   const model::Directory& other = b.directory();
   return std::ranges::equal(one.keyspaces, other.keyspaces, {}, &model::KeyspaceRecord::id,
@@ -35,14 +35,14 @@ ShardedContext::ShardedContext(port::Executor& executor_ref, ShardRouters& route
 
 void ShardedContext::set_map(std::shared_ptr<const ShardMap> now) {
   const std::shared_ptr<const ShardMap> before = std::exchange(map_, std::move(now));
-  routers.set_copies(*map_);
-  if (is_cut_alike(*before, *map_)) {
+  routers.set_replica_map(*map_);
+  if (has_same_boundaries(*before, *map_)) {
     return;
   }
-  ++map_number_;
+  ++map_generation_;
   routers.set_map(*before, *map_);
-  if (!attended_.empty()) {
-    request_look();
+  if (!is_scheduled_.empty()) {
+    schedule_pass();
   }
 }
 
@@ -53,27 +53,27 @@ void ShardedContext::stop() {
   timer_->disarm();
 }
 
-void ShardedContext::attend(ShardedSession& session) {
-  if (!session.attended) {
-    session.attended = true;
-    session.position = attended_.size();
-    attended_.push_back(&session);
+void ShardedContext::schedule_session(ShardedSession& session) {
+  if (!session.is_scheduled) {
+    session.is_scheduled = true;
+    session.position = is_scheduled_.size();
+    is_scheduled_.push_back(&session);
   }
-  request_look();
+  schedule_pass();
 }
 
 void ShardedContext::forget(ShardedSession& session) {
-  if (session.attended) {
-    session.attended = false;
-    attended_[session.position] = nullptr;
+  if (session.is_scheduled) {
+    session.is_scheduled = false;
+    is_scheduled_[session.position] = nullptr;
   }
 }
 
-void ShardedContext::request_look() {
-  if (look_requested_ || stopped_) {
+void ShardedContext::schedule_pass() {
+  if (is_pass_scheduled_ || stopped_) {
     return;
   }
-  look_requested_ = true;
+  is_pass_scheduled_ = true;
   executor.post_end_of_turn([alive = alive_] {
     if (*alive != nullptr) {
       (*alive)->look();
@@ -82,23 +82,23 @@ void ShardedContext::request_look() {
 }
 
 void ShardedContext::look() {
-  look_requested_ = false;
+  is_pass_scheduled_ = false;
   const base::Instant now = executor.now();
   base::Instant wake_at = base::Instant::never();
   // Sessions may come to the list meanwhile, and leave it.
-  for (std::size_t i = 0; i < attended_.size(); ++i) {
-    if (attended_[i] == nullptr) {
+  for (std::size_t i = 0; i < is_scheduled_.size(); ++i) {
+    if (is_scheduled_[i] == nullptr) {
       continue;
     }
-    const base::Instant again = attended_[i]->advance(now);
-    if (attended_[i] != nullptr && !attended_[i]->has_waiting()) {
-      forget(*attended_[i]);
+    const base::Instant again = is_scheduled_[i]->advance(now);
+    if (is_scheduled_[i] != nullptr && !is_scheduled_[i]->has_waiting()) {
+      forget(*is_scheduled_[i]);
     }
     wake_at = std::min(wake_at, again);
   }
-  std::erase(attended_, nullptr);
-  for (std::size_t i = 0; i < attended_.size(); ++i) {
-    attended_[i]->position = i;
+  std::erase(is_scheduled_, nullptr);
+  for (std::size_t i = 0; i < is_scheduled_.size(); ++i) {
+    is_scheduled_[i]->position = i;
   }
   timer_->arm(wake_at);
 }

@@ -33,13 +33,13 @@ class ShardedContext {
   [[nodiscard]] const ShardMap& map() const { return *map_; }
   [[nodiscard]] bool has_keyspaces() const { return !map_->directory().keyspaces.empty(); }
   // One more whenever keys may be elsewhere than before.
-  [[nodiscard]] std::uint64_t map_number() const { return map_number_; }
+  [[nodiscard]] std::uint64_t map_generation() const { return map_generation_; }
   [[nodiscard]] bool stopped() const { return stopped_; }
   // Ends everything.
   void stop();
 
   // The session has calls that wait: they are looked at in the end of this turn, and when it says.
-  void attend(ShardedSession& session);
+  void schedule_session(ShardedSession& session);
   void forget(ShardedSession& session);
 
   [[nodiscard]] RoutedCall& take_call();
@@ -53,14 +53,14 @@ class ShardedContext {
   RouterCounters counters;  // of calls that no shard has seen
 
  private:
-  void request_look();
+  void schedule_pass();
   void look();
 
   std::shared_ptr<const ShardMap> map_ = std::make_shared<const ShardMap>();
-  std::uint64_t map_number_ = 1;
+  std::uint64_t map_generation_ = 1;
   bool stopped_ = false;
-  std::vector<ShardedSession*> attended_;  // null: gone
-  bool look_requested_ = false;
+  std::vector<ShardedSession*> is_scheduled_;  // null: gone
+  bool is_pass_scheduled_ = false;
   std::unique_ptr<port::Timer> timer_;
   std::deque<RoutedCall> pool_;
   std::vector<RoutedCall*> free_;

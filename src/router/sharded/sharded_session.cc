@@ -2,9 +2,9 @@
 
 #include "base/assert.h"
 #include "base/planted_bug.h"
-#include "codec/types/collection.h"
 #include "codec/command/result_value.h"
 #include "codec/txn/transaction.h"
+#include "codec/types/collection.h"
 #include "router/sharded/commit_wait.h"
 
 #include <algorithm>
@@ -18,8 +18,8 @@ namespace {
 constexpr std::uint32_t kPauseDoublingsMax = 4;
 // Most claims are gone within a round of the log: so often a call is simply sent again.
 constexpr std::uint32_t kPlainTries = 2;
-constexpr std::uint32_t kClaimedDoublingsMax = 5;
-constexpr base::Duration kClaimedPause = base::Duration::microseconds(500);
+constexpr std::uint32_t kLockBackoffDoublingsMax = 5;
+constexpr base::Duration kLockBackoff = base::Duration::microseconds(500);
 
 bool is_wrong_shard(const base::Result<base::ByteView>& results) {
   return results.has_value() && codec::is_sole_failure(*results, codec::Failure::wrong_shard);
@@ -33,7 +33,7 @@ bool may_be_done(const base::Result<base::ByteView>& results) {
 // Reads that any copy may answer are of no one moment anyway, unless one operation needs several
 // keys, or a session must not see an effect without its cause.
 bool needs_transaction(const Call& call, const CommandRoute& route) {
-  if (route.walks) {
+  if (route.scans) {
     return route.wants_all ||
            (!call.read_only && !planted(base::PlantedBug::router_flush_by_shard));
   }
@@ -54,7 +54,7 @@ bool needs_transaction(const Call& call, const CommandRoute& route) {
 // was answered meanwhile is repeated behind it; otherwise that call would have to fail.
 bool has_passed_returned_call(const RoutedCall& read) {
   for (const RoutedCall* call = read.earlier; call != nullptr; call = call->earlier) {
-    if (call->holds_up() && !call->was_turned_away && call->run == nullptr &&
+    if (call->blocks_later_calls() && !call->had_lock_conflict && call->run == nullptr &&
         (call->keys & read.keys) != 0) {
       return true;
     }
@@ -62,27 +62,28 @@ bool has_passed_returned_call(const RoutedCall& read) {
   return false;
 }
 
-void note_refusal(ShardCall& part, const codec::Refusal& refusal) {
+void record_lock_conflict(ShardCall& part, const codec::LockConflict& refusal) {
   RoutedCall& routed = *part.of;
-  ShardEntry& entry = *part.branch->entry;
+  ShardEntry& entry = *part.shard_channel->entry;
   entry.refusals = std::max(entry.refusals, refusal.refusals);
-  if (refusal.is_of_follower) {
+  if (refusal.is_pipelined_successor) {
     return;
   }
-  ++routed.claims_met;
+  ++routed.lock_conflicts;
   // A walk has no keys to queue for. It waits for what was staged before it came, and no longer.
-  if (!routed.walks) {
-    routed.runs_alone = routed.claims_met > kPlainTries;
+  if (!routed.scans) {
+    routed.runs_alone = routed.lock_conflicts > kPlainTries;
   } else if (routed.call->read_only && routed.scattered == nullptr &&
-             (!routed.horizon.has_value() || routed.horizon->map_number != routed.map_number)) {
-    routed.horizon = {.map_number = routed.map_number, .version = refusal.version};
+             (!routed.horizon.has_value() ||
+              routed.horizon->map_generation != routed.map_generation)) {
+    routed.horizon = {.map_generation = routed.map_generation, .version = refusal.version};
   }
 }
 
 // Of a read: it is done again behind what it should have seen.
-bool has_passed_another(const RoutedCall& routed) {
+bool has_overtaken(const RoutedCall& routed) {
   for (const RoutedCall* call = routed.earlier; call != nullptr; call = call->earlier) {
-    if (call->was_turned_away && call->shard == routed.shard && (call->keys & routed.keys) != 0) {
+    if (call->had_lock_conflict && call->shard == routed.shard && (call->keys & routed.keys) != 0) {
       return true;
     }
   }
@@ -97,8 +98,8 @@ void ShardCall::complete(const base::Result<base::ByteView>& results) {
 
 ShardedSession::~ShardedSession() {
   ending_ = true;
-  if (walk_ != nullptr) {
-    walk_->session_lives = false;
+  if (scan_ != nullptr) {
+    scan_->session_lives = false;
   }
   context_.forget(*this);
   pipelines_.close();
@@ -132,7 +133,7 @@ void ShardedSession::submit(Call& call) {
   RoutedCall& routed = context_.take_call();
   link(routed, call);
   if (calls_ == 1) {
-    map_number_ = context_.map_number();
+    map_generation_ = context_.map_generation();
     pipelines_.open_window();
   }
   const bool waits = context_.map().has_commit_waits() && begin_commit_wait(routed);
@@ -152,12 +153,12 @@ bool ShardedSession::begin_commit_wait(RoutedCall& routed) {
 
 // Nothing waits, and nothing in flight is where the map would not send it now.
 bool ShardedSession::is_settled() const {
-  return (waiting_ + holding_up_ == 0 && map_number_ == context_.map_number()) ||
+  return (waiting_ + blocking_calls_ == 0 && map_generation_ == context_.map_generation()) ||
          planted(base::PlantedBug::router_overtake_moved);
 }
 
 void ShardedSession::start(RoutedCall& routed, bool in_turn) {
-  routed.map_number = context_.map_number();
+  routed.map_generation = context_.map_generation();
   const base::Result<CommandRoute> route =
       context_.finder.find(context_.map(), routed.call->command.view());
   if (!route.has_value()) {
@@ -166,7 +167,7 @@ void ShardedSession::start(RoutedCall& routed, bool in_turn) {
   }
   routed.keys = route->keys;
   routed.shard = route->shard;
-  routed.walks = route->walks;
+  routed.scans = route->scans;
   if (route->several && routed.scattered == nullptr && needs_transaction(*routed.call, *route) &&
       services_.has_transactions()) {
     routed.runs_alone = true;
@@ -181,11 +182,11 @@ void ShardedSession::start(RoutedCall& routed, bool in_turn) {
     wait(routed);
     return;
   }
-  routed.was_turned_away = false;
+  routed.had_lock_conflict = false;
   if (routed.runs_alone) {
     run_alone(routed);
   } else if (routed.scattered != nullptr) {
-    send_pieces(routed);
+    send_requests(routed);
   } else {
     routed.sent = true;
     ask(routed.whole, route->shard, routed.call->command);
@@ -195,7 +196,7 @@ void ShardedSession::start(RoutedCall& routed, bool in_turn) {
 // The map does not tell where its keys are: perhaps the next one does.
 void ShardedSession::fail(RoutedCall& routed, const base::Error& error) {
   if (base::is_retryable(error.code)) {
-    come_back(routed);
+    requeue(routed);
   } else {
     end(routed, error);
   }
@@ -204,15 +205,15 @@ void ShardedSession::fail(RoutedCall& routed, const base::Error& error) {
 // May answer at once.
 void ShardedSession::ask(ShardCall& part, model::ShardId shard, base::Buffer command) {
   const Call& call = *part.of->call;
-  Branch& branch = pipelines_.branch_to(shard);
-  part.command = pipelines_.keep_order(branch, *part.of, std::move(command));
-  ++branch.calls;
-  part.branch = &branch;
+  ShardChannel& shard_channel = pipelines_.shard_channel_to(shard);
+  part.command = pipelines_.keep_order(shard_channel, *part.of, std::move(command));
+  ++shard_channel.calls;
+  part.shard_channel = &shard_channel;
   part.read_only = call.read_only;
   // A copy here that may be old can be older than the cut: the leader knows.
   part.consistency = part.of->returns == 0 ? call.consistency : Consistency{};
   part.deadline = call.deadline;
-  branch.session->submit(part);
+  shard_channel.session->submit(part);
 }
 
 void ShardedSession::wait(RoutedCall& routed) {
@@ -220,14 +221,14 @@ void ShardedSession::wait(RoutedCall& routed) {
     routed.waiting = true;
     ++waiting_;
   }
-  if (walk_ != nullptr) {
-    walk_->blocked |= routed.keys;
+  if (scan_ != nullptr) {
+    scan_->blocked |= routed.keys;
   }
-  context_.attend(*this);
+  context_.schedule_session(*this);
 }
 
 // The map is old, or the shard is: again by the next map, or after a pause.
-void ShardedSession::come_back(RoutedCall& routed) {
+void ShardedSession::requeue(RoutedCall& routed) {
   routed.returned = true;
   const std::int64_t pause = std::int64_t{1} << std::min(routed.returns, kPauseDoublingsMax);
   ++routed.returns;
@@ -236,7 +237,7 @@ void ShardedSession::come_back(RoutedCall& routed) {
 }
 
 // Certainly not done, and another shard or another router of the same one may do it.
-bool ShardedSession::has_come_back(const base::Result<base::ByteView>& results) const {
+bool ShardedSession::needs_reroute(const base::Result<base::ByteView>& results) const {
   const bool router_ended =
       !results.has_value() && results.error().code == base::ErrorCode::shutting_down;
   return !ending_ && !context_.stopped() && (router_ended || is_wrong_shard(results));
@@ -245,15 +246,15 @@ bool ShardedSession::has_come_back(const base::Result<base::ByteView>& results) 
 void ShardedSession::on_answer(ShardCall& part, const base::Result<base::ByteView>& results) {
   RoutedCall& routed = *part.of;
   const base::Buffer command = std::exchange(part.command, base::Buffer());
-  const bool turned_away = is_turned_away(part, results);
-  routed.was_turned_away |= turned_away;
+  const bool turned_away = has_lock_conflict(part, results);
+  routed.had_lock_conflict |= turned_away;
   if (!turned_away) {
     pipelines_.grow_window();
   }
-  pipelines_.release(*part.branch);
-  const bool has_retries = waiting_ + holding_up_ > 0;
+  pipelines_.release(*part.shard_channel);
+  const bool has_retries = waiting_ + blocking_calls_ > 0;
   const bool comes_back =
-      has_come_back(results) || (has_retries && routed.call->read_only && !ending_ &&
+      needs_reroute(results) || (has_retries && routed.call->read_only && !ending_ &&
                                  may_be_done(results) && has_passed_returned_call(routed));
   if (has_retries && may_be_done(results) && !comes_back && !turned_away) {
     mark_overtaken(routed, command.view());
@@ -264,9 +265,9 @@ void ShardedSession::on_answer(ShardCall& part, const base::Result<base::ByteVie
   }
   routed.sent = false;
   if (turned_away) {
-    turn_back(routed);
+    retry_after_conflict(routed);
   } else if (comes_back) {
-    come_back(routed);
+    requeue(routed);
   } else {
     if (part.consistency.mark != nullptr) [[unlikely]] {
       routed.call->consistency = part.consistency;
@@ -283,9 +284,10 @@ void ShardedSession::mark_overtaken(const RoutedCall& done, base::ByteView comma
   }
   for (RoutedCall* call = done.earlier; call != nullptr; call = call->earlier) {
     // Where nothing has moved, two shards have no key in common that a command names.
-    const bool is_elsewhere =
-        call->was_turned_away && call->map_number == done.map_number && call->shard != done.shard;
-    if (!call->holds_up() || (call->keys & done.keys) == 0 || is_elsewhere) {
+    const bool is_elsewhere = call->had_lock_conflict &&
+                              call->map_generation == done.map_generation &&
+                              call->shard != done.shard;
+    if (!call->blocks_later_calls() || (call->keys & done.keys) == 0 || is_elsewhere) {
       continue;
     }
     const std::string rest =
@@ -300,7 +302,7 @@ void ShardedSession::finish(RoutedCall& routed, const base::Result<base::ByteVie
   unlink(routed);
   context_.give_back(routed);
   if (waiting_ > 0 && !ending_) {
-    context_.attend(*this);
+    context_.schedule_session(*this);
   }
   call.complete(results);
 }
@@ -321,8 +323,8 @@ void ShardedSession::link(RoutedCall& routed, Call& call) {
 // Out of every list, and as new.
 void ShardedSession::unlink(RoutedCall& routed) {
   OSTRAKA_ASSERT(!routed.sent, "a shard still has it");
-  if (walk_ != nullptr && walk_->next == &routed) {
-    walk_->next = routed.later;
+  if (scan_ != nullptr && scan_->next == &routed) {
+    scan_->next = routed.later;
   }
   (routed.earlier == nullptr ? first_ : routed.earlier->later) = routed.later;
   (routed.later == nullptr ? last_ : routed.later->earlier) = routed.earlier;
@@ -335,83 +337,84 @@ void ShardedSession::unlink(RoutedCall& routed) {
   routed.renew();
 }
 
-bool ShardedSession::is_turned_away(ShardCall& part, const base::Result<base::ByteView>& results) {
+bool ShardedSession::has_lock_conflict(ShardCall& part,
+                                       const base::Result<base::ByteView>& results) {
   RoutedCall& routed = *part.of;
   if (ending_ || !results.has_value()) {
     return false;
   }
   if (codec::is_sole_failure(*results, codec::Failure::several_shards)) {
-    routed.spreads = true;
+    routed.is_cross_shard_script = true;
     routed.runs_alone = true;
-  } else if (codec::is_sole_failure(*results, codec::Failure::claimed)) {
-    note_refusal(part, codec::read_refusal(*results).value_or(codec::Refusal()));
+  } else if (codec::is_sole_failure(*results, codec::Failure::locked)) {
+    record_lock_conflict(part, codec::read_lock_conflict(*results).value_or(codec::LockConflict()));
   } else {
-    return routed.call->read_only && waiting_ + holding_up_ > 0 && has_passed_another(routed);
+    return routed.call->read_only && waiting_ + blocking_calls_ > 0 && has_overtaken(routed);
   }
   ++context_.counters.turned_away;
-  pipelines_.on_refusal(*part.branch);
+  pipelines_.on_refusal(*part.shard_channel);
   return true;
 }
 
-void ShardedSession::turn_back(RoutedCall& routed) {
+void ShardedSession::retry_after_conflict(RoutedCall& routed) {
   routed.returned = true;
   routed.retry_at = context_.executor.now();
-  if (routed.claims_met > 0 && !routed.runs_alone) {
+  if (routed.lock_conflicts > 0 && !routed.runs_alone) {
     routed.retry_at =
-        routed.retry_at +
-        kClaimedPause * (std::int64_t{1} << std::min(routed.claims_met - 1, kClaimedDoublingsMax));
+        routed.retry_at + kLockBackoff * (std::int64_t{1} << std::min(routed.lock_conflicts - 1,
+                                                                      kLockBackoffDoublingsMax));
   }
   wait(routed);
 }
 
 bool ShardedSession::is_held_back(const RoutedCall& routed) const {
   if (routed.runs_alone) {
-    return first_ != &routed && (walk_ == nullptr || (walk_->earlier & routed.keys) != 0);
+    return first_ != &routed && (scan_ == nullptr || (scan_->earlier & routed.keys) != 0);
   }
   return pipelines_.is_full(routed.shard);
 }
 
 void ShardedSession::run_alone(RoutedCall& routed) {
   routed.sent = true;
-  ++holding_up_;
-  if (walk_ != nullptr) {
-    walk_->blocked |= routed.keys;
+  ++blocking_calls_;
+  if (scan_ != nullptr) {
+    scan_->blocked |= routed.keys;
   }
   routed.run = services_.transactions.make_command_transaction(
       routed, [this, &routed](const Answer& answer) {
         routed.sent = false;
-        --holding_up_;
+        --blocking_calls_;
         finish(routed, view_of(answer));
       });
   routed.run->start();
 }
 
 base::Instant ShardedSession::advance(base::Instant now) {
-  Walk walk{.next = first_};
-  walk_ = &walk;
-  note_sent_behind();
+  Scan scan{.next = first_};
+  scan_ = &scan;
+  record_sent_later();
   base::Instant wake_at = base::Instant::never();
   bool all_by_this_map = true;
-  while (walk.next != nullptr) {
-    RoutedCall& routed = *walk.next;
-    walk.next = routed.later;
+  while (scan.next != nullptr) {
+    RoutedCall& routed = *scan.next;
+    scan.next = routed.later;
     if (routed.sent) {
-      const bool by_this_map = routed.map_number == context_.map_number();
+      const bool by_this_map = routed.map_generation == context_.map_generation();
       all_by_this_map &= by_this_map;
-      if (!by_this_map || routed.holds_up()) {  // it may go again
-        walk.blocked |= routed.keys;
+      if (!by_this_map || routed.blocks_later_calls()) {  // it may go again
+        scan.blocked |= routed.keys;
       }
-      walk.earlier |= routed.keys;
+      scan.earlier |= routed.keys;
       continue;
     }
     const KeyBits keys = routed.keys;  // it may be gone in a moment
-    if (const std::optional<base::Error> reason = reason_to_end(routed, now)) {
+    if (const std::optional<base::Error> reason = abort_reason(routed, now)) {
       end(routed, *reason);
     } else if (now < routed.commit_wait_ends) {
-      walk.blocked |= routed.keys;
+      scan.blocked |= routed.keys;
       wake_at = std::min(wake_at, routed.commit_wait_ends);
     } else if (must_wait(routed, now)) {
-      walk.blocked |= routed.keys;
+      scan.blocked |= routed.keys;
       wake_at = std::min(wake_at, routed.call->deadline);
       if (routed.returned && routed.retry_at > now) {
         wake_at = std::min(wake_at, routed.retry_at);
@@ -422,22 +425,22 @@ base::Instant ShardedSession::advance(base::Instant now) {
       routed.returned = false;
       start(routed, /*in_turn=*/true);
     }
-    if (!walk.session_lives) {
+    if (!scan.session_lives) {
       return base::Instant::never();
     }
-    walk.earlier |= keys;
+    scan.earlier |= keys;
   }
-  walk_ = nullptr;
+  scan_ = nullptr;
   if (all_by_this_map) {
-    map_number_ = context_.map_number();
+    map_generation_ = context_.map_generation();
   }
   return wake_at;
 }
 
-void ShardedSession::note_sent_behind() {
+void ShardedSession::record_sent_later() {
   KeyBits sent = 0;
   for (RoutedCall* call = last_; call != nullptr; call = call->earlier) {
-    call->sent_behind = sent;
+    call->sent_later = sent;
     sent |= call->sent ? call->keys : 0;
   }
 }
@@ -446,17 +449,17 @@ bool ShardedSession::must_wait(const RoutedCall& routed, base::Instant now) cons
   if (planted(base::PlantedBug::router_overtake_moved)) {
     return routed.returned && now < routed.retry_at;
   }
-  if ((routed.keys & walk_->blocked) != 0 || is_held_back(routed)) {
+  if ((routed.keys & scan_->blocked) != 0 || is_held_back(routed)) {
     return true;
   }
   // What was sent behind it is likely to come back, too. If it is done instead, this one must not.
-  const bool by_same_map = routed.map_number == context_.map_number();
+  const bool by_same_map = routed.map_generation == context_.map_generation();
   return routed.returned &&
-         ((routed.keys & routed.sent_behind) != 0 || (by_same_map && now < routed.retry_at));
+         ((routed.keys & routed.sent_later) != 0 || (by_same_map && now < routed.retry_at));
 }
 
-std::optional<base::Error> ShardedSession::reason_to_end(const RoutedCall& routed,
-                                                         base::Instant now) const {
+std::optional<base::Error> ShardedSession::abort_reason(const RoutedCall& routed,
+                                                        base::Instant now) const {
   if (context_.stopped()) {
     return base::Error{base::ErrorCode::shutting_down, {}};
   }
@@ -466,7 +469,7 @@ std::optional<base::Error> ShardedSession::reason_to_end(const RoutedCall& route
   }
   if (now >= routed.call->deadline) {
     ++context_.counters.deadlines;
-    if (routed.was_turned_away) {
+    if (routed.had_lock_conflict) {
       return base::Error{base::ErrorCode::conflict, "its keys were claimed until its deadline"};
     }
     return base::Error{base::ErrorCode::stale_epoch,

@@ -8,11 +8,11 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "router/sharded/shard_routers.h"
 #include "router/router.h"
 #include "router/sharded/routed_call.h"
 #include "router/sharded/session_services.h"
 #include "router/sharded/shard_pipelines.h"
+#include "router/sharded/shard_routers.h"
 #include "router/sharded/sharded_context.h"
 
 #include <cstddef>
@@ -40,11 +40,11 @@ class ShardedSession {
   base::Instant advance(base::Instant now);
 
   std::size_t position = 0;  // in the context's list of sessions with calls that wait
-  bool attended = false;
+  bool is_scheduled = false;
 
  private:
   friend class ShardCall;
-  struct Walk {
+  struct Scan {
     RoutedCall* next = nullptr;
     KeyBits blocked = 0;  // keys of earlier calls that wait, or may still come back
     KeyBits earlier = 0;  // keys of all earlier calls
@@ -62,27 +62,28 @@ class ShardedSession {
   void ask(ShardCall& part, model::ShardId shard, base::Buffer command);
   // Of a call for several shards.
   [[nodiscard]] base::Status scatter(RoutedCall& routed);
-  void send_pieces(RoutedCall& routed);
-  void hold_up(RoutedCall& routed);
+  void send_requests(RoutedCall& routed);
+  void block_later_calls(RoutedCall& routed);
   void on_piece(ShardCall& part, const base::Result<base::ByteView>& results, bool goes_again);
   void end_round(RoutedCall& routed);
   // Whether the answer does not count, and the call has to go again.
-  [[nodiscard]] bool is_turned_away(ShardCall& part, const base::Result<base::ByteView>& results);
-  void turn_back(RoutedCall& routed);
+  [[nodiscard]] bool has_lock_conflict(ShardCall& part,
+                                       const base::Result<base::ByteView>& results);
+  void retry_after_conflict(RoutedCall& routed);
   [[nodiscard]] bool is_held_back(const RoutedCall& routed) const;
   void run_alone(RoutedCall& routed);
   // Also of one that was not sent.
   void end(RoutedCall& routed, const base::Error& error);
   void wait(RoutedCall& routed);
-  void come_back(RoutedCall& routed);
+  void requeue(RoutedCall& routed);
   void on_answer(ShardCall& part, const base::Result<base::ByteView>& results);
   void finish(RoutedCall& routed, const base::Result<base::ByteView>& results);
-  [[nodiscard]] bool has_come_back(const base::Result<base::ByteView>& results) const;
+  [[nodiscard]] bool needs_reroute(const base::Result<base::ByteView>& results) const;
   void mark_overtaken(const RoutedCall& done, base::ByteView command);
-  void note_sent_behind();
+  void record_sent_later();
   [[nodiscard]] bool must_wait(const RoutedCall& routed, base::Instant now) const;
-  [[nodiscard]] std::optional<base::Error> reason_to_end(const RoutedCall& routed,
-                                                         base::Instant now) const;
+  [[nodiscard]] std::optional<base::Error> abort_reason(const RoutedCall& routed,
+                                                        base::Instant now) const;
 
   SessionServices& services_;
   ShardedContext& context_;
@@ -92,9 +93,9 @@ class ShardedSession {
   std::size_t calls_ = 0;
   std::size_t bytes_ = 0;
   std::size_t waiting_ = 0;
-  std::size_t holding_up_ = 0;    // sent to several shards, and may have to go again
-  std::uint64_t map_number_ = 0;  // by which everything in flight was sent
-  Walk* walk_ = nullptr;
+  std::size_t blocking_calls_ = 0;    // sent to several shards, and may have to go again
+  std::uint64_t map_generation_ = 0;  // by which everything in flight was sent
+  Scan* scan_ = nullptr;
   bool ending_ = false;
 };
 

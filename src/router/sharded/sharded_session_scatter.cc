@@ -16,10 +16,10 @@ base::Status ShardedSession::scatter(RoutedCall& routed) {
   return {};
 }
 
-void ShardedSession::send_pieces(RoutedCall& routed) {
+void ShardedSession::send_requests(RoutedCall& routed) {
   Scattered& scattered = *routed.scattered;
-  base::Result<std::vector<Piece>> pieces =
-      scattered.scatter->next_pieces(context_.map(), context_.finder);
+  base::Result<std::vector<ShardSubrequest>> pieces =
+      scattered.scatter->next_requests(context_.map(), context_.finder);
   if (!pieces.has_value()) {
     fail(routed, pieces.error());
     return;
@@ -34,10 +34,10 @@ void ShardedSession::send_pieces(RoutedCall& routed) {
   // A shard that turns out to be smaller than the map says is emptied once more, perhaps with keys
   // that came from its neighbour: nothing of this connection may be there by then.
   if (!routed.call->read_only) {
-    hold_up(routed);
+    block_later_calls(routed);
   }
   // The last answer may come at once and end the call: nothing of it is used behind that.
-  for (Piece& piece : *pieces) {
+  for (ShardSubrequest& piece : *pieces) {
     ShardCall& part = scattered.calls.emplace_back();
     part.of = &routed;
     part.piece = std::move(piece);
@@ -45,11 +45,11 @@ void ShardedSession::send_pieces(RoutedCall& routed) {
   }
 }
 
-void ShardedSession::hold_up(RoutedCall& routed) {
-  holding_up_ += routed.scattered->holds_up ? 0 : 1;
-  routed.scattered->holds_up = true;
-  if (walk_ != nullptr) {
-    walk_->blocked |= routed.keys;
+void ShardedSession::block_later_calls(RoutedCall& routed) {
+  blocking_calls_ += routed.scattered->blocks_later_calls ? 0 : 1;
+  routed.scattered->blocks_later_calls = true;
+  if (scan_ != nullptr) {
+    scan_->blocked |= routed.keys;
   }
 }
 
@@ -60,7 +60,7 @@ void ShardedSession::on_piece(ShardCall& part, const base::Result<base::ByteView
   base::Status status;
   if (goes_again) {
     scattered.returned = true;
-    hold_up(routed);
+    block_later_calls(routed);
   } else if (!results.has_value()) {
     status = std::unexpected(results.error());
   } else {
@@ -84,17 +84,17 @@ void ShardedSession::on_piece(ShardCall& part, const base::Result<base::ByteView
 void ShardedSession::end_round(RoutedCall& routed) {
   Scattered& scattered = *routed.scattered;
   const bool returned = std::exchange(scattered.returned, false);
-  holding_up_ -= std::exchange(scattered.holds_up, false) ? 1 : 0;
+  blocking_calls_ -= std::exchange(scattered.blocks_later_calls, false) ? 1 : 0;
   if (scattered.error.has_value()) {
     end(routed, *scattered.error);
     return;
   }
   if (returned) {
-    come_back(routed);
+    requeue(routed);
     return;
   }
-  const base::Result<std::vector<Piece>> left =
-      scattered.scatter->next_pieces(context_.map(), context_.finder);
+  const base::Result<std::vector<ShardSubrequest>> left =
+      scattered.scatter->next_requests(context_.map(), context_.finder);
   if (!left.has_value()) {
     fail(routed, left.error());
   } else if (left->empty()) {

@@ -21,20 +21,14 @@ bool has_short_result(const codec::Operation& operation) {
   if (operation.code == OpCode::set || operation.code == OpCode::set_for) {
     return (operation.flags & codec::kSetGet) == 0;
   }
-  constexpr OpCode kShort[] = {OpCode::exists,         OpCode::string_length,
-                               OpCode::deadline,       OpCode::element_count,
-                               OpCode::remove,         OpCode::increment,
-                               OpCode::append,         OpCode::set_range,
-                               OpCode::expire_at,      OpCode::expire_in,
-                               OpCode::persist,        OpCode::element_put,
-                               OpCode::element_remove, OpCode::hash_increment,
-                               OpCode::put_value,      OpCode::field_put,
-                               OpCode::sorted_put,     OpCode::list_push,
-                               OpCode::list_trim,      OpCode::list_set,
-                               OpCode::list_remove,    OpCode::list_insert,
-                               OpCode::stream_add,     OpCode::stream_trim,
-                               OpCode::stream_remove,  OpCode::stream_acknowledge,
-                               OpCode::set_bit,        OpCode::raise_registers};
+  constexpr OpCode kShort[] = {
+      OpCode::exists,         OpCode::string_length,      OpCode::expiry_of,  OpCode::element_count,
+      OpCode::remove,         OpCode::increment,          OpCode::append,     OpCode::set_range,
+      OpCode::expire_at,      OpCode::expire_in,          OpCode::persist,    OpCode::element_put,
+      OpCode::element_remove, OpCode::hash_increment,     OpCode::put_value,  OpCode::field_put,
+      OpCode::sorted_put,     OpCode::list_push,          OpCode::list_trim,  OpCode::list_set,
+      OpCode::list_remove,    OpCode::list_insert,        OpCode::stream_add, OpCode::stream_trim,
+      OpCode::stream_remove,  OpCode::stream_acknowledge, OpCode::set_bit,    OpCode::hll_add};
   return std::ranges::find(kShort, operation.code) != std::end(kShort);
 }
 
@@ -55,7 +49,7 @@ bool add_to_run(const Call& call, model::KeyspaceId keyspace, RunTotals& totals)
   for (codec::Operation operation; reader.next(operation).value_or(false);) {
     if (operation.keyspace != keyspace || !can_be_committed(operation) ||
         codec::is_guard(operation.code) || codec::has_no_key(operation.code) ||
-        codec::is_step(operation.code)) {
+        codec::is_txn_step(operation.code)) {
       return false;
     }
     ++totals.operations;

@@ -2,7 +2,7 @@
 
 namespace ostraka::script {
 
-bool Compiled::push(lua_State* lua, const std::string& digest) const {
+bool CompiledCache::push(lua_State* lua, const std::string& digest) const {
   const auto found = by_digest_.find(digest);
   if (found == by_digest_.end()) {
     return false;
@@ -11,7 +11,7 @@ bool Compiled::push(lua_State* lua, const std::string& digest) const {
   return true;
 }
 
-void Compiled::keep(lua_State* lua, const std::string& digest, std::size_t text_bytes) {
+void CompiledCache::keep(lua_State* lua, const std::string& digest, std::size_t text_bytes) {
   if (text_bytes > options_.compiled_text_bytes_max) {
     return;
   }
@@ -23,7 +23,7 @@ void Compiled::keep(lua_State* lua, const std::string& digest, std::size_t text_
   text_bytes_ += text_bytes;
 }
 
-void Compiled::make_room(lua_State* lua, std::size_t text_bytes) {
+void CompiledCache::make_room(lua_State* lua, std::size_t text_bytes) {
   while (!order_.empty() && (order_.size() >= options_.compiled_max ||
                              text_bytes_ + text_bytes > options_.compiled_text_bytes_max)) {
     const auto oldest = by_digest_.find(order_.front());

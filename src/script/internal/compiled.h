@@ -14,9 +14,9 @@
 
 namespace ostraka::script {
 
-class Compiled {
+class CompiledCache {
  public:
-  explicit Compiled(const Options& options) : options_(options) {}
+  explicit CompiledCache(const Options& options) : options_(options) {}
 
   // Pushes the value; false: there is none, nothing was pushed.
   [[nodiscard]] bool push(lua_State* lua, const std::string& digest) const;

@@ -92,7 +92,7 @@ class Machine {
   Place place_;
   bool ended_ = true;
   std::int64_t steps_left_ = 0;
-  Compiled compiled_;
+  CompiledCache compiled_;
   std::string digest_;  // here, since a library may pause while it is loaded
   Fiber fiber_;
 };

@@ -262,9 +262,9 @@ class Unpacker {
   base::ByteView rest_;
 };
 
-// Up to `limit` values (0: all) from an offset. With `tells_offset` the first result says where to
-// go on, -1: at the end.
-int unpack_values(lua_State* lua, int limit, int offset, bool tells_offset) {
+// Up to `limit` values (0: all) from an offset. With `reports_offset` the first result says where
+// to go on, -1: at the end.
+int unpack_values(lua_State* lua, int limit, int offset, bool reports_offset) {
   std::size_t size = 0;
   const char* const text = luaL_checklstring(lua, 1, &size);
   if (offset < 0 || limit < 0) {
@@ -282,7 +282,7 @@ int unpack_values(lua_State* lua, int limit, int offset, bool tells_offset) {
     unpacker.unpack();
     ++count;
   }
-  if (!tells_offset) {
+  if (!reports_offset) {
     return count;
   }
   const std::size_t left = unpacker.left();

@@ -8,7 +8,7 @@
 namespace ostraka::script {
 namespace {
 
-constexpr std::uint32_t kStepsTold = 1000;
+constexpr std::uint32_t kStepsPerReport = 1000;
 // Items that may be undecided at a time. The stack has room for so many.
 constexpr int kDepthMax = 5000;
 
@@ -96,9 +96,9 @@ const char* Pattern::match(const char* at) {
 }
 
 void Pattern::count() {
-  if (++steps_ == kStepsTold) {
+  if (++steps_ == kStepsPerReport) {
     steps_ = 0;
-    on_steps_(lua_, kStepsTold);
+    on_steps_(lua_, kStepsPerReport);
   }
 }
 
@@ -142,11 +142,11 @@ const char* Pattern::match_items(const char* at, const char* item) {
         item = behind + 1;
         break;
       case '*':
-        return match_most(at, item, behind);
+        return match_greedy(at, item, behind);
       case '+':
-        return fits ? match_most(at + 1, item, behind) : nullptr;
+        return fits ? match_greedy(at + 1, item, behind) : nullptr;
       case '-':
-        return match_fewest(at, item, behind);
+        return match_lazy(at, item, behind);
       default:
         if (!fits) {
           return nullptr;
@@ -250,7 +250,7 @@ const char* Pattern::close_capture(const char* at, const char* item) {
   return end;
 }
 
-const char* Pattern::match_most(const char* at, const char* item, const char* behind) {
+const char* Pattern::match_greedy(const char* at, const char* item, const char* behind) {
   std::ptrdiff_t taken = 0;
   while (is_one(at + taken, item, behind)) {
     count();
@@ -264,7 +264,7 @@ const char* Pattern::match_most(const char* at, const char* item, const char* be
   return nullptr;
 }
 
-const char* Pattern::match_fewest(const char* at, const char* item, const char* behind) {
+const char* Pattern::match_lazy(const char* at, const char* item, const char* behind) {
   while (true) {
     if (const char* const end = match(at, behind + 1); end != nullptr) {
       return end;

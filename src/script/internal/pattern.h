@@ -46,8 +46,8 @@ class Pattern {
   [[nodiscard]] const char* match_again(const char* at, char index);
   const char* open_capture(const char* at, const char* item, std::ptrdiff_t kind);
   const char* close_capture(const char* at, const char* item);
-  const char* match_most(const char* at, const char* item, const char* behind);
-  const char* match_fewest(const char* at, const char* item, const char* behind);
+  const char* match_greedy(const char* at, const char* item, const char* behind);
+  const char* match_lazy(const char* at, const char* item, const char* behind);
   [[nodiscard]] const char* end_of_class(const char* item) const;
   [[nodiscard]] bool is_one(const char* at, const char* item, const char* behind) const;
 

@@ -35,7 +35,7 @@ int raise(lua_State* lua, const char* text) {
 
 // Collects the words of a command from the stack, where they stay. False: an error was pushed.
 template <typename Numbers>
-bool collect_words(lua_State* lua, Numbers& numbers, std::vector<base::ByteView>& words) {
+bool collect_arguments(lua_State* lua, Numbers& numbers, std::vector<base::ByteView>& words) {
   words.clear();
   const int count = lua_gettop(lua);
   if (count == 0) {
@@ -75,7 +75,7 @@ bool call_command(lua_State* lua) {
     return true;
   }
   Numbers numbers;
-  if (!collect_words(lua, numbers, machine.words)) {
+  if (!collect_arguments(lua, numbers, machine.words)) {
     return true;
   }
   std::size_t steps = kStepsOfCall;
@@ -226,7 +226,7 @@ int redis_acl_check_cmd(lua_State* lua) {
   if (machine.registering != nullptr) {
     return raise(lua, "a library can call commands from its functions only");
   }
-  if (!collect_words(lua, numbers, machine.words)) {
+  if (!collect_arguments(lua, numbers, machine.words)) {
     return lua_error(lua);
   }
   if (!machine.host().knows(machine.words)) {

@@ -22,7 +22,7 @@ void end_now(int /*signal*/) {
 
 }  // namespace
 
-void limit_stopping(unsigned seconds) {
+void limit_shutdown_time(unsigned seconds) {
   std::ignore = std::signal(SIGALRM, end_now);
   ::alarm(seconds);
 }

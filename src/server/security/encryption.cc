@@ -26,10 +26,10 @@ Encryption::Encryption(port::Executor& executor, const TlsSettings& settings, no
     : executor_(executor),
       settings_(settings),
       log_(log),
-      warning_(executor.make_timer([this] { warn_of_end(); })) {}
+      warning_(executor.make_timer([this] { warn_of_expiry(); })) {}
 
 base::Status Encryption::read_files() {
-  if (!settings_.is_spoken()) {
+  if (!settings_.is_enabled()) {
     return {};
   }
   OSTRAKA_ASSIGN(
@@ -37,7 +37,7 @@ base::Status Encryption::read_files() {
       tls::Credentials::load(
           {.certificate = {.flag = "tls-cert-file", .path = settings_.cert_file},
            .key = {.flag = "tls-key-file", .path = settings_.key_file},
-           .authorities = {.flag = "tls-ca-cert-file", .path = settings_.ca_cert_file}}));
+           .ca_certificates = {.flag = "tls-ca-cert-file", .path = settings_.ca_cert_file}}));
   log_.write(node::LogLevel::info,
              fmt::format("TLS: the certificate in {} is valid until {}", settings_.cert_file,
                          tls::date_of(credentials_.ends_at())));
@@ -49,7 +49,7 @@ base::Status Encryption::read_files() {
             "this node; --peer-tls needs a certificate with extendedKeyUsage=serverAuth,clientAuth",
             settings_.cert_file));
   }
-  warn_of_end();
+  warn_of_expiry();
   return {};
 }
 
@@ -61,21 +61,21 @@ void Encryption::open(port::Network& plain, std::size_t client_bytes) {
                ? tls::make_mixed_network(executor_, plain, credentials_, options)
                : nullptr;
   };
-  const tls::NetworkOptions of_clients{.of_callers = settings_.of_clients,
+  const tls::NetworkOptions of_clients{.verify_clients = settings_.of_clients,
                                        .handshakes_max = client_bytes / 8 / kHandshakeBytes,
                                        .log = log};
   if (!settings_.redis.empty() || !settings_.http.empty()) {
     for_clients_ = network_for(TlsMode::on, of_clients);
   }
   for_redis_cluster_ = network_for(settings_.redis_cluster, of_clients);
-  const tls::NetworkOptions of_nodes{.of_callers = tls::Proof::of_node,
-                                     .of_called = tls::Proof::of_node,
+  const tls::NetworkOptions of_nodes{.verify_clients = tls::PeerVerification::of_node,
+                                     .verify_servers = tls::PeerVerification::of_node,
                                      .handshake_lane = kLaneOfNodes,
                                      .log = log};
   for_peers_ = network_for(settings_.peers, of_nodes);
 }
 
-void Encryption::warn_of_end() {
+void Encryption::warn_of_expiry() {
   const std::int64_t left =
       credentials_.ends_at().as_milliseconds() - executor_.wall_now().as_milliseconds();
   if (left <= 0) {
@@ -94,7 +94,7 @@ void Encryption::warn_of_end() {
 void Encryption::append_metrics(base::MetricsText& out) const {
   out.gauge({"ostraka_tls_certificate_end_seconds",
              "When the certificate of this node ends, in seconds since 1970; +Inf without TLS."},
-            settings_.is_spoken()
+            settings_.is_enabled()
                 ? static_cast<double>(credentials_.ends_at().as_milliseconds()) / 1000
                 : std::numeric_limits<double>::infinity());
 }

@@ -36,7 +36,7 @@ class Encryption {
   void append_metrics(base::MetricsText& out) const;
 
  private:
-  void warn_of_end();
+  void warn_of_expiry();
 
   port::Executor& executor_;
   const TlsSettings& settings_;

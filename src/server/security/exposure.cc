@@ -39,7 +39,7 @@ std::vector<ExposedAddress> exposed_addresses(const Settings& settings) {
     }
   };
   const TlsSettings& tls = settings.tls;
-  const bool checks_clients = tls.of_clients == tls::Proof::required;
+  const bool checks_clients = tls.of_clients == tls::PeerVerification::required;
   add(Service::peers, "peer", settings.peer, tls.peers == TlsMode::on);
   add(Service::redis, "redis", settings.redis, false);
   add(Service::http, "http", settings.http, false);
@@ -68,7 +68,7 @@ bool may_run_more_than_ping(const auth::User& user) {
 
 // A user's name is no secret, so any `nopass` user counts, not only the default one.
 bool is_open(const Settings& settings, const auth::User& user) {
-  const bool needs_secret = user.is_from_file ? !user.needs_no_password : has_password(settings);
+  const bool needs_secret = user.is_from_file ? !user.no_password : has_password(settings);
   return user.is_on && !needs_secret && may_run_more_than_ping(user);
 }
 

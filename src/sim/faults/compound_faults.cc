@@ -80,7 +80,7 @@ void lose_replies(World& world) {
     gateway = names[world.prng().below(names.size())];
   }
   world.mark("replies_lost");
-  world.fabric().cut_one_way(leader, gateway);
+  world.fabric().partition_one_way(leader, gateway);
   const std::int64_t crash_ms = world.prng().between(5, 120);
   const std::int64_t away_ms = world.prng().between(500, 3000);
   later(world, crash_ms, [&world, leader, gateway] {

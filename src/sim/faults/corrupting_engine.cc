@@ -11,7 +11,7 @@ namespace {
 
 constexpr const char* kDamage = "engine/image: half of the keys cannot be read";
 
-bool is_damaged(EngineRot& rot, port::Family family, base::ByteView key) {
+bool is_damaged(EngineCorruption& rot, port::Family family, base::ByteView key) {
   if (!rot.keys.has_value() || family != port::Family::data || !rot.keys->contains(key)) {
     return false;
   }
@@ -22,7 +22,7 @@ bool is_damaged(EngineRot& rot, port::Family family, base::ByteView key) {
 class RottenIterator final : public port::EngineIterator {
  public:
   RottenIterator(std::unique_ptr<port::EngineIterator> iterator, port::Family family,
-                 std::shared_ptr<EngineRot> rot)
+                 std::shared_ptr<EngineCorruption> rot)
       : iterator_(std::move(iterator)), family_(family), rot_(std::move(rot)) {}
   void seek(base::ByteView key) override { iterator_->seek(key); }
   void seek_first() override { iterator_->seek_first(); }
@@ -47,12 +47,12 @@ class RottenIterator final : public port::EngineIterator {
 
   std::unique_ptr<port::EngineIterator> iterator_;
   port::Family family_;
-  std::shared_ptr<EngineRot> rot_;
+  std::shared_ptr<EngineCorruption> rot_;
 };
 
 class RottenEngine final : public port::Engine {
  public:
-  RottenEngine(std::unique_ptr<port::Engine> engine, std::shared_ptr<EngineRot> rot)
+  RottenEngine(std::unique_ptr<port::Engine> engine, std::shared_ptr<EngineCorruption> rot)
       : engine_(std::move(engine)), rot_(std::move(rot)) {
     rot_->found = false;
   }
@@ -136,13 +136,13 @@ class RottenEngine final : public port::Engine {
   }
 
   std::unique_ptr<port::Engine> engine_;
-  std::shared_ptr<EngineRot> rot_;
+  std::shared_ptr<EngineCorruption> rot_;
 };
 
 }  // namespace
 
-std::unique_ptr<port::Engine> make_rotten(std::unique_ptr<port::Engine> engine,
-                                          std::shared_ptr<EngineRot> rot) {
+std::unique_ptr<port::Engine> make_corrupting_engine(std::unique_ptr<port::Engine> engine,
+                                                     std::shared_ptr<EngineCorruption> rot) {
   return std::make_unique<RottenEngine>(std::move(engine), std::move(rot));
 }
 

@@ -15,13 +15,13 @@
 namespace ostraka::sim::internal {
 
 // Belongs to the disk: outlives the processes.
-struct EngineRot {
+struct EngineCorruption {
   bool spoiled = false;
   bool found = false;  // by this process: the engine says so
   std::optional<std::set<std::string, std::less<>>> keys = {};  // chosen at the first access
 };
 
-[[nodiscard]] std::unique_ptr<port::Engine> make_rotten(std::unique_ptr<port::Engine> engine,
-                                                        std::shared_ptr<EngineRot> rot);
+[[nodiscard]] std::unique_ptr<port::Engine> make_corrupting_engine(
+    std::unique_ptr<port::Engine> engine, std::shared_ptr<EngineCorruption> rot);
 
 }  // namespace ostraka::sim::internal

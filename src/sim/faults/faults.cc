@@ -48,8 +48,8 @@ std::vector<std::string> resolve(World& world, const std::string& who) {
     return {names[world.prng().below(names.size())]};
   }
   if (std::uint32_t database = 0, place = 0; is_place_of(who, database, place)) {
-    const std::string appointed = world.pieces().appointed(database, place);
-    return {appointed.empty() ? names.front() : appointed};
+    const std::string named = world.shard_inspector().configured_replica(database, place);
+    return {named.empty() ? names.front() : named};
   }
   std::string leader = world.leader();
   if (leader.empty()) {
@@ -111,7 +111,7 @@ void transfer(World& world, const std::string& to) {
 
 void on_one(World& world, const std::string& name, const Words& words) {
   const std::string& what = words[0];
-  world.tell_fault(name, text_of(words));
+  world.report_fault(name, text_of(words));
   if (what == "crash") {
     const bool power = words.size() > 2 && words[2] == "power";
     world.crash(name, power ? CrashKind::power : CrashKind::process);
@@ -159,11 +159,11 @@ void on_pair(World& world, const Words& words) {
       if (a == b) {
         continue;
       }
-      world.tell_fault(a, text_of(words));
+      world.report_fault(a, text_of(words));
       if (words[0] == "cut") {
         world.cut({a}, {b});
       } else if (words[0] == "cut_one_way") {
-        world.fabric().cut_one_way(a, b);
+        world.fabric().partition_one_way(a, b);
       } else if (words[0] == "reset") {
         world.fabric().reset_connections(a, b);
       } else if (words[0] == "reject") {
@@ -212,7 +212,7 @@ bool strike_compound(World& world, const std::string& kind) {
     internal::propose_unknown_entry(world);
   } else if (kind == "shard_split" || kind == "shard_merge" || kind == "shard_drain" ||
              kind == "shard_hand" || kind == "shard_split_inside") {
-    internal::strike_shards(world, kind);
+    internal::inject_shard_fault(world, kind);
   } else {
     return false;
   }
@@ -300,7 +300,7 @@ base::Status carry_out(World& world, const std::vector<std::string>& words) {
     return {};
   }
   if (words[0] == "place" || words[0] == "shuttle") {
-    return internal::move_database(world, words);
+    return internal::migrate_database(world, words);
   }
   if (internal::is_shard_fault(words[0])) {
     return internal::order(world, words);

@@ -12,13 +12,12 @@
 
 namespace ostraka::sim {
 
-// One fault now: crash WHO process|power, restart WHO, pause WHO MS, cut WHO WHO, cut_one_way WHO
-// WHO, isolate WHO, heal,
-// reset WHO WHO, reject WHO WHO, retire WHO, slow_link WHO WHO MS, transfer WHO, clock WHO
-// jump|rate N, disk WHO full|free|slow|fail_sync|fail_writes, rot WHO PATH OFFSET, wipe WHO, damage
-// WHO middle|length|cut|tail (internal/log_damage.h), lose_replies, member, unknown_entry
-// (internal/compound_faults.h), upgrade WHO, downgrade WHO (to the first release). Errors:
-// invalid_argument.
+// One fault now: crash WHO process|power, restart WHO, pause WHO MS, cut WHO WHO, partition_one_way
+// WHO WHO, isolate WHO, heal, reset WHO WHO, reject WHO WHO, retire WHO, slow_link WHO WHO MS,
+// transfer WHO, clock WHO jump|rate N, disk WHO full|free|slow|fail_sync|fail_writes, rot WHO PATH
+// OFFSET, wipe WHO, damage WHO middle|length|cut|tail (internal/log_damage.h), lose_replies,
+// member, unknown_entry (internal/compound_faults.h), upgrade WHO, downgrade WHO (to the first
+// release). Errors: invalid_argument.
 [[nodiscard]] base::Status carry_out(World& world, const std::vector<std::string>& words);
 
 // One fault of a kind that `random` knows, on machines drawn by the world's generator; it ends by

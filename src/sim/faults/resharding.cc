@@ -9,7 +9,7 @@
 namespace ostraka::sim::internal {
 namespace {
 
-constexpr base::Duration kMoveLook = base::Duration::milliseconds(40);
+constexpr base::Duration kMovePollInterval = base::Duration::milliseconds(40);
 constexpr std::uint64_t kTakenBackOneIn = 5;
 
 std::string order_of(const std::string& database, const std::string& partition) {
@@ -23,7 +23,7 @@ std::string order_of(const std::string& database, const std::string& partition) 
 void ask_later(World& world, const std::string& path, const std::string& body,
                const std::function<void(const Operator::Answer&)>& on_answer) {
   world.scheduler().schedule(world.now(), sim_ports::OwnerId{}, [&world, path, body, on_answer] {
-    world.operator_desk().insist(path, body, [&world, path, on_answer](const auto& answer) {
+    world.admin_operator().insist(path, body, [&world, path, on_answer](const auto& answer) {
       world.note(path + ": " + answer.body.substr(0, answer.body.find('\n')));
       on_answer(answer);
     });
@@ -36,7 +36,7 @@ void await_place(World& world, const std::string& database, const std::function<
             [&world, database, then](const Operator::Answer& answer) {
               if (answer.body.contains(R"("move")") || !answer.body.contains(R"("partition")")) {
                 world.scheduler().schedule(
-                    world.now() + kMoveLook, sim_ports::OwnerId{},
+                    world.now() + kMovePollInterval, sim_ports::OwnerId{},
                     [&world, database, then] { await_place(world, database, then); });
                 return;
               }
@@ -50,14 +50,14 @@ void await_place(World& world, const std::string& database, const std::function<
 // `instead`, if any, is ordered right behind it.
 void place(World& world, const std::string& database, const std::string& order,
            const std::string& instead, const std::function<void(bool)>& then) {
-  world.operator_desk().insist("keyspace/alter", order,
-                               [&world, database, instead, then](const Operator::Answer& answer) {
-                                 if (answer.body.contains("clearing up")) {
-                                   world.mark("move_taken_back");
-                                 }
-                                 instead.empty() ? await_place(world, database, then)
-                                                 : place(world, database, instead, {}, then);
-                               });
+  world.admin_operator().insist("keyspace/alter", order,
+                                [&world, database, instead, then](const Operator::Answer& answer) {
+                                  if (answer.body.contains("clearing up")) {
+                                    world.mark("move_taken_back");
+                                  }
+                                  instead.empty() ? await_place(world, database, then)
+                                                  : place(world, database, instead, {}, then);
+                                });
 }
 
 // `now`: how it is cut, or was last.
@@ -78,7 +78,7 @@ void shuttle(World& world, const std::string& database, base::Instant until, boo
 
 }  // namespace
 
-base::Status move_database(World& world, const std::vector<std::string>& words) {
+base::Status migrate_database(World& world, const std::vector<std::string>& words) {
   if (words.size() != 3) {
     return base::fail(base::ErrorCode::invalid_argument, "'" + words[0] + "' of what?");
   }
@@ -93,7 +93,7 @@ base::Status move_database(World& world, const std::vector<std::string>& words) 
   return {};
 }
 
-bool have_moves_ended(const World& world) {
+bool have_migrations_ended(const World& world) {
   const auto count = [&marks = world.marks()](const std::string& name) {
     const auto found = marks.find(name);
     return found == marks.end() ? 0 : found->second;

@@ -12,9 +12,9 @@ namespace ostraka::sim::internal {
 
 // `place DATABASE range|slots|whole`; `shuttle DATABASE MS`: one after the other, for so long, and
 // now and then an order is taken back. Errors: invalid_argument.
-[[nodiscard]] base::Status move_database(World& world, const std::vector<std::string>& words);
+[[nodiscard]] base::Status migrate_database(World& world, const std::vector<std::string>& words);
 
 // Whether every move that was ordered has come to its end.
-[[nodiscard]] bool have_moves_ended(const World& world);
+[[nodiscard]] bool have_migrations_ended(const World& world);
 
 }  // namespace ostraka::sim::internal

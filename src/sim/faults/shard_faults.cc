@@ -21,10 +21,10 @@ std::uint32_t number_of(const std::string& word) {
 
 void split(World& world, model::ShardId shard, const std::string& at, bool slots) {
   world.mark("split_asked");
-  world.operator_desk().insist("shard/split",
-                               R"({"shard":)" + std::to_string(shard.value()) + R"(,"at":)" +
-                                   (slots ? at : '"' + at + '"') + "}",
-                               [](const Operator::Answer&) {});
+  world.admin_operator().insist("shard/split",
+                                R"({"shard":)" + std::to_string(shard.value()) + R"(,"at":)" +
+                                    (slots ? at : '"' + at + '"') + "}",
+                                [](const Operator::Answer&) {});
 }
 
 // At a place that it has, if one of some that are drawn is such.
@@ -44,16 +44,16 @@ void split_inside(World& world, model::ShardId shard, const model::ShardBounds& 
 
 // With the one behind it; refused when there is none.
 void merge(World& world, model::ShardId shard) {
-  world.operator_desk().insist("shard/merge", R"({"shard":)" + std::to_string(shard.value()) + "}",
-                               [&world](const Operator::Answer& answer) {
-                                 if (answer.status == kAgreed) {
-                                   world.mark("merge_asked");
-                                 }
-                               });
+  world.admin_operator().insist("shard/merge", R"({"shard":)" + std::to_string(shard.value()) + "}",
+                                [&world](const Operator::Answer& answer) {
+                                  if (answer.status == kAgreed) {
+                                    world.mark("merge_asked");
+                                  }
+                                });
 }
 
 void hand(World& world, model::ShardId shard, const std::string& to) {
-  const std::string leading = world.pieces().leader(shard);
+  const std::string leading = world.shard_inspector().leader(shard);
   const auto heir = std::ranges::find(world.names(), to);
   if (!leading.empty() && leading != to && heir != world.names().end()) {
     const auto id = static_cast<std::uint32_t>(heir - world.names().begin() + 1);
@@ -64,7 +64,7 @@ void hand(World& world, model::ShardId shard, const std::string& to) {
 
 void drain(World& world, const std::string& name, bool drains) {
   world.mark(drains ? "drained" : "undrained");
-  world.operator_desk().insist(
+  world.admin_operator().insist(
       "node/change", R"({"name":")" + name + R"(","draining":)" + (drains ? "true}" : "false}"),
       [](const Operator::Answer&) {});
 }
@@ -87,8 +87,8 @@ base::Status order(World& world, const std::vector<std::string>& words) {
     return {};
   }
   const std::uint32_t database = number_of(words[1]);
-  const model::ShardId shard = world.pieces().shard_at(database, words[2]);
-  if (shard.is_none() && !world.pieces().shards_of(database).empty()) {
+  const model::ShardId shard = world.shard_inspector().shard_at(database, words[2]);
+  if (shard.is_none() && !world.shard_inspector().shards_of(database).empty()) {
     return {};  // a shard has just given it away, and its child has not been seen yet
   }
   if (shard.is_none()) {
@@ -100,13 +100,13 @@ base::Status order(World& world, const std::vector<std::string>& words) {
   } else if (words[0] == "merge") {
     merge(world, shard);
   } else {
-    const model::ShardBounds& bounds = world.pieces().watch().held().at(shard);
+    const model::ShardBounds& bounds = world.shard_inspector().watch().held().at(shard);
     split(world, shard, words[2], bounds.partition == model::Partition::slots);
   }
   return {};
 }
 
-void strike_shards(World& world, const std::string& kind) {
+void inject_shard_fault(World& world, const std::string& kind) {
   base::Prng& prng = world.prng();
   const std::string& node = world.names()[prng.below(world.names().size())];
   if (kind == "shard_drain") {
@@ -115,7 +115,7 @@ void strike_shards(World& world, const std::string& kind) {
                                sim_ports::OwnerId{}, [&world, node] { drain(world, node, false); });
     return;
   }
-  const auto& held = world.pieces().watch().held();
+  const auto& held = world.shard_inspector().watch().held();
   if (held.empty()) {
     return;
   }

@@ -21,6 +21,6 @@ namespace ostraka::sim::internal {
 [[nodiscard]] base::Status order(World& world, const std::vector<std::string>& words);
 // One of shard_split (mostly refused: the place is drawn apart from the shard), shard_split_inside,
 // shard_merge, shard_drain, shard_hand, as the world's generator draws it.
-void strike_shards(World& world, const std::string& kind);
+void inject_shard_fault(World& world, const std::string& kind);
 
 }  // namespace ostraka::sim::internal

@@ -8,7 +8,7 @@
 
 namespace ostraka::sim {
 
-OrderWatch::OnEnd OrderWatch::on_step(const cluster::ArrivedStep& step) {
+StaleCommandChecker::OnEnd StaleCommandChecker::on_step(const cluster::ArrivedStep& step) {
   for (const std::string& name : world_.names()) {
     node::Node* node = world_.machine(name).node();
     if (node == nullptr || node->store() != step.store) {
@@ -18,11 +18,12 @@ OrderWatch::OnEnd OrderWatch::on_step(const cluster::ArrivedStep& step) {
     const std::string done =
         fmt::format("I-G5: {} carried out an order for shard {}", name, step.shard.value());
     // The term as the protocol has it, not as the node says.
-    const protocol::Protocol* home = world_.observer().protocol(node->id());
-    if (home != nullptr && !step.controller.is_none() && step.controller < home->status().term) {
+    const protocol::Protocol* meta_shard = world_.observer().protocol(node->id());
+    if (meta_shard != nullptr && !step.controller.is_none() &&
+        step.controller < meta_shard->status().term) {
       return must_be_refused(
           fmt::format("{} of the controller of term {}, and knew of term {}", done,
-                      step.controller.value(), home->status().term.value()),
+                      step.controller.value(), meta_shard->status().term.value()),
           "old_order_refused");
     }
     if (step.judged_by != 0 && step.judged_by != step.members) {
@@ -33,7 +34,8 @@ OrderWatch::OnEnd OrderWatch::on_step(const cluster::ArrivedStep& step) {
   return [](const base::Status&) {};
 }
 
-OrderWatch::OnEnd OrderWatch::must_be_refused(std::string violation, const char* mark) {
+StaleCommandChecker::OnEnd StaleCommandChecker::must_be_refused(std::string violation,
+                                                                const char* mark) {
   return [this, what = std::move(violation), mark](const base::Status& end) {
     if (end.has_value()) {
       world_.fail("invariant: " + what);

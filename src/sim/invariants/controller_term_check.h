@@ -13,9 +13,9 @@ namespace ostraka::sim {
 
 class World;
 
-class OrderWatch final : public cluster::StepWatch {
+class StaleCommandChecker final : public cluster::StepObserver {
  public:
-  explicit OrderWatch(World& world) : world_(world) {}
+  explicit StaleCommandChecker(World& world) : world_(world) {}
   [[nodiscard]] OnEnd on_step(const cluster::ArrivedStep& step) override;
 
  private:

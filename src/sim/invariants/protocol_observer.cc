@@ -33,7 +33,7 @@ class ObservedProtocol final : public protocol::Protocol {
       : observer_(observer),
         group_(observer.group(shard)),
         shard_(shard),
-        is_home_(shard == model::kHomeShard),
+        is_meta_shard_(shard == model::kMetaShard),
         self_(self),
         inner_(std::move(inner)) {
     group_.running[self_] = inner_.get();
@@ -45,7 +45,7 @@ class ObservedProtocol final : public protocol::Protocol {
       return;  // its process crashed
     }
     group_.running.erase(found);
-    if (is_home_) {
+    if (is_meta_shard_) {
       observer_.control_.crashed(self_);
     } else {
       group_.invariants->observe_crashed(self_);
@@ -59,10 +59,10 @@ class ObservedProtocol final : public protocol::Protocol {
     }
     touch();
     before(event);
-    if (is_home_) {
-      step_of_home(event, effects);
+    if (is_meta_shard_) {
+      step_of_meta_shard(event, effects);
     } else {
-      observer_.pieces_moved_.push_back({shard_, self_});
+      observer_.shards_changed_.push_back({shard_, self_});
       const auto* received = std::get_if<protocol::Received>(&event.body);
       if (received != nullptr && observer_.listener_ != nullptr) {
         observer_.listener_->on_received(shard_, *received->message);
@@ -70,7 +70,7 @@ class ObservedProtocol final : public protocol::Protocol {
       inner_->step(event, effects);
     }
     observe(effects);
-    if (is_home_ && observer_.recording_ != nullptr) {
+    if (is_meta_shard_ && observer_.recording_ != nullptr) {
       observer_.recording_->stepped(effects, *inner_);
     }
   }
@@ -79,8 +79,10 @@ class ObservedProtocol final : public protocol::Protocol {
   [[nodiscard]] const model::Configuration& configuration() const override {
     return inner_->configuration();
   }
-  [[nodiscard]] const model::Configuration& deciders() const override { return inner_->deciders(); }
-  [[nodiscard]] bool answers_ahead() const override { return inner_->answers_ahead(); }
+  [[nodiscard]] const model::Configuration& commit_quorum() const override {
+    return inner_->commit_quorum();
+  }
+  [[nodiscard]] bool acks_before_commit() const override { return inner_->acks_before_commit(); }
   [[nodiscard]] std::vector<model::Member> possible_members() const override {
     return inner_->possible_members();
   }
@@ -116,7 +118,7 @@ class ObservedProtocol final : public protocol::Protocol {
     if (effects.configuration == nullptr) {
       return;
     }
-    for (const model::NodeId node : group_.copies) {
+    for (const model::NodeId node : group_.replicas) {
       if (!effects.configuration->is_joint() &&
           std::ranges::find(effects.configuration->voters, node, &model::Member::id) ==
               effects.configuration->voters.end()) {
@@ -131,7 +133,7 @@ class ObservedProtocol final : public protocol::Protocol {
   }
 
   // What schedules hold back, and what is recorded.
-  void step_of_home(const Event& event, Effects& effects) {
+  void step_of_meta_shard(const Event& event, Effects& effects) {
     if (observer_.recording_ != nullptr) {
       observer_.recording_->step(self_, event);
     }
@@ -153,11 +155,11 @@ class ObservedProtocol final : public protocol::Protocol {
     }
     const protocol::ProtocolStatus status = inner_->status();
     invariants.observe_state(self_, status, inner_->configuration());
-    if (!is_home_ && status.role == protocol::Role::leader) {
+    if (!is_meta_shard_ && status.role == protocol::Role::leader) {
       check_new_voters(effects);
       note_dropped(effects);
     }
-    if (is_home_) {
+    if (is_meta_shard_) {
       if (status.role == protocol::Role::leader && !observer_.leaders_.contains(status.term)) {
         observer_.leaders_[status.term] = self_;
         ++observer_.elections_;
@@ -210,8 +212,8 @@ class ObservedProtocol final : public protocol::Protocol {
       if (group_.running.contains(received->message->from)) {
         group_.observed.at(received->message->from)->note_delivered(*received->message);
       }
-    } else if (const auto* known = std::get_if<protocol::AppointmentKnown>(&event.body)) {
-      invariants.observe_appointment(*known->appointment);
+    } else if (const auto* known = std::get_if<protocol::PrimaryConfigKnown>(&event.body)) {
+      invariants.observe_primary_config(*known->primary_config);
     } else if (const auto* barrier = std::get_if<protocol::ReadBarrier>(&event.body)) {
       invariants.observe_read_asked(self_, barrier->id);
     } else if (const auto* applied = std::get_if<protocol::Applied>(&event.body)) {
@@ -251,7 +253,7 @@ class ObservedProtocol final : public protocol::Protocol {
   // election is a common search, a node that takes part in one goes on.
   [[nodiscard]] bool is_withheld(const Event& event, Effects& effects) const {
     const auto* fired = std::get_if<protocol::TimerFired>(&event.body);
-    if (!is_home_ || fired == nullptr || fired->id != observer_.engine_.election_timer ||
+    if (!is_meta_shard_ || fired == nullptr || fired->id != observer_.engine_.election_timer ||
         !observer_.control_.is_quiet(self_) ||
         (observer_.engine_.elects_best && inner_->status().role == protocol::Role::pre_candidate)) {
       return false;
@@ -264,7 +266,7 @@ class ObservedProtocol final : public protocol::Protocol {
     if (observer_.watches_sent_) {
       group_.invariants->observe_sent(message);
     }
-    if (!is_home_) {
+    if (!is_meta_shard_) {
       if (observer_.listener_ != nullptr) {
         observer_.listener_->on_sent(shard_, message);
       }
@@ -286,7 +288,7 @@ class ObservedProtocol final : public protocol::Protocol {
   Observer& observer_;
   Observer::Group& group_;
   model::ShardId shard_;
-  bool is_home_;
+  bool is_meta_shard_;
   model::NodeId self_;
   std::unique_ptr<protocol::Protocol> inner_;
   std::deque<protocol::DelayedMessage> delayed_;
@@ -297,8 +299,8 @@ class ObservedProtocol final : public protocol::Protocol {
 };
 
 const protocol::EngineProbe& Observer::engine_of(model::ShardId shard) const {
-  static const protocol::EngineProbe kAppointed = protocol::appointed::probe();
-  return model::descriptor_of(shard).uses_consensus_engine ? engine_ : kAppointed;
+  static const protocol::EngineProbe kPrimaryBackup = protocol::primary_backup::probe();
+  return model::descriptor_of(shard).uses_consensus_engine ? engine_ : kPrimaryBackup;
 }
 
 Observer::Group& Observer::group(model::ShardId shard) {
@@ -320,9 +322,9 @@ store::ProtocolFactory Observer::factory() {
     if (was_deleted || was_dropped || was_never_durable) {
       group.invariants->observe_wiped(parts.self);
       group.has_data.erase(parts.self);
-      group.copies.erase(parts.self);
+      group.replicas.erase(parts.self);
     }
-    if (group.copies.insert(parts.self).second && !has_nothing(parts.recovered)) {
+    if (group.replicas.insert(parts.self).second && !has_nothing(parts.recovered)) {
       group.unwritten.insert(parts.self);
     }
     if (group.has_data.empty() && parts.recovered.snapshot.configuration != nullptr) {
@@ -352,7 +354,7 @@ std::optional<std::string> Observer::check(const Clocks& clocks) {
     std::optional<std::string> broken = group.invariants->check();
     if (broken || unfounded_) {
       broken = broken ? broken : unfounded_;
-      return shard == model::kHomeShard ? broken
+      return shard == model::kMetaShard ? broken
                                         : "shard " + std::to_string(shard.value()) + ": " + *broken;
     }
   }
@@ -372,7 +374,7 @@ void Observer::wiped(model::NodeId node) {
   for (auto& [shard, group] : groups_) {
     group.invariants->observe_wiped(node);
     group.has_data.erase(node);
-    group.copies.erase(node);
+    group.replicas.erase(node);
     group.unwritten.erase(node);
   }
 }
@@ -383,7 +385,7 @@ void Observer::crashed(model::NodeId node) {
     recording_->crashed(node);
   }
   for (auto& [shard, group] : groups_) {
-    if (group.running.erase(node) != 0 || shard == model::kHomeShard) {
+    if (group.running.erase(node) != 0 || shard == model::kMetaShard) {
       group.invariants->observe_crashed(node);
     }
   }

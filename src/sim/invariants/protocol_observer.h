@@ -31,12 +31,12 @@ namespace ostraka::sim {
 class ObservedProtocol;
 
 // Hears what replicas of shards other than the home shard say to each other.
-class PieceListener {
+class ShardListener {
  public:
-  PieceListener() = default;
-  PieceListener(const PieceListener&) = delete;
-  PieceListener& operator=(const PieceListener&) = delete;
-  virtual ~PieceListener() = default;
+  ShardListener() = default;
+  ShardListener(const ShardListener&) = delete;
+  ShardListener& operator=(const ShardListener&) = delete;
+  virtual ~ShardListener() = default;
   virtual void on_sent(model::ShardId shard, const protocol::Message& message) = 0;
   virtual void on_received(model::ShardId shard, const protocol::Message& message) = 0;
 };
@@ -65,18 +65,20 @@ class Observer {
     model::NodeId node;
   };
   // Those in which something happened since this was asked last.
-  [[nodiscard]] std::vector<Piece> take_pieces_moved() { return std::exchange(pieces_moved_, {}); }
+  [[nodiscard]] std::vector<Piece> take_shards_changed() {
+    return std::exchange(shards_changed_, {});
+  }
 
   // Is told of every step and message from now on. Not owned.
   void record(Recording& recording) { recording_ = &recording; }
   // Not owned; null: nobody listens.
-  void listen(PieceListener* listener) { listener_ = listener; }
+  void listen(ShardListener* listener) { listener_ = listener; }
   [[nodiscard]] const protocol::EngineProbe& engine() const { return engine_; }
   // Exact schedules hold messages of the home shard back by it.
   [[nodiscard]] MessageControl& control() { return control_; }
   // What runs on that node, behind the wrapper; null when nothing does.
   [[nodiscard]] const protocol::Protocol* protocol(model::NodeId node,
-                                                   model::ShardId shard = model::kHomeShard) const;
+                                                   model::ShardId shard = model::kMetaShard) const;
 
   // Of the home shard: leaders seen over the run; elections for liveness scenarios.
   [[nodiscard]] std::uint64_t elections() const { return elections_; }
@@ -95,7 +97,7 @@ class Observer {
     std::set<model::NodeId> closed = {};  // while their process went on: to be deleted
     // That have been without a vote since they were opened. They may be deleted while closed.
     std::set<model::NodeId> dropped = {};
-    std::set<model::NodeId> copies = {};  // that have been opened, now or before a crash
+    std::set<model::NodeId> replicas = {};  // that have been opened, now or before a crash
     // Of them those that a split began and that have written nothing yet: their beginning is in the
     // log of the parent, and when that gets a snapshot after a crash they begin with nothing.
     std::set<model::NodeId> unwritten = {};
@@ -112,7 +114,7 @@ class Observer {
   std::map<model::ShardId, Group> groups_;
   MessageControl control_;
   Recording* recording_ = nullptr;
-  PieceListener* listener_ = nullptr;
+  ShardListener* listener_ = nullptr;
   std::map<model::Term, model::NodeId> leaders_;
   std::optional<std::string> unfounded_;  // who got a vote and has nothing
   std::uint64_t elections_ = 0;
@@ -120,7 +122,7 @@ class Observer {
   std::uint64_t resent_bytes_ = 0;
   model::Term highest_term_;
   bool watches_sent_ = true;
-  std::vector<Piece> pieces_moved_;
+  std::vector<Piece> shards_changed_;
   bool moved_ = false;
 };
 

@@ -35,7 +35,7 @@ std::string interval_text(const ShardBounds& bounds) {
          position_text(bounds.partition, bounds.upper) + ")";
 }
 
-std::optional<std::string> ShardWatch::look(const Copy& copy, const Others& others) {
+std::optional<std::string> ShardOwnershipChecker::look(const Copy& copy, const Others& others) {
   ShardBounds& seen = seen_[{copy.shard, copy.node}];
   if (seen != *copy.bounds) {
     seen = *copy.bounds;
@@ -46,7 +46,7 @@ std::optional<std::string> ShardWatch::look(const Copy& copy, const Others& othe
       }
     }
   }
-  const std::optional<Copy> rival = copy.serves ? rival_of(copy, others) : std::nullopt;
+  const std::optional<Copy> rival = copy.serves ? conflicting_replica(copy, others) : std::nullopt;
   if (!rival.has_value()) {
     return std::nullopt;
   }
@@ -56,7 +56,8 @@ std::optional<std::string> ShardWatch::look(const Copy& copy, const Others& othe
          " " + interval_text(*rival->bounds);
 }
 
-std::optional<ShardWatch::Copy> ShardWatch::rival_of(const Copy& copy, const Others& others) const {
+std::optional<ShardOwnershipChecker::Copy> ShardOwnershipChecker::conflicting_replica(
+    const Copy& copy, const Others& others) const {
   for (const auto& [where, bounds] : seen_) {
     if (where.first == copy.shard || !overlap(bounds, *copy.bounds)) {
       continue;
@@ -69,7 +70,8 @@ std::optional<ShardWatch::Copy> ShardWatch::rival_of(const Copy& copy, const Oth
   return std::nullopt;
 }
 
-std::optional<std::string> ShardWatch::take(model::ShardId shard, const ShardBounds& bounds) {
+std::optional<std::string> ShardOwnershipChecker::take(model::ShardId shard,
+                                                       const ShardBounds& bounds) {
   const auto known = held_.find(shard);
   if (ended_.contains(shard) || (known != held_.end() && bounds.epoch < known->second.epoch)) {
     return std::nullopt;  // a replica that lags
@@ -99,22 +101,22 @@ std::optional<std::string> ShardWatch::take(model::ShardId shard, const ShardBou
   return std::nullopt;
 }
 
-std::string ShardWatch::gap_in(model::KeyspaceId keyspace) const {
-  std::vector<const ShardBounds*> pieces;
+std::string ShardOwnershipChecker::gap_in(model::KeyspaceId keyspace) const {
+  std::vector<const ShardBounds*> intervals;
   for (const auto& [shard, bounds] : held_) {
     if (bounds.keyspace == keyspace) {
-      pieces.push_back(&bounds);
+      intervals.push_back(&bounds);
     }
   }
-  std::ranges::sort(pieces, {}, &ShardBounds::lower);
+  std::ranges::sort(intervals, {}, &ShardBounds::lower);
   std::string next;
-  for (const ShardBounds* piece : pieces) {
+  for (const ShardBounds* piece : intervals) {
     if (piece->lower != next) {
       return "from '" + next + "' to '" + piece->lower + "'";
     }
     next = piece->upper;
   }
-  return pieces.empty() || !next.empty() ? "from '" + next + "' on" : std::string();
+  return intervals.empty() || !next.empty() ? "from '" + next + "' on" : std::string();
 }
 
 }  // namespace ostraka::sim

@@ -18,7 +18,7 @@
 
 namespace ostraka::sim {
 
-class ShardWatch {
+class ShardOwnershipChecker {
  public:
   struct Copy {
     model::NodeId node;
@@ -43,7 +43,8 @@ class ShardWatch {
                                                 const model::ShardBounds& bounds);
 
   // Another copy of another shard that serves keys of this one; nothing: there is none.
-  [[nodiscard]] std::optional<Copy> rival_of(const Copy& copy, const Others& others) const;
+  [[nodiscard]] std::optional<Copy> conflicting_replica(const Copy& copy,
+                                                        const Others& others) const;
 
   std::map<model::ShardId, model::ShardBounds> held_;  // the newest that any replica had
   // What each copy held when something happened there last.

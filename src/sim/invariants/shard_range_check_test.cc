@@ -14,19 +14,22 @@ ShardBounds bounds(const char* lower, const char* upper, std::uint64_t epoch = 1
           .epoch = model::Epoch(epoch)};
 }
 
-const ShardWatch::Others kNone = [](model::ShardId, model::NodeId) { return std::nullopt; };
+const ShardOwnershipChecker::Others kNone = [](model::ShardId, model::NodeId) {
+  return std::nullopt;
+};
 
-class ShardWatchTest : public testing::Test {
+class ShardOwnershipCheckerTest : public testing::Test {
  protected:
   // What a replica of `shard` on `node` holds now.
   std::string see(std::uint64_t shard, const ShardBounds& held, std::uint32_t node = 1) {
-    const ShardWatch::Copy copy{model::NodeId(node), model::ShardId(shard), &held, false};
+    const ShardOwnershipChecker::Copy copy{model::NodeId(node), model::ShardId(shard), &held,
+                                           false};
     return watch.look(copy, kNone).value_or(std::string());
   }
-  ShardWatch watch;
+  ShardOwnershipChecker watch;
 };
 
-TEST_F(ShardWatchTest, ASplitLeavesNoKeyToNobody) {
+TEST_F(ShardOwnershipCheckerTest, ASplitLeavesNoKeyToNobody) {
   EXPECT_EQ(see(2, bounds("", "")), "");
   EXPECT_EQ(watch.gap_in(model::kPartitionedFirst), "");
   EXPECT_EQ(see(2, bounds("", "m", 2)), "");
@@ -35,24 +38,24 @@ TEST_F(ShardWatchTest, ASplitLeavesNoKeyToNobody) {
   EXPECT_EQ(watch.gap_in(model::kPartitionedFirst), "");
 }
 
-TEST_F(ShardWatchTest, AReplicaThatLagsHoldsNothingAnew) {
+TEST_F(ShardOwnershipCheckerTest, AReplicaThatLagsHoldsNothingAnew) {
   EXPECT_EQ(see(2, bounds("", "")), "");
   EXPECT_EQ(see(2, bounds("", "m", 2)), "");
   EXPECT_EQ(see(3, bounds("m", "", 2)), "");
   EXPECT_EQ(see(2, bounds("", ""), 3), "");
 }
 
-TEST_F(ShardWatchTest, TwoShardsNeverHoldOneKey) {
+TEST_F(ShardOwnershipCheckerTest, TwoShardsNeverHoldOneKey) {
   EXPECT_EQ(see(2, bounds("", "m")), "");
   EXPECT_NE(see(3, bounds("g", "")), "");
 }
 
-TEST_F(ShardWatchTest, OneEpochHasOneInterval) {
+TEST_F(ShardOwnershipCheckerTest, OneEpochHasOneInterval) {
   EXPECT_EQ(see(2, bounds("", "m")), "");
   EXPECT_NE(see(2, bounds("", "n"), 2), "");
 }
 
-TEST_F(ShardWatchTest, AShardTakesOverAnotherOneWhole) {
+TEST_F(ShardOwnershipCheckerTest, AShardTakesOverAnotherOneWhole) {
   EXPECT_EQ(see(2, bounds("", "m")), "");
   EXPECT_EQ(see(3, bounds("m", "t")), "");
   EXPECT_EQ(see(4, bounds("t", "")), "");
@@ -62,15 +65,15 @@ TEST_F(ShardWatchTest, AShardTakesOverAnotherOneWhole) {
   EXPECT_NE(see(2, bounds("", "z", 3)), "");
 }
 
-TEST_F(ShardWatchTest, OnlyOneShardServesAKey) {
+TEST_F(ShardOwnershipCheckerTest, OnlyOneShardServesAKey) {
   const ShardBounds old = bounds("", "");
   const ShardBounds parent = bounds("", "m", 2);
   const ShardBounds child = bounds("m", "", 2);
   const model::ShardId two(2);
   const model::ShardId three(3);
-  const ShardWatch::Copy stale{model::NodeId(1), two, &old, true};
-  ShardWatch::Copy fresh{model::NodeId(2), three, &child, false};
-  const ShardWatch::Others others = [&stale](model::ShardId shard, model::NodeId node) {
+  const ShardOwnershipChecker::Copy stale{model::NodeId(1), two, &old, true};
+  ShardOwnershipChecker::Copy fresh{model::NodeId(2), three, &child, false};
+  const ShardOwnershipChecker::Others others = [&stale](model::ShardId shard, model::NodeId node) {
     return shard == stale.shard && node == stale.node ? std::optional(stale) : std::nullopt;
   };
   EXPECT_FALSE(watch.look(stale, others));

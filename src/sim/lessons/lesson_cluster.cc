@@ -134,8 +134,8 @@ void LessonStage::end() {
   record_.end_reason = told.is_full() ? lab::EndReason::event_limit : lab::EndReason::time_limit;
 }
 
-void LessonStage::tell_verdict(const char* property, const std::string& complaint) {
-  if (complaint.empty()) {
+void LessonStage::report_verdict(const char* property, const std::string& error_message) {
+  if (error_message.empty()) {
     return;
   }
   lab::RecordEvent& event = record_.events.emplace_back();
@@ -144,7 +144,7 @@ void LessonStage::tell_verdict(const char* property, const std::string& complain
   event.process = lab::ProcessId(1);
   event.kind = EventKind::output;
   event.topic = property;
-  event.text = complaint;
+  event.text = error_message;
 }
 
 }  // namespace ostraka::sim::internal

@@ -39,7 +39,7 @@ class LessonStage {
   // The picture ends here.
   void end();
   // An output at the end, named as the property; none without a complaint.
-  void tell_verdict(const char* property, const std::string& complaint);
+  void report_verdict(const char* property, const std::string& error_message);
 
   const lab::WorldOptions options;
   World world;

@@ -25,10 +25,10 @@ std::string key_range_text(const model::ShardBounds& bounds) {
                               : fmt::format("{} ≤ keys < {}", bounds.lower, bounds.upper);
 }
 
-std::string text_of_unfinished(const kv::Unfinished& unfinished) {
+std::string text_of_unfinished(const kv::UnresolvedTxns& unfinished) {
   std::string text;
-  for (const auto& [name, keys] : unfinished.staged) {
-    for (const codec::KeyName& key : keys) {
+  for (const auto& [name, keys] : unfinished.prepared) {
+    for (const codec::QualifiedKey& key : keys) {
       text += ", intent on " + key.key;
     }
   }
@@ -150,7 +150,7 @@ LessonRecord::Shown LessonRecord::shown_of(const std::string& machine) {
   }
   for (const model::ShardId shard : store->shards()) {
     replica::Replica& copy = *store->find(shard);
-    if (shard == model::kHomeShard) {
+    if (shard == model::kMetaShard) {
       shown["controller"] = copy.leads() ? "runs here" : "";
       continue;
     }
@@ -162,7 +162,7 @@ LessonRecord::Shown LessonRecord::shown_of(const std::string& machine) {
     shown[fmt::format("shard {}", shard.value())] =
         bounds.has_value()
             ? fmt::format("{}, {}{}", role, key_range_text(*bounds),
-                          text_of_unfinished(world_.pieces().unfinished(machine, shard)))
+                          text_of_unfinished(world_.shard_inspector().unfinished(machine, shard)))
             : "receiving a snapshot";
   }
   return shown;

@@ -18,7 +18,7 @@
 
 namespace ostraka::sim::internal {
 
-class LessonRecord final : public PieceListener {
+class LessonRecord final : public ShardListener {
  public:
   // Writes at most `events_max` events.
   LessonRecord(World& world, lab::Record& record, std::size_t events_max);

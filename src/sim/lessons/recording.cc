@@ -284,7 +284,7 @@ void Recording::stepped(const protocol::Effects& effects, const protocol::Protoc
   };
   if (!effects.append.entries.empty() || std::ranges::any_of(step.state, is_of_log)) {
     step.log = tail_of(protocol, status);
-    step.log->cut_from = effects.append.truncate_from.value_or(model::LogIndex{}).value();
+    step.log->truncated_from = effects.append.truncate_from.value_or(model::LogIndex{}).value();
   }
   const bool speaks = !step.sent.empty() || !step.state.empty() || !effects.trace.empty();
   const bool is_quiet_kind = step.kind == EventKind::timer || step.kind == EventKind::durable ||
@@ -339,21 +339,21 @@ void Recording::cut(const std::vector<std::string>& a, const std::vector<std::st
     return std::ranges::find(a, name) == a.end();
   });
   std::string text = joined(a) + " | " + joined(others);
-  if (is_recording() && std::ranges::find(cuts_, text) == cuts_.end()) {
+  if (is_recording() && std::ranges::find(partitions_, text) == partitions_.end()) {
     add_resumes();
     add(lab::ProcessId(), EventKind::partition, "partition " + text);
-    cuts_.push_back(std::move(text));
+    partitions_.push_back(std::move(text));
   }
 }
 
 void Recording::healed() {
-  for (const std::string& text : cuts_) {
+  for (const std::string& text : partitions_) {
     if (is_recording()) {
       add_resumes();
       add(lab::ProcessId(), EventKind::heal, "healed: " + text);
     }
   }
-  cuts_.clear();
+  partitions_.clear();
 }
 
 void Recording::fault(model::NodeId node, const std::string& text) {
@@ -422,7 +422,7 @@ void Recording::prune() {
 }
 
 // What the machines are when the window begins, so that it can be read without what came before.
-void Recording::tell_before(lab::Record& record) const {
+void Recording::report_earlier(lab::Record& record) const {
   const base::Instant at = events_.empty() ? clock_() : events_.front().at;
   const auto tell = [&](lab::ProcessId process, EventKind kind, std::string text) -> RecordEvent& {
     RecordEvent& event = record.events.emplace_back();
@@ -524,7 +524,7 @@ lab::Record Recording::finish() {
   }
   record.end_reason = is_full_ ? lab::EndReason::event_limit : lab::EndReason::time_limit;
   if (forgotten_ != 0) {
-    tell_before(record);
+    report_earlier(record);
     record.remarks.push_back(
         fmt::format("A part of the run: {} earlier events are not in this record. --from and --to "
                     "of 'ostraka sim' choose another part.",

@@ -81,7 +81,7 @@ class Recording {
   void show(lab::RecordEvent& event, const std::string& key, std::string text);
   void forget_front();
   void prune();
-  void tell_before(lab::Record& record) const;
+  void report_earlier(lab::Record& record) const;
   void number_events(lab::Record& record);
   void judge(lab::Record& record) const;
 
@@ -100,7 +100,7 @@ class Recording {
   std::set<lab::ProcessId> up_;
   std::set<lab::ProcessId> lived_;
   std::map<base::Instant, lab::ProcessId> resumes_;
-  std::vector<std::string> cuts_;
+  std::vector<std::string> partitions_;
   bool has_step_ = false;  // the last event is a step that goes on
   bool is_full_ = false;
   std::optional<std::pair<lab::EventId, std::string>> violation_;

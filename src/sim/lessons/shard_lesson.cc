@@ -48,7 +48,7 @@ class Lesson {
       message.is_routine = message.kind == "append";
     }
     judge();
-    record_.plots = {std::move(copies_), std::move(writes_)};
+    record_.plots = {std::move(replicas_), std::move(writes_)};
   }
 
  private:
@@ -95,9 +95,9 @@ class Lesson {
 
   void plot(std::uint64_t writes) {
     const double seconds = static_cast<double>(world_.now().as_nanoseconds()) / 1e9;
-    if (copies_.series.empty()) {
+    if (replicas_.series.empty()) {
       for (const std::string& name : world_.names()) {
-        copies_.series.push_back({.name = name, .points = {}});
+        replicas_.series.push_back({.name = name, .points = {}});
       }
       writes_.series.push_back({.name = "writes", .points = {}});
     }
@@ -105,7 +105,7 @@ class Lesson {
       node::Node* node = world_.machine(world_.names()[i]).node();
       const bool serves = node != nullptr && node->store() != nullptr;
       const std::size_t open = serves ? node->store()->shards().size() : 0;
-      copies_.series[i].points.emplace_back(
+      replicas_.series[i].points.emplace_back(
           seconds, static_cast<double>(std::max<std::size_t>(open, 1) - 1));
     }
     writes_.series.front().points.emplace_back(seconds, static_cast<double>(writes));
@@ -113,7 +113,7 @@ class Lesson {
 
   // What is read at the end, and whether all is at rest, is no part of the picture.
   void judge() {
-    const std::string open = world_.pieces().unsettled(/*at_rest=*/false);
+    const std::string open = world_.shard_inspector().unsettled(/*at_rest=*/false);
     world_.observer().listen(nullptr);
     std::string wrong;
     if (!world_.violation()) {
@@ -124,9 +124,9 @@ class Lesson {
       world_.run_for(Duration::seconds(6));
       wrong = load_->judge();
     }
-    stage_.tell_verdict("one_holder", world_.violation().value_or(std::string()));
-    stage_.tell_verdict("linearizable", wrong.substr(0, wrong.find('\n')));
-    stage_.tell_verdict("whole", open);
+    stage_.report_verdict("one_holder", world_.violation().value_or(std::string()));
+    stage_.report_verdict("linearizable", wrong.substr(0, wrong.find('\n')));
+    stage_.report_verdict("whole", open);
   }
 
   const lab::Parameters& parameters_;
@@ -134,10 +134,10 @@ class Lesson {
   internal::LessonStage stage_;
   World& world_ = stage_.world;
   std::unique_ptr<Workload> load_;
-  lab::Plot copies_{.name = "copies",
-                    .title = "Shard replicas on each node",
-                    .x_label = "seconds",
-                    .y_label = "replicas"};
+  lab::Plot replicas_{.name = "copies",
+                      .title = "Shard replicas on each node",
+                      .x_label = "seconds",
+                      .y_label = "replicas"};
   lab::Plot writes_{.name = "writes",
                     .title = "Acknowledged writes per 100 ms",
                     .x_label = "seconds",

@@ -25,8 +25,8 @@ constexpr std::int64_t kLeadersPlacedMs = 2200;
 constexpr std::int64_t kPaymentMs = 2500;
 constexpr Duration kBetweenAudits = Duration::milliseconds(300);
 // Less than a packet takes: the coordinator dies before it hears what a shard has done.
-constexpr Duration kCloseLook = Duration::microseconds(20);
-constexpr Duration kCloseLooksFor = Duration::milliseconds(200);
+constexpr Duration kFastCheckInterval = Duration::microseconds(20);
+constexpr Duration kFastCheckDuration = Duration::milliseconds(200);
 constexpr std::string_view kUnpaid = "100, 100, 100";
 constexpr std::string_view kPaid = "80, 110, 110";
 
@@ -54,8 +54,8 @@ class PaymentLesson {
     stage_.at(at_ms(kLeadersPlacedMs), [this] { place_leaders(); });
     stage_.at(at_ms(kPaymentMs), [this] { pay(); });
     while (stage_.goes_on()) {
-      const bool is_near = paid_at_.has_value() && world.now() < *paid_at_ + kCloseLooksFor;
-      world.run_for(is_near ? kCloseLook : Duration::milliseconds(1));
+      const bool is_near = paid_at_.has_value() && world.now() < *paid_at_ + kFastCheckDuration;
+      world.run_for(is_near ? kFastCheckInterval : Duration::milliseconds(1));
       stage_.told.look();
       if (is_near && has_to_die()) {
         dies_ = "never";
@@ -63,8 +63,8 @@ class PaymentLesson {
       }
     }
     stage_.end();
-    stage_.tell_verdict("atomic", world.violation().value_or(std::string()));
-    stage_.tell_verdict("finished", waiting_keys());
+    stage_.report_verdict("atomic", world.violation().value_or(std::string()));
+    stage_.report_verdict("finished", waiting_keys());
   }
 
  private:
@@ -93,7 +93,7 @@ class PaymentLesson {
     tell("n1", EventKind::input,
          "the payer: MULTI, DECRBY ann 20, INCRBY bob 10, INCRBY cat 10, EXEC");
     if (dies_ == "partly_staged") {
-      stage_.world.fabric().cut_one_way("n1", "n3");
+      stage_.world.fabric().partition_one_way("n1", "n3");
       stage_.told.tell("", EventKind::partition, "", "nothing from n1 reaches n3");
     }
     const auto queued = [](const Reply&) {};
@@ -133,24 +133,26 @@ class PaymentLesson {
     }
   }
 
-  [[nodiscard]] kv::Unfinished at_leader_of(const std::string& key) {
-    Pieces& pieces = stage_.world.pieces();
-    const model::ShardId shard = pieces.shard_at(kBankDatabase, key);
-    const std::string leader = pieces.leader(shard);
-    return leader.empty() ? kv::Unfinished() : pieces.unfinished(leader, shard);
+  [[nodiscard]] kv::UnresolvedTxns at_leader_of(const std::string& key) {
+    ShardInspector& shard_inspector = stage_.world.shard_inspector();
+    const model::ShardId shard = shard_inspector.shard_at(kBankDatabase, key);
+    const std::string leader = shard_inspector.leader(shard);
+    return leader.empty() ? kv::UnresolvedTxns() : shard_inspector.unfinished(leader, shard);
   }
 
   [[nodiscard]] bool has_to_die() {
-    const auto is_staged = [this](const char* key) { return !at_leader_of(key).staged.empty(); };
-    return dies_ != "never" && is_staged("ann") && is_staged("cat") &&
-           (dies_ == "partly_staged" || is_staged("bob"));
+    const auto is_prepared = [this](const char* key) {
+      return !at_leader_of(key).prepared.empty();
+    };
+    return dies_ != "never" && is_prepared("ann") && is_prepared("cat") &&
+           (dies_ == "partly_staged" || is_prepared("bob"));
   }
 
   [[nodiscard]] std::string waiting_keys() {
     for (const std::string key : {"ann", "bob", "cat"}) {
-      const model::ShardId shard = stage_.world.pieces().shard_at(kBankDatabase, key);
+      const model::ShardId shard = stage_.world.shard_inspector().shard_at(kBankDatabase, key);
       if (std::ranges::any_of(stage_.world.names(), [&](const std::string& node) {
-            return !stage_.world.pieces().unfinished(node, shard).staged.empty();
+            return !stage_.world.shard_inspector().unfinished(node, shard).prepared.empty();
           })) {
         return key + " still has an unresolved write intent";
       }

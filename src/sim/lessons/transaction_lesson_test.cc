@@ -49,7 +49,7 @@ TEST(TransactionLesson, UndisturbedThePayerIsAnswered) {
   EXPECT_FALSE(tells(record, {"crashes"}));
 }
 
-TEST(TransactionLesson, LeadersFinishWhatIsStagedEverywhere) {
+TEST(TransactionLesson, LeadersFinishWhatIsPreparedEverywhere) {
   const lab::Record record = payment("dies_after_decision");
   EXPECT_TRUE(all_held(record));
   EXPECT_TRUE(tells(record, {"EXEC", "crashes", "record: committed", "auditor gets 80, 110, 110"}));

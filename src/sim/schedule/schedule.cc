@@ -15,9 +15,9 @@ using base::Duration;
 // How often a condition is looked at.
 constexpr Duration kLook = Duration::microseconds(50);
 // The same, where all nodes have to be asked for all they have, and of marks, which stay.
-constexpr Duration kLookAtAll = Duration::milliseconds(20);
+constexpr Duration kFullCheckInterval = Duration::milliseconds(20);
 // A node that was refused asks again after this.
-constexpr Duration kStandAgain = Duration::milliseconds(20);
+constexpr Duration kCampaignRetry = Duration::milliseconds(20);
 // Where an election takes its time, and asking again begins another.
 constexpr Duration kElectAgain = Duration::milliseconds(200);
 // Longer than a promise: a node that does not search then has a leader that is alive.
@@ -60,23 +60,23 @@ void Schedule::run() {
   }
   while (next_ < steps_.size()) {
     const Step& step = steps_[next_];
-    look_at_ = world_.now() + kLook;
+    check_at_ = world_.now() + kLook;
     step_began_ = step_began_.value_or(world_.now());
     const Outcome outcome = perform(step);
     if (outcome == Outcome::again) {
-      run_at(look_at_);
+      run_at(check_at_);
       return;
     }
     if (outcome == Outcome::failed) {
       if (step.kind == Step::Kind::demand) {
-        world_.fail("demanded, " + text_of(step) + picture());
+        world_.fail("demanded, " + text_of(step) + cluster_info());
       }
       give_up(step);
       return;
     }
     ++next_;
     step_began_.reset();
-    asked_to_stand_.reset();
+    asked_to_campaign_.reset();
     searches_ = false;
     elections_before_.reset();
     if (const Duration pause = pause_after(); pause > Duration{}) {
@@ -103,7 +103,7 @@ Schedule::Outcome Schedule::perform(const Step& step) {
       return await(step);
     case Step::Kind::campaign:
     case Step::Kind::elect:
-      return stand(step);
+      return start_campaign(step);
     case Step::Kind::wait:
       return wait(step);
     case Step::Kind::note:
@@ -136,7 +136,7 @@ Schedule::Outcome Schedule::wait(const Step& step) {
         (options_.jitter ? Duration::milliseconds(prng_.between(ms / 2, ms * 3 / 2)) : step.time);
   }
   if (world_.now() < *wait_until_) {
-    look_at_ = *wait_until_;
+    check_at_ = *wait_until_;
     return Outcome::again;
   }
   wait_until_.reset();
@@ -150,12 +150,12 @@ Schedule::Outcome Schedule::await(const Step& step) {
   if (std::ranges::any_of(step.any_of, [](const Condition& each) {
         return each.kind == Condition::Kind::settled || each.left.kind == Operand::Kind::marked;
       })) {
-    look_at_ = world_.now() + kLookAtAll;
+    check_at_ = world_.now() + kFullCheckInterval;
   }
   return world_.now() < *step_began_ + step.time ? Outcome::again : Outcome::failed;
 }
 
-Schedule::Outcome Schedule::stand(const Step& step) {
+Schedule::Outcome Schedule::start_campaign(const Step& step) {
   const protocol::Protocol* protocol = world_.observer().protocol(step.node);
   const protocol::Role role =
       protocol == nullptr ? protocol::Role::follower : protocol->status().role;
@@ -173,14 +173,14 @@ Schedule::Outcome Schedule::stand(const Step& step) {
   }
   const Duration stands_for = world_.now() - *step_began_;
   if (world_.observer().engine().elects_best) {
-    searches_ = searches_ || (asked_to_stand_ &&
+    searches_ = searches_ || (asked_to_campaign_ &&
                               (protocol->status().leader.is_none() || stands_for >= kHasLeader));
   } else {
     searches_ = step.kind == Step::Kind::elect && stands_for >= kOutvoted;
   }
-  const Duration patience = searches_ ? kElectAgain : kStandAgain;
-  if (!asked_to_stand_ || world_.now() >= *asked_to_stand_ + patience) {
-    asked_to_stand_ = world_.now();
+  const Duration wait_timeout = searches_ ? kElectAgain : kCampaignRetry;
+  if (!asked_to_campaign_ || world_.now() >= *asked_to_campaign_ + wait_timeout) {
+    asked_to_campaign_ = world_.now();
     ask_to_lead(step, protocol->status().leader);
   }
   return Outcome::again;
@@ -322,12 +322,12 @@ void Schedule::order(const Step& step) {
 void Schedule::give_up(const Step& step) {
   world_.note("schedule passed over, " + text_of(step));
   if (options_.exact && !error_) {
-    world_.fail("schedule not reached, " + text_of(step) + picture());
+    world_.fail("schedule not reached, " + text_of(step) + cluster_info());
   }
   end("schedule_passed_over");
 }
 
-std::string Schedule::picture() const {
+std::string Schedule::cluster_info() const {
   std::string text;
   for (const auto& [name, value] : notes_) {
     text += "\n    " + name + " = " + std::to_string(value);
@@ -346,8 +346,8 @@ std::string Schedule::picture() const {
             std::to_string(status.last_index.value()) + ", commit " +
             std::to_string(status.commit.value());
   }
-  if (world_.pieces().any()) {
-    text += "\n    shards: " + world_.pieces().unsettled(/*at_rest=*/false);
+  if (world_.shard_inspector().any()) {
+    text += "\n    shards: " + world_.shard_inspector().unsettled(/*at_rest=*/false);
   }
   return text;
 }
@@ -390,7 +390,7 @@ bool Schedule::holds(const Condition& condition) const {
     case Condition::Kind::change_refused:
       return change_refused_.has_value() && *change_refused_ != condition.negated;
     case Condition::Kind::settled:
-      return world_.pieces().unsettled(/*at_rest=*/false).empty();
+      return world_.shard_inspector().unsettled(/*at_rest=*/false).empty();
     case Condition::Kind::client:
       return std::ranges::find(condition.states, order_state(condition.client)) !=
              condition.states.end();
@@ -449,10 +449,10 @@ std::int64_t Schedule::value_of(const Operand& operand) const {
     return static_cast<std::int64_t>(round_of(*options_.engine, world_.observer().highest_term()));
   }
   if (operand.kind == Operand::Kind::shards) {
-    return static_cast<std::int64_t>(world_.pieces().watch().count());
+    return static_cast<std::int64_t>(world_.shard_inspector().watch().count());
   }
   if (operand.kind == Operand::Kind::merged) {
-    const ShardWatch& shards = world_.pieces().watch();
+    const ShardOwnershipChecker& shards = world_.shard_inspector().watch();
     return static_cast<std::int64_t>(shards.count() - shards.held().size());
   }
   if (operand.kind == Operand::Kind::marked) {
@@ -485,7 +485,7 @@ std::int64_t Schedule::value_of(const Operand& operand) const {
       return number(store(operand.node)->status().snapshots_sending);
     case Operand::Kind::receiving:
       return number(store(operand.node)->status().snapshots_receiving);
-    case Operand::Kind::copies:
+    case Operand::Kind::replicas:
       return number(store(operand.node)->shards().size() - 1);
     case Operand::Kind::number:
     case Operand::Kind::note:

@@ -50,14 +50,14 @@ class Schedule {
   void run();
   Outcome perform(const Step& step);
   void carry_out_plain(const Step& step);
-  Outcome stand(const Step& step);
+  Outcome start_campaign(const Step& step);
   void ask_to_lead(const Step& step, model::NodeId known);
   [[nodiscard]] model::NodeId newest_log() const;
   Outcome await(const Step& step);
   Outcome wait(const Step& step);
   void give_up(const Step& step);
   void end(const char* mark);
-  [[nodiscard]] std::string picture() const;
+  [[nodiscard]] std::string cluster_info() const;
   void wake_senders();
   void set_quiet(const Step& step);
   using OnChanged = std::function<void(const base::Status&)>;
@@ -84,9 +84,9 @@ class Schedule {
   MessageControl& control_;
   std::map<std::string, std::int64_t> notes_;
   std::size_t next_ = 0;
-  base::Instant look_at_;
+  base::Instant check_at_;
   std::optional<base::Instant> step_began_;
-  std::optional<base::Instant> asked_to_stand_;
+  std::optional<base::Instant> asked_to_campaign_;
   bool searches_ =
       false;  // asked, it took part in an election that finds the best, or has a leader
   std::optional<std::uint64_t> elections_before_;  // of elect

@@ -191,13 +191,13 @@ TEST(Engines, AScenarioRunsUnderAnyThatCanDoWhatItAsksFor) {
   for (const EngineEntry& engine : engines()) {
     RunOptions options;
     options.engine = engine.probe;
-    const auto calm =
+    const auto stable =
         run("step await role any = leader\nstep write c1 n2\nstep await ok c1\n"
             "step read c1 n3\nstep await ok c1\n",
             options);
-    ASSERT_TRUE(calm.has_value()) << calm.error().to_string();
-    EXPECT_EQ(calm->violation, "") << engine.probe->name;
-    EXPECT_GT(calm->elections, 0U) << engine.probe->name;
+    ASSERT_TRUE(stable.has_value()) << stable.error().to_string();
+    EXPECT_EQ(stable->violation, "") << engine.probe->name;
+    EXPECT_GT(stable->elections, 0U) << engine.probe->name;
   }
 }
 

@@ -75,7 +75,7 @@ std::optional<Operand> take_operand(Words& words) {
       {"durable", Operand::Kind::durable},     {"commit", Operand::Kind::commit},
       {"applied", Operand::Kind::applied},     {"voters", Operand::Kind::voters},
       {"version", Operand::Kind::version},     {"sending", Operand::Kind::sending},
-      {"receiving", Operand::Kind::receiving}, {"copies", Operand::Kind::copies},
+      {"receiving", Operand::Kind::receiving}, {"copies", Operand::Kind::replicas},
   };
   Operand operand;
   if (words.empty()) {

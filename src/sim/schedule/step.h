@@ -55,7 +55,7 @@ struct Operand {
     version,
     sending,
     receiving,
-    copies,
+    replicas,
     elections,
     highest_term,
     shards,

@@ -73,12 +73,12 @@ TEST(Step, WhatIsNoStepIsAFault) {
   EXPECT_EQ(step->words.size(), 3U);
 }
 
-class Misspelt : public ::testing::TestWithParam<const char*> {};
+class Misspelled : public ::testing::TestWithParam<const char*> {};
 
-TEST_P(Misspelt, IsRefused) { EXPECT_FALSE(parse(GetParam()).has_value()); }
+TEST_P(Misspelled, IsRefused) { EXPECT_FALSE(parse(GetParam()).has_value()); }
 
 INSTANTIATE_TEST_SUITE_P(
-    Step, Misspelt,
+    Step, Misspelled,
     ::testing::Values("", "await", "await role n1 leader", "await role n1 = king",
                       "await commit n1", "await commit n1 < 5 6", "await commit n1 ~ 5",
                       "await up n1 or", "await up n1 within soon", "await sent gossip n1 n2",

@@ -31,22 +31,23 @@ const model::Directory& directory_at(World& world, const std::string& name) {
 // Two failures that the product reports, and for which the manual names a command.
 void resolve_lost_shard(World& world, const nlohmann::json& shard) {
   const model::ShardId id(shard["id"].get<std::uint64_t>());
-  const auto holders = shard["copies"].get<std::vector<std::string>>();
+  const auto replica_nodes = shard["copies"].get<std::vector<std::string>>();
   std::size_t removed = 0;
   bool has_empty = false;
-  for (const std::string& name : holders) {
+  for (const std::string& name : replica_nodes) {
     if (name.starts_with("node ")) {  // only members have names
       ++removed;
     } else if (node::Node* node = world.machine(name).node(); node != nullptr) {
       has_empty = has_empty || node->store()->find(id) == nullptr;
     }
   }
-  if (removed != 0 && removed < holders.size() && (has_empty || 2 * removed >= holders.size())) {
+  if (removed != 0 && removed < replica_nodes.size() &&
+      (has_empty || 2 * removed >= replica_nodes.size())) {
     // It was split off as one voter was removed and another lagged, or was created on nodes whose
     // death was not noticed yet. No write may be lost.
     send_command(world, "recover_lost", "shard/recover",
                  fmt::format(R"({{"shards":[{}],"recover":true,"force":true}})", id.value()));
-  } else if (removed == holders.size() && shard["keyspace"].dump().contains("scratch")) {
+  } else if (removed == replica_nodes.size() && shard["keyspace"].dump().contains("scratch")) {
     // Its only replica was created on such a node.
     send_command(world, "drop", "keyspace/drop",
                  fmt::format(R"({{"name":{}}})", shard["keyspace"].dump()));
@@ -56,8 +57,8 @@ void resolve_lost_shard(World& world, const nlohmann::json& shard) {
 // As `ostraka shard list` shows them to the operator.
 std::string unfinished_operations(World& world, bool is_late) {
   const auto answer = std::make_shared<std::optional<Operator::Answer>>();
-  world.operator_desk().ask(world.leader(), "shards", {},
-                            [answer](const Operator::Answer& given) { *answer = given; });
+  world.admin_operator().ask(world.leader(), "shards", {},
+                             [answer](const Operator::Answer& given) { *answer = given; });
   while (!answer->has_value() && !world.violation()) {
     world.run_for(Duration::milliseconds(10));
   }
@@ -86,27 +87,28 @@ std::uint32_t voters_wanted(const model::KeyspaceRecord& keyspace, std::size_t n
 }
 
 std::string misplaced_replicas(World& world, const model::Directory& directory) {
-  world.pieces().allow_voter_changes();
+  world.shard_inspector().allow_voter_changes();
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
-    if (keyspace.phase != model::CutPhase::serving) {
+    if (keyspace.phase != model::MigrationPhase::serving) {
       return fmt::format("database {} is still being resharded", keyspace.database);
     }
     if (model::descriptor_of(keyspace.replication).has_shards) {
-      world.pieces().expect(keyspace.database, voters_wanted(keyspace, world.present().size()));
+      world.shard_inspector().expect(keyspace.database,
+                                     voters_wanted(keyspace, world.present().size()));
     }
   }
   for (const std::string& name : world.present()) {
-    if (world.machine(name).is_spoiled()) {
+    if (world.machine(name).is_invalidated()) {
       return name + " has not repaired its damaged data";
     }
     for (const model::ShardId shard : world.machine(name).node()->store()->shards()) {
       const auto record = std::ranges::find(directory.shards, shard, &model::ShardRecord::id);
-      if (shard != model::kHomeShard && (record == directory.shards.end() || record->merged)) {
+      if (shard != model::kMetaShard && (record == directory.shards.end() || record->merged)) {
         return fmt::format("{} keeps a replica of the former shard {}", name, shard.value());
       }
     }
   }
-  return world.pieces().unsettled(/*at_rest=*/false);
+  return world.shard_inspector().unsettled(/*at_rest=*/false);
 }
 
 std::string obstacle(World& world, MemberOperator& members, bool is_late) {
@@ -186,7 +188,8 @@ void await_convergence(World& world, MemberOperator& members) {
       return;
     }
     if (world.now() >= limit) {
-      world.fail("I-L3: long after all faults had ended, " + found + world.pieces().picture());
+      world.fail("I-L3: long after all faults had ended, " + found +
+                 world.shard_inspector().cluster_info());
     }
     world.run_for(Duration::milliseconds(500));
   }

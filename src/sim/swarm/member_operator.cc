@@ -29,7 +29,7 @@ void send_command(World& world, const std::string& command, const std::string& p
   const std::vector<std::string> names = world.present();
   const std::string& node = names[world.prng().below(names.size())];
   world.note(fmt::format("operator at {}: {} {}", node, path, body));
-  world.operator_desk().ask(
+  world.admin_operator().ask(
       node, path, body,
       [&world, command, path, body, then = std::move(on_answer)](const auto& answer) mutable {
         world.note(fmt::format("operator: {} {}: {} {}", path, body, answer.status,
@@ -72,7 +72,7 @@ void MemberOperator::join() {
   const std::string& name = world_.names()[next_joiner_++];
   world_.note("operator: " + name + " joins through " + member);
   world_.mark("operator_join");
-  world_.bring_in(name, member);
+  world_.add_machine(name, member);
 }
 
 void MemberOperator::promote() {
@@ -131,7 +131,7 @@ bool MemberOperator::has_leaderless_keyspace() const {
 // leaderless writes that only a silent node has.
 void MemberOperator::await_drained(const std::string& name) {
   set_draining(name, true);
-  world_.operator_desk().ask(any_staying(), "nodes", {}, [this, name](const auto& answer) {
+  world_.admin_operator().ask(any_staying(), "nodes", {}, [this, name](const auto& answer) {
     if (stopped_) {
       --removals_open_;
     } else if (answer.body.contains(fmt::format(R"("name":"{}","copies":0)", name)) &&
@@ -161,14 +161,14 @@ bool MemberOperator::survives_loss_of(const std::string& name) const {
   const auto keeps_majority = [&](const std::vector<model::Member>& voters) {
     const auto gone = std::ranges::count_if(voters, [&](const model::Member& voter) {
       const std::string& other = world_.machine(voter.id).name();
-      return other == name || leaving_.contains(other) || world_.machine(other).is_spoiled();
+      return other == name || leaving_.contains(other) || world_.machine(other).is_invalidated();
     });
     return voters.empty() || static_cast<std::size_t>(gone) * 2 < voters.size();
   };
-  return std::ranges::all_of(world_.present(), [&](const std::string& holder) {
-    node::Node* node = world_.machine(holder).node();
-    if (leaving_.contains(holder) || node == nullptr || node->store() == nullptr) {
-      return leaving_.contains(holder);
+  return std::ranges::all_of(world_.present(), [&](const std::string& replica_node) {
+    node::Node* node = world_.machine(replica_node).node();
+    if (leaving_.contains(replica_node) || node == nullptr || node->store() == nullptr) {
+      return leaving_.contains(replica_node);
     }
     return std::ranges::all_of(node->store()->shards(), [&](model::ShardId shard) {
       const model::Configuration& now = node->store()->find(shard)->protocol().configuration();
@@ -190,7 +190,7 @@ void MemberOperator::lose() {
   lost_at_ = world_.now();
   leaving_.insert(name);
   lost_.insert(name);
-  world_.take_out(name);
+  world_.remove_machine(name);
   ask_to_remove(name);
 }
 
@@ -210,9 +210,9 @@ void MemberOperator::stop() {
   // Behind every request that may still be on its way.
   world_.scheduler().schedule(world_.now() + Duration::seconds(12), sim_ports::OwnerId{}, [this] {
     for (const std::string& name : world_.present()) {
-      world_.operator_desk().insist("node/change",
-                                    fmt::format(R"({{"name":"{}","draining":false}})", name),
-                                    [](const Operator::Answer&) {});
+      world_.admin_operator().insist("node/change",
+                                     fmt::format(R"({{"name":"{}","draining":false}})", name),
+                                     [](const Operator::Answer&) {});
     }
   });
 }
@@ -222,16 +222,17 @@ std::string MemberOperator::reconcile() {
   if (leader.empty() || removals_open_ != 0 || is_joining()) {
     return leader.empty() ? "the home shard has no leader" : "a join or a removal has not ended";
   }
-  replica::Replica& home = *world_.machine(leader).node()->store()->find(model::kHomeShard);
-  const auto applied = home.state_machine().configuration();
-  if (applied == nullptr || *applied != home.protocol().configuration() || applied->is_joint()) {
+  replica::Replica& meta_shard = *world_.machine(leader).node()->store()->find(model::kMetaShard);
+  const auto applied = meta_shard.state_machine().configuration();
+  if (applied == nullptr || *applied != meta_shard.protocol().configuration() ||
+      applied->is_joint()) {
     return "a change of the members has not ended";
   }
   const std::vector<model::Member> members = cluster::all_members(*applied);
   for (const std::string& name : world_.names()) {
     const bool is_member = std::ranges::find(members, name, &model::Member::name) != members.end();
     if (!is_member && leaving_.contains(name)) {
-      world_.take_out(name);
+      world_.remove_machine(name);
     } else if (is_member && !world_.machine(name).is_running()) {
       return name + (lost_.contains(name) ? " is lost, and cannot be removed" : " does not run");
     } else if (!is_member && !world_.is_absent(name)) {

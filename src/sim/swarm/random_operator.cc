@@ -53,7 +53,7 @@ base::Status RandomOperator::start(const RandomFaults& plan) {
     loses_data_ = loses_data_ || command == "lose" || command == "spoil";
   }
   plan_ = plan;
-  world_.pieces().allow_voter_changes();
+  world_.shard_inspector().allow_voter_changes();
   schedule_burst(std::max(world_.now(), base::Instant{} + plan.from));
   return {};
 }
@@ -106,10 +106,11 @@ std::string RandomOperator::any_node() {
   return names[prng_.below(names.size())];
 }
 
-std::string RandomOperator::any_holder(const model::ShardRecord& shard) {
-  return shard.holders.empty()
+std::string RandomOperator::any_replica_node(const model::ShardRecord& shard) {
+  return shard.replica_nodes.empty()
              ? any_node()
-             : world_.machine(shard.holders[prng_.below(shard.holders.size())].node).name();
+             : world_.machine(shard.replica_nodes[prng_.below(shard.replica_nodes.size())].node)
+                   .name();
 }
 
 void RandomOperator::on_shard(const std::string& command, const model::ShardRecord& shard) {
@@ -120,7 +121,7 @@ void RandomOperator::on_shard(const std::string& command, const model::ShardReco
     move(shard, command == "pin");
   } else if (command == "transfer" || command == "pin") {
     send_command(world_, command, "shard/transfer",
-                 fmt::format(R"({{"shard":{},"to":"{}","pin":{}}})", id, any_holder(shard),
+                 fmt::format(R"({{"shard":{},"to":"{}","pin":{}}})", id, any_replica_node(shard),
                              command == "pin"));
   } else {
     send_command(world_, command, "shard/" + command, fmt::format(R"({{"shard":{}}})", id));
@@ -145,7 +146,7 @@ void RandomOperator::split(const model::ShardRecord& shard) {
 }
 
 void RandomOperator::move(const model::ShardRecord& shard, bool pins) {
-  const std::string from = any_holder(shard);
+  const std::string from = any_replica_node(shard);
   send_command(world_, pins ? "pin" : "move", "shard/move",
                fmt::format(R"({{"shard":{},"from":"{}","to":"{}","pin":{}}})", shard.id.value(),
                            from, any_node(), pins));

@@ -42,7 +42,7 @@ class RandomOperator {
   void reshard();
   void label();
   [[nodiscard]] std::string any_node();
-  [[nodiscard]] std::string any_holder(const model::ShardRecord& shard);
+  [[nodiscard]] std::string any_replica_node(const model::ShardRecord& shard);
 
   World& world_;
   base::Prng prng_;

@@ -15,7 +15,7 @@ BulkWorkload::BulkWorkload(World& world, BulkOptions options)
       lanes_[i].client->prefer("n" + std::to_string(options_.node));
     }
     for (std::uint32_t key = 0; key < options_.keys; ++key) {
-      lanes_[i].keys.push_back({key_of_its_own(std::to_string(i) + "." + std::to_string(key))});
+      lanes_[i].keys.push_back({unique_key(std::to_string(i) + "." + std::to_string(key))});
     }
   }
 }
@@ -41,7 +41,7 @@ void BulkWorkload::judge_goodput() {
 }
 
 void BulkWorkload::next(std::size_t at) {
-  after_thinking(*lanes_[at].client, options_.think_ms_max, [this, at] { operate(at); });
+  after_think_time(*lanes_[at].client, options_.think_ms_max, [this, at] { operate(at); });
 }
 
 void BulkWorkload::operate(std::size_t at) {

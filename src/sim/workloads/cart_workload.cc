@@ -47,7 +47,7 @@ void CartWorkload::start() {
 }
 
 void CartWorkload::next(std::size_t client) {
-  after_thinking(*clients_[client], options_.think_ms_max, [this, client] {
+  after_think_time(*clients_[client], options_.think_ms_max, [this, client] {
     if (prng_.chance(1, 8)) {
       add_to_pile(client, options_.keys + prng_.below(kPilesOfCart * options_.keys));
     } else if (prng_.chance(1, 3)) {
@@ -71,7 +71,7 @@ void CartWorkload::ask(std::size_t client, const std::vector<std::string>& comma
 }
 
 void CartWorkload::add_to_cart(std::size_t client, std::size_t cart) {
-  const std::string key = key_of_its_own(std::to_string(cart));
+  const std::string key = unique_key(std::to_string(cart));
   ask(client, {"OSTRAKA.GET", key}, [this, client, cart, key](const Reply& read) {
     if (read.outcome != Outcome::ok) {
       next(client);
@@ -98,7 +98,7 @@ void CartWorkload::add_to_cart(std::size_t client, std::size_t cart) {
 // Nobody replaces its siblings, so none may go.
 void CartWorkload::add_to_pile(std::size_t client, std::size_t cart) {
   const std::string item = std::to_string(next_item_++);
-  ask(client, {"OSTRAKA.PUT", key_of_its_own(std::to_string(cart)), item, ""},
+  ask(client, {"OSTRAKA.PUT", unique_key(std::to_string(cart)), item, ""},
       [this, client, cart, item](const Reply& written) {
         if (written.outcome == Outcome::ok) {
           carts_[cart].insert(item);
@@ -108,7 +108,7 @@ void CartWorkload::add_to_pile(std::size_t client, std::size_t cart) {
 }
 
 void CartWorkload::count(std::size_t client, std::size_t counter) {
-  ask(client, {"INCR", key_of_its_own("count" + std::to_string(counter))},
+  ask(client, {"INCR", unique_key("count" + std::to_string(counter))},
       [this, client, counter](const Reply& reply) {
         counts_[counter].acknowledged += reply.outcome == Outcome::ok ? 1 : 0;
         counts_[counter].unknown += reply.outcome == Outcome::unknown ? 1 : 0;
@@ -118,7 +118,7 @@ void CartWorkload::count(std::size_t client, std::size_t counter) {
 
 void CartWorkload::set_or_remove(std::size_t client) {
   const bool sets = standing_.empty() || prng_.chance(2, 3);
-  std::string key = key_of_its_own("once" + std::to_string(next_item_++));
+  std::string key = unique_key("once" + std::to_string(next_item_++));
   if (!sets) {
     std::swap(standing_[prng_.below(standing_.size())], standing_.back());
     key = std::move(standing_.back());
@@ -135,7 +135,7 @@ void CartWorkload::set_or_remove(std::size_t client) {
       });
 }
 
-std::string CartWorkload::difference_of_copies() {
+std::string CartWorkload::replica_difference() {
   std::map<std::size_t, std::uint64_t> hashes;
   for (const std::string& name : world_.present()) {
     node::Node* const node = world_.machine(name).node();
@@ -165,7 +165,7 @@ std::size_t CartWorkload::partitions_to_hand_off() {
     }
     const leaderless::Status status = node->leaderless()->status();
     for (const leaderless::KeyspaceStatus& keyspace : status.keyspaces) {
-      count += keyspace.partitions_with_strays;
+      count += keyspace.partitions_with_hints;
     }
   }
   return count;
@@ -187,19 +187,19 @@ void CartWorkload::read_finally(const std::vector<std::string>& command,
 void CartWorkload::read_final_state() {
   base::Instant limit = world_.now() + kConvergenceLimit;
   std::size_t fewest = partitions_to_hand_off();
-  while (!world_.violation() && !difference_of_copies().empty()) {
+  while (!world_.violation() && !replica_difference().empty()) {
     // Handoff moves one partition per round trip, keyspace by keyspace. Only a stall is a failure.
     if (const std::size_t left = partitions_to_hand_off(); left < fewest) {
       fewest = left;
       limit = world_.now() + kConvergenceLimit;
     }
     if (world_.now() >= limit) {
-      world_.fail("I-Q5: " + difference_of_copies());
+      world_.fail("I-Q5: " + replica_difference());
     }
     world_.run_for(base::Duration::milliseconds(100));
   }
   for (std::size_t i = 0; i < carts_.size(); ++i) {
-    read_finally({"OSTRAKA.GET", key_of_its_own(std::to_string(i))}, [this, i](const Reply& reply) {
+    read_finally({"OSTRAKA.GET", unique_key(std::to_string(i))}, [this, i](const Reply& reply) {
       const std::set<std::string> there = items_of_cart(reply);
       const auto lost = std::ranges::find_if(
           carts_[i], [&there](const std::string& item) { return !there.contains(item); });
@@ -207,15 +207,14 @@ void CartWorkload::read_final_state() {
     });
   }
   for (std::size_t i = 0; i < counts_.size(); ++i) {
-    read_finally({"GET", key_of_its_own("count" + std::to_string(i))},
-                 [this, i](const Reply& reply) {
-                   const Count count = counts_[i];
-                   const std::int64_t sum = reply.type == '_' ? 0 : std::stoll(reply.text);
-                   return sum >= count.acknowledged && sum <= count.acknowledged + count.unknown
-                              ? ""
-                              : "I-V1: " + std::to_string(count.acknowledged) +
-                                    " increments were acknowledged, the counter has " + reply.text;
-                 });
+    read_finally({"GET", unique_key("count" + std::to_string(i))}, [this, i](const Reply& reply) {
+      const Count count = counts_[i];
+      const std::int64_t sum = reply.type == '_' ? 0 : std::stoll(reply.text);
+      return sum >= count.acknowledged && sum <= count.acknowledged + count.unknown
+                 ? ""
+                 : "I-V1: " + std::to_string(count.acknowledged) +
+                       " increments were acknowledged, the counter has " + reply.text;
+    });
   }
   for (const std::string& key : standing_) {
     read_finally({"GET", key}, [](const Reply& reply) {

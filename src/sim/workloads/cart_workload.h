@@ -44,7 +44,7 @@ class CartWorkload final : public ClientWorkload {
   void count(std::size_t client, std::size_t counter);
   void set_or_remove(std::size_t client);
   // Empty: owners have the same, and nobody else has anything.
-  [[nodiscard]] std::string difference_of_copies();
+  [[nodiscard]] std::string replica_difference();
   // Partitions of which a node holds records without owning them, in all leaderless keyspaces.
   [[nodiscard]] std::size_t partitions_to_hand_off();
   void read_finally(const std::vector<std::string>& command,

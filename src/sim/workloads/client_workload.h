@@ -29,12 +29,12 @@ class ClientWorkload : public Workload {
         before_(world.count_workload(kind_)) {}
 
   // A key that no other workload of the run has, of the same kind neither.
-  [[nodiscard]] std::string key_of_its_own(const std::string& name) const {
+  [[nodiscard]] std::string unique_key(const std::string& name) const {
     return (before_ == 0 ? "" : std::to_string(before_ + 1) + ".") + kind_ + name;
   }
 
   // Does `then` after a random time of at most `think_ms_max`, unless the workload is stopped.
-  void after_thinking(Client& client, std::int64_t think_ms_max, port::Closure then) {
+  void after_think_time(Client& client, std::int64_t think_ms_max, port::Closure then) {
     if (stopped_) {
       return;
     }

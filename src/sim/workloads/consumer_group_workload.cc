@@ -28,7 +28,7 @@ GroupWorkload::GroupWorkload(World& world, GroupOptions options)
   for (std::uint32_t i = 0; i < options_.streams; ++i) {
     auto stream = std::make_unique<Stream>();
     const std::string name = std::to_string(i + 1);
-    stream->key = key_of_its_own(name);
+    stream->key = unique_key(name);
     stream->producer = std::make_unique<Client>(world, "p" + name, prng_.next());
     for (std::uint32_t c = 0; c < options_.consumers; ++c) {
       const std::string consumer = "c" + name + "." + std::to_string(c + 1);
@@ -52,8 +52,8 @@ void GroupWorkload::create(Stream& stream) {
       {"XGROUP", "CREATE", stream.key, "g", "$", "MKSTREAM"}, [this, &stream](const Reply& reply) {
         --open_;
         if (reply.outcome != Outcome::ok && !reply.text.starts_with("BUSYGROUP")) {
-          after_thinking(*stream.producer, options_.think_ms_max,
-                         [this, &stream] { create(stream); });
+          after_think_time(*stream.producer, options_.think_ms_max,
+                           [this, &stream] { create(stream); });
           return;
         }
         add(stream);
@@ -73,8 +73,8 @@ void GroupWorkload::add(Stream& stream) {
                             ++ok_;
                             stream.acknowledged.insert(number);
                           }
-                          after_thinking(*stream.producer, options_.think_ms_max,
-                                         [this, &stream] { add(stream); });
+                          after_think_time(*stream.producer, options_.think_ms_max,
+                                           [this, &stream] { add(stream); });
                         });
 }
 
@@ -93,23 +93,23 @@ void GroupWorkload::take(Stream& stream, Consumer& consumer) {
           return;
         }
         consumer.in_doubt = reply.outcome != Outcome::ok;
-        after_thinking(*consumer.client, looks_back ? 0 : 5,
-                       [this, &stream, &consumer] { take(stream, consumer); });
+        after_think_time(*consumer.client, looks_back ? 0 : 5,
+                         [this, &stream, &consumer] { take(stream, consumer); });
       });
 }
 
 void GroupWorkload::acknowledge(Stream& stream, Consumer& consumer, const std::string& id) {
   ++open_;
-  consumer.client->send(
-      {"XACK", stream.key, "g", id}, [this, &stream, &consumer, id](const Reply& reply) {
-        --open_;
-        if (reply.outcome != Outcome::ok) {
-          consumer.in_doubt = true;
-        } else if (reply.text != "1") {
-          blame(stream, "gave " + id + ", which is not pending");
-        }
-        after_thinking(*consumer.client, 5, [this, &stream, &consumer] { take(stream, consumer); });
-      });
+  consumer.client->send({"XACK", stream.key, "g", id}, [this, &stream, &consumer,
+                                                        id](const Reply& reply) {
+    --open_;
+    if (reply.outcome != Outcome::ok) {
+      consumer.in_doubt = true;
+    } else if (reply.text != "1") {
+      blame(stream, "gave " + id + ", which is not pending");
+    }
+    after_think_time(*consumer.client, 5, [this, &stream, &consumer] { take(stream, consumer); });
+  });
 }
 
 void GroupWorkload::on_given(Stream& stream, const std::string& consumer, std::uint64_t entry) {

@@ -31,7 +31,7 @@ void ExpiryWorkload::start() {
 }
 
 void ExpiryWorkload::next(std::size_t client) {
-  after_thinking(*clients_[client], options_.think_ms_max, [this, client] {
+  after_think_time(*clients_[client], options_.think_ms_max, [this, client] {
     if (readable_.empty() || prng_.chance(1, 8)) {
       write(client);
       return;
@@ -44,7 +44,7 @@ void ExpiryWorkload::next(std::size_t client) {
 void ExpiryWorkload::write(std::size_t client) {
   const std::size_t at = keys_.size();
   Key& key = keys_.emplace_back();
-  key.name = key_of_its_own(std::to_string(at));
+  key.name = unique_key(std::to_string(at));
   key.ttl_ms = prng_.between(options_.ttl_min_ms, options_.ttl_max_ms);
   key.set_called = world_.now();
   ++open_;

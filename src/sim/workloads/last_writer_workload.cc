@@ -47,8 +47,8 @@ void RaceWorkload::ask(std::size_t client, const std::vector<std::string>& comma
 }
 
 void RaceWorkload::write_first(std::size_t pair) {
-  after_thinking(*clients_[2 * pair], kBetweenRacesMsMax, [this, pair] {
-    const std::string key = key_of_its_own(std::to_string(++keys_));
+  after_think_time(*clients_[2 * pair], kBetweenRacesMsMax, [this, pair] {
+    const std::string key = unique_key(std::to_string(++keys_));
     ask(2 * pair, {"SET", key, "first"}, [this, pair, key](const Reply& reply) {
       if (reply.outcome == Outcome::ok) {
         write_second(pair, key, world_.now());
@@ -61,7 +61,7 @@ void RaceWorkload::write_first(std::size_t pair) {
 
 void RaceWorkload::write_second(std::size_t pair, const std::string& key,
                                 base::Instant first_answered) {
-  after_thinking(*clients_[2 * pair + 1], options_.gap_ms_max, [this, pair, key, first_answered] {
+  after_think_time(*clients_[2 * pair + 1], options_.gap_ms_max, [this, pair, key, first_answered] {
     ask(2 * pair + 1, {"SET", key, "second"},
         [this, pair, key, gap = world_.now() - first_answered,
          window = window_shown()](const Reply& reply) {

@@ -25,10 +25,10 @@ ElementWorkload::ElementWorkload(World& world, ElementOptions options)
     : ClientWorkload(world, options.container == check::Container::list ? "list" : "set"),
       options_(options) {
   for (std::uint32_t i = 0; i < std::max(options_.keys, 1U); ++i) {
-    keys_.push_back({.name = key_of_its_own(std::to_string(i + 1)), .is_popped = i % 2 == 0});
+    keys_.push_back({.name = unique_key(std::to_string(i + 1)), .is_popped = i % 2 == 0});
   }
   for (std::uint32_t i = 0; i < std::max(options_.clients, 1U); ++i) {
-    const std::string host = key_of_its_own(".c" + std::to_string(i + 1));
+    const std::string host = unique_key(".c" + std::to_string(i + 1));
     clients_.push_back(std::make_unique<Client>(world, host, prng_.next()));
     clients_.back()->use_database(options_.database);
   }
@@ -41,7 +41,7 @@ void ElementWorkload::start() {
 }
 
 void ElementWorkload::next(Client& client) {
-  after_thinking(client, options_.think_ms_max, [this, &client] {
+  after_think_time(client, options_.think_ms_max, [this, &client] {
     Key& key = keys_[prng_.below(keys_.size())];
     const std::uint64_t percent = prng_.below(100);
     if (percent < 55 || key.newest == 0) {

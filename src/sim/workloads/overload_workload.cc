@@ -12,7 +12,7 @@ constexpr std::int64_t kTickMs = 5;
 
 }  // namespace
 
-FloodWorkload::FloodWorkload(World& world, FloodOptions options)
+OverloadWorkload::OverloadWorkload(World& world, OverloadOptions options)
     : ClientWorkload(world, "flood"),
       options_(options),
       lanes_(options.clients),
@@ -21,17 +21,17 @@ FloodWorkload::FloodWorkload(World& world, FloodOptions options)
   for (std::size_t i = 0; i < lanes_.size(); ++i) {
     lanes_[i].client = std::make_unique<Client>(world, "f" + std::to_string(i + 1), prng_.next());
     lanes_[i].client->prefer(world.names()[i % world.names().size()]);
-    lanes_[i].key = key_of_its_own(std::to_string(i + 1));
+    lanes_[i].key = unique_key(std::to_string(i + 1));
   }
 }
 
-void FloodWorkload::start() {
+void OverloadWorkload::start() {
   world_.scheduler().schedule(world_.now() + Duration::milliseconds(options_.start_ms),
                               sim_ports::OwnerId{}, [this] { tick(); });
   world_.scheduler().schedule(spike_until_, sim_ports::OwnerId{}, [this] { judge_spike(); });
 }
 
-void FloodWorkload::tick() {
+void OverloadWorkload::tick() {
   if (stopped_) {
     return;
   }
@@ -46,7 +46,7 @@ void FloodWorkload::tick() {
                               [this] { tick(); });
 }
 
-void FloodWorkload::write(Lane& lane) {
+void OverloadWorkload::write(Lane& lane) {
   ++open_;
   const std::uint64_t number = ++lane.sent;
   std::string value = std::to_string(number);
@@ -57,8 +57,8 @@ void FloodWorkload::write(Lane& lane) {
                     });
 }
 
-void FloodWorkload::on_reply(Lane& lane, std::uint64_t number, base::Instant sent,
-                             const Reply& reply) {
+void OverloadWorkload::on_reply(Lane& lane, std::uint64_t number, base::Instant sent,
+                                const Reply& reply) {
   --open_;
   const base::Instant now = world_.now();
   const bool spike = now >= spike_from_ && now < spike_until_;
@@ -75,18 +75,19 @@ void FloodWorkload::on_reply(Lane& lane, std::uint64_t number, base::Instant sen
   if (stopped_) {
     return;
   }
-  const bool calm =
+  const bool stable =
       sent < spike_from_ || sent >= spike_until_ + Duration::milliseconds(options_.back_ms);
-  const Duration bound = Duration::milliseconds(calm ? options_.calm_wait_ms : options_.wait_ms);
+  const Duration bound =
+      Duration::milliseconds(stable ? options_.stable_wait_ms : options_.wait_ms);
   if (now - sent > bound) {
     world_.fail("overload: an answer took " + std::to_string((now - sent).as_milliseconds()) +
-                " ms " + (calm ? "in calm" : "in the spike"));
-  } else if (calm && reply.outcome != Outcome::ok) {
+                " ms " + (stable ? "in calm" : "in the spike"));
+  } else if (stable && reply.outcome != Outcome::ok) {
     world_.fail("overload: a write in calm was answered with " + reply.text);
   }
 }
 
-void FloodWorkload::judge_spike() {
+void OverloadWorkload::judge_spike() {
   if (spike_ok_ < options_.done_min) {
     world_.fail("overload: only " + std::to_string(spike_ok_) + " writes were done in the spike");
   } else if (spike_busy_ == 0) {
@@ -94,7 +95,7 @@ void FloodWorkload::judge_spike() {
   }
 }
 
-void FloodWorkload::judge_value(const Lane& lane, const Reply& reply) {
+void OverloadWorkload::judge_value(const Lane& lane, const Reply& reply) {
   std::uint64_t number = 0;
   std::from_chars(reply.text.data(), reply.text.data() + reply.text.size(), number);
   if (reply.outcome != Outcome::ok) {
@@ -105,7 +106,7 @@ void FloodWorkload::judge_value(const Lane& lane, const Reply& reply) {
   }
 }
 
-void FloodWorkload::read_final_state() {
+void OverloadWorkload::read_final_state() {
   for (Lane& lane : lanes_) {
     ++open_;
     lane.client->send({"GET", lane.key}, [this, &lane](const Reply& reply) {

@@ -16,23 +16,23 @@
 
 namespace ostraka::sim::internal {
 
-struct FloodOptions {
+struct OverloadOptions {
   std::uint32_t clients = 30;  // client i speaks to node i, round and round
   std::int64_t value_bytes = 100;
   std::int64_t rate = 1000;  // writes of all clients in a second, outside the spike
   std::int64_t spike_rate = 10'000;
-  std::int64_t start_ms = 2000;     // the clients begin then
-  std::int64_t spike_ms = 4000;     // the spike: from here
-  std::int64_t until_ms = 8000;     // until here
-  std::int64_t wait_ms = 1000;      // no answer takes longer
-  std::uint64_t done_min = 1;       // writes that were answered with OK in the spike
-  std::int64_t back_ms = 10'000;    // so long after the spike all is as before it:
-  std::int64_t calm_wait_ms = 100;  // OK within this
+  std::int64_t start_ms = 2000;       // the clients begin then
+  std::int64_t spike_ms = 4000;       // the spike: from here
+  std::int64_t until_ms = 8000;       // until here
+  std::int64_t wait_ms = 1000;        // no answer takes longer
+  std::uint64_t done_min = 1;         // writes that were answered with OK in the spike
+  std::int64_t back_ms = 10'000;      // so long after the spike all is as before it:
+  std::int64_t stable_wait_ms = 100;  // OK within this
 };
 
-class FloodWorkload final : public ClientWorkload {
+class OverloadWorkload final : public ClientWorkload {
  public:
-  FloodWorkload(World& world, FloodOptions options);
+  OverloadWorkload(World& world, OverloadOptions options);
   void start() override;
   void read_final_state() override;
   [[nodiscard]] std::string judge() override { return verdict_; }
@@ -52,7 +52,7 @@ class FloodWorkload final : public ClientWorkload {
   void judge_spike();
   void judge_value(const Lane& lane, const Reply& reply);
 
-  FloodOptions options_;
+  OverloadOptions options_;
   std::vector<Lane> lanes_;
   base::Instant spike_from_;
   base::Instant spike_until_;

@@ -18,7 +18,7 @@ PipelineWorkload::PipelineWorkload(World& world, PipelineOptions options)
 
 std::string PipelineWorkload::new_key(std::size_t at) {
   const std::string key =
-      key_of_its_own(std::to_string(at + 1) + "." + std::to_string(lanes_[at].generation));
+      unique_key(std::to_string(at + 1) + "." + std::to_string(lanes_[at].generation));
   // Between the keys of `registers`, where scenarios cut.
   return options_.database == 0 ? key : "register" + std::to_string(prng_.below(10)) + "." + key;
 }
@@ -79,8 +79,8 @@ void PipelineWorkload::trickle(std::size_t at, std::uint32_t left) {
     return;
   }
   append(at);
-  after_thinking(*lanes_[at].client, options_.gap_ms_max,
-                 [this, at, left] { trickle(at, left - 1); });
+  after_think_time(*lanes_[at].client, options_.gap_ms_max,
+                   [this, at, left] { trickle(at, left - 1); });
 }
 
 void PipelineWorkload::read_back(std::size_t at, bool final_read) {

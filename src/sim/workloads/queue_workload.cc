@@ -20,7 +20,7 @@ QueueWorkload::QueueWorkload(World& world, QueueOptions options)
   for (std::uint32_t i = 0; i < options_.queues; ++i) {
     auto queue = std::make_unique<Queue>();
     const std::string name = std::to_string(i + 1);
-    queue->key = key_of_its_own(name);
+    queue->key = unique_key(name);
     queue->taken = i % 2 == 1 ? queue->key + ".taken" : std::string();
     queue->producer = std::make_unique<Client>(world, "q" + name, prng_.next());
     const std::uint32_t consumers = queue->taken.empty() ? 1 : options_.consumers;
@@ -53,7 +53,7 @@ void QueueWorkload::push(Queue& queue) {
         } else if (reply.outcome == Outcome::unknown) {
           queue.in_order = false;  // the next one may come in front of it
         }
-        after_thinking(*queue.producer, options_.think_ms_max, [this, &queue] { push(queue); });
+        after_think_time(*queue.producer, options_.think_ms_max, [this, &queue] { push(queue); });
       });
 }
 
@@ -74,7 +74,7 @@ void QueueWorkload::take(Queue& queue, std::size_t consumer) {
     } else if (reply.type != '_') {
       on_taken(queue, number_of(reply.type == '*' ? reply.items.back() : reply.text));
     }
-    after_thinking(client, 5, [this, &queue, consumer] { take(queue, consumer); });
+    after_think_time(client, 5, [this, &queue, consumer] { take(queue, consumer); });
   });
 }
 

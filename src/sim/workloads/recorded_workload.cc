@@ -49,7 +49,7 @@ RecordedWorkload::RecordedWorkload(World& world, RecordedOptions options)
 }
 
 std::string RecordedWorkload::key_name(std::uint64_t number) const {
-  return key_of_its_own(std::to_string(number));
+  return unique_key(std::to_string(number));
 }
 
 void RecordedWorkload::start() {
@@ -85,7 +85,7 @@ void RecordedWorkload::watch_progress() {
 }
 
 void RecordedWorkload::next(std::size_t client) {
-  after_thinking(*clients_[client], options_.think_ms_max, [this, client] {
+  after_think_time(*clients_[client], options_.think_ms_max, [this, client] {
     check::Operation operation;
     operation.process = client + 1;
     operation.key = key_name(prng_.below(options_.keys));

@@ -11,11 +11,11 @@
 
 namespace ostraka::sim::internal {
 
-WalkWorkload::WalkWorkload(World& world, WalkOptions options)
+ScanWorkload::ScanWorkload(World& world, ScanOptions options)
     : ClientWorkload(world, "walk"), options_(options), lanes_(options.clients) {
   for (std::size_t i = 0; i < lanes_.size(); ++i) {
     Lane& lane = lanes_[i];
-    const std::string name = key_of_its_own(std::to_string(i + 1));
+    const std::string name = unique_key(std::to_string(i + 1));
     lane.writer = std::make_unique<Client>(world, name + "w", prng_.next());
     lane.reader = std::make_unique<Client>(world, name + "r", prng_.next());
     lane.writer->use_database(options_.database);
@@ -24,13 +24,13 @@ WalkWorkload::WalkWorkload(World& world, WalkOptions options)
   }
 }
 
-void WalkWorkload::start() {
+void ScanWorkload::start() {
   for (std::size_t i = 0; i < lanes_.size(); ++i) {
     next(i);
   }
 }
 
-void WalkWorkload::send(Client& client, const std::vector<std::string>& command,
+void ScanWorkload::send(Client& client, const std::vector<std::string>& command,
                         Client::OnReply then) {
   ++open_;
   client.send(command, [this, go = std::move(then)](const Reply& reply) mutable {
@@ -39,7 +39,7 @@ void WalkWorkload::send(Client& client, const std::vector<std::string>& command,
   });
 }
 
-void WalkWorkload::ask(std::size_t at, const std::vector<std::string>& command,
+void ScanWorkload::ask(std::size_t at, const std::vector<std::string>& command,
                        Client::OnReply then) {
   send(*lanes_[at].reader, command, [this, at, go = std::move(then)](const Reply& reply) mutable {
     if (reply.outcome == Outcome::ok) {
@@ -52,8 +52,8 @@ void WalkWorkload::ask(std::size_t at, const std::vector<std::string>& command,
   });
 }
 
-void WalkWorkload::next(std::size_t at) {
-  after_thinking(*lanes_[at].writer, options_.think_ms_max, [this, at] {
+void ScanWorkload::next(std::size_t at) {
+  after_think_time(*lanes_[at].writer, options_.think_ms_max, [this, at] {
     if (options_.flush_one_in != 0 && prng_.chance(1, options_.flush_one_in)) {
       flush(at);
     } else {
@@ -62,10 +62,10 @@ void WalkWorkload::next(std::size_t at) {
   });
 }
 
-void WalkWorkload::write(std::size_t at) {
+void ScanWorkload::write(std::size_t at) {
   // Between the keys of `registers`, where scenarios cut.
-  const std::string key = fmt::format("register{}.{}", prng_.below(options_.keys),
-                                      key_of_its_own(std::to_string(at + 1)));
+  const std::string key =
+      fmt::format("register{}.{}", prng_.below(options_.keys), unique_key(std::to_string(at + 1)));
   const KeyLedger::Time began = ledger_.begin_write(key);
   send(*lanes_[at].writer, {"INCR", key}, [this, at, key, began](const Reply& reply) {
     ledger_.end_write(key, began, reply.outcome);
@@ -78,7 +78,7 @@ void WalkWorkload::write(std::size_t at) {
   });
 }
 
-void WalkWorkload::flush(std::size_t at) {
+void ScanWorkload::flush(std::size_t at) {
   begin(lanes_[at], "FLUSHDB");
   const KeyLedger::Time began = ledger_.begin_flush();
   send(*lanes_[at].writer, {"FLUSHDB"}, [this, at, began](const Reply& reply) {
@@ -91,7 +91,7 @@ void WalkWorkload::flush(std::size_t at) {
   });
 }
 
-void WalkWorkload::read(std::size_t at, const std::string& key, const std::string& count,
+void ScanWorkload::read(std::size_t at, const std::string& key, const std::string& count,
                         KeyLedger::Time written) {
   lanes_[at].reader->send({"READONLY", "0"}, [](const Reply&) {});  // it may be a new connection
   ask(at, {"GET", key}, [this, at, key, count, written](const Reply& reply) {
@@ -104,7 +104,7 @@ void WalkWorkload::read(std::size_t at, const std::string& key, const std::strin
   });
 }
 
-void WalkWorkload::look(std::size_t at) {
+void ScanWorkload::look(std::size_t at) {
   constexpr std::array kCommands{"SCAN", "KEYS", "DBSIZE", "RANDOMKEY"};
   Lane& lane = lanes_[at];
   begin(lane, kCommands[prng_.below(kCommands.size())]);
@@ -115,7 +115,7 @@ void WalkWorkload::look(std::size_t at) {
   } else if (lane.command == "KEYS") {
     ask(at, {"KEYS", "*"}, [this, at](const Reply& reply) {
       lanes_[at].given = reply.items;
-      end(at, judge_walk(lanes_[at]));
+      end(at, check_scan(lanes_[at]));
     });
   } else if (lane.command == "DBSIZE") {
     ask(at, {"DBSIZE"},
@@ -126,43 +126,44 @@ void WalkWorkload::look(std::size_t at) {
   }
 }
 
-void WalkWorkload::scan(std::size_t at, const std::string& cursor) {
+void ScanWorkload::scan(std::size_t at, const std::string& cursor) {
   ask(at, {"SCAN", cursor, "COUNT", "8"}, [this, at](const Reply& page) {
     Lane& lane = lanes_[at];
     const std::string& behind = page.items.at(0);
     lane.given.insert(lane.given.end(), page.items.begin() + 1, page.items.end());
     if (behind == "0") {
-      end(at, judge_walk(lane));
+      end(at, check_scan(lane));
     } else {
       scan(at, behind);
     }
   });
 }
 
-void WalkWorkload::begin(Lane& lane, std::string command) {
+void ScanWorkload::begin(Lane& lane, std::string command) {
   lane.command = std::move(command);
-  lane.shards = world_.pieces().shards_of(options_.database).size();
+  lane.shards = world_.shard_inspector().shards_of(options_.database).size();
 }
 
-void WalkWorkload::end(std::size_t at, const std::string& wrong) {
+void ScanWorkload::end(std::size_t at, const std::string& wrong) {
   const Lane& lane = lanes_[at];
   if (!wrong.empty()) {
     world_.fail(fmt::format("walks: {} at n{} {}", lane.command, at + 1, wrong));
   }
   world_.mark(lane.command);
-  if (world_.pieces().is_moving(options_.database)) {
+  if (world_.shard_inspector().is_moving(options_.database)) {
     world_.mark(lane.command + "_in_move");
   }
-  if (lane.shards != 0 && world_.pieces().shards_of(options_.database).size() > lane.shards) {
+  if (lane.shards != 0 &&
+      world_.shard_inspector().shards_of(options_.database).size() > lane.shards) {
     world_.mark(lane.command + "_in_split");
   }
   next(at);
 }
 
-std::string WalkWorkload::judge_walk(const Lane& lane) {
+std::string ScanWorkload::check_scan(const Lane& lane) {
   std::set<std::string> missing = ledger_.certain(lane.before);
   const std::set<std::string> possible = ledger_.possible(lane.before);
-  const model::Partition partition = world_.pieces().partition_of(options_.database);
+  const model::Partition partition = world_.shard_inspector().partition_of(options_.database);
   std::string last;
   for (const std::string& key : lane.given) {
     if (!possible.contains(key)) {
@@ -180,7 +181,7 @@ std::string WalkWorkload::judge_walk(const Lane& lane) {
   return missing.empty() ? std::string() : "left out " + *missing.begin();
 }
 
-std::string WalkWorkload::judge_count(const Lane& lane, const Reply& reply) const {
+std::string ScanWorkload::judge_count(const Lane& lane, const Reply& reply) const {
   const std::size_t least = ledger_.certain(lane.before).size();
   const std::size_t most = ledger_.possible(lane.before).size();
   const std::size_t count = std::stoull(reply.text);
@@ -189,7 +190,7 @@ std::string WalkWorkload::judge_count(const Lane& lane, const Reply& reply) cons
              : fmt::format("counted {} keys, and there were {} to {}", count, least, most);
 }
 
-std::string WalkWorkload::judge_drawn(const Lane& lane, const Reply& reply) const {
+std::string ScanWorkload::judge_drawn(const Lane& lane, const Reply& reply) const {
   if (reply.type == '_') {
     const std::set<std::string> there = ledger_.certain(lane.before);
     return there.empty() ? std::string() : "found no key, and there was " + *there.begin();

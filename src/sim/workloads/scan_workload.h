@@ -21,7 +21,7 @@
 
 namespace ostraka::sim::internal {
 
-struct WalkOptions {
+struct ScanOptions {
   std::uint32_t clients = 3;
   std::uint32_t keys = 10;  // of each client
   std::uint32_t database = 0;
@@ -29,9 +29,9 @@ struct WalkOptions {
   std::int64_t think_ms_max = 100;
 };
 
-class WalkWorkload final : public ClientWorkload {
+class ScanWorkload final : public ClientWorkload {
  public:
-  WalkWorkload(World& world, WalkOptions options);
+  ScanWorkload(World& world, ScanOptions options);
   void start() override;
   [[nodiscard]] std::string judge() override { return {}; }  // it fails the run at once
 
@@ -59,11 +59,11 @@ class WalkWorkload final : public ClientWorkload {
   void begin(Lane& lane, std::string command);
   // `wrong`: what is wrong with the answer; empty: nothing.
   void end(std::size_t at, const std::string& wrong);
-  [[nodiscard]] std::string judge_walk(const Lane& lane);
+  [[nodiscard]] std::string check_scan(const Lane& lane);
   [[nodiscard]] std::string judge_count(const Lane& lane, const Reply& reply) const;
   [[nodiscard]] std::string judge_drawn(const Lane& lane, const Reply& reply) const;
 
-  WalkOptions options_;
+  ScanOptions options_;
   std::vector<Lane> lanes_;
   KeyLedger ledger_;
 };

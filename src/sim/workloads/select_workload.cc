@@ -6,7 +6,7 @@ SelectWorkload::SelectWorkload(World& world, std::uint32_t database)
     : ClientWorkload(world, "selected"), database_(database) {
   // A client that waits for one node reaches it in the first milliseconds after a restart.
   for (const std::string& name : world.present()) {
-    clients_.push_back(std::make_unique<Client>(world, key_of_its_own(name), prng_.next()));
+    clients_.push_back(std::make_unique<Client>(world, unique_key(name), prng_.next()));
     clients_.back()->prefer(name);
   }
 }
@@ -21,7 +21,7 @@ void SelectWorkload::start() {
 
 void SelectWorkload::next(Client& client) {
   constexpr std::int64_t kThinkMsMax = 600;
-  after_thinking(client, kThinkMsMax, [this, &client] { write(client); });
+  after_think_time(client, kThinkMsMax, [this, &client] { write(client); });
 }
 
 void SelectWorkload::write(Client& client) {
@@ -35,7 +35,7 @@ void SelectWorkload::write(Client& client) {
   client.send({"SELECT", std::to_string(database_)}, [refusal](const Reply& reply) {
     *refusal = reply.outcome == Outcome::ok ? std::string() : reply.text;
   });
-  const std::vector<std::string> set{"SET", key_of_its_own(""), "1"};
+  const std::vector<std::string> set{"SET", unique_key(""), "1"};
   if (in_multi) {
     client.send(set, ignore);
   }
@@ -57,7 +57,7 @@ void SelectWorkload::read_final_state() {
   Client& client = *clients_.front();
   client.reconnect();
   ++open_;
-  client.send({"GET", key_of_its_own("")}, [this](const Reply& reply) {
+  client.send({"GET", unique_key("")}, [this](const Reply& reply) {
     --open_;
     if (reply.outcome != Outcome::ok) {
       world_.fail("the final read of database 0 got no answer: " + reply.text);

@@ -59,7 +59,7 @@ std::string SessionWorkload::as_presented(const std::string& token) {
 }
 
 void SessionWorkload::request(std::size_t user) {
-  after_thinking(*users_[user].connections.front(), options_.think_ms_max, [this, user] {
+  after_think_time(*users_[user].connections.front(), options_.think_ms_max, [this, user] {
     const std::size_t database = prng_.below(options_.databases.size());
     Client& client = *users_[user].connections[database];
     if (prng_.chance(1, 3)) {
@@ -94,7 +94,7 @@ void SessionWorkload::request(std::size_t user) {
 
 // Its answer promises nothing to sessions, so for them its outcome stays unknown.
 void SessionWorkload::write_as_outsider(std::size_t user, std::size_t database) {
-  const std::string name = key_of_its_own(std::to_string(prng_.below(options_.keys)));
+  const std::string name = unique_key(std::to_string(prng_.below(options_.keys)));
   const check::ValueId value = record(users_.size() + 1, database, true, name);
   Client& client = *users_[user].connections[database];
   client.send({"OSTRAKA.SESSION", "END"}, [](const Reply&) {});
@@ -125,7 +125,7 @@ void SessionWorkload::issue(std::size_t user, std::size_t database, bool writes,
                                    (writes ? "SET" : "GET")};
   const std::size_t first = history_.size();
   for (const std::uint64_t key : keys) {
-    const std::string name = key_of_its_own(std::to_string(key));
+    const std::string name = unique_key(std::to_string(key));
     const check::ValueId value = record(user + 1, database, writes, name);
     command.push_back(name);
     if (writes) {
@@ -171,7 +171,7 @@ void SessionWorkload::read_final_state() {
       client.prefer(node);
       client.send({"READONLY", "ANY"}, [](const Reply&) {});
       for (std::uint32_t key = 0; key < options_.keys; ++key) {
-        const std::string name = key_of_its_own(std::to_string(key));
+        const std::string name = unique_key(std::to_string(key));
         const std::size_t at = history_.size();
         record(users_.size() + 1, database, false, name);
         history_[at].is_final = true;

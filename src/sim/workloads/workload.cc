@@ -111,8 +111,8 @@ internal::PipelineOptions pipeline_options(Parameters& rest) {
   return options;
 }
 
-internal::WalkOptions walk_options(Parameters& rest) {
-  internal::WalkOptions options;
+internal::ScanOptions scan_options(Parameters& rest) {
+  internal::ScanOptions options;
   options.flush_one_in = take_count(rest, "flush_one_in", 0);
   options.clients = take_count(rest, "clients", options.clients);
   options.keys = take_count(rest, "keys", options.keys);
@@ -121,8 +121,8 @@ internal::WalkOptions walk_options(Parameters& rest) {
   return options;
 }
 
-internal::FloodOptions flood_options(Parameters& rest) {
-  internal::FloodOptions options;
+internal::OverloadOptions flood_options(Parameters& rest) {
+  internal::OverloadOptions options;
   options.clients = take_count(rest, "clients", options.clients);
   options.value_bytes = take_number(rest, "value_bytes", options.value_bytes);
   options.rate = take_number(rest, "rate", options.rate);
@@ -133,7 +133,7 @@ internal::FloodOptions flood_options(Parameters& rest) {
   options.wait_ms = take_number(rest, "wait_ms", options.wait_ms);
   options.done_min = take_count(rest, "done_min", 1);
   options.back_ms = take_number(rest, "back_ms", options.back_ms);
-  options.calm_wait_ms = take_number(rest, "calm_wait_ms", options.calm_wait_ms);
+  options.stable_wait_ms = take_number(rest, "calm_wait_ms", options.stable_wait_ms);
   return options;
 }
 
@@ -159,9 +159,9 @@ std::vector<std::uint32_t> take_databases(Parameters& rest) {
   return databases;
 }
 
-internal::SpreadOptions spread_options(Parameters& rest, std::uint32_t keys,
-                                       std::vector<std::uint32_t> databases) {
-  internal::SpreadOptions options;
+internal::CrossShardOptions spread_options(Parameters& rest, std::uint32_t keys,
+                                           std::vector<std::uint32_t> databases) {
+  internal::CrossShardOptions options;
   options.clients = std::max(1U, take_count(rest, "clients", options.clients));
   options.keys = std::max(2U, take_count(rest, "keys", keys));
   options.databases = std::move(databases);
@@ -172,10 +172,10 @@ internal::SpreadOptions spread_options(Parameters& rest, std::uint32_t keys,
   return options;
 }
 
-internal::SpreadOptions with_levels(internal::SpreadOptions options, Parameters& rest) {
+internal::CrossShardOptions with_levels(internal::CrossShardOptions options, Parameters& rest) {
   options.uses_snapshots = take_number(rest, "snapshots", 0) != 0;
   options.reads_by_snapshots = take_number(rest, "snapshot_reads", 0) != 0;
-  options.thinks = take_number(rest, "thinks", 0) != 0;
+  options.uses_interactive = take_number(rest, "thinks", 0) != 0;
   return options;
 }
 
@@ -189,16 +189,17 @@ internal::SessionOptions session_options(Parameters& rest) {
   return options;
 }
 
-std::unique_ptr<Workload> make_of_past(World& world, const std::string& name, Parameters& rest) {
+std::unique_ptr<Workload> make_mvcc_workload(World& world, const std::string& name,
+                                             Parameters& rest) {
   if (name == "pasts") {
-    const internal::PastOptions past{.kept_ms = take_number(rest, "kept_ms", 3'600'000),
+    const internal::MvccOptions past{.kept_ms = take_number(rest, "kept_ms", 3'600'000),
                                      .flush_one_in = take_count(rest, "flush_one_in", 0)};
-    return std::make_unique<internal::PastWorkload>(
+    return std::make_unique<internal::MvccWorkload>(
         world, spread_options(rest, 4, take_databases(rest)), past);
   }
   if (name == "moments") {
     const std::int64_t ahead_ms_max = take_number(rest, "ahead_ms", 20'000);
-    return std::make_unique<internal::MomentWorkload>(
+    return std::make_unique<internal::SnapshotWorkload>(
         world, spread_options(rest, 5, take_databases(rest)), ahead_ms_max);
   }
   if (name == "backups") {
@@ -228,21 +229,22 @@ std::unique_ptr<Workload> make_of_transactions(World& world, const std::string& 
   }
   if (name == "twins") {
     const std::uint32_t flush_one_in = take_count(rest, "flush_one_in", 0);
-    const bool seals = take_count(rest, "seals", 0) != 0;
-    return std::make_unique<internal::TwinWorkload>(
-        world, spread_options(rest, 10, {take_count(rest, "database", 0)}), flush_one_in, seals);
+    const bool locks_shards = take_count(rest, "seals", 0) != 0;
+    return std::make_unique<internal::KeyPairWorkload>(
+        world, spread_options(rest, 10, {take_count(rest, "database", 0)}), flush_one_in,
+        locks_shards);
   }
   if (name == "rivals") {
-    internal::SpreadOptions options = spread_options(rest, 3, take_databases(rest));
+    internal::CrossShardOptions options = spread_options(rest, 3, take_databases(rest));
     const std::uint32_t depth = std::max(1U, take_count(rest, "depth", 16));
     // The flush of another, or one that is done late, would fit no order.
     const bool may_flush =
         options.is_strict && options.clients <= 2 && options.databases.size() == 1;
     const std::uint32_t flush_one_in = may_flush ? take_count(rest, "flush_one_in", 0) : 0;
-    return std::make_unique<internal::RivalWorkload>(world, std::move(options), depth,
-                                                     flush_one_in);
+    return std::make_unique<internal::ContentionWorkload>(world, std::move(options), depth,
+                                                          flush_one_in);
   }
-  return make_of_past(world, name, rest);
+  return make_mvcc_workload(world, name, rest);
 }
 
 std::unique_ptr<Workload> make_known(World& world, const std::string& name, Parameters& rest) {
@@ -292,13 +294,13 @@ std::unique_ptr<Workload> make_known(World& world, const std::string& name, Para
     return make_of_ring(world, name, rest);
   }
   if (name == "walks") {
-    return std::make_unique<internal::WalkWorkload>(world, walk_options(rest));
+    return std::make_unique<internal::ScanWorkload>(world, scan_options(rest));
   }
   if (name == "sessions") {
     return std::make_unique<internal::SessionWorkload>(world, session_options(rest));
   }
   if (name == "flood") {
-    return std::make_unique<internal::FloodWorkload>(world, flood_options(rest));
+    return std::make_unique<internal::OverloadWorkload>(world, flood_options(rest));
   }
   if (name == "expiry") {
     internal::ExpiryOptions options;

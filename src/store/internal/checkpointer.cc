@@ -24,7 +24,7 @@ constexpr std::uint64_t kHistoryMarks = 8;
 constexpr std::size_t kBytesPerMicrosecond = 128;
 // Members get the same entries, so they would flush at the same time, and no quorum could do
 // without a busy one. Their first intervals differ by the golden ratio: evenly, however many.
-constexpr std::uint64_t kApartPerMille = 618;
+constexpr std::uint64_t kStaggerPerMille = 618;
 constexpr Microseconds kLook{1};
 constexpr Microseconds kCompaction{10};
 
@@ -62,7 +62,7 @@ void Checkpointer::start() {
   Environment& environment = context_.environment();
   flushed_at_ = environment.executor.now();
   log_bytes_at_flush_ = environment.log.stats().bytes_written;
-  interval_per_mille_ = 1000 - (context_.options().self.value() * kApartPerMille % 1000);
+  interval_per_mille_ = 1000 - (context_.options().self.value() * kStaggerPerMille % 1000);
   const port::EngineStats engine = environment.engine.stats();
   engine_epoch_ = engine.epoch;
   const std::uint64_t share = context_.options().disk_reserve_share;
@@ -123,7 +123,7 @@ void Checkpointer::set_flushed(model::ShardId shard, model::LogIndex index) {
 void Checkpointer::renew_log() {
   flush([this](const base::Status& status) {
     renewing_ = status.has_value();
-    awake_only_ = false;
+    unquiesced_only_ = false;
     for (auto& [id, shard] : shards_) {
       compact(id, shard);
     }
@@ -169,14 +169,14 @@ void Checkpointer::work(base::Instant now, const port::EngineStats& stats) {
   if (!flushing_ && (stats.write_stalled || space_.flush_due || is_due(now))) {
     begin_flush();
   } else {
-    compact_awake();
+    compact_unquiesced();
   }
 }
 
 // Followers catch up between checkpoints; of who sleeps nothing has changed since the last one.
-void Checkpointer::compact_awake() {
+void Checkpointer::compact_unquiesced() {
   if (!compacting_.is_under_way()) {
-    awake_only_ = true;
+    unquiesced_only_ = true;
     compacting_.begin();
   }
 }
@@ -239,7 +239,7 @@ bool Checkpointer::is_due(base::Instant now) {
   // What is removed from a full disk gives its room back behind a checkpoint only.
   const base::Duration age =
       options.checkpoint_age / 1000 * static_cast<std::int64_t>(interval_per_mille_);
-  if (now - flushed_at_ < (lacks_room() ? kShortAge : age)) {
+  if (now - flushed_at_ < (is_out_of_space() ? kShortAge : age)) {
     return false;
   }
   for (const auto& [id, shard] : shards_) {
@@ -297,7 +297,7 @@ void Checkpointer::on_flushed(base::Status status) {
       shard.flushed = std::max(shard.flushed, shard.flushing);
       mark(shard);
     }
-    awake_only_ = false;
+    unquiesced_only_ = false;
     compacting_.begin();
   } else if (!context_.is_damaged()) {
     on_failed_(status.error());  // else a repair is under way, and people know
@@ -340,7 +340,7 @@ model::LogIndex Checkpointer::history_end(Shard& shard) const {
 // one for all of them.
 Microseconds Checkpointer::compact(model::ShardId id, Shard& shard) {
   replica::Replica* replica = context_.find(id);
-  if (replica == nullptr || stopped_ || (awake_only_ && replica->asleep())) {
+  if (replica == nullptr || stopped_ || (unquiesced_only_ && replica->quiesced())) {
     return kLook;
   }
   const Options& options = context_.options();

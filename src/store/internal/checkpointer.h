@@ -63,7 +63,7 @@ class Checkpointer {
   void reload();
   [[nodiscard]] std::uint64_t completed() const { return completed_; }
   // As of the last look at the file system.
-  [[nodiscard]] bool lacks_room() const { return space_.left != replica::Space::enough; }
+  [[nodiscard]] bool is_out_of_space() const { return space_.left != replica::Space::enough; }
   [[nodiscard]] replica::Space space() const { return space_.left; }
   [[nodiscard]] DiskUse disk_use() const { return disk_use_; }
 
@@ -102,7 +102,7 @@ class Checkpointer {
   void on_flushed(base::Status status);
   void mark(Shard& shard) const;
   Microseconds compact(model::ShardId id, Shard& shard);
-  void compact_awake();
+  void compact_unquiesced();
   // The last index behind which the log holds Options::log_history_bytes.
   [[nodiscard]] model::LogIndex history_end(Shard& shard) const;
 
@@ -112,15 +112,15 @@ class Checkpointer {
   OnFailed on_failed_;
   OnReopened on_reopened_;
   std::map<model::ShardId, Shard> shards_;
-  ShardWalk<Shard> writing_out_;
-  ShardWalk<Shard> compacting_;
+  ShardScan<Shard> writing_out_;
+  ShardScan<Shard> compacting_;
   std::vector<OnDone> waiting_;  // for the next flush
   std::vector<OnDone> running_;
   bool flushing_ = false;
   bool stopped_ = false;
-  bool stalled_ = false;     // the replicas have been told to refuse writes
-  bool renewing_ = false;    // what lies behind the checkpoint is not kept
-  bool awake_only_ = false;  // of compacting_
+  bool stalled_ = false;          // the replicas have been told to refuse writes
+  bool renewing_ = false;         // what lies behind the checkpoint is not kept
+  bool unquiesced_only_ = false;  // of compacting_
   struct {
     std::uint64_t reserve = 0;
     replica::Space left = replica::Space::enough;  // of the file system

@@ -24,8 +24,8 @@ class Context {
   // Null when the shard is not open here.
   [[nodiscard]] virtual replica::Replica* find(model::ShardId shard) = 0;
   [[nodiscard]] virtual std::vector<model::ShardId> shards() const = 0;
-  // The copies of pieces take part in nothing yet (Store::set_deaf).
-  [[nodiscard]] virtual bool is_deaf() const = 0;
+  // The copies of pieces take part in nothing yet (Store::set_suspended).
+  [[nodiscard]] virtual bool is_suspended() const = 0;
   // Stored data was found damaged; until all of it is replaced is_damaged() is true.
   virtual void on_damage(const base::Error& damage) = 0;
   [[nodiscard]] virtual bool is_damaged() const = 0;
@@ -46,8 +46,8 @@ class Context {
   virtual void on_install_waits(model::ShardId shard, const base::Error& reason) = 0;
   // Takes the shard out of everything; stopped. Null when it is not open here.
   [[nodiscard]] virtual std::unique_ptr<replica::Replica> close(model::ShardId shard) = 0;
-  // As Store::delete_piece().
-  virtual void delete_piece(model::ShardId shard) = 0;
+  // As Store::delete_keyspace_shard().
+  virtual void delete_keyspace_shard(model::ShardId shard) = 0;
   [[nodiscard]] virtual Checkpointer& checkpoints() = 0;
   [[nodiscard]] virtual Rollback& rollback() = 0;
   // Whether the engine has the copy of a shard that is to be absorbed here, as it was frozen.

@@ -14,7 +14,7 @@ namespace {
 // Above every cookie of a replica. The next copy counts from 1 again.
 constexpr std::uint64_t kLastCookie = std::numeric_limits<std::uint64_t>::max();
 // An engine that takes no writes is asked again after this.
-constexpr base::Duration kDeleteAgain = base::Duration::seconds(1);
+constexpr base::Duration kDeleteRetry = base::Duration::seconds(1);
 
 }  // namespace
 
@@ -25,12 +25,12 @@ Deletions::Deletions(Context& context)
 
 Deletions::~Deletions() { *alive_ = false; }
 
-void Deletions::begin(model::ShardId shard, bool is_remembered) {
+void Deletions::begin(model::ShardId shard, bool leaves_tombstone) {
   if (running_.contains(shard)) {
     return;
   }
   auto running = std::make_unique<Running>(*this, shard);
-  running->is_remembered = is_remembered;
+  running->leaves_tombstone = leaves_tombstone;
   running->closed = context_.close(shard);
   context_.environment().log.attach(shard, *running);
   running_.emplace(shard, std::move(running));
@@ -55,9 +55,9 @@ void Deletions::erase_state(Running& running) {
   kv::StateMachine state(running.shard, environment.engine, context_.options().sessions, options);
   // A snapshot that is on its way into the engine would come behind the removal.
   const bool ready = !context_.is_installing(running.shard) && is_known(state) &&
-                     state.erase(running.is_remembered).has_value();
+                     state.erase(running.leaves_tombstone).has_value();
   if (!ready) {
-    timer_->arm(environment.executor.now() + kDeleteAgain);
+    timer_->arm(environment.executor.now() + kDeleteRetry);
     return;
   }
   running.erasing = true;
@@ -90,7 +90,7 @@ bool Deletions::is_known(kv::StateMachine& state) {
         return held.has_value() && held->epoch > state.bounds()->epoch &&
                overlap(*held, *state.bounds());
       })) {
-    state.let_go();
+    state.relinquish_keys();
   }
   return true;
 }
@@ -102,7 +102,7 @@ void Deletions::on_erased(model::ShardId shard, const base::Status& flushed) {
   }
   // The engine may have been opened anew, without the removal.
   running_.at(shard)->erasing = false;
-  timer_->arm(context_.environment().executor.now() + kDeleteAgain);
+  timer_->arm(context_.environment().executor.now() + kDeleteRetry);
 }
 
 void Deletions::Running::on_durable(std::uint64_t cookie) {
@@ -113,9 +113,9 @@ void Deletions::Running::on_durable(std::uint64_t cookie) {
 
 void Deletions::end(model::ShardId shard) {
   port::Engine& engine = context_.environment().engine;
-  if (kv::is_buried(engine, shard).value_or(false)) {
+  if (kv::has_replica_tombstone(engine, shard).value_or(false)) {
     const auto batch = engine.new_batch();
-    kv::remove_grave(*batch, shard);
+    kv::remove_replica_tombstone(*batch, shard);
     // A mark that stays behind does no harm: identifiers are never used again.
     static_cast<void>(engine.write(*batch));
   }

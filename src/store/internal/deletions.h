@@ -2,8 +2,8 @@
 //
 // The order is what makes a crash harmless. First the engine forgets the state, durably; then the
 // log. In between the log stands alone: one that is whole begins the copy anew, and one that starts
-// behind its state is known by that (Store::stored_pieces() names both, and they are deleted
-// again). The other way round a copy would come back that had forgotten its votes.
+// behind its state is known by that (Store::stored_keyspace_shards() names both, and they are
+// deleted again). The other way round a copy would come back that had forgotten its votes.
 //
 // Threads: one reactor. Ownership: the store owns it; environment and checkpointer outlive it.
 #pragma once
@@ -28,8 +28,8 @@ class Deletions {
   Deletions& operator=(const Deletions&) = delete;
 
   // Also of a shard that is not open but on the disk.
-  // `is_remembered`: as of kv::StateMachine::erase().
-  void begin(model::ShardId shard, bool is_remembered = false);
+  // `leaves_tombstone`: as of kv::StateMachine::erase().
+  void begin(model::ShardId shard, bool leaves_tombstone = false);
   [[nodiscard]] bool is_deleting(model::ShardId shard) const { return running_.contains(shard); }
   [[nodiscard]] bool any() const { return !running_.empty(); }
 
@@ -44,7 +44,7 @@ class Deletions {
     Deletions& owner;
     model::ShardId shard;
     std::unique_ptr<replica::Replica> closed;
-    bool is_remembered = false;
+    bool leaves_tombstone = false;
     bool erasing = false;  // a flush is under way that makes it durable
   };
 

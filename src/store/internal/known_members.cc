@@ -8,13 +8,13 @@ namespace {
 // Members that entered while this node was away, at a time.
 constexpr std::size_t kIntroducedMax = 64;
 
-bool is_same_disk(const model::Member& a, const model::Member& b) {
+bool is_same_incarnation(const model::Member& a, const model::Member& b) {
   return a.incarnation.is_none() || b.incarnation.is_none() || a.incarnation == b.incarnation;
 }
 
 }  // namespace
 
-void Acquaintances::set_known(std::vector<model::Member> possible, model::NodeId next) {
+void KnownMembers::set_known(std::vector<model::Member> possible, model::NodeId next) {
   possible_.clear();
   for (model::Member& member : possible) {
     const model::NodeId id = member.id;
@@ -25,24 +25,24 @@ void Acquaintances::set_known(std::vector<model::Member> possible, model::NodeId
   std::erase_if(introduced_, [next](const auto& each) { return each.first < next; });
 }
 
-Standing Acquaintances::introduce(const model::Member& node) {
+MemberStanding KnownMembers::introduce(const model::Member& node) {
   if (possible_.empty()) {
-    return Standing::member;  // this node knows nobody yet, and cannot judge
+    return MemberStanding::member;  // this node knows nobody yet, and cannot judge
   }
   const auto known = possible_.find(node.id);
-  if (known != possible_.end() && is_same_disk(known->second, node)) {
-    return Standing::member;
+  if (known != possible_.end() && is_same_incarnation(known->second, node)) {
+    return MemberStanding::member;
   }
   if (node.id < next_) {
-    return known == possible_.end() ? Standing::removed : Standing::other_disk;
+    return known == possible_.end() ? MemberStanding::removed : MemberStanding::other_incarnation;
   }
   if (introduced_.size() < kIntroducedMax || introduced_.contains(node.id)) {
     introduced_.insert_or_assign(node.id, node);
   }
-  return Standing::member;
+  return MemberStanding::member;
 }
 
-std::vector<model::Member> Acquaintances::all() const {
+std::vector<model::Member> KnownMembers::all() const {
   std::map<model::NodeId, model::Member> all = introduced_;
   all.insert(possible_.begin(), possible_.end());
   std::vector<model::Member> members;

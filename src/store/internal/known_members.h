@@ -18,11 +18,11 @@
 
 namespace ostraka::store {
 
-class Acquaintances {
+class KnownMembers {
  public:
   // `possible`: of all shards. `next`: identifiers from here on are free by what was applied.
   void set_known(std::vector<model::Member> possible, model::NodeId next);
-  [[nodiscard]] Standing introduce(const model::Member& node);
+  [[nodiscard]] MemberStanding introduce(const model::Member& node);
   // Sorted by id.
   [[nodiscard]] std::vector<model::Member> all() const;
 

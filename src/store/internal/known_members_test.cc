@@ -17,38 +17,38 @@ model::Member node(std::uint32_t id, std::uint64_t disk = 1) {
           .peer_address = "n" + std::to_string(id) + ":7"};
 }
 
-TEST(Acquaintances, WhoEnteredMeanwhileIsTakenAtItsWord) {
-  Acquaintances known;
+TEST(KnownMembers, WhoEnteredMeanwhileIsTakenAtItsWord) {
+  KnownMembers known;
   known.set_known({node(1), node(2)}, model::NodeId(4));
-  EXPECT_EQ(known.introduce(node(2)), Standing::member);
-  EXPECT_EQ(known.introduce(node(2, 9)), Standing::other_disk);
-  EXPECT_EQ(known.introduce(node(3)), Standing::removed);
-  EXPECT_EQ(known.introduce(node(5)), Standing::member);
+  EXPECT_EQ(known.introduce(node(2)), MemberStanding::member);
+  EXPECT_EQ(known.introduce(node(2, 9)), MemberStanding::other_incarnation);
+  EXPECT_EQ(known.introduce(node(3)), MemberStanding::removed);
+  EXPECT_EQ(known.introduce(node(5)), MemberStanding::member);
   EXPECT_EQ(known.all(), (std::vector{node(1), node(2), node(5)}));
   // What was agreed on since tells who stayed.
   known.set_known({node(1), node(2)}, model::NodeId(6));
   EXPECT_EQ(known.all(), (std::vector{node(1), node(2)}));
-  EXPECT_EQ(known.introduce(node(5)), Standing::removed);
+  EXPECT_EQ(known.introduce(node(5)), MemberStanding::removed);
 }
 
-TEST(Acquaintances, AnIdentifierThatWasNeverAgreedOnMayBeAnothers) {
-  Acquaintances known;
+TEST(KnownMembers, AnIdentifierThatWasNeverAgreedOnMayBeAnothers) {
+  KnownMembers known;
   known.set_known({node(1), node(2), node(4, 7)}, model::NodeId(4));
-  EXPECT_EQ(known.introduce(node(4, 8)), Standing::member);
+  EXPECT_EQ(known.introduce(node(4, 8)), MemberStanding::member);
   EXPECT_EQ(known.all(), (std::vector{node(1), node(2), node(4, 8)}));
 }
 
-TEST(Acquaintances, WhoKnowsNobodyJudgesNobody) {
-  Acquaintances known;
-  EXPECT_EQ(known.introduce(node(1)), Standing::member);
+TEST(KnownMembers, WhoKnowsNobodyJudgesNobody) {
+  KnownMembers known;
+  EXPECT_EQ(known.introduce(node(1)), MemberStanding::member);
   EXPECT_TRUE(known.all().empty());
 }
 
-TEST(Acquaintances, AreBounded) {
-  Acquaintances known;
+TEST(KnownMembers, AreBounded) {
+  KnownMembers known;
   known.set_known({node(1)}, model::NodeId(2));
   for (std::uint32_t id = 2; id < 1000; ++id) {
-    EXPECT_EQ(known.introduce(node(id)), Standing::member);
+    EXPECT_EQ(known.introduce(node(id)), MemberStanding::member);
   }
   EXPECT_LT(known.all().size(), 100U);
 }

@@ -20,14 +20,14 @@ namespace ostraka::store {
 enum class Microseconds : std::size_t {};
 
 template <typename Shard>
-class ShardWalk {
+class ShardScan {
  public:
   using Shards = std::map<model::ShardId, Shard>;
   using Visit = std::move_only_function<Microseconds(model::ShardId, Shard&)>;
   using OnEnd = std::move_only_function<void()>;
 
   // `visit` removes no shard. One that is added meanwhile may be left out.
-  ShardWalk(port::Executor& executor, Shards& shards, Visit visit, OnEnd on_end)
+  ShardScan(port::Executor& executor, Shards& shards, Visit visit, OnEnd on_end)
       : executor_(executor),
         shards_(shards),
         visit_(std::move(visit)),

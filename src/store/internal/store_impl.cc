@@ -13,10 +13,10 @@
 namespace ostraka::store {
 namespace {
 
-constexpr base::Duration kBornAgain = base::Duration::milliseconds(20);
+constexpr base::Duration kOpenChildRetry = base::Duration::milliseconds(20);
 // A neighbour that is to be absorbed has so long to catch up.
-constexpr base::Duration kNeighbourPatience = base::Duration::seconds(10);
-constexpr base::Duration kAskForSnapshotAgain = base::Duration::seconds(2);
+constexpr base::Duration kNeighbourTimeout = base::Duration::seconds(10);
+constexpr base::Duration kSnapshotRequestInterval = base::Duration::seconds(2);
 // Several merges are one checkpoint.
 constexpr base::Duration kMergesTogether = base::Duration::seconds(1);
 
@@ -48,21 +48,23 @@ Store::Impl::Impl(Environment environment, Options options)
               }),
       scrubber_(*this),
       deletions_(*this),
-      rollback_(*this, [this](model::ShardId shard,
-                              bool is_remembered) { deletions_.begin(shard, is_remembered); }),
-      successions_(
+      rollback_(*this,
+                [this](model::ShardId shard, bool leaves_tombstone) {
+                  deletions_.begin(shard, leaves_tombstone);
+                }),
+      unsafe_recoveries_(
           *this, [this](model::ShardId shard, model::ShardId child) { expect_child(shard, child); },
           [this](model::ShardId shard) { deletions_.begin(shard); }),
       wake_queue_(*this),
       silence_(*this, wake_queue_),
-      born_timer_(environment_.executor.make_timer([this] { open_born(); })),
-      merged_timer_(environment_.executor.make_timer([this] { keep_merged(); })) {
+      new_shards_timer_(environment_.executor.make_timer([this] { open_new_shards(); })),
+      merged_timer_(environment_.executor.make_timer([this] { checkpoint_merges(); })) {
   if (!options_.protocol_factory) {
     options_.protocol_factory =
         [make = protocol::find_engine(options_.protocol_engine)->make](const ProtocolParts& parts) {
           return model::descriptor_of(parts.shard).uses_consensus_engine
                      ? make(parts)
-                     : protocol::make_appointed(parts);
+                     : protocol::make_primary_backup(parts);
         };
   }
 }
@@ -87,7 +89,7 @@ base::Result<bool> Store::Impl::has_shard(model::ShardId shard) {
 }
 
 // One that was split off just before a crash has a state and no log yet.
-std::vector<model::ShardId> Store::Impl::stored_pieces() {
+std::vector<model::ShardId> Store::Impl::stored_keyspace_shards() {
   std::set<model::ShardId> found;
   for (const model::ShardId shard : environment_.log.shards()) {
     found.insert(shard);
@@ -97,8 +99,8 @@ std::vector<model::ShardId> Store::Impl::stored_pieces() {
     found.insert(shard);
   }
   std::erase_if(found, [this](model::ShardId shard) {
-    return shard == model::kHomeShard || shard == options_.guest_log ||
-           deletions_.is_deleting(shard) || successions_.is_running(shard);
+    return shard == model::kMetaShard || shard == options_.external_log ||
+           deletions_.is_deleting(shard) || unsafe_recoveries_.is_running(shard);
   });
   return {found.begin(), found.end()};
 }
@@ -109,9 +111,9 @@ void Store::Impl::on_split(model::ShardId shard, model::ShardId child) {
 }
 
 void Store::Impl::expect_child(model::ShardId shard, model::ShardId child) {
-  born_.emplace_back(shard, child);
+  new_shards_.emplace_back(shard, child);
   // In a turn of its own: the parent is in the middle of applying.
-  born_timer_->arm(environment_.executor.now());
+  new_shards_timer_->arm(environment_.executor.now());
   if (!is_kept(shard)) {
     merged_timer_->arm(environment_.executor.now());  // clients wait for the child
   }
@@ -121,8 +123,8 @@ void Store::Impl::expect_child(model::ShardId shard, model::ShardId child) {
 // its beginning, too, since both went to the engine in this order. After a crash before the first
 // one the log of the child stands alone; the parent's log still has the split, its replay makes the
 // same state again, and only then the child is opened.
-void Store::Impl::open_born() {
-  for (const auto& [shard, child] : std::exchange(born_, {})) {
+void Store::Impl::open_new_shards() {
+  for (const auto& [shard, child] : std::exchange(new_shards_, {})) {
     const bool waits = !planted(base::PlantedBug::store_child_before_state);
     replica::Replica* const parent = find(shard);
     const bool is_written =
@@ -135,13 +137,14 @@ void Store::Impl::open_born() {
     const bool is_there = !waits || (is_kept(shard) && has_state(child).value_or(false));
     // One that does not open is left to whoever follows the directory, and says why.
     if (!is_there) {
-      born_.emplace_back(shard, child);  // the engine takes no writes now
-    } else if (open_shard(child, nullptr, {}, piece_options_).has_value() && listener_ != nullptr) {
+      new_shards_.emplace_back(shard, child);  // the engine takes no writes now
+    } else if (open_shard(child, nullptr, {}, keyspace_shard_options_).has_value() &&
+               listener_ != nullptr) {
       listener_->on_split(shard, child);
     }
   }
-  if (!born_.empty()) {
-    born_timer_->arm(environment_.executor.now() + kBornAgain);
+  if (!new_shards_.empty()) {
+    new_shards_timer_->arm(environment_.executor.now() + kOpenChildRetry);
   }
 }
 
@@ -154,20 +157,20 @@ bool Store::Impl::is_meant_for_predecessor(const replica::Replica& copy,
   const protocol::Message& message = received.message;
   const bool uses_consensus = model::descriptor_of(received.shard).uses_consensus_engine;
   const bool is_vote_request =
-      uses_consensus &&
-      std::ranges::find(engine_.canvassing, message.kind) != engine_.canvassing.end();
+      uses_consensus && std::ranges::find(engine_.vote_request_kinds, message.kind) !=
+                            engine_.vote_request_kinds.end();
   const bool names_acknowledgement =
-      message.kind == (uses_consensus ? engine_.heartbeat : protocol::appointed_heartbeat()) &&
+      message.kind == (uses_consensus ? engine_.heartbeat : protocol::primary_backup_heartbeat()) &&
       !message.hint_index.is_none();
   return (is_vote_request || names_acknowledgement) &&
          copy.protocol().configuration().voters.empty() && pieces_.contains(received.shard) &&
-         kv::had_copy(environment_.engine, received.shard).value_or(true);
+         kv::had_replica(environment_.engine, received.shard).value_or(true);
 }
 
 bool Store::Impl::has_lost_state(model::ShardId shard) {
   return model::descriptor_of(shard).uses_consensus_engine &&
-         !kv::is_buried(environment_.engine, shard).value_or(false) &&
-         !kv::had_copy(environment_.engine, shard).value_or(false);
+         !kv::has_replica_tombstone(environment_.engine, shard).value_or(false) &&
+         !kv::had_replica(environment_.engine, shard).value_or(false);
 }
 
 bool Store::Impl::has_frozen(model::ShardId right, model::LogIndex frozen_at) {
@@ -187,31 +190,32 @@ base::Status Store::Impl::prepare_absorb(model::ShardId shard, model::ShardId ri
   const base::Instant now = environment_.executor.now();
   Waiting& waiting = waiting_.try_emplace(shard, Waiting{.since = now}).first->second;
   replica::Replica& own = *find(shard);
-  if (now - waiting.since >= kNeighbourPatience && now - waiting.asked_at >= kAskForSnapshotAgain &&
-      !own.leader().is_none() && !own.leads()) {
-    waiting.asked_at = now;
+  if (now - waiting.since >= kNeighbourTimeout &&
+      now - waiting.requested_at >= kSnapshotRequestInterval && !own.leader().is_none() &&
+      !own.leads()) {
+    waiting.requested_at = now;
     ask_for_snapshot(*this, shard, own.applied().next());
   }
   return base::fail(base::ErrorCode::busy, "the other shard is not here yet");
 }
 
 void Store::Impl::on_absorbed(model::ShardId shard, model::ShardId right) {
-  find(right)->state_machine().let_go();
-  if (unkept_.empty()) {
+  find(right)->state_machine().relinquish_keys();
+  if (uncheckpointed_merges_.empty()) {
     merged_timer_->arm(environment_.executor.now() + kMergesTogether);
   }
-  unkept_[shard] = find(shard)->applied().next();
-  rollback_.note_merge(shard, right, unkept_[shard]);
+  uncheckpointed_merges_[shard] = find(shard)->applied().next();
+  rollback_.note_merge(shard, right, uncheckpointed_merges_[shard]);
   if (listener_ != nullptr) {
     listener_->on_merge(shard, right);
   }
 }
 
 // A replay of the merge needs the group of the other shard, which does not stay for long.
-void Store::Impl::keep_merged() {
+void Store::Impl::checkpoint_merges() {
   checkpointer_.flush([this](const base::Status&) {
-    std::erase_if(unkept_, [this](const auto& each) { return is_kept(each.first); });
-    if (!unkept_.empty() && !stopped_) {
+    std::erase_if(uncheckpointed_merges_, [this](const auto& each) { return is_kept(each.first); });
+    if (!uncheckpointed_merges_.empty() && !stopped_) {
       merged_timer_->arm(environment_.executor.now() + kMergesTogether);
     }
   });
@@ -221,8 +225,8 @@ void Store::Impl::keep_merged() {
 // the other one, which a merge needs, is open. So no child is opened behind a merge that has to be
 // replayed.
 bool Store::Impl::is_kept(model::ShardId shard) const {
-  const auto merge = unkept_.find(shard);
-  return merge == unkept_.end() || checkpointer_.flushed(shard) >= merge->second;
+  const auto merge = uncheckpointed_merges_.find(shard);
+  return merge == uncheckpointed_merges_.end() || checkpointer_.flushed(shard) >= merge->second;
 }
 
 base::Result<bool> Store::Impl::has_state(model::ShardId shard) {
@@ -269,7 +273,7 @@ replica::Parts Store::Impl::parts_of(model::ShardId shard,
           .proposal_budget = &budgets_.proposals,
           .log_cache_budget = &budgets_.log_cache,
           .node_clocks = &clocks_,
-          .awake = &awake_,
+          .unquiesced = &unquiesced_,
           .promises = &promises_,
           .leases = &leases_,
           .fence = &fence_};
@@ -279,15 +283,16 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
                                      const std::shared_ptr<const model::Configuration>& initial,
                                      const std::optional<model::ShardBounds>& bounds,
                                      const kv::StateMachineOptions& state_options) {
-  const bool is_born =
-      std::ranges::find(born_, shard, &std::pair<model::ShardId, model::ShardId>::second) !=
-      born_.end();  // its state may not be in the engine yet
-  if (find(shard) != nullptr || is_born || deletions_.is_deleting(shard) ||
-      successions_.is_running(shard) || receiver_.absorbs(shard)) {
+  const bool is_new_shard =
+      std::ranges::find(new_shards_, shard, &std::pair<model::ShardId, model::ShardId>::second) !=
+      new_shards_.end();  // its state may not be in the engine yet
+  if (find(shard) != nullptr || is_new_shard || deletions_.is_deleting(shard) ||
+      unsafe_recoveries_.is_running(shard) || receiver_.absorbs(shard)) {
     return base::fail(base::ErrorCode::already_exists, "the shard is open, or being deleted");
   }
-  OSTRAKA_ASSIGN(const bool is_buried, kv::is_buried(environment_.engine, shard));
-  if (is_buried) {
+  OSTRAKA_ASSIGN(const bool has_replica_tombstone,
+                 kv::has_replica_tombstone(environment_.engine, shard));
+  if (has_replica_tombstone) {
     return base::fail(base::ErrorCode::not_found, "the shard was merged into another one");
   }
   kv::StateMachineOptions timed_options = state_options;
@@ -309,7 +314,7 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
   OSTRAKA_ASSIGN(Recovery recovery, recover(applied, std::move(log), initial, keeps_slots, bounds));
   std::vector<model::ShardId> children;
   if (state_options.learns_bounds) {
-    OSTRAKA_TRY(begin_founded(*state, recovery));
+    OSTRAKA_TRY(bootstrap_shard(*state, recovery));
     if (!recovery.unapplied.empty()) {
       OSTRAKA_ASSIGN(children, apply_splits(*state, recovery, [this](model::ShardId child) {
                        const std::vector<model::ShardId> logged = environment_.log.shards();
@@ -323,14 +328,14 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
   OSTRAKA_ASSERT(protocol->keeps_slots() == keeps_slots, "the factory makes another engine");
 
   replica::Parts parts = parts_of(shard, std::move(protocol), std::move(state), recovery);
-  parts.begins_asleep = was_here;
+  parts.starts_quiesced = was_here;
   auto replica = std::make_unique<replica::Replica>(std::move(parts), options_.replica);
   replica::Replica& opened = *replica;
   replicas_.emplace(shard, std::move(replica));
   by_id_.emplace(shard.value(), &opened);
   if (state_options.learns_bounds) {
     pieces_.insert(shard);
-    piece_options_ = state_options;
+    keyspace_shard_options_ = state_options;
   }
   checkpointer_.add(shard, applied.index);
   on_members(shard);
@@ -338,7 +343,7 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
   opened.start();
   opened.set_space(checkpointer_.space());
   quarantine_.on_opened(shard);
-  if (opened.asleep()) {
+  if (opened.quiesced()) {
     wake_queue_.add(shard, {});
   }
   for (const model::ShardId child : children) {
@@ -358,7 +363,7 @@ std::unique_ptr<replica::Replica> Store::Impl::close(model::ShardId shard) {
   by_id_.erase(shard.value());
   pieces_.erase(shard);
   waiting_.erase(shard);
-  unkept_.erase(shard);
+  uncheckpointed_merges_.erase(shard);
   checkpointer_.remove(shard);
   rollback_.on_closed(shard);
   sender_.forget(shard);
@@ -374,7 +379,7 @@ std::unique_ptr<replica::Replica> Store::Impl::close(model::ShardId shard) {
 
 void Store::Impl::stop() {
   stopped_ = true;
-  born_timer_->disarm();
+  new_shards_timer_->disarm();
   merged_timer_->disarm();
   checkpointer_.stop();
   repair_.stop();
@@ -430,7 +435,7 @@ bool Store::Impl::on_frame(model::NodeId from, peer::FrameType type, model::Shar
     // A damaged engine cannot be exported, and its repair must not wait for that.
     const bool is_unsaved =
         is_diverged(shard) && !quarantine_.awaits_snapshot(shard) && !is_damaged();
-    if (chunk.has_value() && !is_going(shard) && !is_unsaved) {
+    if (chunk.has_value() && !is_departing(shard) && !is_unsaved) {
       receiver_.on_chunk(from, shard, *chunk);
     }
     return true;
@@ -506,9 +511,10 @@ void Store::Impl::on_damaged(model::ShardId /*shard*/, const base::Error& error)
   repair_.begin(error);
 }
 
-void Store::Impl::on_fitness(model::ShardId shard, const replica::Fitness& fitness) {
+void Store::Impl::on_leader_health(model::ShardId shard,
+                                   const replica::LeaderHealth& leader_health) {
   if (listener_ != nullptr) {
-    listener_->on_fitness(shard, fitness);
+    listener_->on_leader_health(shard, leader_health);
   }
 }
 
@@ -521,7 +527,7 @@ void Store::Impl::on_role(model::ShardId shard, const protocol::RoleChange& chan
 // Pieces name members by identifier only.
 void Store::Impl::on_members(model::ShardId shard) {
   if (!pieces_.contains(shard)) {
-    tell_members();
+    report_members();
   }
 }
 
@@ -553,17 +559,17 @@ void Store::Impl::on_state_hash(model::ShardId shard, model::LogIndex index, std
   }
 }
 
-Standing Store::Impl::introduce(const model::Member& node) {
+MemberStanding Store::Impl::introduce(const model::Member& node) {
   if (base::planted(base::PlantedBug::store_newest_members_only)) {
-    return Standing::member;
+    return MemberStanding::member;
   }
-  const Standing standing = acquaintances_.introduce(node);
-  tell_members();
+  const MemberStanding standing = known_members_.introduce(node);
+  report_members();
   return standing;
 }
 
 // Those the transport may talk to.
-void Store::Impl::tell_members() {
+void Store::Impl::report_members() {
   std::vector<model::Member> possible;
   model::NodeId next;
   for (const auto& [shard, replica] : replicas_) {
@@ -578,8 +584,8 @@ void Store::Impl::tell_members() {
       next = std::max(next, replica::next_node_id(*agreed));
     }
   }
-  acquaintances_.set_known(std::move(possible), next);
-  std::vector<model::Member> members = acquaintances_.all();
+  known_members_.set_known(std::move(possible), next);
+  std::vector<model::Member> members = known_members_.all();
   // A joining node knows nobody yet: whom it may talk to was told by the node.
   if (members.empty() || members == members_) {
     return;

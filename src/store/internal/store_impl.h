@@ -4,22 +4,22 @@
 #include "replica/listener.h"
 #include "replica/quiescence/node_leases.h"
 #include "replica/quiescence/node_promises.h"
-#include "store/internal/known_members.h"
 #include "store/internal/budgets.h"
 #include "store/internal/checkpointer.h"
 #include "store/internal/context.h"
 #include "store/internal/deletions.h"
+#include "store/internal/known_members.h"
 #include "store/internal/peer_link.h"
-#include "store/repair/quarantine.h"
-#include "store/recovery/recovery.h"
-#include "store/repair/repair.h"
-#include "store/recovery/rollback.h"
-#include "store/repair/scrubber.h"
 #include "store/quiescence/silent_nodes.h"
+#include "store/quiescence/wake_queue.h"
+#include "store/recovery/recovery.h"
+#include "store/recovery/rollback.h"
+#include "store/recovery/unsafe_recoveries.h"
+#include "store/repair/quarantine.h"
+#include "store/repair/repair.h"
+#include "store/repair/scrubber.h"
 #include "store/snapshot/snapshot_receiver.h"
 #include "store/snapshot/snapshot_sender.h"
-#include "store/recovery/unsafe_recoveries.h"
-#include "store/quiescence/wake_queue.h"
 #include "store/store.h"
 
 #include <algorithm>
@@ -44,23 +44,23 @@ class Store::Impl final : public Context, public replica::Host {
                                         const std::shared_ptr<const model::Configuration>& initial,
                                         const std::optional<model::ShardBounds>& bounds,
                                         const kv::StateMachineOptions& state_options);
-  [[nodiscard]] std::vector<model::ShardId> stored_pieces();
+  [[nodiscard]] std::vector<model::ShardId> stored_keyspace_shards();
   void stop();
   void set_listener(StoreListener* listener) { listener_ = listener; }
   void set_sessions(replica::SessionListener* sessions);
   [[nodiscard]] std::vector<model::ShardId> shards() const override;
-  [[nodiscard]] bool is_deaf() const override { return deaf_; }
+  [[nodiscard]] bool is_suspended() const override { return suspended_; }
   [[nodiscard]] const std::vector<model::Member>& members() const { return members_; }
   [[nodiscard]] replica::ClockFence& fence() { return fence_; }
-  [[nodiscard]] Standing introduce(const model::Member& node);
+  [[nodiscard]] MemberStanding introduce(const model::Member& node);
   [[nodiscard]] StoreStatus status() const;
   bool on_frame(model::NodeId from, peer::FrameType type, model::ShardId shard,
                 base::ByteView body);
   void on_disconnected(model::NodeId peer, bool refused);
-  [[nodiscard]] Silence& silence() { return silence_; }
+  [[nodiscard]] SilentNodes& silence() { return silence_; }
   [[nodiscard]] WakeQueue& wake_queue() { return wake_queue_; }
   [[nodiscard]] Checkpointer& checkpointer() { return checkpointer_; }
-  [[nodiscard]] Successions& successions() { return successions_; }
+  [[nodiscard]] UnsafeRecoveries& unsafe_recoveries() { return unsafe_recoveries_; }
   [[nodiscard]] base::Status quarantine(model::ShardId shard, model::LogIndex checked_at,
                                         const std::string& reason);
   [[nodiscard]] QuarantineStatus quarantine_status() const { return quarantine_.status(); }
@@ -68,13 +68,13 @@ class Store::Impl final : public Context, public replica::Host {
   [[nodiscard]] bool is_deleting() const {
     return deletions_.any() || rollback_.defers_any_deletion();
   }
-  void set_deaf(bool deaf) { deaf_ = deaf; }
-  [[nodiscard]] bool is_deaf_for(model::ShardId shard) const {
-    return (deaf_ && shard != model::kHomeShard) || is_going(shard);
+  void set_suspended(bool suspended) { suspended_ = suspended; }
+  [[nodiscard]] bool is_suspended_for(model::ShardId shard) const {
+    return (suspended_ && shard != model::kMetaShard) || is_departing(shard);
   }
-  void set_going(std::vector<model::ShardId> sorted) { going_ = std::move(sorted); }
-  [[nodiscard]] bool is_going(model::ShardId shard) const {
-    return std::ranges::binary_search(going_, shard) || rollback_.defers_deletion(shard);
+  void set_departing(std::vector<model::ShardId> sorted) { departing_ = std::move(sorted); }
+  [[nodiscard]] bool is_departing(model::ShardId shard) const {
+    return std::ranges::binary_search(departing_, shard) || rollback_.defers_deletion(shard);
   }
   [[nodiscard]] bool is_meant_for_predecessor(const replica::Replica& copy,
                                               const peer::ReceivedMessage& received);
@@ -99,8 +99,8 @@ class Store::Impl final : public Context, public replica::Host {
   }
   void on_replaced(model::ShardId shard, model::LogIndex index) override;
   [[nodiscard]] std::unique_ptr<replica::Replica> close(model::ShardId shard) override;
-  void delete_piece(model::ShardId shard) override {
-    rollback_.delete_when_safe(shard, is_going(shard));
+  void delete_keyspace_shard(model::ShardId shard) override {
+    rollback_.delete_when_safe(shard, is_departing(shard));
   }
   [[nodiscard]] Rollback& rollback() override { return rollback_; }
   [[nodiscard]] Checkpointer& checkpoints() override { return checkpointer_; }
@@ -108,12 +108,12 @@ class Store::Impl final : public Context, public replica::Host {
   [[nodiscard]] bool wants_snapshot(model::ShardId shard) const override {
     const auto waits = waiting_.find(shard);
     const bool waits_for_merge =
-        waits != waiting_.end() && waits->second.asked_at != base::Instant();
+        waits != waiting_.end() && waits->second.requested_at != base::Instant();
     // A diverged replica must save its data first.
     return is_diverged(shard) ? quarantine_.awaits_snapshot(shard)
                               : waits_for_merge || rollback_.wants_snapshot(shard);
   }
-  [[nodiscard]] bool awaits_child() const override { return !born_.empty(); }
+  [[nodiscard]] bool awaits_child() const override { return !new_shards_.empty(); }
   [[nodiscard]] bool is_installing(model::ShardId shard) const override {
     return receiver_.is_installing(shard) || receiver_.absorbs(shard) || repair_.is_replacing();
   }
@@ -133,9 +133,10 @@ class Store::Impl final : public Context, public replica::Host {
   void on_absorbed(model::ShardId shard, model::ShardId right) override;
   void on_apply_undone(model::ShardId shard) override { rollback_.on_apply_undone(shard); }
   void on_damaged(model::ShardId shard, const base::Error& error) override;
-  void on_fitness(model::ShardId shard, const replica::Fitness& fitness) override;
-  [[nodiscard]] model::ClusterVersion version_due(model::ShardId shard) const override {
-    return listener_ == nullptr ? model::ClusterVersion() : listener_->version_due(shard);
+  void on_leader_health(model::ShardId shard, const replica::LeaderHealth& leader_health) override;
+  [[nodiscard]] model::ClusterVersion target_cluster_version(model::ShardId shard) const override {
+    return listener_ == nullptr ? model::ClusterVersion()
+                                : listener_->target_cluster_version(shard);
   }
   [[nodiscard]] bool is_silent(model::NodeId node) const override {
     return silence_.is_silent(node);
@@ -150,10 +151,10 @@ class Store::Impl final : public Context, public replica::Host {
                                         std::unique_ptr<protocol::Protocol> protocol,
                                         std::unique_ptr<kv::StateMachine> state,
                                         Recovery& recovery);
-  void tell_members();
+  void report_members();
   void expect_child(model::ShardId shard, model::ShardId child);
-  void open_born();
-  void keep_merged();
+  void open_new_shards();
+  void checkpoint_merges();
   [[nodiscard]] bool is_kept(model::ShardId shard) const;
   [[nodiscard]] base::Result<bool> has_state(model::ShardId shard);
 
@@ -161,7 +162,7 @@ class Store::Impl final : public Context, public replica::Host {
   mutable Options options_;
   Budgets budgets_;
   replica::NodeClocks clocks_;
-  replica::AwakeShards awake_;
+  replica::ActiveShards unquiesced_;
   PeerLink link_;
   replica::NodePromises promises_;
   replica::NodeLeases leases_;
@@ -175,31 +176,31 @@ class Store::Impl final : public Context, public replica::Host {
   Quarantine quarantine_{*this};
   Deletions deletions_;
   Rollback rollback_;
-  Successions successions_;
+  UnsafeRecoveries unsafe_recoveries_;
   WakeQueue wake_queue_;
-  Silence silence_;
+  SilentNodes silence_;
   StoreListener* listener_ = nullptr;
   replica::SessionListener* sessions_ = nullptr;
-  Acquaintances acquaintances_;
+  KnownMembers known_members_;
   std::map<model::ShardId, std::unique_ptr<replica::Replica>> replicas_;
   std::unordered_map<std::uint64_t, replica::Replica*> by_id_;  // each message looks for one
   std::set<model::ShardId> pieces_;  // of them; their configurations hold identifiers only
   // Split off from the first of each, and not open yet.
-  std::vector<std::pair<model::ShardId, model::ShardId>> born_;
-  std::unique_ptr<port::Timer> born_timer_;
+  std::vector<std::pair<model::ShardId, model::ShardId>> new_shards_;
+  std::unique_ptr<port::Timer> new_shards_timer_;
   // Shards whose apply waits for the copy of a neighbour.
   struct Waiting {
     base::Instant since;
-    base::Instant asked_at = {};  // the leader, for a snapshot
+    base::Instant requested_at = {};  // the leader, for a snapshot
   };
   std::map<model::ShardId, Waiting> waiting_;
   std::unique_ptr<port::Timer> merged_timer_;  // to a checkpoint behind a merge
   // Those whose last merge no checkpoint may have yet, and where their logs have it.
-  std::map<model::ShardId, model::LogIndex> unkept_;
+  std::map<model::ShardId, model::LogIndex> uncheckpointed_merges_;
   bool stopped_ = false;
-  kv::StateMachineOptions piece_options_;
-  bool deaf_ = false;
-  std::vector<model::ShardId> going_;
+  kv::StateMachineOptions keyspace_shard_options_;
+  bool suspended_ = false;
+  std::vector<model::ShardId> departing_;
   const protocol::Engine& engine_ = *protocol::find_engine(options_.protocol_engine);
 };
 

@@ -15,9 +15,9 @@ using base::Duration;
 using replica::ReadKind;
 
 // Three nodes with a shard that sleeps, whose leader's node has the promises of the others.
-class Sleeper {
+class QuiescedReplica {
  public:
-  explicit Sleeper(const protocol::Engine& engine, std::uint64_t seed = 1)
+  explicit QuiescedReplica(const protocol::Engine& engine, std::uint64_t seed = 1)
       : cluster(options(engine, seed)) {
     EXPECT_TRUE(cluster.elect(kSecondShard) && cluster.put("k", "1", kSecondShard));
     leader = cluster.leader(kSecondShard);
@@ -25,7 +25,7 @@ class Sleeper {
     cluster.run(Duration::seconds(3));
     EXPECT_EQ(read(leader), "1");  // the first one wakes it
     cluster.run(Duration::seconds(3));
-    EXPECT_TRUE(replica(leader).asleep());
+    EXPECT_TRUE(replica(leader).quiesced());
   }
 
   replica::Replica& replica(model::NodeId node) { return *cluster.replica(node, kSecondShard); }
@@ -55,15 +55,15 @@ class Sleeper {
     options.shards = 2;
     options.protocol_engine = engine.name;
     options.store.sessions.expiry_ms = 3'600'000;
-    options.store.replica.sleep_after = Duration::seconds(1);
+    options.store.replica.quiesce_after = Duration::seconds(1);
     return options;
   }
 };
 
-class SleepingReads : public ::testing::TestWithParam<protocol::Engine> {};
+class QuiescedReads : public ::testing::TestWithParam<protocol::Engine> {};
 
-TEST_P(SleepingReads, CostTheShardNoMessageAndNoMemory) {
-  Sleeper shard(GetParam());
+TEST_P(QuiescedReads, CostTheShardNoMessageAndNoMemory) {
+  QuiescedReplica shard(GetParam());
   const std::uint64_t sent = shard.cluster.sent(kSecondShard);
   for (int i = 0; i < 20; ++i) {
     EXPECT_EQ(shard.read(shard.leader), "1");
@@ -73,8 +73,8 @@ TEST_P(SleepingReads, CostTheShardNoMessageAndNoMemory) {
   EXPECT_EQ(shard.replica(shard.leader).state_machine().cache().bytes, 0U);
 }
 
-TEST_P(SleepingReads, OfAFollowerCostAQuestionAndSeeTheNextWrite) {
-  Sleeper shard(GetParam());
+TEST_P(QuiescedReads, OfAFollowerCostAQuestionAndSeeTheNextWrite) {
+  QuiescedReplica shard(GetParam());
   const std::uint64_t sent = shard.cluster.sent(kSecondShard);
   EXPECT_EQ(shard.read(shard.follower, ReadKind::bounded_staleness), "1");
   shard.cluster.run(Duration::seconds(1));
@@ -83,52 +83,52 @@ TEST_P(SleepingReads, OfAFollowerCostAQuestionAndSeeTheNextWrite) {
   EXPECT_EQ(shard.read(shard.follower, ReadKind::bounded_staleness), "2");
 }
 
-TEST_P(SleepingReads, OfAFollowerFindOutThatItsLeaderIsGone) {
-  Sleeper shard(GetParam());
+TEST_P(QuiescedReads, OfAFollowerFindOutThatItsLeaderIsGone) {
+  QuiescedReplica shard(GetParam());
   shard.cluster.crash_power(shard.leader);  // nothing says so
   static_cast<void>(shard.read(shard.follower, ReadKind::bounded_staleness));
   EXPECT_TRUE(shard.cluster.elect(kSecondShard));
 }
 
-TEST_P(SleepingReads, WakeItWhenTheyAreMany) {
-  Sleeper shard(GetParam());
+TEST_P(QuiescedReads, WakeItWhenTheyAreMany) {
+  QuiescedReplica shard(GetParam());
   for (int i = 0; i < 200; ++i) {
     EXPECT_EQ(shard.read(shard.leader), "1");
   }
-  EXPECT_FALSE(shard.replica(shard.leader).asleep());
+  EXPECT_FALSE(shard.replica(shard.leader).quiesced());
 }
 
-TEST_P(SleepingReads, DoNotCountOnClocksThatRunAway) {
-  Sleeper shard(GetParam());
+TEST_P(QuiescedReads, DoNotCountOnClocksThatRunAway) {
+  QuiescedReplica shard(GetParam());
   shard.cluster.machine(shard.leader).clock.set_rate(shard.cluster.scheduler().now(), 995);
   for (const std::uint32_t next : {1U, 2U}) {
     const model::NodeId other((shard.leader.value() + next - 1) % 3 + 1);
     shard.cluster.machine(other).clock.set_rate(shard.cluster.scheduler().now(), 1100);
   }
   shard.cluster.run(Duration::seconds(1));
-  ASSERT_TRUE(shard.replica(shard.leader).asleep());
+  ASSERT_TRUE(shard.replica(shard.leader).quiesced());
   EXPECT_EQ(shard.read(shard.leader), "1");
-  EXPECT_FALSE(shard.replica(shard.leader).asleep());
+  EXPECT_FALSE(shard.replica(shard.leader).quiesced());
 }
 
-TEST_P(SleepingReads, DoNotHoldUpAHandOver) {
-  Sleeper shard(GetParam());
+TEST_P(QuiescedReads, DoNotHoldUpAHandOver) {
+  QuiescedReplica shard(GetParam());
   shard.replica(shard.leader).transfer_leadership(shard.follower, [](const base::Status&) {});
   EXPECT_TRUE(shard.cluster.run_until([&] { return shard.replica(shard.follower).leads(); },
                                       Duration::milliseconds(20)));
 }
 
-TEST_P(SleepingReads, NeverMissTheWriteOfANewLeader) {
+TEST_P(QuiescedReads, NeverMissTheWriteOfANewLeader) {
   bool is_caught = false;
   for (std::uint64_t seed = 1; seed <= 4; ++seed) {
-    EXPECT_EQ(Sleeper(GetParam(), seed).read_when_deposed(), std::nullopt) << seed;
+    EXPECT_EQ(QuiescedReplica(GetParam(), seed).read_when_deposed(), std::nullopt) << seed;
     const base::PlantBug bug(base::PlantedBug::replica_sleeper_speaks);
-    is_caught = is_caught || Sleeper(GetParam(), seed).read_when_deposed() == "1";
+    is_caught = is_caught || QuiescedReplica(GetParam(), seed).read_when_deposed() == "1";
   }
   EXPECT_TRUE(is_caught);
 }
 
-INSTANTIATE_TEST_SUITE_P(Engines, SleepingReads, ::testing::ValuesIn(protocol::engines()),
+INSTANTIATE_TEST_SUITE_P(Engines, QuiescedReads, ::testing::ValuesIn(protocol::engines()),
                          [](const auto& tested) {
                            std::string name(tested.param.name);
                            std::erase(name, '-');

@@ -23,28 +23,31 @@ ClusterOptions options_of(const protocol::Engine& engine, std::uint64_t seed = 1
   options.shards = 2;
   options.protocol_engine = engine.name;
   options.store.sessions.expiry_ms = 3'600'000;
-  options.store.replica.sleep_after = Duration::seconds(5);
+  options.store.replica.quiesce_after = Duration::seconds(5);
   return options;
 }
 
-class Sleep : public ::testing::TestWithParam<protocol::Engine> {
+class QuiescenceTest : public ::testing::TestWithParam<protocol::Engine> {
  protected:
-  explicit Sleep(ClusterOptions options = options_of(GetParam())) : cluster_(std::move(options)) {}
+  explicit QuiescenceTest(ClusterOptions options = options_of(GetParam()))
+      : cluster_(std::move(options)) {}
 
   // Under a leader: a node that starts has heard of none.
-  bool all_sleep() {
+  bool all_quiesced() {
     for (std::uint32_t i = 1; i <= cluster_.options().nodes; ++i) {
       const replica::Replica* replica = cluster_.replica(model::NodeId(i), kQuiet);
-      if (replica != nullptr && (!replica->asleep() || replica->leader().is_none())) {
+      if (replica != nullptr && (!replica->quiesced() || replica->leader().is_none())) {
         return false;
       }
     }
     return true;
   }
-  bool fall_asleep() {
-    return cluster_.run_until([this] { return all_sleep(); }, Duration::seconds(30));
+  bool enter_quiescence() {
+    return cluster_.run_until([this] { return all_quiesced(); }, Duration::seconds(30));
   }
-  bool begin() { return cluster_.elect(kQuiet) && cluster_.put("k", "1", kQuiet) && fall_asleep(); }
+  bool begin() {
+    return cluster_.elect(kQuiet) && cluster_.put("k", "1", kQuiet) && enter_quiescence();
+  }
   model::Term term() { return leader().status().protocol.term; }
   replica::Replica& leader() { return *cluster_.replica(cluster_.leader(kQuiet), kQuiet); }
   model::NodeId follower() {
@@ -69,19 +72,19 @@ class Sleep : public ::testing::TestWithParam<protocol::Engine> {
   Cluster cluster_;
 };
 
-TEST_P(Sleep, NobodySendsAnything) {
+TEST_P(QuiescenceTest, NobodySendsAnything) {
   ASSERT_TRUE(begin()) << cluster_.describe(kQuiet);
   const std::uint64_t sent = cluster_.sent(kQuiet);
   const model::Term before = term();
   cluster_.run(Duration::seconds(60));
   EXPECT_EQ(cluster_.sent(kQuiet), sent);
-  EXPECT_TRUE(all_sleep());
+  EXPECT_TRUE(all_quiesced());
   EXPECT_EQ(term(), before);
-  EXPECT_FALSE(cluster_.replica(cluster_.leader(kShard), kShard)->asleep());
+  EXPECT_FALSE(cluster_.replica(cluster_.leader(kShard), kShard)->quiesced());
 }
 
 // Messages take 0.4 ms at most, and disks 0.5 ms.
-TEST_P(Sleep, TheFirstWriteTakesARoundTrip) {
+TEST_P(QuiescenceTest, TheFirstWriteTakesARoundTrip) {
   ASSERT_TRUE(begin());
   cluster_.run(Duration::seconds(60));
   const model::Term before = term();
@@ -90,11 +93,11 @@ TEST_P(Sleep, TheFirstWriteTakesARoundTrip) {
   cluster_.run(Duration::seconds(2));
   EXPECT_EQ(term(), before);
   EXPECT_TRUE(cluster_.converged(kQuiet)) << cluster_.describe(kQuiet);
-  EXPECT_TRUE(fall_asleep());
+  EXPECT_TRUE(enter_quiescence());
   EXPECT_EQ(term(), before);
 }
 
-TEST_P(Sleep, TheFirstReadTakesARoundTrip) {
+TEST_P(QuiescenceTest, TheFirstReadTakesARoundTrip) {
   ASSERT_TRUE(begin());
   cluster_.run(Duration::seconds(60));
   const model::Term before = term();
@@ -106,19 +109,19 @@ TEST_P(Sleep, TheFirstReadTakesARoundTrip) {
   EXPECT_EQ(term(), before);
 }
 
-TEST_P(Sleep, AFollowerAnswersAsFreshAsEver) {
+TEST_P(QuiescenceTest, AFollowerAnswersAsFreshAsEver) {
   ASSERT_TRUE(begin());
   cluster_.run(Duration::seconds(60));
   const model::Term before = term();
   EXPECT_EQ(read(follower(), ReadKind::stale), "1");
-  EXPECT_TRUE(all_sleep());
+  EXPECT_TRUE(all_quiesced());
   EXPECT_LE(time_of([this] { EXPECT_EQ(read(follower(), ReadKind::bounded_staleness), "1"); }),
             Duration::milliseconds(5));
   cluster_.run(Duration::seconds(2));
   EXPECT_EQ(term(), before);
 }
 
-TEST_P(Sleep, ALeaderThatDiesIsReplaced) {
+TEST_P(QuiescenceTest, ALeaderThatDiesIsReplaced) {
   ASSERT_TRUE(begin());
   cluster_.run(Duration::seconds(60));
   const model::NodeId old = cluster_.leader(kQuiet);
@@ -126,14 +129,14 @@ TEST_P(Sleep, ALeaderThatDiesIsReplaced) {
   EXPECT_TRUE(elects_within(Duration::seconds(1))) << cluster_.describe(kQuiet);
   ASSERT_TRUE(cluster_.put("k", "2", kQuiet));
   // The two that are left sleep without it, and wake for it.
-  ASSERT_TRUE(fall_asleep()) << cluster_.describe(kQuiet);
+  ASSERT_TRUE(enter_quiescence()) << cluster_.describe(kQuiet);
   cluster_.restart(old);
-  ASSERT_TRUE(fall_asleep());
+  ASSERT_TRUE(enter_quiescence());
   EXPECT_EQ(read(old, ReadKind::stale), "2");
 }
 
 // Its machine lost power: no connection says so.
-TEST_P(Sleep, ALeaderThatFallsSilentIsReplacedOnceSomebodyNotices) {
+TEST_P(QuiescenceTest, ALeaderThatFallsSilentIsReplacedOnceSomebodyNotices) {
   ASSERT_TRUE(begin());
   const model::NodeId old = cluster_.leader(kQuiet);
   cluster_.crash_power(old);
@@ -143,17 +146,17 @@ TEST_P(Sleep, ALeaderThatFallsSilentIsReplacedOnceSomebodyNotices) {
   EXPECT_TRUE(elects_within(Duration::seconds(1))) << cluster_.describe(kQuiet);
 }
 
-TEST_P(Sleep, AMemberThatStartsAnewWhileTheOthersSleepFindsItsLeader) {
+TEST_P(QuiescenceTest, AMemberThatStartsAnewWhileTheOthersQuiesceFindsItsLeader) {
   ASSERT_TRUE(begin());
   const model::NodeId away = follower();
   cluster_.crash(away);
   cluster_.run(Duration::seconds(10));
   cluster_.restart(away);
-  ASSERT_TRUE(fall_asleep()) << cluster_.describe(kQuiet);
+  ASSERT_TRUE(enter_quiescence()) << cluster_.describe(kQuiet);
   EXPECT_EQ(cluster_.replica(away, kQuiet)->leader(), cluster_.leader(kQuiet));
 }
 
-TEST_P(Sleep, WhoWasCutOffCatchesUpAfterwards) {
+TEST_P(QuiescenceTest, APartitionedNodeCatchesUpAfterwards) {
   ASSERT_TRUE(begin());
   const model::NodeId old = cluster_.leader(kQuiet);
   cluster_.isolate(old);
@@ -167,13 +170,13 @@ TEST_P(Sleep, WhoWasCutOffCatchesUpAfterwards) {
   ASSERT_TRUE(cluster_.put("k", "2", kQuiet));
   cluster_.run(Duration::seconds(20));
   cluster_.heal();
-  ASSERT_TRUE(fall_asleep()) << cluster_.describe(kQuiet);
+  ASSERT_TRUE(enter_quiescence()) << cluster_.describe(kQuiet);
   EXPECT_EQ(read(old, ReadKind::stale), "2");
   EXPECT_TRUE(cluster_.converged(kQuiet));
 }
 
 // As the leader it nearly went to sleep, with those whose acknowledgements would not have woken it.
-TEST_P(Sleep, WhoHasLedHearsTheNextLeader) {
+TEST_P(QuiescenceTest, WhoHasLedHearsTheNextLeader) {
   ASSERT_TRUE(begin());
   const model::NodeId old = cluster_.leader(kQuiet);
   const model::NodeId next = follower();
@@ -186,7 +189,7 @@ TEST_P(Sleep, WhoHasLedHearsTheNextLeader) {
   ASSERT_TRUE(
       cluster_.run_until([&] { return cluster_.leader(kQuiet) == next; }, Duration::seconds(10)));
   cluster_.restart(third);
-  ASSERT_TRUE(fall_asleep()) << cluster_.describe(kQuiet);
+  ASSERT_TRUE(enter_quiescence()) << cluster_.describe(kQuiet);
   ASSERT_TRUE(cluster_.put("k", "3", kQuiet));
   EXPECT_TRUE(
       cluster_.run_until([this] { return cluster_.converged(kQuiet); }, Duration::seconds(10)))
@@ -194,7 +197,7 @@ TEST_P(Sleep, WhoHasLedHearsTheNextLeader) {
 }
 
 // Only one of the followers that are left can lead: whoever wakes first is not the one.
-TEST_P(Sleep, TheMemberWithTheWholeLogTakesOver) {
+TEST_P(QuiescenceTest, TheMemberWithTheWholeLogTakesOver) {
   ASSERT_TRUE(begin());
   const model::NodeId old = cluster_.leader(kQuiet);
   const model::NodeId behind = follower();
@@ -207,7 +210,7 @@ TEST_P(Sleep, TheMemberWithTheWholeLogTakesOver) {
   EXPECT_EQ(read(cluster_.leader(kQuiet)), "2");
 }
 
-TEST_P(Sleep, ALeaderWithoutAQuorumDoesNotSleepOn) {
+TEST_P(QuiescenceTest, ALeaderWithoutAQuorumDoesNotStayQuiesced) {
   ASSERT_TRUE(begin());
   const model::NodeId alone = cluster_.leader(kQuiet);
   for (std::uint32_t i = 1; i <= 3; ++i) {
@@ -219,7 +222,7 @@ TEST_P(Sleep, ALeaderWithoutAQuorumDoesNotSleepOn) {
                                  Duration::seconds(2)));
 }
 
-TEST_P(Sleep, AMembershipChangeWakesTheShard) {
+TEST_P(QuiescenceTest, AMembershipChangeWakesTheShard) {
   ASSERT_TRUE(begin());
   const model::NodeId added = cluster_.add_machine();
   cluster_.run(Duration::seconds(1));
@@ -227,25 +230,25 @@ TEST_P(Sleep, AMembershipChangeWakesTheShard) {
   const base::Status changed =
       cluster_.change(*replica::with_learner(now, cluster_.member(added)), false, kQuiet);
   ASSERT_TRUE(changed.has_value()) << changed.error().to_string();
-  ASSERT_TRUE(fall_asleep()) << cluster_.describe(kQuiet);
-  EXPECT_TRUE(cluster_.replica(added, kQuiet)->asleep());
+  ASSERT_TRUE(enter_quiescence()) << cluster_.describe(kQuiet);
+  EXPECT_TRUE(cluster_.replica(added, kQuiet)->quiesced());
   EXPECT_EQ(read(added, ReadKind::stale), "1");
 }
 
-TEST_P(Sleep, AKeyIsGoneWhenItsTimeIsOver) {
+TEST_P(QuiescenceTest, AKeyIsGoneWhenItsTimeIsOver) {
   ASSERT_TRUE(cluster_.elect(kQuiet));
   ASSERT_TRUE(cluster_.put("k", "1", kQuiet, Duration::seconds(40)));
   const base::Instant begun = cluster_.scheduler().now();
-  ASSERT_TRUE(fall_asleep());
+  ASSERT_TRUE(enter_quiescence());
   ASSERT_LT(cluster_.scheduler().now() - begun, Duration::seconds(10));
   cluster_.run(begun + Duration::milliseconds(39'900) - cluster_.scheduler().now());
-  EXPECT_TRUE(all_sleep());
+  EXPECT_TRUE(all_quiesced());
   EXPECT_EQ(read(follower(), ReadKind::stale), "1");
   cluster_.run(Duration::milliseconds(500));
   for (std::uint32_t i = 1; i <= 3; ++i) {
     EXPECT_EQ(read(model::NodeId(i), ReadKind::stale), "(nil)");
   }
-  EXPECT_TRUE(fall_asleep());
+  EXPECT_TRUE(enter_quiescence());
 }
 
 // Under the planted bug the leader that was cut off in its sleep reads the old value.
@@ -254,7 +257,7 @@ std::optional<std::string> read_of_a_deposed_leader(const protocol::Engine& engi
   Cluster cluster(std::move(options));
   EXPECT_TRUE(cluster.elect(kQuiet) && cluster.put("k", "1", kQuiet));
   const model::NodeId old = cluster.leader(kQuiet);
-  EXPECT_TRUE(cluster.run_until([&] { return cluster.replica(old, kQuiet)->asleep(); }));
+  EXPECT_TRUE(cluster.run_until([&] { return cluster.replica(old, kQuiet)->quiesced(); }));
   cluster.run(Duration::seconds(1));
   cluster.isolate(old);
   for (std::uint32_t i = 1; i <= 3; ++i) {  // it does not know
@@ -262,11 +265,11 @@ std::optional<std::string> read_of_a_deposed_leader(const protocol::Engine& engi
   }
   EXPECT_TRUE(cluster.run_until([&] { return cluster.leader(kQuiet) != old; }));
   EXPECT_TRUE(cluster.put("k", "2", kQuiet));
-  EXPECT_TRUE(cluster.replica(old, kQuiet)->asleep());
+  EXPECT_TRUE(cluster.replica(old, kQuiet)->quiesced());
   return cluster.get(old, "k", ReadKind::linearizable, {}, kQuiet);
 }
 
-TEST_P(Sleep, NoLeaseOutlivesIt) {
+TEST_P(QuiescenceTest, NoLeaseOutlivesIt) {
   EXPECT_EQ(read_of_a_deposed_leader(GetParam()), std::nullopt);
   const base::PlantBug bug(base::PlantedBug::replica_clock_gap_ignored);
   EXPECT_EQ(read_of_a_deposed_leader(GetParam()), "1");
@@ -289,13 +292,13 @@ class Schedule {
     }
     return broken_;
   }
-  [[nodiscard]] std::uint64_t sleeps() const { return sleeps_; }
-  [[nodiscard]] std::uint64_t sleeping_reads() const { return sleeping_reads_; }
+  [[nodiscard]] std::uint64_t quiesce_count() const { return quiesce_count_; }
+  [[nodiscard]] std::uint64_t quiesced_reads() const { return quiesced_reads_; }
 
  private:
   static ClusterOptions options(const protocol::Engine& engine, std::uint64_t seed) {
     ClusterOptions options = options_of(engine, seed);
-    options.store.replica.sleep_after = Duration::milliseconds(300);
+    options.store.replica.quiesce_after = Duration::milliseconds(300);
     options.reorder = seed % 2 == 0;
     options.loss_per_mille = seed % 3 == 0 ? 20 : 0;
     return options;
@@ -372,7 +375,7 @@ class Schedule {
         continue;
       }
       const auto value = cluster_.get(model::NodeId(i), "k", ReadKind::linearizable, {}, kQuiet);
-      sleeping_reads_ += value && replica->asleep() ? 1 : 0;
+      quiesced_reads_ += value && replica->quiesced() ? 1 : 0;
       if (value && *value != std::to_string(written_)) {
         broken_ = "node " + std::to_string(i) + " reads " + *value + " after " +
                   std::to_string(written_) + " was written";
@@ -388,7 +391,7 @@ class Schedule {
         const replica::Replica* replica = cluster_.replica(model::NodeId(i), kQuiet);
         const replica::Status status = replica == nullptr ? replica::Status() : replica->status();
         leases += status.lease_valid ? 1 : 0;
-        sleeps_ += status.asleep ? 1 : 0;
+        quiesce_count_ += status.quiesced ? 1 : 0;
       }
       if (leases > 1) {
         broken_ = "two leases";
@@ -400,22 +403,22 @@ class Schedule {
   Cluster cluster_;
   std::string broken_;
   std::uint64_t written_ = 0;
-  std::uint64_t sleeps_ = 0;
-  std::uint64_t sleeping_reads_ = 0;
+  std::uint64_t quiesce_count_ = 0;
+  std::uint64_t quiesced_reads_ = 0;
 };
 
-TEST_P(Sleep, UnderAnyScheduleReadsSeeTheLastWrite) {
-  std::uint64_t sleeping_reads = 0;
+TEST_P(QuiescenceTest, UnderAnyScheduleReadsSeeTheLastWrite) {
+  std::uint64_t quiesced_reads = 0;
   for (std::uint64_t seed = 1; seed <= 12; ++seed) {
     Schedule schedule(GetParam(), seed);
     EXPECT_EQ(schedule.run(30), "") << "seed " << seed;
-    EXPECT_GT(schedule.sleeps(), 0U) << "seed " << seed;
-    sleeping_reads += schedule.sleeping_reads();
+    EXPECT_GT(schedule.quiesce_count(), 0U) << "seed " << seed;
+    quiesced_reads += schedule.quiesced_reads();
   }
-  EXPECT_GT(sleeping_reads, 12U);
+  EXPECT_GT(quiesced_reads, 12U);
 }
 
-TEST_P(Sleep, AScheduleFindsASleeperThatSpeaks) {
+TEST_P(QuiescenceTest, AScheduleFindsAQuiescedReplicaThatSpeaks) {
   const base::PlantBug bug(base::PlantedBug::replica_sleeper_speaks);
   std::string broken;
   for (std::uint64_t seed = 1; seed <= 40 && broken.empty(); ++seed) {
@@ -424,7 +427,7 @@ TEST_P(Sleep, AScheduleFindsASleeperThatSpeaks) {
   EXPECT_NE(broken.find(" was written"), std::string::npos) << broken;
 }
 
-TEST_P(Sleep, AScheduleFindsALeaseThatOutlivesIt) {
+TEST_P(QuiescenceTest, AScheduleFindsALeaseThatOutlivesIt) {
   const base::PlantBug bug(base::PlantedBug::replica_clock_gap_ignored);
   std::string broken;
   for (std::uint64_t seed = 1; seed <= 40 && broken.empty(); ++seed) {
@@ -433,7 +436,7 @@ TEST_P(Sleep, AScheduleFindsALeaseThatOutlivesIt) {
   EXPECT_NE(broken, "");
 }
 
-INSTANTIATE_TEST_SUITE_P(Engines, Sleep, ::testing::ValuesIn(protocol::engines()),
+INSTANTIATE_TEST_SUITE_P(Engines, QuiescenceTest, ::testing::ValuesIn(protocol::engines()),
                          [](const auto& tested) {
                            std::string name(tested.param.name);
                            std::erase(name, '-');

@@ -4,18 +4,18 @@
 
 namespace ostraka::store {
 
-Silence::Silence(Context& context, WakeQueue& wake_queue)
+SilentNodes::SilentNodes(Context& context, WakeQueue& wake_queue)
     : context_(context),
       wake_queue_(wake_queue),
       timer_(context.environment().executor.make_timer([this] { tick(); })) {}
 
-void Silence::stop() {
+void SilentNodes::stop() {
   broken_.clear();
   timer_->disarm();
 }
 
 // An awake follower would wait for its leader as long.
-void Silence::on_disconnected(model::NodeId node, bool refused) {
+void SilentNodes::on_disconnected(model::NodeId node, bool refused) {
   if (refused) {
     on_silent(node);
   } else if (!silent_.contains(node)) {
@@ -25,21 +25,21 @@ void Silence::on_disconnected(model::NodeId node, bool refused) {
   }
 }
 
-void Silence::on_silent(model::NodeId node) {
+void SilentNodes::on_silent(model::NodeId node) {
   broken_.erase(node);
   if (silent_.insert(node).second) {
     gather(node);
   }
 }
 
-void Silence::on_heard(model::NodeId node) {
+void SilentNodes::on_heard(model::NodeId node) {
   broken_.erase(node);
   if (silent_.erase(node) != 0) {
     gather(node);
   }
 }
 
-void Silence::gather(model::NodeId node) {
+void SilentNodes::gather(model::NodeId node) {
   for (const model::ShardId shard : context_.shards()) {
     if (context_.find(shard)->is_woken_by(node)) {
       wake_queue_.add(shard, node);
@@ -47,7 +47,7 @@ void Silence::gather(model::NodeId node) {
   }
 }
 
-void Silence::arm() {
+void SilentNodes::arm() {
   base::Instant next = base::Instant::never();
   for (const auto& [node, silent_from] : broken_) {
     next = std::min(next, silent_from);
@@ -55,7 +55,7 @@ void Silence::arm() {
   timer_->arm(next);
 }
 
-void Silence::tick() {
+void SilentNodes::tick() {
   const base::Instant now = context_.environment().executor.now();
   for (const auto& [node, silent_from] : std::map(broken_)) {
     if (silent_from <= now) {

@@ -16,9 +16,9 @@
 
 namespace ostraka::store {
 
-class Silence {
+class SilentNodes {
  public:
-  Silence(Context& context, WakeQueue& wake_queue);
+  SilentNodes(Context& context, WakeQueue& wake_queue);
 
   // The connection broke. `refused`: nobody is there; else it may be back before anybody misses it.
   void on_disconnected(model::NodeId node, bool refused);

@@ -8,9 +8,9 @@ namespace {
 
 // Under way at a time. More: the last one has its leader sooner, as long as the processor has time;
 // then elections begin to fail, and clients wait.
-constexpr std::size_t kUnderWayMax = 256;
+constexpr std::size_t kConcurrentWakeupsMax = 256;
 // One that does not come to rest, because it is used or a member is missing, counts for so long.
-constexpr base::Duration kPatience = base::Duration::seconds(1);
+constexpr base::Duration kTimeout = base::Duration::seconds(1);
 // Woken in one turn, so that others have theirs.
 constexpr std::size_t kAtOnce = 32;
 constexpr base::Duration kInterval = base::Duration::milliseconds(10);
@@ -33,7 +33,7 @@ void WakeQueue::add(model::ShardId shard, model::NodeId node) {
 
 void WakeQueue::add_wanted(model::ShardId shard) {
   const replica::Replica* const replica = context_.find(shard);
-  if (replica != nullptr && replica->asleep()) {
+  if (replica != nullptr && replica->quiesced()) {
     wanted_.push_back(shard);
     arm(context_.environment().executor.now());
   }
@@ -55,8 +55,8 @@ void WakeQueue::look() {
   }
   const base::Instant now = context_.environment().executor.now();
   std::erase_if(woken_, [this, now](const Woken& woken) { return !is_under_way(woken, now); });
-  for (std::size_t i = 0;
-       i < kAtOnce && !waiting_.empty() && woken_.size() < kUnderWayMax && !context_.is_deaf();) {
+  for (std::size_t i = 0; i < kAtOnce && !waiting_.empty() &&
+                          woken_.size() < kConcurrentWakeupsMax && !context_.is_suspended();) {
     const Waiting next = waiting_.front();
     waiting_.pop_front();
     if (wake(next)) {
@@ -71,12 +71,12 @@ void WakeQueue::look() {
 
 bool WakeQueue::is_under_way(const Woken& woken, base::Instant now) {
   const replica::Replica* const replica = context_.find(woken.shard);
-  return replica != nullptr && !replica->asleep() && now - woken.at < kPatience;
+  return replica != nullptr && !replica->quiesced() && now - woken.at < kTimeout;
 }
 
 bool WakeQueue::wake(const Waiting& next) {
   replica::Replica* const replica = context_.find(next.shard);
-  if (replica == nullptr || !replica->asleep()) {
+  if (replica == nullptr || !replica->quiesced()) {
     return false;
   }
   // A leader that was lost may be back by now, but as another process, which leads nothing.

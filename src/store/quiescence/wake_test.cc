@@ -18,8 +18,8 @@ constexpr model::NodeId kAway{3};
 class Wake : public ::testing::Test {
  protected:
   Wake() {
-    if (!run_until([this] { return awake() == 0; }, Duration::seconds(30))) {
-      ADD_FAILURE() << awake() << " are awake";
+    if (!run_until([this] { return unquiesced() == 0; }, Duration::seconds(30))) {
+      ADD_FAILURE() << unquiesced() << " are awake";
     }
   }
 
@@ -27,7 +27,7 @@ class Wake : public ::testing::Test {
     ClusterOptions options;
     options.shards = kShards;
     options.store.sessions.expiry_ms = 3'600'000;
-    options.store.replica.sleep_after = Duration::seconds(10);
+    options.store.replica.quiesce_after = Duration::seconds(10);
     return options;
   }
   // Looked at now and then: there are many.
@@ -39,8 +39,8 @@ class Wake : public ::testing::Test {
     return condition();
   }
   // Replicas, of all shards but the home one.
-  std::uint32_t awake() {
-    return count([](const replica::Replica& replica) { return !replica.asleep(); });
+  std::uint32_t unquiesced() {
+    return count([](const replica::Replica& replica) { return !replica.quiesced(); });
   }
   std::uint32_t led() {
     return count([](const replica::Replica& replica) { return replica.leads(); });
@@ -68,19 +68,19 @@ class Wake : public ::testing::Test {
   Cluster cluster_{options()};
 };
 
-TEST_F(Wake, AfterARestartEachShardHasAFewMessagesAndSleepsAgain) {
+TEST_F(Wake, AfterARestartEachShardHasAFewMessagesAndQuiescesAgain) {
   const std::uint64_t before = messages();
   cluster_.crash(kAway);
   ASSERT_TRUE(
-      run_until([this] { return led() == kShards - 1 && awake() == 0; }, Duration::seconds(5)))
-      << led() << " are led, " << awake() << " awake";
+      run_until([this] { return led() == kShards - 1 && unquiesced() == 0; }, Duration::seconds(5)))
+      << led() << " are led, " << unquiesced() << " awake";
   cluster_.restart(kAway);
-  EXPECT_EQ(cluster_.replica(kAway, model::ShardId(kShards))->asleep(), true);
+  EXPECT_EQ(cluster_.replica(kAway, model::ShardId(kShards))->quiesced(), true);
   const auto all_follow = [this] {
     return count([](const replica::Replica& replica) { return replica.leader().is_none(); }) == 0;
   };
-  ASSERT_TRUE(run_until([&] { return all_follow() && awake() == 0; }, Duration::seconds(5)))
-      << awake() << " are awake";
+  ASSERT_TRUE(run_until([&] { return all_follow() && unquiesced() == 0; }, Duration::seconds(5)))
+      << unquiesced() << " are awake";
   EXPECT_LT(messages() - before, std::uint64_t{60} * kShards);
 }
 
@@ -97,9 +97,9 @@ TEST_F(Wake, ALeaderThatIsBackAtOnceIsReplaced) {
   cluster_.restart(kAway);
   ASSERT_TRUE(run_until([&] { return !cluster_.leader(shard).is_none(); }, Duration::seconds(3)))
       << cluster_.describe(shard);
-  EXPECT_TRUE(
-      run_until([this] { return led() == kShards - 1 && awake() == 0; }, Duration::seconds(10)))
-      << led() << " are led, " << awake() << " awake";
+  EXPECT_TRUE(run_until([this] { return led() == kShards - 1 && unquiesced() == 0; },
+                        Duration::seconds(10)))
+      << led() << " are led, " << unquiesced() << " awake";
 }
 
 TEST_F(Wake, WhoIsWaitedForComesFirst) {
@@ -108,8 +108,8 @@ TEST_F(Wake, WhoIsWaitedForComesFirst) {
   cluster_.restart(kAway);
   cluster_.machine(kAway).process->store->wake(kLast);
   cluster_.run(Duration::milliseconds(1));
-  EXPECT_FALSE(cluster_.replica(kAway, kLast)->asleep());
-  EXPECT_TRUE(cluster_.replica(kAway, model::ShardId(kShards - 1))->asleep());
+  EXPECT_FALSE(cluster_.replica(kAway, kLast)->quiesced());
+  EXPECT_TRUE(cluster_.replica(kAway, model::ShardId(kShards - 1))->quiesced());
 }
 
 }  // namespace

@@ -16,29 +16,29 @@ bool is_salvaged(const kv::StateMachine& state) {
   return state.bounds().has_value() && members != nullptr && members->voters.empty();
 }
 
-kv::StateMachine PieceSalvage::state_of(model::ShardId shard) const {
+kv::StateMachine KeyspaceShardSalvage::state_of(model::ShardId shard) const {
   kv::StateMachineOptions options;
   options.learns_bounds = true;
   options.write_behind_bytes = 0;
   options.cache_bytes = 0;
-  options.bridges_gaps = true;
+  options.tolerates_log_gaps = true;
   return kv::StateMachine(shard, engine_, Options{}.sessions, options);
 }
 
-base::Result<PieceSalvage::Found> PieceSalvage::examine(port::LogStore& log,
-                                                        model::ShardId guest_log) {
+base::Result<KeyspaceShardSalvage::Found> KeyspaceShardSalvage::examine(
+    port::LogStore& log, model::ShardId external_log) {
   OSTRAKA_ASSIGN(const std::vector<model::ShardId> stored, kv::shards_in(engine_));
   std::set<model::ShardId> shards(stored.begin(), stored.end());
   for (const model::ShardId shard : log.shards()) {
     shards.insert(shard);
   }
-  shards.erase(model::kHomeShard);
-  shards.erase(guest_log);
+  shards.erase(model::kMetaShard);
+  shards.erase(external_log);
   Found found;
   for (const model::ShardId shard : shards) {
     // Replaying the log of a merged shard would overwrite its neighbour's newer data.
-    OSTRAKA_ASSIGN(const bool is_buried, kv::is_buried(engine_, shard));
-    if (is_buried) {
+    OSTRAKA_ASSIGN(const bool has_replica_tombstone, kv::has_replica_tombstone(engine_, shard));
+    if (has_replica_tombstone) {
       continue;
     }
     OSTRAKA_ASSIGN(const kv::AppliedState applied, state_of(shard).load());
@@ -52,8 +52,8 @@ base::Result<PieceSalvage::Found> PieceSalvage::examine(port::LogStore& log,
   return found;
 }
 
-base::Status PieceSalvage::take_log(model::ShardId shard, const kv::AppliedState& applied,
-                                    port::RecoveredLog log) {
+base::Status KeyspaceShardSalvage::take_log(model::ShardId shard, const kv::AppliedState& applied,
+                                            port::RecoveredLog log) {
   Piece& piece = pieces_[shard];
   const bool is_whole = !log.entries.empty() && log.entries.front().meta.index.prev().is_none();
   if (applied.index.is_none() && !is_whole) {
@@ -68,7 +68,7 @@ base::Status PieceSalvage::take_log(model::ShardId shard, const kv::AppliedState
 
 // Applies as much of one log as possible; true when that changed something. A merge waits until
 // the log of the right shard is applied, since that log holds the freeze.
-base::Result<bool> PieceSalvage::advance(model::ShardId shard, bool skips_blocked_merge) {
+base::Result<bool> KeyspaceShardSalvage::advance(model::ShardId shard, bool skips_blocked_merge) {
   Piece& piece = pieces_.at(shard);
   if (!piece.waiting_log.has_value() && piece.unapplied.empty()) {
     return false;
@@ -90,16 +90,16 @@ base::Result<bool> PieceSalvage::advance(model::ShardId shard, bool skips_blocke
     kv::StateMachine neighbour = state_of(right);
     if (auto loaded = neighbour.load(); !loaded.has_value()) {
       looked = std::unexpected(std::move(loaded).error());
-      return LogRest::Right::coming;
+      return LogTailReplay::Right::coming;
     }
     if (!is_behind && neighbour.freeze().has_value() && neighbour.freeze()->at == frozen_at) {
-      return LogRest::Right::frozen;
+      return LogTailReplay::Right::frozen;
     }
     is_blocked = !std::exchange(skips_blocked_merge, false);
-    return is_blocked ? LogRest::Right::coming : LogRest::Right::never;
+    return is_blocked ? LogTailReplay::Right::coming : LogTailReplay::Right::never;
   };
   const base::Status applied =
-      LogRest(look_at, [](model::ShardId) {}).apply(state, piece.unapplied);
+      LogTailReplay(look_at, [](model::ShardId) {}).apply(state, piece.unapplied);
   OSTRAKA_TRY(looked);
   if (!is_blocked) {
     OSTRAKA_TRY(applied);
@@ -111,7 +111,7 @@ base::Result<bool> PieceSalvage::advance(model::ShardId shard, bool skips_blocke
   return !is_blocked || state.applied() > before.index;
 }
 
-base::Result<bool> PieceSalvage::advance_all(bool skips_blocked_merge) {
+base::Result<bool> KeyspaceShardSalvage::advance_all(bool skips_blocked_merge) {
   bool has_advanced = false;
   for (const auto& [shard, piece] : pieces_) {
     OSTRAKA_ASSIGN(const bool advanced, advance(shard, skips_blocked_merge && !has_advanced));
@@ -123,7 +123,7 @@ base::Result<bool> PieceSalvage::advance_all(bool skips_blocked_merge) {
 // Logs depend on each other through splits and merges, so they are applied in rounds. When no log
 // can advance, the freeze that a merge waits for never reached this node: that merge is skipped and
 // both shards keep their own keys.
-base::Status PieceSalvage::apply_logs() {
+base::Status KeyspaceShardSalvage::apply_logs() {
   for (bool has_advanced = true; has_advanced;) {
     OSTRAKA_ASSIGN(has_advanced, advance_all(/*skips_blocked_merge=*/false));
     if (!has_advanced) {
@@ -133,17 +133,18 @@ base::Status PieceSalvage::apply_logs() {
   return {};
 }
 
-base::Status PieceSalvage::mark_replicas() {
+base::Status KeyspaceShardSalvage::mark_replicas() {
   OSTRAKA_ASSIGN(const std::vector<model::ShardId> shards, kv::shards_in(engine_));
   for (const model::ShardId shard : shards) {
-    if (shard == model::kHomeShard) {
+    if (shard == model::kMetaShard) {
       continue;
     }
     kv::StateMachine state = state_of(shard);
     OSTRAKA_ASSIGN(const kv::AppliedState applied, state.load());
     if (!is_salvaged(state)) {
-      LogRest rest([](model::ShardId, model::LogIndex) { return LogRest::Right::never; },
-                   [](model::ShardId) {});
+      LogTailReplay rest(
+          [](model::ShardId, model::LogIndex) { return LogTailReplay::Right::never; },
+          [](model::ShardId) {});
       OSTRAKA_TRY(rest.apply(state, {configuration_entry({}, applied.index.next(), applied.term)}));
       OSTRAKA_TRY(state.write_out());
     }
@@ -151,7 +152,7 @@ base::Status PieceSalvage::mark_replicas() {
   return {};
 }
 
-void PieceSalvage::carry_out(OnDone on_done) {
+void KeyspaceShardSalvage::carry_out(OnDone on_done) {
   base::Status status = apply_logs();
   if (status.has_value()) {
     status = mark_replicas();

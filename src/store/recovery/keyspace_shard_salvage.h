@@ -25,19 +25,19 @@ namespace ostraka::store {
 
 [[nodiscard]] bool is_salvaged(const kv::StateMachine& state);
 
-class PieceSalvage {
+class KeyspaceShardSalvage {
  public:
   using OnDone = std::move_only_function<void(base::Status)>;
   // The log time of the newest write of each replica.
   using Found = std::map<model::ShardId, base::WallTime>;
 
   // `keeps_slots`: of the cluster's replication engine.
-  PieceSalvage(port::Engine& engine, bool keeps_slots)
+  KeyspaceShardSalvage(port::Engine& engine, bool keeps_slots)
       : engine_(engine), keeps_slots_(keeps_slots) {}
 
-  // Blocking; changes nothing. `guest_log` is a log that belongs to no shard.
+  // Blocking; changes nothing. `external_log` is a log that belongs to no shard.
   // Errors: corruption, format_unknown, io_error.
-  [[nodiscard]] base::Result<Found> examine(port::LogStore& log, model::ShardId guest_log);
+  [[nodiscard]] base::Result<Found> examine(port::LogStore& log, model::ShardId external_log);
   // After examine(), once. Calls back on the reactor when everything is durable.
   void carry_out(OnDone on_done);
 

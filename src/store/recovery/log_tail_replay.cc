@@ -13,7 +13,8 @@ port::LogEntry nothing(model::LogIndex index, model::Term term) {
 
 }  // namespace
 
-base::Status LogRest::apply(kv::StateMachine& state, const std::vector<port::LogEntry>& rest) {
+base::Status LogTailReplay::apply(kv::StateMachine& state,
+                                  const std::vector<port::LogEntry>& rest) {
   for (const port::LogEntry& entry : rest) {
     // A slot that never came here is taken for nothing.
     while (state.applied().next() < entry.meta.index) {
@@ -34,7 +35,7 @@ base::Status LogRest::apply(kv::StateMachine& state, const std::vector<port::Log
   return {};
 }
 
-base::Status LogRest::prepare_absorb(model::ShardId right, model::LogIndex frozen_at) {
+base::Status LogTailReplay::prepare_absorb(model::ShardId right, model::LogIndex frozen_at) {
   const Right found = look_(right, frozen_at);
   is_void_ = found == Right::never;
   return found == Right::frozen

@@ -16,7 +16,7 @@
 
 namespace ostraka::store {
 
-class LogRest final : public kv::ApplyListener {
+class LogTailReplay final : public kv::ApplyListener {
  public:
   // How the copy here of a shard stands that is to be absorbed.
   enum class Right : std::uint8_t { frozen, coming, never };
@@ -25,7 +25,7 @@ class LogRest final : public kv::ApplyListener {
   // The keys of `right` now belong to the shard whose log is applied.
   using OnAbsorbed = std::function<void(model::ShardId right)>;
 
-  LogRest(Look look, OnAbsorbed on_absorbed)
+  LogTailReplay(Look look, OnAbsorbed on_absorbed)
       : look_(std::move(look)), on_absorbed_(std::move(on_absorbed)) {}
 
   // May be called again after an error. Errors: busy (another shard's copy is coming, or the engine

@@ -1,7 +1,7 @@
 #include "store/recovery/recovery.h"
 
-#include "codec/log/configuration.h"
 #include "codec/cluster/directory.h"
+#include "codec/log/configuration.h"
 #include "codec/log/entry.h"
 
 #include <algorithm>
@@ -62,7 +62,7 @@ port::LogWrite bootstrap(const model::Configuration& initial,
   return write;
 }
 
-class Nobody final : public kv::ApplyListener {
+class NullApplyListener final : public kv::ApplyListener {
  public:
   std::vector<model::ShardId> children;
   bool waits = false;  // for the copy of another shard, which is opened later
@@ -127,7 +127,8 @@ base::Result<Recovery> recover(const kv::AppliedState& applied, port::RecoveredL
     } else {
       log.entries.clear();
     }
-    // Also when the log is gone (store/recovery/salvage.h): no new leader is older than what is applied.
+    // Also when the log is gone (store/recovery/salvage.h): no new leader is older than what is
+    // applied.
     log.hard_state.term = std::max(log.hard_state.term, applied.term);
     log.start = applied.index;
     log.start_term = applied.term;
@@ -164,7 +165,7 @@ base::Result<Recovery> recover(const kv::AppliedState& applied, port::RecoveredL
 base::Result<std::vector<model::ShardId>> apply_splits(kv::StateMachine& state, Recovery& recovery,
                                                        const IsWanted& is_wanted) {
   std::vector<port::LogEntry>& unapplied = recovery.unapplied;
-  Nobody nobody;
+  NullApplyListener nobody;
   auto rest = unapplied.begin();
   for (auto entry = unapplied.begin(); entry != unapplied.end() && !nobody.waits; ++entry) {
     const std::optional<model::ShardId> child = split_off_by(*entry);
@@ -197,11 +198,11 @@ base::Status check_replay_from_start(const port::RecoveredLog& log, port::Engine
     return body_of(entry, codec::EntryType::split_shard).has_value() ||
            body_of(entry, codec::EntryType::merge_shards).has_value();
   });
-  if (!gives_keys_away || log.entries.size() < kFoundedAt.value()) {
+  if (!gives_keys_away || log.entries.size() < kBootstrapIndex.value()) {
     return {};
   }
   const std::optional<base::ByteView> definition =
-      body_of(log.entries[kFoundedAt.value() - 1], codec::EntryType::define_shard);
+      body_of(log.entries[kBootstrapIndex.value() - 1], codec::EntryType::define_shard);
   if (!definition.has_value()) {
     return {};
   }
@@ -209,7 +210,7 @@ base::Status check_replay_from_start(const port::RecoveredLog& log, port::Engine
   OSTRAKA_ASSIGN(const std::vector<model::ShardId> stored, kv::shards_in(engine));
   for (const model::ShardId shard : stored) {
     kv::StateMachineOptions options;
-    options.learns_bounds = shard != model::kHomeShard;
+    options.learns_bounds = shard != model::kMetaShard;
     options.cache_bytes = 0;
     kv::StateMachine other(shard, engine, sessions, options);
     OSTRAKA_TRY(other.load());
@@ -221,25 +222,27 @@ base::Status check_replay_from_start(const port::RecoveredLog& log, port::Engine
   return {};
 }
 
-base::Status begin_founded(kv::StateMachine& state, Recovery& recovery) {
+base::Status bootstrap_shard(kv::StateMachine& state, Recovery& recovery) {
   protocol::Recovered& recovered = recovery.recovered;
-  if (!recovered.snapshot.index.is_none() || recovered.entries.size() < kFoundedAt.value() ||
+  if (!recovered.snapshot.index.is_none() || recovered.entries.size() < kBootstrapIndex.value() ||
       recovered.configurations.empty()) {
     return {};
   }
   std::vector<port::LogEntry>& unapplied = recovery.unapplied;
   const auto rest = std::ranges::find_if(
-      unapplied, [](const port::LogEntry& entry) { return entry.meta.index > kFoundedAt; });
+      unapplied, [](const port::LogEntry& entry) { return entry.meta.index > kBootstrapIndex; });
   if (rest != unapplied.begin()) {
-    Nobody nobody;
+    NullApplyListener nobody;
     OSTRAKA_TRY(state.apply({unapplied.begin(), rest}, nobody));
     unapplied.erase(unapplied.begin(), rest);
   }
-  recovered.applied = std::max(recovered.applied, kFoundedAt);
-  recovered.snapshot = {kFoundedAt, recovered.entries[kFoundedAt.value() - 1].term,
+  recovered.applied = std::max(recovered.applied, kBootstrapIndex);
+  recovered.snapshot = {kBootstrapIndex, recovered.entries[kBootstrapIndex.value() - 1].term,
                         recovered.configurations.front().configuration};
-  std::erase_if(recovered.entries, [](const auto& entry) { return entry.index <= kFoundedAt; });
-  std::erase_if(recovered.configurations, [](const auto& at) { return at.index <= kFoundedAt; });
+  std::erase_if(recovered.entries,
+                [](const auto& entry) { return entry.index <= kBootstrapIndex; });
+  std::erase_if(recovered.configurations,
+                [](const auto& at) { return at.index <= kBootstrapIndex; });
   return {};
 }
 

@@ -42,12 +42,12 @@ struct Recovery {
                                                    port::Engine& engine,
                                                    const kv::SessionLimits& sessions);
 
-using replica::kFoundedAt;
+using replica::kBootstrapIndex;
 
 // Applies these two at once, and lets the protocol begin behind them: who has nothing then gets a
 // snapshot from every leader, never the log from its first entry. Commands from before a split
 // would overwrite what the other part has on the same node since.
-[[nodiscard]] base::Status begin_founded(kv::StateMachine& state, Recovery& recovery);
+[[nodiscard]] base::Status bootstrap_shard(kv::StateMachine& state, Recovery& recovery);
 
 // What was split off and has a log here, but no state (`is_wanted`), was split off by an entry that
 // is committed, or there would be no such log: everything up to there is applied at once. Waiting

@@ -21,7 +21,7 @@ constexpr base::Duration kSnapshotRequestRetry = base::Duration::seconds(2);
 base::Result<bool> engine_holds(Context& context, model::ShardId shard,
                                 const kv::StateMachine& state) {
   kv::StateMachineOptions options;
-  options.learns_bounds = shard != model::kHomeShard;
+  options.learns_bounds = shard != model::kMetaShard;
   options.cache_bytes = 0;
   options.version_known = std::max(options.version_known, state.cluster_version());
   kv::StateMachine stored(shard, context.environment().engine, context.options().sessions, options);
@@ -100,7 +100,8 @@ bool Rollback::reload(const std::set<model::ShardId>& pieces) {
     return false;
   }
   // Replicas that are installing a snapshot load later, and rely on an engine that answers.
-  const base::Result<bool> probe = kv::is_buried(context_.environment().engine, model::kHomeShard);
+  const base::Result<bool> probe =
+      kv::has_replica_tombstone(context_.environment().engine, model::kMetaShard);
   bool all = probe.has_value() || probe.error().code == base::ErrorCode::corruption;
   for (const model::ShardId shard : context_.shards()) {
     replica::Replica* const replica = context_.find(shard);
@@ -112,9 +113,9 @@ bool Rollback::reload(const std::set<model::ShardId>& pieces) {
   for (const model::ShardId piece : pieces) {
     const replica::Replica& replica = *context_.find(piece);
     if (replica.applied().is_none() &&
-        replica.protocol().status().first_index.prev() > replica::kFoundedAt) {
+        replica.protocol().status().first_index.prev() > replica::kBootstrapIndex) {
       stateless_.try_emplace(piece);
-      look_after(kLookInterval);
+      check_after(kLookInterval);
     }
   }
   return true;
@@ -138,18 +139,18 @@ bool Rollback::blocks_snapshot(model::ShardId shard) {
          });
 }
 
-void Rollback::delete_when_safe(model::ShardId shard, bool is_remembered) {
+void Rollback::delete_when_safe(model::ShardId shard, bool leaves_tombstone) {
   drop_durable_changes();
   if (context_.find(shard) != nullptr && (is_in_change(shard) || deferred_.contains(shard))) {
-    deferred_.try_emplace(shard, is_remembered);
-    look_after({});
+    deferred_.try_emplace(shard, leaves_tombstone);
+    check_after({});
   } else {
     deferred_.erase(shard);
-    delete_now_(shard, is_remembered);
+    delete_now_(shard, leaves_tombstone);
   }
 }
 
-void Rollback::look_after(base::Duration delay) {
+void Rollback::check_after(base::Duration delay) {
   if (timer_ != nullptr) {
     timer_->arm(context_.environment().executor.now() + delay);
   }
@@ -164,11 +165,11 @@ void Rollback::look() {
   }
   finish_deletions();
   if (!stateless_.empty() || !deferred_.empty()) {
-    look_after(kLookInterval);
+    check_after(kLookInterval);
   }
 }
 
-bool Rollback::restore(model::ShardId shard, std::optional<base::Instant>& asked_at) {
+bool Rollback::restore(model::ShardId shard, std::optional<base::Instant>& requested_at) {
   replica::Replica& child = *context_.find(shard);
   if (context_.is_installing(shard)) {
     return false;
@@ -184,14 +185,14 @@ bool Rollback::restore(model::ShardId shard, std::optional<base::Instant>& asked
     return false;
   }
   if (!child.applied().is_none()) {
-    if (asked_at.has_value()) {
+    if (requested_at.has_value()) {
       child.set_damaged(context_.is_damaged());
     }
     return true;
   }
   const base::Instant now = context_.environment().executor.now();
-  if (!has_parent && (!asked_at.has_value() || now - *asked_at >= kSnapshotRequestRetry)) {
-    asked_at = now;
+  if (!has_parent && (!requested_at.has_value() || now - *requested_at >= kSnapshotRequestRetry)) {
+    requested_at = now;
     child.set_damaged(true);  // a leader hands over, since only a follower can get a snapshot
     if (!child.leads() && !child.leader().is_none()) {
       ask_for_snapshot(context_, shard, child.protocol().status().first_index.prev());
@@ -201,10 +202,10 @@ bool Rollback::restore(model::ShardId shard, std::optional<base::Instant>& asked
 }
 
 void Rollback::finish_deletions() {
-  for (const auto& [shard, is_remembered] : std::map(deferred_)) {
+  for (const auto& [shard, leaves_tombstone] : std::map(deferred_)) {
     if (context_.find(shard) == nullptr || !is_in_change(shard)) {
       deferred_.erase(shard);
-      delete_now_(shard, is_remembered);
+      delete_now_(shard, leaves_tombstone);
     }
   }
   if (deferred_.empty() || context_.environment().executor.now() < next_checkpoint_) {

@@ -29,7 +29,7 @@ namespace ostraka::store {
 
 class Rollback {
  public:
-  using Delete = std::move_only_function<void(model::ShardId, bool is_remembered)>;
+  using Delete = std::move_only_function<void(model::ShardId, bool leaves_tombstone)>;
 
   Rollback(Context& context, Delete delete_now);
   ~Rollback();
@@ -50,7 +50,7 @@ class Rollback {
   [[nodiscard]] bool blocks_snapshot(model::ShardId shard);
 
   // Deletes the replica now, or as soon as checkpoints cover its splits and merges.
-  void delete_when_safe(model::ShardId shard, bool is_remembered);
+  void delete_when_safe(model::ShardId shard, bool leaves_tombstone);
   [[nodiscard]] bool defers_deletion(model::ShardId shard) const {
     return deferred_.contains(shard);
   }
@@ -69,10 +69,10 @@ class Rollback {
   void drop_durable_changes();
   [[nodiscard]] bool cannot_replay(const Change& change) const;
   [[nodiscard]] bool is_in_change(model::ShardId shard) const;
-  void look_after(base::Duration delay);
+  void check_after(base::Duration delay);
   void look();
   // True when the shard has a state again.
-  [[nodiscard]] bool restore(model::ShardId shard, std::optional<base::Instant>& asked_at);
+  [[nodiscard]] bool restore(model::ShardId shard, std::optional<base::Instant>& requested_at);
   void finish_deletions();
 
   Context& context_;
@@ -80,7 +80,7 @@ class Rollback {
   std::set<Change> changes_;  // that no checkpoint covers yet
   // Children without state, and when their leaders were last asked for a snapshot.
   std::map<model::ShardId, std::optional<base::Instant>> stateless_;
-  std::map<model::ShardId, bool> deferred_;  // deletions, with `is_remembered`
+  std::map<model::ShardId, bool> deferred_;  // deletions, with `leaves_tombstone`
   base::Instant next_checkpoint_;            // for those deletions; never() while one is running
   std::unique_ptr<port::Timer> timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

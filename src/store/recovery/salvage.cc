@@ -24,7 +24,7 @@ port::LogEntry nothing(model::LogIndex index, model::Term term) {
   return entry;
 }
 
-class Unheard final : public kv::ApplyListener {
+class SilentApplyListener final : public kv::ApplyListener {
  public:
   void on_result(model::SessionId /*session*/, model::Serial /*serial*/,
                  const base::Result<base::ByteView>& /*results*/) override {}
@@ -36,11 +36,11 @@ class Unheard final : public kv::ApplyListener {
 Salvage::Salvage(port::Engine& engine, model::ShardId shard)
     : engine_(engine), shard_(shard), state_(open_state(false)) {}
 
-std::unique_ptr<kv::StateMachine> Salvage::open_state(bool bridges_gaps) const {
+std::unique_ptr<kv::StateMachine> Salvage::open_state(bool tolerates_log_gaps) const {
   kv::StateMachineOptions options;
   options.write_behind_bytes = 0;
   options.cache_bytes = 0;
-  options.bridges_gaps = bridges_gaps;
+  options.tolerates_log_gaps = tolerates_log_gaps;
   return std::make_unique<kv::StateMachine>(shard_, engine_, Options{}.sessions, options);
 }
 
@@ -92,7 +92,7 @@ void Salvage::carry_out(const model::Member& survivor, OnDone on_done, LastComma
       return;
     }
   }
-  go_on();
+  proceed();
 }
 
 void Salvage::erase(OnDone on_done) {
@@ -136,7 +136,7 @@ base::Status Salvage::add_last_entries() {
 }
 
 base::Status Salvage::apply_entries() {
-  Unheard nobody;
+  SilentApplyListener nobody;
   base::Status done;
   while (done.has_value() && next_ < entries_.size()) {
     const port::LogEntry& entry = entries_[next_];
@@ -152,7 +152,7 @@ base::Status Salvage::apply_entries() {
   return done.has_value() ? state_->write_out() : done;
 }
 
-void Salvage::go_on() {
+void Salvage::proceed() {
   base::Status done = apply_entries();
   if (done.has_value() && survivor_.has_value()) {
     done = add_last_entries();
@@ -161,7 +161,7 @@ void Salvage::go_on() {
   if (done.has_value()) {
     flush([this] { std::exchange(on_done_, {})({}); });
   } else if (done.error().code == base::ErrorCode::busy) {
-    flush([this] { go_on(); });  // the engine's memory is full
+    flush([this] { proceed(); });  // the engine's memory is full
   } else {
     std::exchange(on_done_, {})(done);
   }

@@ -59,10 +59,10 @@ class Salvage {
   void erase(OnDone on_done);
 
  private:
-  [[nodiscard]] std::unique_ptr<kv::StateMachine> open_state(bool bridges_gaps) const;
+  [[nodiscard]] std::unique_ptr<kv::StateMachine> open_state(bool tolerates_log_gaps) const;
   [[nodiscard]] base::Status apply_entries();
   [[nodiscard]] base::Status add_last_entries();
-  void go_on();
+  void proceed();
   void flush(std::move_only_function<void()> then);
 
   port::Engine& engine_;

@@ -1,10 +1,10 @@
 // What one member holds, taken for the whole truth.
 #include "store/recovery/salvage.h"
 
-#include "codec/log/configuration.h"
-#include "codec/log/entry.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
+#include "codec/log/configuration.h"
+#include "codec/log/entry.h"
 #include "engine_memory/engine_memory.h"
 #include "replica/testing/memory_log_test.h"
 #include "sim_ports/sim_disk.h"

@@ -28,26 +28,27 @@ base::WallTime written_at(const port::LogEntry& entry) {
 
 }  // namespace
 
-Successions::Successions(Context& context, OnBorn on_born, OnOver on_over)
+UnsafeRecoveries::UnsafeRecoveries(Context& context, OnChildCreated on_child_created,
+                                   OnOver on_over)
     : context_(context),
-      on_born_(std::move(on_born)),
+      on_child_created_(std::move(on_child_created)),
       on_over_(std::move(on_over)),
       timer_(context.environment().executor.make_timer([this] { work(); })),
       alive_(std::make_shared<bool>(true)) {}
 
-Successions::~Successions() { *alive_ = false; }
+UnsafeRecoveries::~UnsafeRecoveries() { *alive_ = false; }
 
-void Successions::examine(model::ShardId shard, OnExamined on_examined) {
+void UnsafeRecoveries::examine(model::ShardId shard, OnExamined on_examined) {
   replica::Replica* replica = context_.find(shard);
   if (replica == nullptr) {
     on_examined(base::fail(base::ErrorCode::not_found, "no copy is open here"));
     return;
   }
   const replica::Status status = replica->status();
-  CopyState state{.last_term = status.applied_term,
-                  .last = std::max(status.protocol.last_index, status.applied),
-                  .applied = status.applied,
-                  .written = status.log_time};
+  ReplicaProgress state{.last_term = status.applied_term,
+                        .last = std::max(status.protocol.last_index, status.applied),
+                        .applied = status.applied,
+                        .written = status.log_time};
   if (state.last == state.applied) {
     on_examined(state);
     return;
@@ -64,8 +65,8 @@ void Successions::examine(model::ShardId shard, OnExamined on_examined) {
                                   });
 }
 
-void Successions::begin(model::ShardId shard, model::ShardId successor, const model::Member& alone,
-                        OnDone on_done) {
+void UnsafeRecoveries::begin(model::ShardId shard, model::ShardId successor,
+                             const model::Member& alone, OnDone on_done) {
   auto members = std::make_shared<model::Configuration>();
   members->voters.push_back(alone);
   if (const auto own = running_.find(shard); own != running_.end()) {
@@ -100,7 +101,7 @@ void Successions::begin(model::ShardId shard, model::ShardId successor, const mo
 }
 
 // Null when the engine takes no writes now.
-Successions::Running* Successions::take(replica::Replica& replica, model::ShardId shard) {
+UnsafeRecoveries::Running* UnsafeRecoveries::take(replica::Replica& replica, model::ShardId shard) {
   const model::LogIndex stored = replica.write_out();
   if (stored < replica.applied() || context_.is_installing(shard) || context_.is_damaged()) {
     return nullptr;
@@ -115,11 +116,11 @@ Successions::Running* Successions::take(replica::Replica& replica, model::ShardI
   return running_.emplace(shard, std::move(running)).first->second.get();
 }
 
-void Successions::arm(base::Duration pause) {
+void UnsafeRecoveries::arm(base::Duration pause) {
   timer_->arm(context_.environment().executor.now() + pause);
 }
 
-void Successions::work() {
+void UnsafeRecoveries::work() {
   for (const auto& [shard, running] : running_) {
     if (running->closed != nullptr) {
       running->closed.reset();
@@ -130,7 +131,7 @@ void Successions::work() {
   }
 }
 
-void Successions::read(Running& running) {
+void UnsafeRecoveries::read(Running& running) {
   if (running.next > running.last) {
     running.is_read = true;
     arm({});
@@ -145,7 +146,8 @@ void Successions::read(Running& running) {
                                   });
 }
 
-void Successions::on_read(model::ShardId shard, base::Result<std::vector<port::LogEntry>> found) {
+void UnsafeRecoveries::on_read(model::ShardId shard,
+                               base::Result<std::vector<port::LogEntry>> found) {
   Running& running = *running_.at(shard);
   if (!found.has_value() || found->empty()) {
     // Places that nothing was ever written to, or damage: what lies behind it cannot be had.
@@ -157,11 +159,11 @@ void Successions::on_read(model::ShardId shard, base::Result<std::vector<port::L
   read(running);
 }
 
-kv::StateMachine Successions::state_of(model::ShardId shard) {
+kv::StateMachine UnsafeRecoveries::state_of(model::ShardId shard) {
   kv::StateMachineOptions options;
   options.learns_bounds = true;
   options.cache_bytes = 0;
-  options.bridges_gaps = true;
+  options.tolerates_log_gaps = true;
   options.write_behind_bytes = std::numeric_limits<std::size_t>::max();  // all in one write
   return kv::StateMachine(shard, context_.environment().engine, context_.options().sessions,
                           options);
@@ -169,31 +171,31 @@ kv::StateMachine Successions::state_of(model::ShardId shard) {
 
 // Of a shard that the log of another one here absorbs. When its group is lost as well, nobody will
 // ever say that its freeze was agreed on; that the other log has the order says it.
-LogRest::Right Successions::look_at(model::ShardId right, model::LogIndex frozen_at) {
+LogTailReplay::Right UnsafeRecoveries::look_at(model::ShardId right, model::LogIndex frozen_at) {
   if (const auto own = running_.find(right); own != running_.end()) {
     if (!own->second->is_applied) {
-      return LogRest::Right::coming;
+      return LogTailReplay::Right::coming;
     }
     kv::StateMachine state = state_of(right);
     const bool is_frozen =
         state.load().has_value() && state.freeze().has_value() && state.freeze()->at == frozen_at;
-    return is_frozen ? LogRest::Right::frozen : LogRest::Right::never;
+    return is_frozen ? LogTailReplay::Right::frozen : LogTailReplay::Right::never;
   }
   replica::Replica* copy = context_.find(right);
   if (copy == nullptr) {
-    return LogRest::Right::never;  // it went on as another shard
+    return LogTailReplay::Right::never;  // it went on as another shard
   }
   if (context_.has_frozen(right, frozen_at)) {
-    return LogRest::Right::frozen;
+    return LogTailReplay::Right::frozen;
   }
   if (copy->leader().is_none()) {
     static_cast<void>(take(*copy, right));  // else the next time
   }
-  return LogRest::Right::coming;
+  return LogTailReplay::Right::coming;
 }
 
 // A copy that was to be absorbed goes on by itself only when that will not happen any more.
-bool Successions::awaits_left(const kv::StateMachine& state) {
+bool UnsafeRecoveries::awaits_left(const kv::StateMachine& state) {
   if (!state.freeze().has_value() || state.freeze()->absorbed) {
     return false;
   }
@@ -202,17 +204,17 @@ bool Successions::awaits_left(const kv::StateMachine& state) {
   return is_running(left) || (copy != nullptr && copy->leader().is_none());
 }
 
-base::Status Successions::apply_and_succeed(Running& running) {
+base::Status UnsafeRecoveries::apply_and_recover(Running& running) {
   kv::StateMachine state = state_of(running.shard);
   OSTRAKA_ASSIGN(const kv::AppliedState loaded, state.load());
   if (loaded.index.is_none()) {
     return {};  // only the flush failed before
   }
-  LogRest rest(
+  LogTailReplay rest(
       [this](model::ShardId right, model::LogIndex frozen_at) { return look_at(right, frozen_at); },
       [this](model::ShardId right) {
         if (replica::Replica* copy = context_.find(right)) {
-          copy->state_machine().let_go();
+          copy->state_machine().relinquish_keys();
         }
       });
   OSTRAKA_TRY(rest.apply(state, running.rest));
@@ -222,18 +224,18 @@ base::Status Successions::apply_and_succeed(Running& running) {
     running.is_applied = true;
     return base::fail(base::ErrorCode::busy, "it may have been merged into another shard");
   }
-  running.born = std::move(rest.children());
+  running.new_shards = std::move(rest.children());
   if (is_absorbed) {
     running.successor = {};
     return state.write_out();
   }
-  running.born.push_back(running.successor);
+  running.new_shards.push_back(running.successor);
   return state.succeed(running.successor, running.alone);
 }
 
-void Successions::hand_over(Running& running) {
-  if (const base::Status done = apply_and_succeed(running); !done.has_value()) {
-    end_or_ask_again(running, done.error());
+void UnsafeRecoveries::hand_over(Running& running) {
+  if (const base::Status done = apply_and_recover(running); !done.has_value()) {
+    finish_or_retry(running, done.error());
     return;
   }
   running.flushing = true;
@@ -247,7 +249,7 @@ void Successions::hand_over(Running& running) {
 
 // An engine that takes no writes does so again; a copy that cannot be read never does, and stays
 // closed.
-void Successions::end_or_ask_again(Running& running, const base::Error& error) {
+void UnsafeRecoveries::finish_or_retry(Running& running, const base::Error& error) {
   if (base::is_retryable(error.code) || error.code == base::ErrorCode::io_error) {
     arm(kAskAgain);
     return;
@@ -256,7 +258,7 @@ void Successions::end_or_ask_again(Running& running, const base::Error& error) {
   std::exchange(running.on_done, [](const base::Status&) {})(std::unexpected(error));
 }
 
-void Successions::on_flushed(model::ShardId shard, const base::Status& flushed) {
+void UnsafeRecoveries::on_flushed(model::ShardId shard, const base::Status& flushed) {
   Running& running = *running_.at(shard);
   if (!flushed.has_value()) {
     // The engine may have been opened anew, with the copy as it was.
@@ -264,8 +266,8 @@ void Successions::on_flushed(model::ShardId shard, const base::Status& flushed) 
     arm(kAskAgain);
     return;
   }
-  for (const model::ShardId child : running.born) {
-    on_born_(shard, child);
+  for (const model::ShardId child : running.new_shards) {
+    on_child_created_(shard, child);
   }
   on_over_(shard);  // whoever deletes the log listens to it from now on
   const bool is_merged = running.successor.is_none();

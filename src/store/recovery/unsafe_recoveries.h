@@ -28,19 +28,19 @@
 
 namespace ostraka::store {
 
-class Successions {
+class UnsafeRecoveries {
  public:
   using OnDone = std::move_only_function<void(base::Status)>;
-  using OnExamined = std::move_only_function<void(base::Result<CopyState>)>;
+  using OnExamined = std::move_only_function<void(base::Result<ReplicaProgress>)>;
   // `child` has its first state in the engine, durably.
-  using OnBorn = std::move_only_function<void(model::ShardId shard, model::ShardId child)>;
+  using OnChildCreated = std::move_only_function<void(model::ShardId shard, model::ShardId child)>;
   // The engine has nothing of `shard` any more; its log can go.
   using OnOver = std::move_only_function<void(model::ShardId shard)>;
 
-  Successions(Context& context, OnBorn on_born, OnOver on_over);
-  ~Successions();
-  Successions(const Successions&) = delete;
-  Successions& operator=(const Successions&) = delete;
+  UnsafeRecoveries(Context& context, OnChildCreated on_child_created, OnOver on_over);
+  ~UnsafeRecoveries();
+  UnsafeRecoveries(const UnsafeRecoveries&) = delete;
+  UnsafeRecoveries& operator=(const UnsafeRecoveries&) = delete;
 
   void examine(model::ShardId shard, OnExamined on_examined);
   // Errors: not_found, busy (nothing has changed).
@@ -63,7 +63,7 @@ class Successions {
     bool is_read = false;              // all of it
     bool is_applied = false;           // and in the engine, under the old name
     bool flushing = false;             // the new name is in the engine, and is being made durable
-    std::vector<model::ShardId> born;  // the successor, and what was split off in the rest
+    std::vector<model::ShardId> new_shards;  // the successor, and what was split off in the rest
     OnDone on_done = [](const base::Status&) {};
   };
 
@@ -73,15 +73,15 @@ class Successions {
   void on_read(model::ShardId shard, base::Result<std::vector<port::LogEntry>> found);
   [[nodiscard]] Running* take(replica::Replica& replica, model::ShardId shard);
   [[nodiscard]] kv::StateMachine state_of(model::ShardId shard);
-  [[nodiscard]] LogRest::Right look_at(model::ShardId right, model::LogIndex frozen_at);
+  [[nodiscard]] LogTailReplay::Right look_at(model::ShardId right, model::LogIndex frozen_at);
   [[nodiscard]] bool awaits_left(const kv::StateMachine& state);
-  [[nodiscard]] base::Status apply_and_succeed(Running& running);
+  [[nodiscard]] base::Status apply_and_recover(Running& running);
   void hand_over(Running& running);
-  void end_or_ask_again(Running& running, const base::Error& error);
+  void finish_or_retry(Running& running, const base::Error& error);
   void on_flushed(model::ShardId shard, const base::Status& flushed);
 
   Context& context_;
-  OnBorn on_born_;
+  OnChildCreated on_child_created_;
   OnOver on_over_;
   std::map<model::ShardId, std::unique_ptr<Running>> running_;
   std::unique_ptr<port::Timer> timer_;

@@ -48,7 +48,7 @@ struct EngineReplacement::Export {
     if (!take(engine, marks, folder + "/marks")) {
       status = base::fail(base::ErrorCode::corruption, "the marks of deleted replicas");
     }
-    lacks_guest_rows = !take(engine, guest_rows, folder + "/guest");
+    lacks_external_rows = !take(engine, external_rows, folder + "/guest");
   }
 
   // False if the ranges are damaged. Other errors go into `status`.
@@ -73,11 +73,11 @@ struct EngineReplacement::Export {
   std::unique_ptr<port::EngineSnapshot> snapshot;
   std::map<model::ShardId, Shard> shards;
   std::vector<port::FamilyRange> marks;
-  std::vector<port::FamilyRange> guest_rows;
+  std::vector<port::FamilyRange> external_rows;
   // The result.
   base::Status status;
   std::vector<model::ShardId> unreadable;
-  bool lacks_guest_rows = false;
+  bool lacks_external_rows = false;
   std::vector<port::FamilyRange> ranges;
   std::vector<port::TableFile> tables;
 };
@@ -182,8 +182,8 @@ std::vector<model::ShardId> EngineReplacement::shards_to_fetch() {
   return {wanted.begin(), wanted.end()};
 }
 
-bool EngineReplacement::must_keep_guest_rows() const {
-  return are_guest_rows_unreadable_ && !context_.options().may_drop_guest_rows();
+bool EngineReplacement::must_keep_external_rows() const {
+  return are_external_rows_unreadable_ && !context_.options().may_drop_external_rows();
 }
 
 bool EngineReplacement::is_ready() {
@@ -195,7 +195,7 @@ bool EngineReplacement::is_ready() {
   }
   // Without any snapshot no other node is known to have data, so the old engine must stay.
   return !snapshots_.empty() && missing().empty() && context_.is_engine_settled() &&
-         !must_keep_guest_rows();
+         !must_keep_external_rows();
 }
 
 // The export reads the engine, but takes the key ranges from the replicas, and those may differ:
@@ -261,8 +261,8 @@ base::Result<std::shared_ptr<EngineReplacement::Export>> EngineReplacement::plan
   }
   work->marks = marks.value_or(std::vector<port::FamilyRange>());
   const std::vector<model::ShardId> logged = environment.log.shards();
-  if (std::ranges::find(logged, context_.options().guest_log) != logged.end()) {
-    work->guest_rows = context_.options().guest_rows;
+  if (std::ranges::find(logged, context_.options().external_log) != logged.end()) {
+    work->external_rows = context_.options().external_rows;
   }
   work->snapshot = environment.engine.snapshot();
   return work;
@@ -270,8 +270,8 @@ base::Result<std::shared_ptr<EngineReplacement::Export>> EngineReplacement::plan
 
 void EngineReplacement::on_exported(const std::shared_ptr<Export>& exported) {
   unreadable_.insert(exported->unreadable.begin(), exported->unreadable.end());
-  are_guest_rows_unreadable_ = exported->lacks_guest_rows;
-  if (!exported->status.has_value() || !exported->unreadable.empty() || must_keep_guest_rows()) {
+  are_external_rows_unreadable_ = exported->lacks_external_rows;
+  if (!exported->status.has_value() || !exported->unreadable.empty() || must_keep_external_rows()) {
     end_attempt(exported->status);
     return;
   }
@@ -313,7 +313,7 @@ void EngineReplacement::end_attempt(const base::Status& status) {
 
 void EngineReplacement::on_replaced(const Export& exported) {
   unreadable_.clear();
-  are_guest_rows_unreadable_ = false;
+  are_external_rows_unreadable_ = false;
   absorbers_ = {};
   for (const auto& [shard, kept] : exported.shards) {
     context_.checkpoints().on_kept(shard, kept.index);

@@ -10,8 +10,8 @@
 #include "model/directory.h"
 #include "model/ids.h"
 #include "protocol/core/message.h"
-#include "store/repair/absorber_search.h"
 #include "store/internal/context.h"
+#include "store/repair/absorber_search.h"
 #include "store/snapshot/staged_snapshot.h"
 
 #include <functional>
@@ -53,7 +53,7 @@ class EngineReplacement {
   struct Export;
 
   [[nodiscard]] bool is_usable(model::ShardId shard, const Snapshot& snapshot) const;
-  [[nodiscard]] bool must_keep_guest_rows() const;
+  [[nodiscard]] bool must_keep_external_rows() const;
   [[nodiscard]] bool is_ready();
   void align_with_engine();
   void drop_unusable();
@@ -69,7 +69,7 @@ class EngineReplacement {
   std::move_only_function<void()> on_replaced_;
   std::map<model::ShardId, Snapshot> snapshots_;
   std::set<model::ShardId> unreadable_;  // as found by the attempts so far
-  bool are_guest_rows_unreadable_ = false;
+  bool are_external_rows_unreadable_ = false;
   AbsorberSearch absorbers_;
   bool is_running_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

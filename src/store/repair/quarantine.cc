@@ -64,7 +64,7 @@ struct Quarantine::Export {
   std::string folder;
   std::string reason;
   model::LogIndex index;
-  bool lacks_room = false;
+  bool is_out_of_space = false;
   std::uint64_t estimated_bytes = 0;
   base::Status status = {};
 
@@ -77,7 +77,7 @@ struct Quarantine::Export {
     OSTRAKA_TRY(files.remove_tree(into));  // of an interrupted attempt
     // The incoming snapshot needs as much space again. Filling the disk would stop all shards.
     OSTRAKA_ASSIGN(const std::uint64_t free, files.free_bytes());
-    if (lacks_room || free / 2 < estimated_bytes) {
+    if (is_out_of_space || free / 2 < estimated_bytes) {
       return base::fail(base::ErrorCode::disk_full,
                         "free " + std::to_string(2 * estimated_bytes) + " bytes above the reserve");
     }
@@ -271,7 +271,7 @@ void Quarantine::save(model::ShardId shard, Case& open) {
                                       .folder = open.folder,
                                       .reason = open.reason,
                                       .index = state.stored(),
-                                      .lacks_room = context_.checkpoints().lacks_room()});
+                                      .is_out_of_space = context_.checkpoints().is_out_of_space()});
   for (const port::FamilyRange& range : work->ranges) {
     work->estimated_bytes += environment.engine.approximate_bytes(range);
   }

@@ -9,7 +9,7 @@ namespace ostraka::store {
 namespace {
 
 // The leader is asked so often, until a snapshot comes.
-constexpr base::Duration kAskForRepairAgain = base::Duration::seconds(2);
+constexpr base::Duration kRepairRequestRetry = base::Duration::seconds(2);
 
 }  // namespace
 
@@ -68,7 +68,7 @@ void Repair::tick() {
       ask_for_snapshot(context_, shard, replica.protocol().status().first_index.prev());
     }
   }
-  timer_->arm(context_.environment().executor.now() + kAskForRepairAgain);
+  timer_->arm(context_.environment().executor.now() + kRepairRequestRetry);
 }
 
 }  // namespace ostraka::store

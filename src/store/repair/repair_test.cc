@@ -53,7 +53,7 @@ class Repairs : public ::testing::Test {
   void expect_repaired(model::NodeId node) {
     ASSERT_TRUE(cluster_.run_until([&] { return status(node).repairs == 1; }))
         << cluster_.describe() << status(node).scrub.passes << " passes";
-    EXPECT_FALSE(engine(node).is_spoiled());
+    EXPECT_FALSE(engine(node).is_invalidated());
     EXPECT_FALSE(status(node).damage.has_value());
     cluster_.heal();
     converge();
@@ -82,11 +82,11 @@ TEST_F(Repairs, TheNodeStillKnowsWhichReplicasItHasDeleted) {
   const model::NodeId damaged = other_than(cluster_.leader());
   const model::ShardId deleted(77);
   const auto batch = engine(damaged).new_batch();
-  kv::bury(*batch, deleted);
+  kv::put_replica_tombstone(*batch, deleted);
   ASSERT_TRUE(engine(damaged).write(*batch).has_value());
   engine(damaged).spoil(cluster_.replica(damaged)->state_machine().ranges());
   expect_repaired(damaged);
-  EXPECT_EQ(kv::is_buried(engine(damaged), deleted), true);
+  EXPECT_EQ(kv::has_replica_tombstone(engine(damaged), deleted), true);
 }
 
 TEST_F(Repairs, ASnapshotThatTheDamagedEngineRefusesGoesIntoTheNewOne) {
@@ -144,12 +144,12 @@ TEST_F(Repairs, AScrubPassEndsWhileTheLogGrows) {
   EXPECT_GE(status(node).scrub.passes, passes + 2);
 }
 
-TEST(RepairsWithGuestRows, WaitUntilUnreadableOnesMayBeDropped) {
+TEST(RepairsWithExternalRows, WaitUntilUnreadableOnesMayBeDropped) {
   bool may_drop = false;
   ClusterOptions options = small_log();
-  options.store.guest_log = model::kHomeShard;  // any log that exists
-  options.store.guest_rows = {{.family = port::Family::data, .lower = "\xf0", .upper = "\xf1"}};
-  options.store.may_drop_guest_rows = [&may_drop] { return may_drop; };
+  options.store.external_log = model::kMetaShard;  // any log that exists
+  options.store.external_rows = {{.family = port::Family::data, .lower = "\xf0", .upper = "\xf1"}};
+  options.store.may_drop_external_rows = [&may_drop] { return may_drop; };
   Cluster cluster(std::move(options));
   ASSERT_TRUE(cluster.elect());
   ASSERT_TRUE(cluster.put("k", "v"));

@@ -18,27 +18,27 @@ void add_keys(model::ShardId shard, const model::ShardBounds& bounds,
 }
 
 // The bounds of the replicas that hold some of these keys in a later epoch, in key order.
-std::vector<model::ShardBounds> newer_holders(Context& context, const model::ShardBounds& keys) {
-  std::vector<model::ShardBounds> holders;
+std::vector<model::ShardBounds> newer_owners(Context& context, const model::ShardBounds& keys) {
+  std::vector<model::ShardBounds> replica_nodes;
   for (const model::ShardId each : context.shards()) {
     const std::optional<model::ShardBounds>& bounds = context.find(each)->state_machine().bounds();
     if (bounds.has_value() && bounds->epoch > keys.epoch && overlap(*bounds, keys)) {
-      holders.push_back(*bounds);
+      replica_nodes.push_back(*bounds);
     }
   }
-  std::ranges::sort(holders, {}, &model::ShardBounds::lower);
-  return holders;
+  std::ranges::sort(replica_nodes, {}, &model::ShardBounds::lower);
+  return replica_nodes;
 }
 
 // Keys that were split off while the replica was away are cleared with it. No other replica should
-// hold them yet (CopyKeeper and Rollback see to that); if one does, its keys are left alone.
+// hold them yet (ReplicaManager and Rollback see to that); if one does, its keys are left alone.
 void add_split_off(Context& context, model::ShardId shard, model::ShardBounds held,
                    const std::string& upper, std::vector<port::FamilyRange>& ranges) {
   if (upper.empty() || !held.holds(upper)) {
     return;
   }
   held.lower = upper;
-  for (const model::ShardBounds& holder : newer_holders(context, held)) {
+  for (const model::ShardBounds& holder : newer_owners(context, held)) {
     if (holder.lower > held.lower) {
       model::ShardBounds gap = held;
       gap.upper = holder.lower;
@@ -77,7 +77,7 @@ Replaced replaced_by(Context& context, model::ShardId shard, const model::ShardB
 // keeps its lower bound as long as it exists, so one that begins inside a later state was merged,
 // wherever its copy here believes that it ends.
 bool may_replace(Context& context, model::ShardId shard, const model::ShardBounds& incoming) {
-  const auto is_of_the_past = [&](model::ShardId other) {
+  const auto is_outdated = [&](model::ShardId other) {
     const model::ShardBounds& theirs = *context.find(other)->state_machine().bounds();
     return theirs.epoch < incoming.epoch && theirs.lower >= incoming.lower;
   };
@@ -86,7 +86,7 @@ bool may_replace(Context& context, model::ShardId shard, const model::ShardBound
     return false;
   }
   return !is_absorbed(context.find(shard)->state_machine()) &&
-         std::ranges::all_of(replaced_by(context, shard, incoming).merged, is_of_the_past);
+         std::ranges::all_of(replaced_by(context, shard, incoming).merged, is_outdated);
 }
 
 bool skips_merge(Context& context, model::ShardId shard, const model::ShardBounds& incoming) {

@@ -1,8 +1,8 @@
 // Power fails at every disk event of a follower that installs a snapshot: each
 // restart is sound, and the follower ends up with the state of the others.
 #include "codec/log/configuration.h"
-#include "store/testing/cluster_world_test.h"
 #include "store/recovery/recovery.h"
+#include "store/testing/cluster_world_test.h"
 
 #include <gtest/gtest.h>
 

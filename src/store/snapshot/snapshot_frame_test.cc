@@ -24,7 +24,7 @@ std::string encoded_piece(std::uint64_t file) {
   return body;
 }
 
-TEST(SnapshotFrame, APieceNamesItsFile) {
+TEST(SnapshotFrame, AKeyspaceShardNamesItsFile) {
   const std::string body = encoded_piece(2);
   const base::Result<SnapshotChunk> chunk = decode_snapshot_chunk(body);
   ASSERT_TRUE(chunk.has_value()) << chunk.error().to_string();
@@ -43,7 +43,7 @@ TEST(SnapshotFrame, AFileNumberBeyondTheTablesIsMalformed) {
   EXPECT_EQ(chunk.error().code, base::ErrorCode::malformed);
 }
 
-TEST(SnapshotFrame, WhatIsCutShortIsMalformed) {
+TEST(SnapshotFrame, TruncatedInputIsMalformed) {
   const std::string piece = encoded_piece(2);
   for (std::size_t size = 0; size < piece.size(); ++size) {
     const auto chunk = decode_snapshot_chunk(base::ByteView(piece).substr(0, size));

@@ -2,11 +2,11 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
-#include "codec/log/configuration.h"
 #include "codec/cluster/directory.h"
+#include "codec/log/configuration.h"
 #include "store/internal/checkpointer.h"
-#include "store/repair/engine_replacement.h"
 #include "store/recovery/rollback.h"
+#include "store/repair/engine_replacement.h"
 #include "store/snapshot/snapshot_bounds.h"
 
 #include <algorithm>
@@ -18,7 +18,7 @@
 namespace ostraka::store {
 namespace {
 
-constexpr base::Duration kInstallAgain = base::Duration::milliseconds(500);
+constexpr base::Duration kInstallRetry = base::Duration::milliseconds(500);
 // An engine that failed has ten seconds to be reopened, as for apply.
 constexpr int kFailedInstallsMax = 20;
 
@@ -77,7 +77,7 @@ void SnapshotReceiver::on_chunk(model::NodeId from, model::ShardId shard,
   }
   ++incoming->next_sequence;
   if (chunk.kind == ChunkKind::piece) {
-    write_piece(*incoming, chunk);
+    write_chunk(*incoming, chunk);
   } else {
     end(*incoming, chunk);
   }
@@ -190,7 +190,7 @@ void SnapshotReceiver::ingest(Incoming& incoming) {
   for (const model::ShardId merged : work->merged) {
     // Its group goes on without this copy, if it needs to go on at all.
     context_.close(merged).reset();
-    kv::bury(*work->extra, merged);
+    kv::put_replica_tombstone(*work->extra, merged);
   }
   if (incoming.bounds.has_value()) {
     keep_absorbed(context_, incoming.shard, *incoming.bounds, *work->extra);
@@ -263,7 +263,7 @@ void SnapshotReceiver::on_replaced(model::ShardId shard) {
     if (incoming.work->merged.empty()) {
       refuse(shard, reason.code);  // another one will be asked for
       context_.checkpoints().reload();
-    } else if (!waits_out(incoming, reason)) {
+    } else if (!is_retried(incoming, reason)) {
       // The merged replicas are closed. A later snapshot would leave their state in the engine.
       refuse(shard, reason.code);
       context_.find(shard)->fail(reason);
@@ -332,7 +332,7 @@ void SnapshotReceiver::begin(model::NodeId from, model::ShardId shard, const Sna
   incoming_.emplace(shard, std::move(incoming));
 }
 
-void SnapshotReceiver::write_piece(Incoming& incoming, const SnapshotChunk& chunk) {
+void SnapshotReceiver::write_chunk(Incoming& incoming, const SnapshotChunk& chunk) {
   const std::vector<port::TableFile>& tables = incoming.work->tables;
   const bool fits = chunk.file == incoming.file && incoming.file < tables.size() &&
                     chunk.offset == incoming.offset && !chunk.bytes.empty() &&
@@ -451,7 +451,7 @@ void SnapshotReceiver::on_ingested(model::ShardId shard) {
   }
   if (!status.has_value()) {
     const base::Error& reason = status.error();
-    if (!waits_out(incoming, reason)) {
+    if (!is_retried(incoming, reason)) {
       refuse(shard, reason.code);
       replica->fail(reason);
     }
@@ -465,12 +465,13 @@ void SnapshotReceiver::on_ingested(model::ShardId shard) {
 
 // The protocol has decided for the snapshot and cannot take that back. A full disk may last, and
 // must not end the node with all its other shards.
-bool SnapshotReceiver::waits_out(Incoming& incoming, const base::Error& error) {
-  const bool may_last =
+bool SnapshotReceiver::is_retried(Incoming& incoming, const base::Error& error) {
+  const bool is_transient =
       error.code == base::ErrorCode::disk_full || error.code == base::ErrorCode::busy;
   // An engine that cannot be reopened for want of room says no more than that it is closed.
-  incoming.failures = may_last || context_.checkpoints().lacks_room() ? 0 : incoming.failures + 1;
-  if (!may_last &&
+  incoming.failures =
+      is_transient || context_.checkpoints().is_out_of_space() ? 0 : incoming.failures + 1;
+  if (!is_transient &&
       (error.code != base::ErrorCode::io_error || incoming.failures > kFailedInstallsMax)) {
     incoming.has_met_damage = !incoming.work->status.has_value() && context_.is_damaged();
     if (!incoming.has_met_damage) {
@@ -484,7 +485,7 @@ bool SnapshotReceiver::waits_out(Incoming& incoming, const base::Error& error) {
 
 void SnapshotReceiver::retry_later(Incoming& incoming) {
   incoming.waits = true;
-  again_->arm(context_.environment().executor.now() + kInstallAgain);
+  again_->arm(context_.environment().executor.now() + kInstallRetry);
 }
 
 void SnapshotReceiver::try_again() {
@@ -518,7 +519,7 @@ void SnapshotReceiver::complete(const Incoming& incoming) {
   const std::vector<model::ShardId> merged = std::move(incoming.work->merged);
   drop(incoming.shard);
   for (const model::ShardId other : merged) {
-    context_.delete_piece(other);
+    context_.delete_keyspace_shard(other);
   }
 }
 

@@ -48,7 +48,7 @@ class SnapshotReceiver {
   struct Incoming;
 
   void begin(model::NodeId from, model::ShardId shard, const SnapshotChunk& chunk);
-  void write_piece(Incoming& incoming, const SnapshotChunk& chunk);
+  void write_chunk(Incoming& incoming, const SnapshotChunk& chunk);
   void end(Incoming& incoming, const SnapshotChunk& chunk);
   void on_written(model::ShardId shard, std::uint64_t transfer, std::uint64_t sequence);
   void on_sealed(model::ShardId shard, std::uint64_t transfer);
@@ -63,7 +63,7 @@ class SnapshotReceiver {
   void on_replaced(model::ShardId shard);
   void on_ingested(model::ShardId shard);
   // False when the error is final.
-  [[nodiscard]] bool waits_out(Incoming& incoming, const base::Error& error);
+  [[nodiscard]] bool is_retried(Incoming& incoming, const base::Error& error);
   void retry_later(Incoming& incoming);
   void try_again();
   void acknowledge(const Incoming& incoming);

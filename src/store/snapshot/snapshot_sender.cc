@@ -1,8 +1,8 @@
 #include "store/snapshot/snapshot_sender.h"
 
 #include "base/hash.h"
-#include "codec/log/configuration.h"
 #include "codec/cluster/directory.h"
+#include "codec/log/configuration.h"
 #include "model/replication_descriptor.h"
 #include "store/recovery/rollback.h"
 
@@ -29,7 +29,7 @@ bool has(const model::Configuration& configuration, model::NodeId node) {
 }
 
 // The receiver syncs, checks and installs whole tables, and says nothing meanwhile.
-base::Duration patience_with(const std::vector<port::TableFile>& tables, const Options& options) {
+base::Duration timeout_for(const std::vector<port::TableFile>& tables, const Options& options) {
   std::uint64_t bytes = 0;
   for (const port::TableFile& table : tables) {
     bytes += table.bytes;
@@ -54,9 +54,9 @@ struct SnapshotSender::Work {
   std::string piece;
   base::Status status;
 
-  void export_tables(base::Pace& pace) {
+  void export_tables(base::RateLimit& pace) {
     base::Result<std::vector<port::TableFile>> exported =
-        engine.export_at_pace(*snapshot, ranges, folder, pace);
+        engine.export_rate_limited(*snapshot, ranges, folder, pace);
     if (exported.has_value()) {
       tables = *std::move(exported);
     } else {
@@ -93,13 +93,13 @@ struct SnapshotSender::Transfer {
   std::optional<model::ShardBounds> bounds;
   model::Term leader_term;
   std::shared_ptr<Work> work;
-  std::shared_ptr<base::Pace> export_pace;
+  std::shared_ptr<base::RateLimit> export_rate_limit;
   bool job_running = false;
   bool exported = false;
-  bool piece_ready = false;  // in work->piece
+  bool chunk_ready = false;  // in work->piece
   bool end_sent = false;
   bool repairs = false;
-  bool is_paced = false;
+  bool is_rate_limited = false;
   std::optional<base::Instant> turn;  // of its next piece
   std::uint64_t next_sequence = 0;
   std::uint64_t acknowledged = 0;
@@ -116,7 +116,7 @@ SnapshotSender::SnapshotSender(Context& context)
 SnapshotSender::~SnapshotSender() {
   *alive_ = false;
   for (const auto& [id, transfer] : active_) {
-    transfer->export_pace->hurry();
+    transfer->export_rate_limit->hurry();
   }
 }
 
@@ -249,7 +249,7 @@ void SnapshotSender::start(const Wanted& wanted) {
   transfer->meta = {state.applied(), state.applied_term(), state.configuration()};
   transfer->bounds = state.bounds();
   const std::vector<model::Member>& learners = members->learners;
-  transfer->is_paced =
+  transfer->is_rate_limited =
       state.bounds().has_value() && context_.options().copy_bytes_per_second != 0 &&
       std::ranges::find(learners, transfer->to, &model::Member::id) != learners.end();
   transfer->leader_term = term;
@@ -276,12 +276,12 @@ void SnapshotSender::start(const Wanted& wanted) {
 void SnapshotSender::begin_export(Transfer& transfer) {
   const Options& options = context_.options();
   transfer.job_running = true;
-  transfer.export_pace =
-      std::make_shared<base::Pace>(transfer.is_paced ? options.copy_bytes_per_second : 0);
+  transfer.export_rate_limit = std::make_shared<base::RateLimit>(
+      transfer.is_rate_limited ? options.copy_bytes_per_second : 0);
   const std::shared_ptr<Work> work = transfer.work;
   context_.environment().executor.run_blocking(
-      transfer.is_paced ? options.copy_lane : options.blocking_lane,
-      [work, pace = transfer.export_pace] { work->export_tables(*pace); },
+      transfer.is_rate_limited ? options.copy_lane : options.blocking_lane,
+      [work, pace = transfer.export_rate_limit] { work->export_tables(*pace); },
       [this, id = transfer.id, alive = alive_, work] {
         work->snapshot.reset();
         if (*alive) {
@@ -311,7 +311,7 @@ void SnapshotSender::pump(Transfer& transfer) {
   if (transfer.job_running || !transfer.exported) {
     return;
   }
-  if (transfer.next_sequence == 0 || transfer.piece_ready) {
+  if (transfer.next_sequence == 0 || transfer.chunk_ready) {
     send_pending(transfer);
     return;
   }
@@ -323,8 +323,8 @@ void SnapshotSender::pump(Transfer& transfer) {
   }
   if (transfer.work->file == transfer.work->tables.size()) {
     send_pending(transfer);
-  } else if (!transfer.is_paced || has_turn(transfer)) {
-    read_piece(transfer);
+  } else if (!transfer.is_rate_limited || has_turn(transfer)) {
+    read_chunk(transfer);
   }
 }
 
@@ -348,7 +348,7 @@ bool SnapshotSender::has_turn(Transfer& transfer) {
   return true;
 }
 
-void SnapshotSender::read_piece(Transfer& transfer) {
+void SnapshotSender::read_chunk(Transfer& transfer) {
   transfer.job_running = true;
   const std::shared_ptr<Work> work = transfer.work;
   const std::size_t bytes = context_.options().snapshot_chunk_bytes;
@@ -356,12 +356,12 @@ void SnapshotSender::read_piece(Transfer& transfer) {
       context_.options().blocking_lane, [work, bytes] { work->read(bytes); },
       [this, id = transfer.id, alive = alive_] {
         if (*alive) {
-          on_piece(id);
+          on_chunk_read(id);
         }
       });
 }
 
-void SnapshotSender::on_piece(std::uint64_t id) {
+void SnapshotSender::on_chunk_read(std::uint64_t id) {
   const auto found = active_.find(id);
   if (found == active_.end()) {
     return;
@@ -373,7 +373,7 @@ void SnapshotSender::on_piece(std::uint64_t id) {
     return;
   }
   transfer.checksum = base::hash64(transfer.work->piece, transfer.checksum);
-  transfer.piece_ready = true;
+  transfer.chunk_ready = true;
   pump(transfer);
 }
 
@@ -400,7 +400,7 @@ void SnapshotSender::send_pending(Transfer& transfer) {
     for (const port::TableFile& table : work.tables) {
       chunk.files.push_back({table.family, table.bytes});
     }
-  } else if (transfer.piece_ready) {
+  } else if (transfer.chunk_ready) {
     chunk.kind = ChunkKind::piece;
     chunk.file = static_cast<std::uint32_t>(work.file);
     chunk.offset = work.offset;
@@ -418,7 +418,7 @@ void SnapshotSender::send_pending(Transfer& transfer) {
   }
   ++transfer.next_sequence;
   if (chunk.kind == ChunkKind::piece) {
-    transfer.piece_ready = false;
+    transfer.chunk_ready = false;
     work.offset += work.piece.size();
     if (work.offset == work.tables[work.file].bytes) {
       ++work.file;
@@ -440,8 +440,7 @@ void SnapshotSender::on_timer() {
     // up for that, each attempt would end the same way.
     if (transfer->job_running) {
       transfer->progress = now;
-    } else if (now - transfer->progress >
-               patience_with(transfer->work->tables, context_.options())) {
+    } else if (now - transfer->progress > timeout_for(transfer->work->tables, context_.options())) {
       late.push_back(id);
     }
   }
@@ -477,7 +476,7 @@ void SnapshotSender::finish(std::uint64_t id, bool ok) {
   if (transfer->exported) {
     remove_files(transfer->work);
   } else {
-    transfer->export_pace->hurry();  // its end removes them
+    transfer->export_rate_limit->hurry();  // its end removes them
   }
   if (replica::Replica* replica = context_.find(transfer->shard);
       replica != nullptr && !transfer->repairs) {

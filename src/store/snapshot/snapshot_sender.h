@@ -58,8 +58,8 @@ class SnapshotSender {
   void on_exported(std::uint64_t id);
   void pump(Transfer& transfer);
   [[nodiscard]] bool has_turn(Transfer& transfer);
-  void read_piece(Transfer& transfer);
-  void on_piece(std::uint64_t id);
+  void read_chunk(Transfer& transfer);
+  void on_chunk_read(std::uint64_t id);
   void send_pending(Transfer& transfer);
   void on_timer();
   void remove_files(const std::shared_ptr<Work>& work);

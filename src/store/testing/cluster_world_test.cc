@@ -213,7 +213,7 @@ bool Cluster::put(const std::string& key, const std::string& value, model::Shard
     codec::Operation operation;
     const bool ends = lifetime > base::Duration();
     operation.code = ends ? codec::OpCode::set_for : codec::OpCode::set;
-    operation.deadline_ms = lifetime.as_milliseconds();
+    operation.expiry_ms = lifetime.as_milliseconds();
     operation.keyspace = model::KeyspaceId(static_cast<std::uint32_t>(shard.value()));
     operation.key = key;
     operation.value = value;
@@ -429,9 +429,9 @@ void Cluster::boot(Machine& machine) {
   options.snapshot_window = given.snapshot_window;
   options.snapshot_timeout = given.snapshot_timeout;
   options.scrub_interval = given.scrub_interval;
-  options.guest_log = given.guest_log;
-  options.guest_rows = given.guest_rows;
-  options.may_drop_guest_rows = given.may_drop_guest_rows;
+  options.external_log = given.external_log;
+  options.external_rows = given.external_rows;
+  options.may_drop_external_rows = given.may_drop_external_rows;
   options.self = machine.id;
   options.seed = prng_.next();
   options.protocol_engine = options_.protocol_engine;

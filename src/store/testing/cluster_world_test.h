@@ -8,8 +8,8 @@
 #include "sim_ports/sim_disk.h"
 #include "sim_ports/sim_executor.h"
 #include "sim_ports/sim_scheduler.h"
-#include "store/testing/slow_engine_test.h"
 #include "store/store.h"
+#include "store/testing/slow_engine_test.h"
 
 #include <cstdint>
 #include <functional>

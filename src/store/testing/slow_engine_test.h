@@ -38,7 +38,7 @@ class SlowEngine final : public port::Engine {
     damage_->there = true;
     damage_->ranges = std::move(ranges);
   }
-  [[nodiscard]] bool is_spoiled() const { return damage_->there; }
+  [[nodiscard]] bool is_invalidated() const { return damage_->there; }
   void release_flush() {
     engine_->flush(std::move(held_.front()));
     held_.erase(held_.begin());
@@ -52,7 +52,7 @@ class SlowEngine final : public port::Engine {
   base::Result<bool> get(port::Family family, base::ByteView key, std::string& value,
                          const port::EngineSnapshot* snapshot) override {
     if (family == port::Family::data &&
-        is_spoiled(
+        is_invalidated(
             {.family = family, .lower = std::string(key), .upper = std::string(key) + '\0'})) {
       return find_damage();
     }
@@ -73,7 +73,7 @@ class SlowEngine final : public port::Engine {
   base::Result<std::vector<port::TableFile>> export_ranges(
       const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
       const std::string& folder) override {
-    if (std::ranges::any_of(ranges, [this](const auto& range) { return is_spoiled(range); })) {
+    if (std::ranges::any_of(ranges, [this](const auto& range) { return is_invalidated(range); })) {
       return find_damage();
     }
     return engine_->export_ranges(snapshot, ranges, folder);
@@ -145,7 +145,7 @@ class SlowEngine final : public port::Engine {
     bool there = false;
     bool found = false;
   };
-  [[nodiscard]] bool is_spoiled(const port::FamilyRange& asked) const {
+  [[nodiscard]] bool is_invalidated(const port::FamilyRange& asked) const {
     return damage_->there &&
            (damage_->ranges.empty() ||
             std::ranges::any_of(damage_->ranges, [&asked](const port::FamilyRange& range) {

@@ -28,14 +28,14 @@ void give_back(std::string& room, std::string used) {
 
 }  // namespace
 
-Connection::Connection(TurnWork& work, const Credentials& credentials, Role role,
+Connection::Connection(EncryptionBatch& work, const Credentials& credentials, Role role,
                        std::unique_ptr<port::Stream> stream)
     : work_(work), credentials_(credentials), role_(std::move(role)), stream_(std::move(stream)) {}
 
 Connection::~Connection() { close(); }
 
-void Connection::shake_hands(OnGreeted on_greeted) {
-  on_greeted_ = std::move(on_greeted);
+void Connection::handshake(OnHandshake on_greeted) {
+  on_handshake_ = std::move(on_greeted);
   stream_->start(*this);
   if (role_.is_client) {
     greet({});
@@ -92,13 +92,13 @@ void Connection::end_step(Step& step) {
   if (session_->has_peer_ended()) {
     end_ = base::Error{base::ErrorCode::connection_closed, "closed behind the greeting"};
   }
-  std::exchange(on_greeted_, nullptr)({});
+  std::exchange(on_handshake_, nullptr)({});
 }
 
 void Connection::refuse(const base::Error& reason) {
   state_ = State::ended;
   stream_.reset();  // what says why still leaves
-  std::exchange(on_greeted_, nullptr)(std::unexpected(reason));
+  std::exchange(on_handshake_, nullptr)(std::unexpected(reason));
 }
 
 void Connection::start(port::StreamHandler& handler) {
@@ -267,7 +267,7 @@ void Connection::fail(const base::Error& reason) {
 
 void Connection::close() {
   handler_ = nullptr;
-  on_greeted_ = nullptr;
+  on_handshake_ = nullptr;
   if (std::exchange(scheduled_, false)) {
     work_.cancel(*this);
   }

@@ -26,14 +26,14 @@ namespace ostraka::tls::internal {
 class Connection final : public port::StreamHandler,
                          public std::enable_shared_from_this<Connection> {
  public:
-  using OnGreeted = std::move_only_function<void(base::Status)>;
+  using OnHandshake = std::move_only_function<void(base::Status)>;
 
-  Connection(TurnWork& work, const Credentials& credentials, Role role,
+  Connection(EncryptionBatch& work, const Credentials& credentials, Role role,
              std::unique_ptr<port::Stream> stream);
   ~Connection() override;
 
   // Calls back once, from an event, unless close() comes before.
-  void shake_hands(OnGreeted on_greeted);
+  void handshake(OnHandshake on_greeted);
 
   // As port::Stream.
   void start(port::StreamHandler& handler);
@@ -79,13 +79,13 @@ class Connection final : public port::StreamHandler,
   void end_input(const base::Error& reason);
   void fail(const base::Error& reason);
 
-  TurnWork& work_;
+  EncryptionBatch& work_;
   const Credentials& credentials_;
   Role role_;
   std::unique_ptr<port::Stream> stream_;  // null: closed
   std::shared_ptr<Session> session_;      // another thread has it while greeting; null: not begun
   std::vector<std::string> peer_names_;
-  OnGreeted on_greeted_;
+  OnHandshake on_handshake_;
   port::StreamHandler* handler_ = nullptr;
   SendQueue queue_;
   std::string held_;                // received and not consumed

@@ -7,7 +7,7 @@
 
 namespace ostraka::tls::internal {
 
-void TurnWork::encrypt_at_end(Connection& connection) {
+void EncryptionBatch::encrypt_at_end(Connection& connection) {
   if (writers_.empty()) {
     executor_.post_end_of_turn([weak = std::weak_ptr(self_)] {
       if (const auto self = weak.lock()) {
@@ -18,11 +18,11 @@ void TurnWork::encrypt_at_end(Connection& connection) {
   writers_.push_back(&connection);
 }
 
-void TurnWork::cancel(Connection& connection) {
+void EncryptionBatch::cancel(Connection& connection) {
   std::ranges::replace(writers_, &connection, static_cast<Connection*>(nullptr));
 }
 
-void TurnWork::encrypt_all() {
+void EncryptionBatch::encrypt_all() {
   // One that ends may cancel others, and others may write.
   for (std::size_t i = 0; i < writers_.size(); ++i) {
     if (Connection* const writer = std::exchange(writers_[i], nullptr); writer != nullptr) {

@@ -14,10 +14,10 @@ namespace ostraka::tls::internal {
 
 class Connection;
 
-class TurnWork {
+class EncryptionBatch {
  public:
   // Hands are shaken in the executor's `lane`.
-  TurnWork(port::Executor& executor, unsigned lane) : executor_(executor), lane_(lane) {}
+  EncryptionBatch(port::Executor& executor, unsigned lane) : executor_(executor), lane_(lane) {}
 
   [[nodiscard]] port::Executor& executor() { return executor_; }
   [[nodiscard]] unsigned lane() const { return lane_; }
@@ -36,7 +36,7 @@ class TurnWork {
   unsigned lane_;
   std::vector<Connection*> writers_;  // null: cancelled
   // Posted closures hold a weak reference: they do nothing once this is gone.
-  std::shared_ptr<TurnWork*> self_ = std::make_shared<TurnWork*>(this);
+  std::shared_ptr<EncryptionBatch*> self_ = std::make_shared<EncryptionBatch*>(this);
 };
 
 }  // namespace ostraka::tls::internal

@@ -16,19 +16,19 @@ namespace {
 
 bool goes_alone(const codec::Operation& operation) {
   return has_several_keys(operation) || operation.code == codec::OpCode::run_script ||
-         codec::is_about_many(operation.code);
+         codec::is_range_operation(operation.code);
 }
 
-class CommandInWorkspace : public std::enable_shared_from_this<CommandInWorkspace> {
+class BufferedCommand : public std::enable_shared_from_this<BufferedCommand> {
  public:
-  CommandInWorkspace(std::shared_ptr<Workspace> workspace, base::Buffer command,
-                     std::vector<codec::Operation> operations, router::OnAnswer done)
-      : workspace_(std::move(workspace)),
+  BufferedCommand(std::shared_ptr<TxnBuffer> txn_buffer, base::Buffer command,
+                  std::vector<codec::Operation> operations, router::OnAnswer done)
+      : txn_buffer_(std::move(txn_buffer)),
         command_(std::move(command)),
         operations_(std::move(operations)),
         done_(std::move(done)) {}
 
-  void judge_guards() {
+  void evaluate_guards() {
     std::vector<codec::Operation> guards;
     for (codec::Operation& operation : operations_) {
       if (codec::is_guard(operation.code)) {
@@ -36,21 +36,21 @@ class CommandInWorkspace : public std::enable_shared_from_this<CommandInWorkspac
       }
     }
     if (guards.empty() && !operations_.empty()) {
-      go_on();
+      proceed();
       return;
     }
-    workspace_->perform(guards, [self = shared_from_this()](const Answers& answers) {
+    txn_buffer_->perform(guards, [self = shared_from_this()](const Answers& answers) {
       if (!answers.has_value()) {
         self->done_(std::unexpected(answers.error()));
         return;
       }
       const auto failed = std::ranges::find_if_not(*answers, codec::begins_with_nil);
-      failed == answers->end() ? self->go_on() : self->done_(*failed);
+      failed == answers->end() ? self->proceed() : self->done_(*failed);
     });
   }
 
  private:
-  void go_on() {
+  void proceed() {
     const auto first = operations_.begin() + static_cast<std::ptrdiff_t>(next_);
     if (first == operations_.end()) {
       done_(std::move(results_));
@@ -66,33 +66,33 @@ class CommandInWorkspace : public std::enable_shared_from_this<CommandInWorkspac
     }
     const auto end = std::find_if(first, operations_.end(), goes_alone);
     next_ += static_cast<std::size_t>(end - first);
-    workspace_->perform(
+    txn_buffer_->perform(
         {first, end}, [self = shared_from_this()](const Answers& answers) { self->take(answers); });
   }
 
   void perform_alone(const codec::Operation& operation, router::OnAnswer done) {
-    if (codec::is_about_many(operation.code)) {
-      perform_on_keyspace(workspace_, operation, std::move(done));
+    if (codec::is_range_operation(operation.code)) {
+      perform_on_keyspace(txn_buffer_, operation, std::move(done));
     } else if (has_several_keys(operation)) {
-      perform_apart(workspace_, operation, std::move(done));
+      perform_cross_shard(txn_buffer_, operation, std::move(done));
     } else {
-      workspace_->coordinator().scripts.run(workspace_, operation, std::move(done));
+      txn_buffer_->coordinator().scripts.run(txn_buffer_, operation, std::move(done));
     }
   }
 
   void take(const Answers& answers) {
     if (!answers.has_value()) {
-      workspace_->fail(answers.error());
+      txn_buffer_->fail(answers.error());
       done_(std::unexpected(answers.error()));
       return;
     }
     for (const std::string& answer : *answers) {
       results_ += answer;
     }
-    go_on();
+    proceed();
   }
 
-  const std::shared_ptr<Workspace> workspace_;
+  const std::shared_ptr<TxnBuffer> txn_buffer_;
   const base::Buffer command_;
   std::vector<codec::Operation> operations_;  // of it; guards that were judged are no more
   router::OnAnswer done_;
@@ -101,8 +101,8 @@ class CommandInWorkspace : public std::enable_shared_from_this<CommandInWorkspac
 };
 
 // Before the first look, not before the commit: meanwhile no key of it is held, or can change.
-base::Duration commit_wait_left(const Workspace& buffer, base::ByteView command) {
-  const Workspace::Terms& terms = buffer.terms();
+base::Duration commit_wait_left(const TxnBuffer& buffer, base::ByteView command) {
+  const TxnBuffer::Terms& terms = buffer.terms();
   const bool is_at_a_time = terms.snapshot != nullptr && terms.snapshot->is_of_client();
   if (!terms.began.has_value() || is_at_a_time ||
       planted(base::PlantedBug::router_transaction_does_not_wait)) {
@@ -114,20 +114,20 @@ base::Duration commit_wait_left(const Workspace& buffer, base::ByteView command)
 
 }  // namespace
 
-void execute_in_buffer(const std::shared_ptr<Workspace>& buffer, base::Buffer command,
+void execute_in_buffer(const std::shared_ptr<TxnBuffer>& buffer, base::Buffer command,
                        router::OnAnswer done) {
   auto operations = codec::operations_of(command.view());
   if (!operations.has_value()) {
     buffer->fail(operations.error());  // the empty command tells it
   }
   const base::Duration wait = commit_wait_left(*buffer, command.view());
-  const auto run = std::make_shared<CommandInWorkspace>(
+  const auto run = std::make_shared<BufferedCommand>(
       buffer, std::move(command), std::move(operations).value_or(std::vector<codec::Operation>()),
       std::move(done));
   if (wait > base::Duration()) {
-    buffer->coordinator().errands.after(wait, [run] { run->judge_guards(); });
+    buffer->coordinator().async_calls.after(wait, [run] { run->evaluate_guards(); });
   } else {
-    run->judge_guards();
+    run->evaluate_guards();
   }
 }
 

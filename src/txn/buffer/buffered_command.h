@@ -14,7 +14,7 @@ namespace ostraka::txn {
 
 // All errors are definite: conflict; too_large; unsupported (the transaction may not run an
 // operation on a whole keyspace); errors of the shards.
-void execute_in_buffer(const std::shared_ptr<Workspace>& buffer, base::Buffer command,
+void execute_in_buffer(const std::shared_ptr<TxnBuffer>& buffer, base::Buffer command,
                        router::OnAnswer done);
 
 }  // namespace ostraka::txn

@@ -12,25 +12,26 @@ bool has_several_keys(const codec::Operation& operation) {
          (codec::has_key_list(operation.code) && !operation.value.empty());
 }
 
-void perform_apart(std::shared_ptr<Workspace> workspace, const codec::Operation& operation,
-                   router::OnAnswer done) {
+void perform_cross_shard(std::shared_ptr<TxnBuffer> txn_buffer, const codec::Operation& operation,
+                         router::OnAnswer done) {
   using codec::OpCode;
-  const auto run = std::make_shared<ApartRun>(std::move(workspace), operation, std::move(done));
+  const auto run =
+      std::make_shared<CrossShardRun>(std::move(txn_buffer), operation, std::move(done));
   const OpCode code = operation.code;
   if (code == OpCode::rename || code == OpCode::copy) {
-    transfer_apart(*run);
+    transfer_cross_shard(*run);
   } else if (code == OpCode::list_move) {
-    move_item_apart(*run);
+    move_item_cross_shard(*run);
   } else if (code == OpCode::set_move) {
-    move_member_apart(*run);
+    move_member_cross_shard(*run);
   } else if (code == OpCode::list_pop_any || code == OpCode::sorted_take) {
-    take_from_first_apart(*run);
+    pop_first_cross_shard(*run);
   } else if (code == OpCode::sorted_range_store) {
-    store_range_apart(*run);
+    store_range_cross_shard(*run);
   } else if (codec::is_on_streams(code)) {
-    read_streams_apart(*run);
+    read_streams_cross_shard(*run);
   } else {
-    combine_apart(*run);
+    combine_cross_shard(*run);
   }
 }
 

@@ -19,7 +19,7 @@ namespace ostraka::txn {
 
 // What the operation points to is kept by `done`, which is not called from within. Errors: those of
 // the workspace.
-void perform_apart(std::shared_ptr<Workspace> workspace, const codec::Operation& operation,
-                   router::OnAnswer done);
+void perform_cross_shard(std::shared_ptr<TxnBuffer> txn_buffer, const codec::Operation& operation,
+                         router::OnAnswer done);
 
 }  // namespace ostraka::txn

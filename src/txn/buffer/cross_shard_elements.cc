@@ -19,7 +19,7 @@ codec::Operation counting(const codec::Operation& whole, codec::DataType type, b
 
 // The push comes first: a list that is turned must not be gone in between, and its deadline with
 // it.
-void move_item(ApartRun& run, const ApartRun::Results& seen) {
+void move_item(CrossShardRun& run, const CrossShardRun::Results& seen) {
   const codec::Operation& move = run.operation;
   const codec::ResultValue item = first_value(seen[0]);
   if (item.kind != codec::ValueKind::bytes || has_failed(seen[1])) {
@@ -35,7 +35,7 @@ void move_item(ApartRun& run, const ApartRun::Results& seen) {
               .value = items},
              {.code = codec::OpCode::list_pop,
               .keyspace = move.keyspace,
-              .flags = (move.flags & codec::kListLeft) | codec::kElementAlone,
+              .flags = (move.flags & codec::kListLeft) | codec::kElementSingle,
               .key = move.key}},
             seen[0]);
 }
@@ -50,7 +50,7 @@ codec::Operation on_member(const codec::Operation& move, codec::OpCode code, bas
 }
 
 // An absent source hides the type of the destination.
-void move_member(ApartRun& run, const ApartRun::Results& seen) {
+void move_member(CrossShardRun& run, const CrossShardRun::Results& seen) {
   const codec::Operation& move = run.operation;
   if (has_failed(seen[0]) || first_value(seen[0]).integer == 0) {
     run.answer(seen[0]);
@@ -67,7 +67,7 @@ void move_member(ApartRun& run, const ApartRun::Results& seen) {
   }
 }
 
-void take_from_first(ApartRun& run, const ApartRun::Results& counts) {
+void take_from_first(CrossShardRun& run, const CrossShardRun::Results& counts) {
   const auto first = std::ranges::find_if(counts, [](const std::string& count) {
     return has_failed(count) || first_value(count).integer > 0;
   });
@@ -79,14 +79,15 @@ void take_from_first(ApartRun& run, const ApartRun::Results& counts) {
     codec::Operation alone = run.operation;
     alone.key = run.keys()[static_cast<std::size_t>(first - counts.begin())];
     alone.value = {};
-    run.perform({alone},
-                [](ApartRun& same, const ApartRun::Results& taken) { same.answer(taken[0]); });
+    run.perform({alone}, [](CrossShardRun& same, const CrossShardRun::Results& taken) {
+      same.answer(taken[0]);
+    });
   }
 }
 
 }  // namespace
 
-void move_item_apart(ApartRun& run) {
+void move_item_cross_shard(CrossShardRun& run) {
   const codec::Operation& move = run.operation;
   run.perform({{.code = codec::OpCode::list_index,
                 .keyspace = move.keyspace,
@@ -96,18 +97,18 @@ void move_item_apart(ApartRun& run) {
               move_item);
 }
 
-void move_member_apart(ApartRun& run) {
+void move_member_cross_shard(CrossShardRun& run) {
   const codec::Operation& move = run.operation;
   std::string names;
   codec::append_item(names, move.value);
   codec::Operation is_member = on_member(move, codec::OpCode::element_get, move.key, names);
-  is_member.flags |= codec::kElementAlone | codec::kElementPresence;
+  is_member.flags |= codec::kElementSingle | codec::kElementPresence;
   run.perform({counting(move, codec::DataType::set, move.key),
                counting(move, codec::DataType::set, move.key2), is_member},
               move_member);
 }
 
-void take_from_first_apart(ApartRun& run) {
+void pop_first_cross_shard(CrossShardRun& run) {
   const codec::DataType type = run.operation.code == codec::OpCode::sorted_take
                                    ? codec::DataType::sorted_set
                                    : codec::DataType::list;

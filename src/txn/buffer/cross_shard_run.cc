@@ -1,7 +1,7 @@
 #include "txn/buffer/cross_shard_run.h"
 
-#include "codec/types/collection.h"
 #include "codec/txn/transaction.h"
+#include "codec/types/collection.h"
 #include "txn/commit/two_phase_commit.h"
 
 #include <algorithm>
@@ -28,7 +28,7 @@ std::vector<base::ByteView> results_in(base::ByteView array) {
   return results;
 }
 
-std::vector<base::ByteView> ApartRun::keys() const {
+std::vector<base::ByteView> CrossShardRun::keys() const {
   std::vector<base::ByteView> named;
   codec::visit_keys(operation, [&named](model::KeyspaceId /*keyspace*/, base::ByteView key) {
     named.push_back(key);
@@ -37,18 +37,18 @@ std::vector<base::ByteView> ApartRun::keys() const {
   return named;
 }
 
-void ApartRun::perform(const std::vector<codec::Operation>& operations, Then then) {
-  workspace_->perform(
+void CrossShardRun::perform(const std::vector<codec::Operation>& operations, Then then) {
+  txn_buffer_->perform(
       operations, [self = shared_from_this(), next = std::move(then)](Answers answers) mutable {
         answers.has_value() ? next(*self, *answers) : self->done_(std::unexpected(answers.error()));
       });
 }
 
 // The answer depends on the operations alone, so any copy will do, however old it is.
-void ApartRun::compute(const std::vector<codec::Operation>& operations, Then then) {
-  constexpr std::size_t kStampAndTime = 2;
+void CrossShardRun::compute(const std::vector<codec::Operation>& operations, Then then) {
+  constexpr std::size_t kVersionAndTime = 2;
   codec::CommandBuilder tried;
-  tried.add({.code = codec::OpCode::at_time, .keyspace = kScratchKeyspace, .deadline_ms = 1});
+  tried.add({.code = codec::OpCode::at_time, .keyspace = kScratchKeyspace, .expiry_ms = 1});
   for (codec::Operation each : operations) {
     each.keyspace = kScratchKeyspace;
     tried.add(each);
@@ -56,11 +56,11 @@ void ApartRun::compute(const std::vector<codec::Operation>& operations, Then the
   const std::string inner = tried.take();
   const codec::Operation view{
       .code = codec::OpCode::view, .keyspace = kScratchKeyspace, .number = 1, .value = inner};
-  workspace_->coordinator().errands.ask(
-      {.shard = model::kHomeShard,
+  txn_buffer_->coordinator().async_calls.ask(
+      {.shard = model::kMetaShard,
        .command = base::Buffer::take(codec::command_of({&view, 1})),
        .read_only = true,
-       .deadline = workspace_->attempt().deadline,
+       .deadline = txn_buffer_->attempt().deadline,
        .consistency = {.kind = router::ConsistencyKind::stale, .max_staleness = {}}},
       [self = shared_from_this(), count = operations.size(),
        next = std::move(then)](const router::Answer& viewed) mutable {
@@ -69,17 +69,17 @@ void ApartRun::compute(const std::vector<codec::Operation>& operations, Then the
           return;
         }
         const std::vector<base::ByteView> results = results_in(*viewed);
-        if (results.size() != kStampAndTime + count) {
+        if (results.size() != kVersionAndTime + count) {
           self->done_(base::fail(base::ErrorCode::malformed, "what the home shard has computed"));
           return;
         }
-        next(*self, Results(results.begin() + kStampAndTime, results.end()));
+        next(*self, Results(results.begin() + kVersionAndTime, results.end()));
       });
 }
 
 // One of them may have been taken and another one not: then nothing may be committed.
-void ApartRun::write(const std::vector<codec::Operation>& writes, std::string results) {
-  perform(writes, [kept = std::move(results)](ApartRun& run, const Results& written) mutable {
+void CrossShardRun::write(const std::vector<codec::Operation>& writes, std::string results) {
+  perform(writes, [kept = std::move(results)](CrossShardRun& run, const Results& written) mutable {
     if (std::ranges::any_of(written, has_failed)) {
       run.done_(base::fail(base::ErrorCode::too_large, "what a command writes to several shards"));
     } else {
@@ -88,26 +88,26 @@ void ApartRun::write(const std::vector<codec::Operation>& writes, std::string re
   });
 }
 
-void ApartRun::answer(std::string results) {
-  workspace_->coordinator().errands.soon(
+void CrossShardRun::answer(std::string results) {
+  txn_buffer_->coordinator().async_calls.soon(
       [self = shared_from_this(), kept = std::move(results)]() mutable {
         self->done_(std::move(kept));
       });
 }
 
-void ApartRun::answer_nil() {
+void CrossShardRun::answer_nil() {
   std::string results;
   codec::ResultWriter(results).nil();
   answer(std::move(results));
 }
 
-void ApartRun::answer_integer(std::int64_t number) {
+void CrossShardRun::answer_integer(std::int64_t number) {
   std::string results;
   codec::ResultWriter(results).integer(number);
   answer(std::move(results));
 }
 
-void ApartRun::refuse(codec::Failure failure) {
+void CrossShardRun::refuse(codec::Failure failure) {
   std::string results;
   codec::ResultWriter(results).failure(failure);
   answer(std::move(results));

@@ -19,14 +19,14 @@
 namespace ostraka::txn {
 
 // Kept by the step that is under way. It ends by one answer, or by an error of the workspace.
-class ApartRun : public std::enable_shared_from_this<ApartRun> {
+class CrossShardRun : public std::enable_shared_from_this<CrossShardRun> {
  public:
   using Results = std::vector<std::string>;  // by operation
-  using Then = std::move_only_function<void(ApartRun&, const Results&)>;
+  using Then = std::move_only_function<void(CrossShardRun&, const Results&)>;
 
-  ApartRun(std::shared_ptr<Workspace> workspace, const codec::Operation& whole,
-           router::OnAnswer done)
-      : operation(whole), workspace_(std::move(workspace)), done_(std::move(done)) {}
+  CrossShardRun(std::shared_ptr<TxnBuffer> txn_buffer, const codec::Operation& whole,
+                router::OnAnswer done)
+      : operation(whole), txn_buffer_(std::move(txn_buffer)), done_(std::move(done)) {}
 
   // In the workspace.
   void perform(const std::vector<codec::Operation>& operations, Then then);
@@ -45,7 +45,7 @@ class ApartRun : public std::enable_shared_from_this<ApartRun> {
   const codec::Operation operation;
 
  private:
-  const std::shared_ptr<Workspace> workspace_;
+  const std::shared_ptr<TxnBuffer> txn_buffer_;
   router::OnAnswer done_;
 };
 
@@ -61,14 +61,14 @@ inline constexpr model::KeyspaceId kScratchKeyspace{0xffff'0005U};
 }
 
 // apart_elements.cc
-void move_item_apart(ApartRun& run);
-void move_member_apart(ApartRun& run);
-void take_from_first_apart(ApartRun& run);
+void move_item_cross_shard(CrossShardRun& run);
+void move_member_cross_shard(CrossShardRun& run);
+void pop_first_cross_shard(CrossShardRun& run);
 // apart_streams.cc
-void read_streams_apart(ApartRun& run);
+void read_streams_cross_shard(CrossShardRun& run);
 // apart_values.cc
-void transfer_apart(ApartRun& run);
-void store_range_apart(ApartRun& run);
-void combine_apart(ApartRun& run);
+void transfer_cross_shard(CrossShardRun& run);
+void store_range_cross_shard(CrossShardRun& run);
+void combine_cross_shard(CrossShardRun& run);
 
 }  // namespace ostraka::txn

@@ -27,29 +27,33 @@ constexpr base::Duration kHeldUpAfter = base::Duration::milliseconds(100);
 
 }  // namespace
 
-// Only its SpreadScripts keep it alive: a script that has paused must go before its interpreter.
-class SpreadScripts::Run final : public port::ScriptState,
-                                 public std::enable_shared_from_this<Run> {
+// Only its CrossShardScripts keep it alive: a script that has paused must go before its
+// interpreter.
+class CrossShardScripts::Run final : public port::ScriptState,
+                                     public std::enable_shared_from_this<Run> {
  public:
-  Run(SpreadScripts& owner, std::shared_ptr<Workspace> workspace, const codec::Operation& script,
-      router::OnAnswer done)
-      : owner_(owner), workspace_(std::move(workspace)), script_(script), done_(std::move(done)) {}
+  Run(CrossShardScripts& owner, std::shared_ptr<TxnBuffer> txn_buffer,
+      const codec::Operation& script, router::OnAnswer done)
+      : owner_(owner),
+        txn_buffer_(std::move(txn_buffer)),
+        script_(script),
+        done_(std::move(done)) {}
 
-  void go_on() {
-    if (const std::optional<base::Error> reason = reason_to_end()) {
+  void proceed() {
+    if (const std::optional<base::Error> reason = abort_reason()) {
       end(std::unexpected(*reason));
       return;
     }
     if (run_ == nullptr) {
       began_ = owner_.context_.executor.now();
-      log_time_ = base::WallTime::from_milliseconds(workspace_->coordinator().log_time_ms());
+      log_time_ = base::WallTime::from_milliseconds(txn_buffer_->coordinator().log_time_ms());
       run_ = owner_.context_.options.scripts->begin(script_.keyspace, script_.value, *this);
     }
     const base::Duration time_max = owner_.context_.options.script_time_max;
     if (!is_killed_ && age() >= time_max && held_up_ >= time_max / 2) {
       const base::Error waited{base::ErrorCode::conflict,
                                "a script waited for shards for too long"};
-      workspace_->fail(waited);
+      txn_buffer_->fail(waited);
       end(std::unexpected(waited));
     } else if (is_killed_ || age() >= time_max) {
       end_undone(is_killed_ ? "it was killed" : "it ran for too long");
@@ -73,7 +77,7 @@ class SpreadScripts::Run final : public port::ScriptState,
       results_.reset();
     } else if (!std::exchange(is_waiting_, true)) {
       // Not from here: this is the script's stack, which may be gone before the shard answers.
-      owner_.errands_.soon([weak = weak_from_this(), sent = std::string(command)]() mutable {
+      owner_.async_calls_.soon([weak = weak_from_this(), sent = std::string(command)]() mutable {
         if (const std::shared_ptr<Run> self = weak.lock()) {
           self->send(base::Buffer::take(std::move(sent)));
         }
@@ -82,10 +86,10 @@ class SpreadScripts::Run final : public port::ScriptState,
     return {};
   }
   [[nodiscard]] base::WallTime log_time() const override { return log_time_; }
-  [[nodiscard]] bool has_written() const override { return workspace_->has_written(); }
-  [[nodiscard]] bool is_over_shards() const override { return true; }
+  [[nodiscard]] bool has_written() const override { return txn_buffer_->has_written(); }
+  [[nodiscard]] bool is_cross_shard() const override { return true; }
   [[nodiscard]] bool locks_before(std::int64_t since) const {
-    return workspace_->locks() != nullptr && workspace_->locks()->since() <= since;
+    return txn_buffer_->locks() != nullptr && txn_buffer_->locks()->since() <= since;
   }
   [[nodiscard]] bool is_waiting() const override { return is_waiting_; }
 
@@ -93,7 +97,7 @@ class SpreadScripts::Run final : public port::ScriptState,
   void send(base::Buffer command) {
     sent_at_ = owner_.context_.executor.now();
     execute_in_buffer(
-        workspace_, std::move(command), [weak = weak_from_this()](router::Answer answer) {
+        txn_buffer_, std::move(command), [weak = weak_from_this()](router::Answer answer) {
           const std::shared_ptr<Run> self = weak.lock();
           if (self == nullptr) {
             return;
@@ -109,7 +113,7 @@ class SpreadScripts::Run final : public port::ScriptState,
           if (++self->commands_ % kCommandsOfSlice == 0) {
             self->end_slice();
           } else {
-            self->go_on();
+            self->proceed();
           }
         });
   }
@@ -119,14 +123,14 @@ class SpreadScripts::Run final : public port::ScriptState,
     owner_.go_on_later(weak_from_this());
   }
 
-  [[nodiscard]] std::optional<base::Error> reason_to_end() const {
+  [[nodiscard]] std::optional<base::Error> abort_reason() const {
     if (owner_.context_.options.scripts == nullptr) {
       return base::Error{base::ErrorCode::unsupported, "this node runs no scripts"};
     }
-    if (workspace_->attempt().is_abandoned) {
+    if (txn_buffer_->attempt().is_abandoned) {
       return base::Error{base::ErrorCode::cancelled, {}};
     }
-    return owner_.errands_.reason_to_end(workspace_->attempt().deadline);
+    return owner_.async_calls_.abort_reason(txn_buffer_->attempt().deadline);
   }
 
   // In the simulator no time passes while a script computes.
@@ -135,7 +139,7 @@ class SpreadScripts::Run final : public port::ScriptState,
   }
 
   void end_undone(base::ByteView why) {
-    workspace_->fail({base::ErrorCode::invalid_argument, "a script of it was ended"});
+    txn_buffer_->fail({base::ErrorCode::invalid_argument, "a script of it was ended"});
     std::string results;
     codec::ResultWriter(results).failure(codec::Failure::script_ended, why);
     end(std::move(results));
@@ -148,8 +152,8 @@ class SpreadScripts::Run final : public port::ScriptState,
     done_(std::move(answer));
   }
 
-  SpreadScripts& owner_;
-  const std::shared_ptr<Workspace> workspace_;
+  CrossShardScripts& owner_;
+  const std::shared_ptr<TxnBuffer> txn_buffer_;
   const codec::Operation script_;
   router::OnAnswer done_;
   base::Instant began_;
@@ -164,10 +168,10 @@ class SpreadScripts::Run final : public port::ScriptState,
   std::unique_ptr<port::ScriptRun> run_;  // last: it uses the others
 };
 
-void SpreadScripts::run(std::shared_ptr<Workspace> workspace, const codec::Operation& script,
-                        router::OnAnswer done) {
-  const KeyLocks* const locks = workspace->locks();
-  auto run = std::make_shared<Run>(*this, std::move(workspace), script, std::move(done));
+void CrossShardScripts::run(std::shared_ptr<TxnBuffer> txn_buffer, const codec::Operation& script,
+                            router::OnAnswer done) {
+  const KeyLocks* const locks = txn_buffer->locks();
+  auto run = std::make_shared<Run>(*this, std::move(txn_buffer), script, std::move(done));
   if (locks == nullptr) {
     waiting_.push_back(std::move(run));
   } else {
@@ -176,20 +180,20 @@ void SpreadScripts::run(std::shared_ptr<Workspace> workspace, const codec::Opera
   admit();
 }
 
-void SpreadScripts::admit() {
+void CrossShardScripts::admit() {
   if (!waiting_.empty() && running_.size() < kRunningMax) {
     start(std::move(waiting_.front()));
     waiting_.pop_front();
   }
   if (const auto oldest = waiting_with_locks_.begin();
-      oldest != waiting_with_locks_.end() && has_place_for(oldest->first)) {
+      oldest != waiting_with_locks_.end() && has_capacity_for(oldest->first)) {
     start(std::move(oldest->second));
     waiting_with_locks_.erase(oldest);
   }
 }
 
 // All that run may be waiting for a key that this one has.
-bool SpreadScripts::has_place_for(std::int64_t since) const {
+bool CrossShardScripts::has_capacity_for(std::int64_t since) const {
   return running_.size() < kRunningMax ||
          (running_.size() < 2 * kRunningMax &&
           std::ranges::none_of(
@@ -197,39 +201,39 @@ bool SpreadScripts::has_place_for(std::int64_t since) const {
               [since](const std::shared_ptr<Run>& run) { return run->locks_before(since); }));
 }
 
-void SpreadScripts::start(std::shared_ptr<Run> run) {
+void CrossShardScripts::start(std::shared_ptr<Run> run) {
   running_.push_back(std::move(run));
-  errands_.soon([run = running_.back()->weak_from_this()] {
+  async_calls_.soon([run = running_.back()->weak_from_this()] {
     if (const std::shared_ptr<Run> admitted = run.lock()) {
-      admitted->go_on();
+      admitted->proceed();
     }
   });
 }
 
-void SpreadScripts::remove(const Run& run) {
+void CrossShardScripts::remove(const Run& run) {
   std::erase_if(running_, [&run](const std::shared_ptr<Run>& each) { return each.get() == &run; });
   admit();
 }
 
-void SpreadScripts::go_on_later(std::weak_ptr<Run> run) {
+void CrossShardScripts::go_on_later(std::weak_ptr<Run> run) {
   computing_.push_back(std::move(run));
   if (computing_.size() == 1) {
-    errands_.after(kBetweenSlices, [this] { go_on_with_next(); });
+    async_calls_.after(kBetweenSlices, [this] { resume_next(); });
   }
 }
 
 // It keeps its place while it computes, so that the next pause begins behind its slice.
-void SpreadScripts::go_on_with_next() {
+void CrossShardScripts::resume_next() {
   if (const std::shared_ptr<Run> run = computing_.front().lock()) {
-    run->go_on();
+    run->proceed();
   }
   computing_.pop_front();
   if (!computing_.empty()) {
-    errands_.after(kBetweenSlices, [this] { go_on_with_next(); });
+    async_calls_.after(kBetweenSlices, [this] { resume_next(); });
   }
 }
 
-bool SpreadScripts::kill() {
+bool CrossShardScripts::kill() {
   bool any = false;
   for (const std::shared_ptr<Run>& run : running_) {
     any = run->kill() || any;

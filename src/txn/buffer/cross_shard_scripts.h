@@ -19,24 +19,24 @@
 
 namespace ostraka::txn {
 
-class Workspace;
+class TxnBuffer;
 
-class SpreadScripts {
+class CrossShardScripts {
  public:
   // Each may take the memory that a script is allowed. Others wait for a place, in their order.
   // Up to as many more run for transactions with locks, each older than all before it.
   static constexpr std::size_t kRunningMax = 32;
 
-  SpreadScripts(router::ShardedContext& context, router::Errands& errands)
-      : context_(context), errands_(errands) {}
-  SpreadScripts(const SpreadScripts&) = delete;
-  SpreadScripts& operator=(const SpreadScripts&) = delete;
-  ~SpreadScripts() = default;
+  CrossShardScripts(router::ShardedContext& context, router::AsyncCalls& async_calls)
+      : context_(context), async_calls_(async_calls) {}
+  CrossShardScripts(const CrossShardScripts&) = delete;
+  CrossShardScripts& operator=(const CrossShardScripts&) = delete;
+  ~CrossShardScripts() = default;
 
   // `script` is a run_script whose bytes live as long as `done`, which is not called from within.
   // The answer counts when the workspace has committed. Failure::script_ended: the workspace has
   // failed, and never will.
-  void run(std::shared_ptr<Workspace> workspace, const codec::Operation& script,
+  void run(std::shared_ptr<TxnBuffer> txn_buffer, const codec::Operation& script,
            router::OnAnswer done);
   // Ends those that take long. False: there are none.
   bool kill();
@@ -45,14 +45,14 @@ class SpreadScripts {
   class Run;
 
   void admit();
-  [[nodiscard]] bool has_place_for(std::int64_t since) const;
+  [[nodiscard]] bool has_capacity_for(std::int64_t since) const;
   void start(std::shared_ptr<Run> run);
   void go_on_later(std::weak_ptr<Run> run);
-  void go_on_with_next();
+  void resume_next();
   void remove(const Run& run);
 
   router::ShardedContext& context_;
-  router::Errands& errands_;
+  router::AsyncCalls& async_calls_;
   std::vector<std::shared_ptr<Run>> running_;
   std::deque<std::shared_ptr<Run>> waiting_;
   std::multimap<std::int64_t, std::shared_ptr<Run>> waiting_with_locks_;  // by age

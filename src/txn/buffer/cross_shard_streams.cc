@@ -15,7 +15,7 @@ bool is_read_of_group(const codec::Operation& read) {
 }
 
 // `like`, for each key with its own mark.
-void read_each_stream(ApartRun& run, codec::Operation like, ApartRun::Then then) {
+void read_each_stream(CrossShardRun& run, codec::Operation like, CrossShardRun::Then then) {
   const std::vector<base::ByteView> keys = run.keys();
   const std::size_t names = is_read_of_group(run.operation) ? 2 : 0;  // group and consumer
   if (codec::count_items(like.key2) != names + keys.size()) {
@@ -37,15 +37,15 @@ void read_each_stream(ApartRun& run, codec::Operation like, ApartRun::Then then)
     like.key2 = marks[i];
     reads.push_back(like);
   }
-  run.perform(reads,
-              [next = std::move(then)](ApartRun& same, const ApartRun::Results& results) mutable {
-                const auto failed = std::ranges::find_if(results, has_failed);
-                failed == results.end() ? next(same, results) : same.answer(*failed);
-              });
+  run.perform(reads, [next = std::move(then)](CrossShardRun& same,
+                                              const CrossShardRun::Results& results) mutable {
+    const auto failed = std::ranges::find_if(results, has_failed);
+    failed == results.end() ? next(same, results) : same.answer(*failed);
+  });
 }
 
 // Of each a key and its entries, or nil.
-void join_entries(ApartRun& run, const ApartRun::Results& results) {
+void join_entries(CrossShardRun& run, const CrossShardRun::Results& results) {
   std::string served;
   std::uint32_t count = 0;
   for (const std::string& result : results) {
@@ -69,7 +69,7 @@ bool would_find(base::ByteView peeked) {
 }
 
 // Of each whether it would find something, and its mark.
-void join_marks(ApartRun& run, const ApartRun::Results& results) {
+void join_marks(CrossShardRun& run, const CrossShardRun::Results& results) {
   std::string joined;
   codec::ResultWriter out(joined);
   out.array(static_cast<std::uint32_t>(results.size() + 1));
@@ -81,7 +81,7 @@ void join_marks(ApartRun& run, const ApartRun::Results& results) {
   run.answer(std::move(joined));
 }
 
-void deliver_entries(ApartRun& run, const ApartRun::Results& peeked) {
+void deliver_entries(CrossShardRun& run, const CrossShardRun::Results& peeked) {
   if (std::ranges::any_of(peeked, would_find)) {
     read_each_stream(run, run.operation, join_entries);
   } else {
@@ -92,7 +92,7 @@ void deliver_entries(ApartRun& run, const ApartRun::Results& peeked) {
 }  // namespace
 
 // Nothing is handed out to a consumer before it is certain that no stream is in the way.
-void read_streams_apart(ApartRun& run) {
+void read_streams_cross_shard(CrossShardRun& run) {
   codec::Operation read = run.operation;
   if (read.code == codec::OpCode::stream_read_group) {
     read.code = codec::OpCode::stream_peek;

@@ -44,7 +44,7 @@ std::string outcome_of_transfer(const codec::Operation& transfer, bool is_done) 
   return results;
 }
 
-void transfer_value(ApartRun& run, const ApartRun::Results& seen) {
+void transfer_value(CrossShardRun& run, const CrossShardRun::Results& seen) {
   const codec::Operation& transfer = run.operation;
   const bool renames = transfer.code == codec::OpCode::rename;
   const bool is_absent = codec::begins_with_nil(seen[0]);
@@ -66,7 +66,7 @@ void transfer_value(ApartRun& run, const ApartRun::Results& seen) {
 }
 
 // Behind what has made the value, whose answer is that of the whole, comes its value_of.
-void store_computed(ApartRun& run, const ApartRun::Results& computed) {
+void store_computed(CrossShardRun& run, const CrossShardRun::Results& computed) {
   const codec::Operation& whole = run.operation;
   const auto failed = std::ranges::find_if(computed, has_failed);
   if (failed != computed.end()) {
@@ -80,7 +80,7 @@ void store_computed(ApartRun& run, const ApartRun::Results& computed) {
   }
 }
 
-void store_members(ApartRun& run, const ApartRun::Results& range) {
+void store_members(CrossShardRun& run, const CrossShardRun::Results& range) {
   const codec::Operation& whole = run.operation;
   const std::vector<base::ByteView> parts = results_in(range[0]);
   if (has_failed(range[0])) {
@@ -116,9 +116,9 @@ std::uint32_t types_of_sources(codec::OpCode code) {
 }
 
 // Each once. What is replaced is none, so that it is not fetched.
-std::vector<base::ByteView> sources_of(const ApartRun& run) {
+std::vector<base::ByteView> sources_of(const CrossShardRun& run) {
   std::vector<base::ByteView> keys = run.keys();
-  if (!codec::is_read(run.operation.code) && run.operation.code != codec::OpCode::merge_registers) {
+  if (!codec::is_read(run.operation.code) && run.operation.code != codec::OpCode::hll_merge) {
     keys.erase(keys.begin());
   }
   std::ranges::sort(keys);
@@ -128,7 +128,7 @@ std::vector<base::ByteView> sources_of(const ApartRun& run) {
 
 // A list, which no such operation takes, stands in for a source of another type: so the operation
 // itself says which of several faults is told.
-void combine_values(ApartRun& run, const ApartRun::Results& values) {
+void combine_values(CrossShardRun& run, const CrossShardRun::Results& values) {
   const auto is_other_type = [](base::ByteView value) {
     return codec::is_sole_failure(value, codec::Failure::wrong_type);
   };
@@ -162,7 +162,7 @@ void combine_values(ApartRun& run, const ApartRun::Results& values) {
 }
 
 // Behind the values of the sources come their sizes, if they are collections.
-void combine_unless_large(ApartRun& run, const ApartRun::Results& seen) {
+void combine_unless_large(CrossShardRun& run, const CrossShardRun::Results& seen) {
   const auto sizes = seen.begin() + std::ssize(sources_of(run));
   std::int64_t elements = 0;
   for (const std::string& size : std::ranges::subrange(sizes, seen.end())) {
@@ -177,7 +177,7 @@ void combine_unless_large(ApartRun& run, const ApartRun::Results& seen) {
 
 }  // namespace
 
-void transfer_apart(ApartRun& run) {
+void transfer_cross_shard(CrossShardRun& run) {
   const codec::Operation& transfer = run.operation;
   const model::KeyspaceId target = keyspace_of_second(transfer);
   const bool is_same = transfer.key == transfer.key2 && target == transfer.keyspace;
@@ -195,7 +195,7 @@ void transfer_apart(ApartRun& run) {
   run.perform(looks, transfer_value);
 }
 
-void store_range_apart(ApartRun& run) {
+void store_range_cross_shard(CrossShardRun& run) {
   codec::Operation range = run.operation;
   range.code = codec::OpCode::sorted_range;
   range.flags |= codec::kElementNames | codec::kElementValues;
@@ -203,7 +203,7 @@ void store_range_apart(ApartRun& run) {
   run.perform({range}, store_members);
 }
 
-void combine_apart(ApartRun& run) {
+void combine_cross_shard(CrossShardRun& run) {
   std::vector<codec::Operation> looks;
   for (const base::ByteView key : sources_of(run)) {
     looks.push_back({.code = codec::OpCode::value_of,

@@ -13,30 +13,31 @@ namespace ostraka::txn {
 namespace {
 
 // Longer than the keys of a node that died stay staged: its client would only have to begin again.
-constexpr base::Duration kOpenPatience = base::Duration::milliseconds(2 * codec::kClaimLeaseMs);
+constexpr base::Duration kInteractiveWaitMax =
+    base::Duration::milliseconds(2 * codec::kLockLeaseMs);
 
 class OpenTransaction final : public router::Transaction {
  public:
   OpenTransaction(Coordinator& coordinator, std::shared_ptr<Snapshot> snapshot)
-      : workspace_(std::make_shared<Workspace>(
+      : txn_buffer_(std::make_shared<TxnBuffer>(
             coordinator, coordinator.begin_attempt({}),
-            Workspace::Terms{.patience = kOpenPatience,
+            TxnBuffer::Terms{.wait_timeout = kInteractiveWaitMax,
                              .snapshot = std::move(snapshot),
                              .began = coordinator.context.executor.now()})) {}
-  OpenTransaction(Coordinator& coordinator, const std::shared_ptr<Attempt>& attempt,
-                  std::int64_t since, std::shared_ptr<router::Seniority> seniority)
-      : seniority_(std::move(seniority)),
+  OpenTransaction(Coordinator& coordinator, const std::shared_ptr<TxnAttempt>& attempt,
+                  std::int64_t since, std::shared_ptr<router::TxnPriority> txn_priority)
+      : txn_priority_(std::move(txn_priority)),
         locks_(std::make_shared<KeyLocks>(coordinator, attempt, since)),
-        workspace_(std::make_shared<Workspace>(
+        txn_buffer_(std::make_shared<TxnBuffer>(
             coordinator, attempt,
-            Workspace::Terms{.patience = kOpenPatience,
+            TxnBuffer::Terms{.wait_timeout = kInteractiveWaitMax,
                              .locks = locks_,
                              .began = coordinator.context.executor.now()})) {}
   OpenTransaction(const OpenTransaction&) = delete;
   OpenTransaction& operator=(const OpenTransaction&) = delete;
   ~OpenTransaction() override {
     *alive_ = nullptr;
-    workspace_->attempt().is_abandoned = true;
+    txn_buffer_->attempt().is_abandoned = true;
     if (locks_ != nullptr) {
       locks_->release();
     }
@@ -56,7 +57,7 @@ class OpenTransaction final : public router::Transaction {
   };
 
   void add(Queued queued) {
-    if (workspace_->coordinator().context.stopped()) {
+    if (txn_buffer_->coordinator().context.stopped()) {
       queued.call->complete(base::fail(base::ErrorCode::shutting_down));
       return;
     }
@@ -68,7 +69,7 @@ class OpenTransaction final : public router::Transaction {
 
   void start_first() {
     const Queued& first = queue_.front();
-    workspace_->attempt().deadline = first.call->deadline;
+    txn_buffer_->attempt().deadline = first.call->deadline;
     if (locks_ != nullptr) {
       locks_->on_command_begun();
       if (first.commits) {
@@ -76,7 +77,7 @@ class OpenTransaction final : public router::Transaction {
       }
     }
     if (!first.commits) {
-      execute_in_buffer(workspace_, first.call->command,
+      execute_in_buffer(txn_buffer_, first.call->command,
                         [alive = alive_](const router::Answer& answer) {
                           if (*alive != nullptr) {
                             (*alive)->end_first(router::view_of(answer));
@@ -84,7 +85,7 @@ class OpenTransaction final : public router::Transaction {
                         });
       return;
     }
-    workspace_->commit([alive = alive_](const base::Status& status) {
+    txn_buffer_->commit([alive = alive_](const base::Status& status) {
       if (*alive != nullptr) {
         (*alive)->end_first(status.has_value() ? base::Result<base::ByteView>()
                                                : std::unexpected(status.error()));
@@ -98,11 +99,11 @@ class OpenTransaction final : public router::Transaction {
     queue_.pop_front();
     const bool has_lost = !results.has_value() && results.error().code == base::ErrorCode::conflict;
     if (ended.commits && has_lost) {
-      ++workspace_->coordinator().context.counters.conflicts;
+      ++txn_buffer_->coordinator().context.counters.conflicts;
     }
     if (locks_ != nullptr) {
       locks_->on_command_ended();
-      seniority_->since = has_lost ? std::optional(locks_->since()) : std::nullopt;
+      txn_priority_->since = has_lost ? std::optional(locks_->since()) : std::nullopt;
     }
     if (!queue_.empty()) {
       start_first();
@@ -110,9 +111,9 @@ class OpenTransaction final : public router::Transaction {
     ended.call->complete(results);
   }
 
-  const std::shared_ptr<router::Seniority> seniority_;  // both or none
+  const std::shared_ptr<router::TxnPriority> txn_priority_;  // both or none
   const std::shared_ptr<KeyLocks> locks_;
-  const std::shared_ptr<Workspace> workspace_;
+  const std::shared_ptr<TxnBuffer> txn_buffer_;
   std::deque<Queued> queue_;  // the first one is under way
   // Outlived by the closures of the workspace.
   const std::shared_ptr<OpenTransaction*> alive_ = std::make_shared<OpenTransaction*>(this);
@@ -120,16 +121,16 @@ class OpenTransaction final : public router::Transaction {
 
 }  // namespace
 
-std::unique_ptr<router::Transaction> open_transaction(Coordinator& coordinator,
-                                                      std::shared_ptr<Snapshot> snapshot) {
+std::unique_ptr<router::Transaction> begin_interactive_transaction(
+    Coordinator& coordinator, std::shared_ptr<Snapshot> snapshot) {
   return std::make_unique<OpenTransaction>(coordinator, std::move(snapshot));
 }
 
-std::unique_ptr<router::Transaction> open_locking(Coordinator& coordinator,
-                                                  std::shared_ptr<router::Seniority> seniority) {
-  const std::int64_t since = seniority->since.value_or(coordinator.next_rank());
+std::unique_ptr<router::Transaction> begin_pessimistic_transaction(
+    Coordinator& coordinator, std::shared_ptr<router::TxnPriority> txn_priority) {
+  const std::int64_t since = txn_priority->since.value_or(coordinator.next_priority());
   return std::make_unique<OpenTransaction>(coordinator, coordinator.begin_attempt({}), since,
-                                           std::move(seniority));
+                                           std::move(txn_priority));
 }
 
 }  // namespace ostraka::txn

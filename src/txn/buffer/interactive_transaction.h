@@ -11,9 +11,9 @@
 
 namespace ostraka::txn {
 
-[[nodiscard]] std::unique_ptr<router::Transaction> open_transaction(
+[[nodiscard]] std::unique_ptr<router::Transaction> begin_interactive_transaction(
     Coordinator& coordinator, std::shared_ptr<Snapshot> snapshot = nullptr);
-[[nodiscard]] std::unique_ptr<router::Transaction> open_locking(
-    Coordinator& coordinator, std::shared_ptr<router::Seniority> seniority);
+[[nodiscard]] std::unique_ptr<router::Transaction> begin_pessimistic_transaction(
+    Coordinator& coordinator, std::shared_ptr<router::TxnPriority> txn_priority);
 
 }  // namespace ostraka::txn

@@ -12,19 +12,19 @@ using codec::OpCode;
 
 namespace {
 
-bool allows_keyspace_operation(const Workspace::Terms& terms, const codec::Operation& operation) {
+bool allows_keyspace_operation(const TxnBuffer::Terms& terms, const codec::Operation& operation) {
   if (operation.code == OpCode::flush_keyspace || operation.code == OpCode::swap_keyspaces) {
-    return terms.may_seal;
+    return terms.may_lock_shards;
   }
-  const bool walks =
+  const bool scans =
       operation.code == OpCode::count || operation.code == OpCode::random_key ||
       (operation.code == OpCode::scan && (operation.flags & codec::kScanWithValues) == 0);
-  return walks && (terms.snapshot != nullptr || terms.may_seal);
+  return scans && (terms.snapshot != nullptr || terms.may_lock_shards);
 }
 
 }  // namespace
 
-void perform_on_keyspace(const std::shared_ptr<Workspace>& buffer,
+void perform_on_keyspace(const std::shared_ptr<TxnBuffer>& buffer,
                          const codec::Operation& operation, router::OnAnswer done) {
   if (!allows_keyspace_operation(buffer->terms(), operation)) {
     buffer->fail(
@@ -36,9 +36,9 @@ void perform_on_keyspace(const std::shared_ptr<Workspace>& buffer,
         if (!status.has_value()) {
           then(std::unexpected(status.error()));
         } else if (operation.code == OpCode::swap_keyspaces) {
-          swap_in_workspace(held, operation.keyspace, operation.keyspace2, std::move(then));
+          swap_buffered(held, operation.keyspace, operation.keyspace2, std::move(then));
         } else if (operation.code != OpCode::flush_keyspace) {
-          walk_in_workspace(held, operation, std::move(then));
+          scan_buffered(held, operation, std::move(then));
         } else {
           held->empty(operation.keyspace);
           then(std::string(1, static_cast<char>(codec::ValueKind::ok)));

@@ -14,7 +14,7 @@
 namespace ostraka::txn {
 
 // `done` keeps alive the bytes that the operation points to.
-void perform_on_keyspace(const std::shared_ptr<Workspace>& buffer,
+void perform_on_keyspace(const std::shared_ptr<TxnBuffer>& buffer,
                          const codec::Operation& operation, router::OnAnswer done);
 
 }  // namespace ostraka::txn

@@ -19,20 +19,20 @@ namespace {
 constexpr std::int64_t kScanStepKeys = 1000;
 constexpr std::int64_t kCountStepKeys = 100'000;
 // Besides one for each shard. Beyond, the answer says where it would go on, as that of one shard.
-constexpr std::size_t kWalkStepsMax = 200;
+constexpr std::size_t kScanStepsMax = 200;
 
-class WalkInWorkspace : public std::enable_shared_from_this<WalkInWorkspace> {
+class BufferedScan : public std::enable_shared_from_this<BufferedScan> {
  public:
-  WalkInWorkspace(std::shared_ptr<Workspace> workspace, const codec::Operation& walk,
-                  router::OnAnswer done)
-      : workspace_(std::move(workspace)), walk_(walk), done_(std::move(done)), next_(walk.key) {
-    const router::ShardMap& map = workspace_->coordinator().context.map();
-    const auto shards = map.shards(walk.keyspace);
-    if (const model::KeyspaceRecord* const record = map.keyspace(walk.keyspace)) {
+  BufferedScan(std::shared_ptr<TxnBuffer> txn_buffer, const codec::Operation& scan,
+               router::OnAnswer done)
+      : txn_buffer_(std::move(txn_buffer)), scan_(scan), done_(std::move(done)), next_(scan.key) {
+    const router::ShardMap& map = txn_buffer_->coordinator().context.map();
+    const auto shards = map.shards(scan.keyspace);
+    if (const model::KeyspaceRecord* const record = map.keyspace(scan.keyspace)) {
       partition_ = record->partition;
     }
-    const bool is_one_step = !draws() && walk.number > 0 && walk.number != codec::kAllAtOnce;
-    steps_left_ = is_one_step ? 1 : shards.size() + kWalkStepsMax;
+    const bool is_one_step = !draws() && scan.number > 0 && scan.number != codec::kAllKeysAtOnce;
+    steps_left_ = is_one_step ? 1 : shards.size() + kScanStepsMax;
     if (draws() && !shards.empty()) {
       next_ = shards[prng_.below(shards.size())].bounds.lower;
     }
@@ -42,20 +42,20 @@ class WalkInWorkspace : public std::enable_shared_from_this<WalkInWorkspace> {
   void step() {
     --steps_left_;
     page_from_ = std::exchange(next_, {});
-    if (workspace_->has_emptied(walk_.keyspace)) {
-      put_right();
+    if (txn_buffer_->has_flushed(scan_.keyspace)) {
+      merge_own_writes();
       return;
     }
-    ask({page()}, &Workspace::look_past_writes, &WalkInWorkspace::take_page);
+    ask({page()}, &TxnBuffer::read_ignoring_own_writes, &BufferedScan::take_page);
   }
 
  private:
   using Results = std::vector<std::string>;
-  using Ask = void (Workspace::*)(const std::vector<codec::Operation>&, OnAnswers);
+  using Ask = void (TxnBuffer::*)(const std::vector<codec::Operation>&, OnAnswers);
 
-  [[nodiscard]] bool counts() const { return walk_.code == codec::OpCode::count; }
+  [[nodiscard]] bool counts() const { return scan_.code == codec::OpCode::count; }
   [[nodiscard]] std::int64_t step_keys() const { return counts() ? kCountStepKeys : kScanStepKeys; }
-  [[nodiscard]] bool draws() const { return walk_.code == codec::OpCode::random_key; }
+  [[nodiscard]] bool draws() const { return scan_.code == codec::OpCode::random_key; }
   [[nodiscard]] std::string position_of(base::ByteView key) const {
     std::string position;
     codec::append_position(position, partition_, key);
@@ -63,18 +63,18 @@ class WalkInWorkspace : public std::enable_shared_from_this<WalkInWorkspace> {
   }
 
   [[nodiscard]] codec::Operation page() const {
-    codec::Operation step = walk_;
+    codec::Operation step = scan_;
     step.key = page_from_;
     if (draws()) {
-      step = {.code = codec::OpCode::scan, .keyspace = walk_.keyspace, .key = page_from_};
+      step = {.code = codec::OpCode::scan, .keyspace = scan_.keyspace, .key = page_from_};
     }
     step.number = step.number > 0 ? std::min(step.number, step_keys()) : step_keys();
     return step;
   }
 
   void ask(const std::vector<codec::Operation>& operations, Ask how,
-           void (WalkInWorkspace::*then)(const Results&)) {
-    ((*workspace_).*how)(operations, [self = shared_from_this(), then](const Answers& answers) {
+           void (BufferedScan::*then)(const Results&)) {
+    ((*txn_buffer_).*how)(operations, [self = shared_from_this(), then](const Answers& answers) {
       if (answers.has_value()) {
         ((*self).*then)(*answers);
       } else {
@@ -101,21 +101,21 @@ class WalkInWorkspace : public std::enable_shared_from_this<WalkInWorkspace> {
       check.number = static_cast<std::int64_t>(static_cast<std::uint64_t>(check.number) +
                                                codec::weight_of_key(check, value.bytes));
     }
-    workspace_->rely_on(check, counts() ? check.number : page().number);
-    put_right();
+    txn_buffer_->add_range_check(check, counts() ? check.number : page().number);
+    merge_own_writes();
   }
 
-  void put_right() {
-    const base::ByteView end = next_.empty() ? walk_.key2 : base::ByteView(next_);
-    written_ = workspace_->written_in(walk_.keyspace);
+  void merge_own_writes() {
+    const base::ByteView end = next_.empty() ? scan_.key2 : base::ByteView(next_);
+    written_ = txn_buffer_->written_in(scan_.keyspace);
     std::erase_if(written_, [&](base::ByteView key) {
       const std::string position = position_of(key);
       return position < page_from_ || (!end.empty() && position >= end);
     });
-    if (counts() && !written_.empty() && !workspace_->has_emptied(walk_.keyspace)) {
-      ask(types_of_written(), &Workspace::look_past_writes, &WalkInWorkspace::take_counted);
+    if (counts() && !written_.empty() && !txn_buffer_->has_flushed(scan_.keyspace)) {
+      ask(types_of_written(), &TxnBuffer::read_ignoring_own_writes, &BufferedScan::take_counted);
     } else {
-      ask(types_of_written(), &Workspace::perform, &WalkInWorkspace::take_written);
+      ask(types_of_written(), &TxnBuffer::perform, &BufferedScan::take_written);
     }
   }
 
@@ -124,7 +124,7 @@ class WalkInWorkspace : public std::enable_shared_from_this<WalkInWorkspace> {
     operations.reserve(written_.size());
     for (const base::ByteView key : written_) {
       operations.push_back(
-          {.code = codec::OpCode::type_of, .keyspace = walk_.keyspace, .key = key});
+          {.code = codec::OpCode::type_of, .keyspace = scan_.keyspace, .key = key});
     }
     return operations;
   }
@@ -133,15 +133,15 @@ class WalkInWorkspace : public std::enable_shared_from_this<WalkInWorkspace> {
     for (std::size_t i = 0; i < written_.size(); ++i) {
       const int was_counted = codec::begins_with_nil(types[i]) ? 0 : 1;
       count_ -= was_counted;
-      workspace_->rely_on({.code = codec::OpCode::check_keys,
-                           .keyspace = walk_.keyspace,
-                           .flags = codec::kCheckCount,
-                           .number = was_counted,
-                           .key = written_[i],
-                           .key2 = std::string(written_[i]) + '\0'},
-                          1);
+      txn_buffer_->add_range_check({.code = codec::OpCode::check_keys,
+                                    .keyspace = scan_.keyspace,
+                                    .flags = codec::kCheckCount,
+                                    .number = was_counted,
+                                    .key = written_[i],
+                                    .key2 = std::string(written_[i]) + '\0'},
+                                   1);
     }
-    ask(types_of_written(), &Workspace::perform, &WalkInWorkspace::take_written);
+    ask(types_of_written(), &TxnBuffer::perform, &BufferedScan::take_written);
   }
 
   void take_written(const Results& types) {
@@ -152,16 +152,16 @@ class WalkInWorkspace : public std::enable_shared_from_this<WalkInWorkspace> {
       count_ += is_there ? 1 : 0;
       keys_.erase(position_of(written_[i]));
       if (is_there && !counts() &&
-          ((walk_.flags & codec::kScanOfType) == 0 || type.integer == walk_.number2) &&
-          (walk_.value.empty() || base::glob_matches(walk_.value, written_[i]))) {
+          ((scan_.flags & codec::kScanOfType) == 0 || type.integer == scan_.number2) &&
+          (scan_.value.empty() || base::glob_matches(scan_.value, written_[i]))) {
         keys_.emplace(position_of(written_[i]), written_[i]);
       }
     }
-    go_on();
+    proceed();
   }
 
   // A key at random is one of the first page that has any, from a shard at random on.
-  void go_on() {
+  void proceed() {
     const bool wraps = draws() && next_.empty() && !std::exchange(from_, {}).empty();
     if ((wraps || !next_.empty()) && steps_left_ > 0 && (!draws() || keys_.empty())) {
       step();
@@ -193,11 +193,11 @@ class WalkInWorkspace : public std::enable_shared_from_this<WalkInWorkspace> {
     }
   }
 
-  const std::shared_ptr<Workspace> workspace_;
-  const codec::Operation walk_;
+  const std::shared_ptr<TxnBuffer> txn_buffer_;
+  const codec::Operation scan_;
   router::OnAnswer done_;
   model::Partition partition_ = model::Partition::range;
-  base::Prng prng_{static_cast<std::uint64_t>(walk_.number)};
+  base::Prng prng_{static_cast<std::uint64_t>(scan_.number)};
   std::size_t steps_left_ = 0;
   // Positions: where it began, where the last step did, and where the next one does.
   std::string from_;
@@ -210,9 +210,9 @@ class WalkInWorkspace : public std::enable_shared_from_this<WalkInWorkspace> {
 
 }  // namespace
 
-void walk_in_workspace(std::shared_ptr<Workspace> workspace, const codec::Operation& walk,
-                       router::OnAnswer done) {
-  std::make_shared<WalkInWorkspace>(std::move(workspace), walk, std::move(done))->step();
+void scan_buffered(std::shared_ptr<TxnBuffer> txn_buffer, const codec::Operation& scan,
+                   router::OnAnswer done) {
+  std::make_shared<BufferedScan>(std::move(txn_buffer), scan, std::move(done))->step();
 }
 
 }  // namespace ostraka::txn

@@ -12,7 +12,7 @@
 namespace ostraka::txn {
 
 // What `walk` points to is kept by `done`. Errors: those of the workspace.
-void walk_in_workspace(std::shared_ptr<Workspace> workspace, const codec::Operation& walk,
-                       router::OnAnswer done);
+void scan_buffered(std::shared_ptr<TxnBuffer> txn_buffer, const codec::Operation& scan,
+                   router::OnAnswer done);
 
 }  // namespace ostraka::txn

@@ -22,13 +22,13 @@ std::string ok_answer() { return {static_cast<char>(codec::ValueKind::ok)}; }
 
 class Swap : public std::enable_shared_from_this<Swap> {
  public:
-  Swap(std::shared_ptr<Workspace> workspace, std::array<model::KeyspaceId, 2> sides,
+  Swap(std::shared_ptr<TxnBuffer> txn_buffer, std::array<model::KeyspaceId, 2> sides,
        router::OnAnswer done)
-      : workspace_(std::move(workspace)), sides_(sides), done_(std::move(done)) {}
+      : txn_buffer_(std::move(txn_buffer)), sides_(sides), done_(std::move(done)) {}
 
   // All names first: so a keyspace with too many is refused before any value has travelled.
   void list_keys() {
-    perform_on_keyspace(workspace_,
+    perform_on_keyspace(txn_buffer_,
                         {.code = codec::OpCode::scan,
                          .keyspace = sides_.at(side_),
                          .number = kSwappedAtOnce,
@@ -66,7 +66,7 @@ class Swap : public std::enable_shared_from_this<Swap> {
       looks.push_back(
           {.code = codec::OpCode::value_of, .keyspace = keys_[i].keyspace, .key = keys_[i].key});
     }
-    workspace_->perform(looks, then(&Swap::take_values));
+    txn_buffer_->perform(looks, then(&Swap::take_values));
   }
 
   void take_values(const std::vector<std::string>& values) {
@@ -94,9 +94,9 @@ class Swap : public std::enable_shared_from_this<Swap> {
                           .value = values_[i]});
       }
     }
-    workspace_->empty(sides_[0]);
-    workspace_->empty(sides_[1]);
-    workspace_->perform(writes, then(&Swap::answer));
+    txn_buffer_->empty(sides_[0]);
+    txn_buffer_->empty(sides_[1]);
+    txn_buffer_->perform(writes, then(&Swap::answer));
   }
 
   void answer(const std::vector<std::string>& /*written*/) { done_(ok_answer()); }
@@ -112,26 +112,26 @@ class Swap : public std::enable_shared_from_this<Swap> {
                          std::to_string(kSwappedMegabytesMax) + " MB in both together"));
   }
 
-  const std::shared_ptr<Workspace> workspace_;
+  const std::shared_ptr<TxnBuffer> txn_buffer_;
   const std::array<model::KeyspaceId, 2> sides_;
   router::OnAnswer done_;
   std::size_t side_ = 0;  // that is being listed
   std::string position_;  // in it
-  std::vector<codec::KeyName> keys_;
+  std::vector<codec::QualifiedKey> keys_;
   std::vector<std::string> values_;  // of the first keys
   std::size_t bytes_ = 0;
 };
 
 }  // namespace
 
-void swap_in_workspace(std::shared_ptr<Workspace> workspace, model::KeyspaceId one,
-                       model::KeyspaceId other, router::OnAnswer done) {
+void swap_buffered(std::shared_ptr<TxnBuffer> txn_buffer, model::KeyspaceId one,
+                   model::KeyspaceId other, router::OnAnswer done) {
   if (one == other) {
-    workspace->coordinator().errands.soon(
+    txn_buffer->coordinator().async_calls.soon(
         [then = std::move(done)]() mutable { then(ok_answer()); });
     return;
   }
-  std::make_shared<Swap>(std::move(workspace), std::array{one, other}, std::move(done))
+  std::make_shared<Swap>(std::move(txn_buffer), std::array{one, other}, std::move(done))
       ->list_keys();
 }
 

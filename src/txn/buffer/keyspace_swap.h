@@ -13,7 +13,7 @@
 namespace ostraka::txn {
 
 // `done` is not called from within. Errors: too_large; those of the workspace.
-void swap_in_workspace(std::shared_ptr<Workspace> workspace, model::KeyspaceId one,
-                       model::KeyspaceId other, router::OnAnswer done);
+void swap_buffered(std::shared_ptr<TxnBuffer> txn_buffer, model::KeyspaceId one,
+                   model::KeyspaceId other, router::OnAnswer done);
 
 }  // namespace ostraka::txn

@@ -19,52 +19,52 @@ namespace {
 
 // What a key or a write is counted as, besides its bytes.
 constexpr std::size_t kKeptBytes = 160;
-constexpr base::Duration kLookAgainMax = base::Duration::milliseconds(16);
+constexpr base::Duration kRereadsMax = base::Duration::milliseconds(16);
 
 }  // namespace
 
 // The operations of a look on one key.
-struct Workspace::Part {
+struct TxnBuffer::Part {
   Keys::value_type* key = nullptr;
   std::vector<std::size_t> operations;
-  std::optional<std::size_t> asked_at;  // in the request; none: nobody has to be asked
+  std::optional<std::size_t> requested_at;  // in the request; none: nobody has to be asked
   bool is_view = false;
 };
 
-struct Workspace::Look {
+struct TxnBuffer::BufferedRead {
   std::string command;
   std::vector<codec::Operation> operations;  // of it
   std::vector<std::string> answers;
   std::vector<Part> parts;
-  bool is_past_writes = false;  // the request is the command
+  bool ignores_own_writes = false;  // the request is the command
   std::deque<std::string> views;
   std::vector<codec::Operation> request;
-  base::Instant patient_until;
+  base::Instant wait_deadline;
   base::Duration pause = base::Duration::microseconds(500);
   OnAnswers done;
 };
 
-Workspace::Workspace(Coordinator& coordinator, std::shared_ptr<Attempt> attempt, Terms terms)
+TxnBuffer::TxnBuffer(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt, Terms terms)
     : coordinator_(coordinator),
       load_(coordinator.context.load),
       attempt_(std::move(attempt)),
       terms_(std::move(terms)) {}
 
-Workspace::~Workspace() { load_.bytes -= bytes_; }
+TxnBuffer::~TxnBuffer() { load_.bytes -= bytes_; }
 
-void Workspace::hold(std::size_t bytes) {
+void TxnBuffer::hold(std::size_t bytes) {
   bytes_ += kKeptBytes + bytes;
   load_.bytes += kKeptBytes + bytes;
 }
 
-void Workspace::add_keys_to(std::set<codec::KeyName>& keys) const {
+void TxnBuffer::add_keys_to(std::set<codec::QualifiedKey>& keys) const {
   for (const auto& [name, key] : keys_) {
     keys.insert(name);
   }
 }
 
-void Workspace::perform(const std::vector<codec::Operation>& operations, OnAnswers done) {
-  auto look = std::make_shared<Look>();
+void TxnBuffer::perform(const std::vector<codec::Operation>& operations, OnAnswers done) {
+  auto look = std::make_shared<BufferedRead>();
   look->command = codec::command_of(operations);
   look->done = std::move(done);
   const base::Status planned = plan(*look);
@@ -77,8 +77,8 @@ void Workspace::perform(const std::vector<codec::Operation>& operations, OnAnswe
   }
 }
 
-std::set<codec::KeyName> Workspace::unlocked_keys(const Look& look) const {
-  std::set<codec::KeyName> keys;
+std::set<codec::QualifiedKey> TxnBuffer::unlocked_keys(const BufferedRead& look) const {
+  std::set<codec::QualifiedKey> keys;
   for (const Part& part : look.parts) {
     // Scripts and functions lie in keyspaces of the system, and their guards are enough.
     if (terms_.locks != nullptr && part.key->first.keyspace < model::kPartitionedEnd &&
@@ -89,34 +89,35 @@ std::set<codec::KeyName> Workspace::unlocked_keys(const Look& look) const {
   return keys;
 }
 
-void Workspace::carry_out(std::shared_ptr<Look> look, const base::Status& planned) {
-  look->patient_until = coordinator_.context.executor.now() + terms_.patience;
+void TxnBuffer::carry_out(std::shared_ptr<BufferedRead> look, const base::Status& planned) {
+  look->wait_deadline = coordinator_.context.executor.now() + terms_.wait_timeout;
   if (planned.has_value() && !look->request.empty()) {
     send(std::move(look));
     return;
   }
-  coordinator_.errands.soon([self = shared_from_this(), look, planned] {
+  coordinator_.async_calls.soon([self = shared_from_this(), look, planned] {
     std::vector<std::string> none;
     self->end(*look, planned.has_value() ? self->take(*look, none) : planned);
   });
 }
 
-void Workspace::look_past_writes(const std::vector<codec::Operation>& operations, OnAnswers done) {
-  auto look = std::make_shared<Look>();
+void TxnBuffer::read_ignoring_own_writes(const std::vector<codec::Operation>& operations,
+                                         OnAnswers done) {
+  auto look = std::make_shared<BufferedRead>();
   look->command = codec::command_of(operations);
   look->request = codec::operations_of(look->command).value_or(std::vector<codec::Operation>());
-  look->is_past_writes = true;
+  look->ignores_own_writes = true;
   look->done = std::move(done);
-  look->patient_until = coordinator_.context.executor.now() + terms_.patience;
+  look->wait_deadline = coordinator_.context.executor.now() + terms_.wait_timeout;
   send(std::move(look));
 }
 
-base::Status Workspace::plan(Look& look) {
+base::Status TxnBuffer::plan(BufferedRead& look) {
   router::ShardedContext& context = coordinator_.context;
   if (failure_.has_value()) {
     return std::unexpected(*failure_);
   }
-  if (const auto reason = coordinator_.errands.reason_to_end(attempt_->deadline)) {
+  if (const auto reason = coordinator_.async_calls.abort_reason(attempt_->deadline)) {
     return std::unexpected(*reason);
   }
   OSTRAKA_ASSIGN(look.operations, codec::operations_of(look.command));
@@ -125,7 +126,7 @@ base::Status Workspace::plan(Look& look) {
   std::optional<std::size_t> last;
   for (std::size_t i = 0; i < look.operations.size(); ++i) {
     const codec::Operation& operation = look.operations[i];
-    if (codec::is_about_many(operation.code)) {
+    if (codec::is_range_operation(operation.code)) {
       return base::fail(base::ErrorCode::invalid_argument,
                         "an operation without a key among others");
     }
@@ -142,7 +143,7 @@ base::Status Workspace::plan(Look& look) {
       if (is_new) {
         hold(operation.key.size());
       }
-      if (is_new && has_emptied(operation.keyspace)) {
+      if (is_new && has_flushed(operation.keyspace)) {
         add_removal(*key);
       }
       last =
@@ -161,20 +162,22 @@ base::Status Workspace::plan(Look& look) {
   return {};
 }
 
-base::Status Workspace::plan_part(Look& look, Part& part) {
+base::Status TxnBuffer::plan_part(BufferedRead& look, Part& part) {
   const auto& [name, key] = *part.key;
   const auto all = [&](auto is) {
     return std::ranges::all_of(part.operations,
                                [&](std::size_t i) { return is(look.operations[i]); });
   };
-  if (all(codec::is_blind) && (terms_.snapshot == nullptr || key.stamp.has_value())) {
+  if (all(codec::is_blind_write) &&
+      (terms_.snapshot == nullptr || key.observed_version.has_value())) {
     return {};
   }
-  part.asked_at = look.request.size();
+  part.requested_at = look.request.size();
   part.is_view = !key.writes.empty() ||
                  !all([](const codec::Operation& each) { return codec::is_read(each.code); });
   if (!part.is_view) {
-    look.request.push_back({.code = OpCode::key_stamp, .keyspace = name.keyspace, .key = name.key});
+    look.request.push_back(
+        {.code = OpCode::key_read_version, .keyspace = name.keyspace, .key = name.key});
     for (const std::size_t i : part.operations) {
       look.request.push_back(look.operations[i]);
     }
@@ -204,17 +207,17 @@ base::Status Workspace::plan_part(Look& look, Part& part) {
   return {};
 }
 
-void Workspace::send(std::shared_ptr<Look> look) {
+void TxnBuffer::send(std::shared_ptr<BufferedRead> look) {
   RoundRequest request{
       .operations = look->request, .read_only = true, .deadline = attempt_->deadline};
-  if (attempt_->sealing.has_value()) {
-    request.first = {.code = OpCode::walk_past,
+  if (attempt_->shard_lock_name.has_value()) {
+    request.first = {.code = OpCode::scan_horizon,
                      .keyspace = request.operations.front().keyspace,
                      .number = std::numeric_limits<std::int64_t>::max(),
                      .value = attempt_->id};
   }
   auto then = [self = shared_from_this(), look = std::move(look)](RoundOutcome outcome) {
-    self->on_looked(look, std::move(outcome));
+    self->on_buffered_read(look, std::move(outcome));
   };
   if (terms_.snapshot == nullptr) {
     run_round(coordinator_, std::move(request), std::move(then));
@@ -224,38 +227,38 @@ void Workspace::send(std::shared_ptr<Look> look) {
 }
 
 // Who has staged something waits for nobody, so it is soon gone, unless its node is.
-void Workspace::on_looked(const std::shared_ptr<Look>& look, RoundOutcome outcome) {
-  const base::Instant until = std::min(look->patient_until, attempt_->deadline);
+void TxnBuffer::on_buffered_read(const std::shared_ptr<BufferedRead>& look, RoundOutcome outcome) {
+  const base::Instant until = std::min(look->wait_deadline, attempt_->deadline);
   if (outcome.error.has_value()) {
     end(*look, std::unexpected(not_committed(*outcome.error)));
   } else if (!outcome.refusal.has_value()) {
-    moments_ += outcome.commands;
+    timestamps_ += outcome.commands;
     end(*look, take(*look, outcome.answers));
   } else if (coordinator_.context.executor.now() + look->pause > until || attempt_->is_abandoned) {
     end(*look, base::fail(base::ErrorCode::conflict));
   } else {
-    coordinator_.errands.after(look->pause,
-                               [self = shared_from_this(), look] { self->send(look); });
-    look->pause = std::min(look->pause * 2, kLookAgainMax);
+    coordinator_.async_calls.after(look->pause,
+                                   [self = shared_from_this(), look] { self->send(look); });
+    look->pause = std::min(look->pause * 2, kRereadsMax);
   }
 }
 
-base::Status Workspace::take(Look& look, std::vector<std::string>& results) {
-  if (look.is_past_writes) {
+base::Status TxnBuffer::take(BufferedRead& look, std::vector<std::string>& results) {
+  if (look.ignores_own_writes) {
     look.answers = std::move(results);
     return {};
   }
   for (const Part& part : look.parts) {
-    if (!part.asked_at.has_value()) {
+    if (!part.requested_at.has_value()) {
       for (const std::size_t i : part.operations) {
         add_write(*part.key, look.operations[i], 0);
         codec::ResultWriter(look.answers[i]).ok();
       }
     } else if (part.is_view) {
-      OSTRAKA_TRY(take_view(look, part, results[*part.asked_at]));
+      OSTRAKA_TRY(take_view(look, part, results[*part.requested_at]));
     } else {
-      std::size_t at = *part.asked_at;
-      OSTRAKA_TRY(note_stamp(part.key->second, results[at]));
+      std::size_t at = *part.requested_at;
+      OSTRAKA_TRY(record_read_version(part.key->second, results[at]));
       for (const std::size_t i : part.operations) {
         look.answers[i] = std::move(results[++at]);
       }
@@ -267,15 +270,15 @@ base::Status Workspace::take(Look& look, std::vector<std::string>& results) {
   return {};
 }
 
-base::Status Workspace::take_view(Look& look, const Part& part, base::ByteView view) {
+base::Status TxnBuffer::take_view(BufferedRead& look, const Part& part, base::ByteView view) {
   codec::ResultReader reader(view);
   codec::ResultValue value;
   if (!reader.take(value) || value.kind != codec::ValueKind::array) {
     return base::fail(base::ErrorCode::invalid_argument, "a shard cannot do it in a transaction");
   }
   view.remove_prefix(view.size() - reader.remaining());
-  OSTRAKA_ASSIGN(const base::ByteView stamp, codec::take_value(view));
-  OSTRAKA_TRY(note_stamp(part.key->second, stamp));
+  OSTRAKA_ASSIGN(const base::ByteView observed_version, codec::take_value(view));
+  OSTRAKA_TRY(record_read_version(part.key->second, observed_version));
   OSTRAKA_ASSIGN(const base::ByteView time, codec::take_value(view));
   OSTRAKA_TRY(codec::ResultReader(time).next(value));
   for (const std::size_t i : part.operations) {
@@ -290,34 +293,34 @@ base::Status Workspace::take_view(Look& look, const Part& part, base::ByteView v
   return {};
 }
 
-base::Status Workspace::note_stamp(Key& key, base::ByteView stamp) {
+base::Status TxnBuffer::record_read_version(Key& key, base::ByteView observed_version) {
   codec::ResultValue value;
-  OSTRAKA_TRY(codec::ResultReader(stamp).next(value));
+  OSTRAKA_TRY(codec::ResultReader(observed_version).next(value));
   if (key.is_replaced()) {
     return {};
   }
-  if (!key.stamp.has_value()) {
-    key.stamp = value.integer;
+  if (!key.observed_version.has_value()) {
+    key.observed_version = value.integer;
   }
-  if (codec::version_in(*key.stamp) != codec::version_in(value.integer)) {
+  if (codec::version_in(*key.observed_version) != codec::version_in(value.integer)) {
     return base::fail(base::ErrorCode::conflict);
   }
   return {};
 }
 
 // It will be done at the time at which it was looked at, so it does what the client was told.
-void Workspace::add_write(Keys::value_type& key, const codec::Operation& operation,
+void TxnBuffer::add_write(Keys::value_type& key, const codec::Operation& operation,
                           std::int64_t time_ms) {
   codec::Operation step{.keyspace = key.first.keyspace, .key = key.first.key};
   codec::CommandBuilder write;
   // A key that came and expired since then counts as unchanged, and would be alive at that time.
-  if (key.second.writes.empty() && key.second.stamp.value_or(1) <= 0) {
+  if (key.second.writes.empty() && key.second.observed_version.value_or(1) <= 0) {
     step.code = OpCode::remove_expired;
     write.add(step);
   }
-  if (!codec::is_blind(operation)) {
+  if (!codec::is_blind_write(operation)) {
     step.code = OpCode::at_time;
-    step.deadline_ms = time_ms;
+    step.expiry_ms = time_ms;
     write.add(step);
   }
   write.add(operation);
@@ -326,7 +329,7 @@ void Workspace::add_write(Keys::value_type& key, const codec::Operation& operati
   has_written_ = true;
 }
 
-void Workspace::end(Look& look, const base::Status& status) {
+void TxnBuffer::end(BufferedRead& look, const base::Status& status) {
   if (status.has_value()) {
     look.done(std::move(look.answers));
   } else {
@@ -336,7 +339,7 @@ void Workspace::end(Look& look, const base::Status& status) {
 }
 
 // Each key begins with its removal from here on, so that a look at it needs nothing else.
-void Workspace::empty(model::KeyspaceId keyspace) {
+void TxnBuffer::empty(model::KeyspaceId keyspace) {
   emptied_.insert(keyspace);
   has_written_ = true;
   for (Keys::value_type& key : keys_) {
@@ -347,26 +350,26 @@ void Workspace::empty(model::KeyspaceId keyspace) {
   }
 }
 
-void Workspace::rely_on(const codec::Operation& check, std::int64_t records) {
+void TxnBuffer::add_range_check(const codec::Operation& check, std::int64_t records) {
   // The commit walks all of it again, in one entry: more would hold up the home shard.
-  constexpr std::int64_t kWalkedMax = 200'000;
+  constexpr std::int64_t kScannedRecordsMax = 200'000;
   if (terms_.snapshot != nullptr || model::is_partitioned(check.keyspace)) {
     return;
   }
-  hold(walked_.emplace_back(codec::command_of({&check, 1})).size());
-  walked_records_ += records;
-  if (walked_records_ > kWalkedMax) {
+  hold(scanned_.emplace_back(codec::command_of({&check, 1})).size());
+  scanned_records_ += records;
+  if (scanned_records_ > kScannedRecordsMax) {
     fail({base::ErrorCode::too_large, "a transaction over shards walks " +
-                                          std::to_string(kWalkedMax) +
+                                          std::to_string(kScannedRecordsMax) +
                                           " keys of databases 0 to 15 at most"});
   }
 }
 
-void Workspace::add_removal(Keys::value_type& key) {
+void TxnBuffer::add_removal(Keys::value_type& key) {
   add_write(key, {.code = OpCode::remove, .keyspace = key.first.keyspace, .key = key.first.key}, 0);
 }
 
-std::vector<base::ByteView> Workspace::written_in(model::KeyspaceId keyspace) const {
+std::vector<base::ByteView> TxnBuffer::written_in(model::KeyspaceId keyspace) const {
   std::vector<base::ByteView> written;
   for (auto key = keys_.lower_bound({.keyspace = keyspace, .key = {}});
        key != keys_.end() && key->first.keyspace == keyspace; ++key) {
@@ -377,10 +380,11 @@ std::vector<base::ByteView> Workspace::written_in(model::KeyspaceId keyspace) co
   return written;
 }
 
-void Workspace::seal(std::set<model::KeyspaceId> keyspaces, std::set<model::KeyspaceId> emptied,
-                     std::move_only_function<void(base::Status)> done) {
+void TxnBuffer::shard_lock(std::set<model::KeyspaceId> keyspaces,
+                           std::set<model::KeyspaceId> emptied,
+                           std::move_only_function<void(base::Status)> done) {
   if (keyspaces.empty() || failure_.has_value()) {
-    coordinator_.errands.soon([then = std::move(done), failure = failure_]() mutable {
+    coordinator_.async_calls.soon([then = std::move(done), failure = failure_]() mutable {
       then(failure.has_value() ? std::unexpected(*failure) : base::Status());
     });
     return;
@@ -395,15 +399,15 @@ void Workspace::seal(std::set<model::KeyspaceId> keyspaces, std::set<model::Keys
       });
 }
 
-void Workspace::lock_keyspaces(model::KeyspaceId first, model::KeyspaceId second,
+void TxnBuffer::lock_keyspaces(model::KeyspaceId first, model::KeyspaceId second,
                                std::move_only_function<void(base::Status)> done) {
   std::set<model::KeyspaceId> keyspaces;
   for (const model::KeyspaceId each : {first, second}) {
-    if (terms_.may_seal && model::is_partitioned(each) && !keyspace_locks_.has(each)) {
+    if (terms_.may_lock_shards && model::is_partitioned(each) && !keyspace_locks_.has(each)) {
       keyspaces.insert(each);
     }
   }
-  seal(std::move(keyspaces), {}, std::move(done));
+  shard_lock(std::move(keyspaces), {}, std::move(done));
 }
 
 }  // namespace ostraka::txn

@@ -34,33 +34,33 @@ class Snapshot;  // snapshot.h
 using Answers = base::Result<std::vector<std::string>>;
 using OnAnswers = std::move_only_function<void(Answers)>;
 
-class Workspace : public std::enable_shared_from_this<Workspace> {
+class TxnBuffer : public std::enable_shared_from_this<TxnBuffer> {
  public:
   // Of one key, between which its value is looked at: each look does the earlier ones again.
   static constexpr std::size_t kWritesOfKeyMax = 1000;
 
   struct Terms {
     // For how long a read waits for writes that another transaction has staged.
-    base::Duration patience;
+    base::Duration wait_timeout;
     // It reads as of that, and only keys that it writes must not have changed.
     std::shared_ptr<Snapshot> snapshot = nullptr;
     // It waits for each key before it uses it.
     std::shared_ptr<KeyLocks> locks = nullptr;
     // It waits for no client, so it may have whole keyspaces to itself.
-    bool may_seal = false;
+    bool may_lock_shards = false;
     // It uses a keyspace when the commit wait of that has passed since. None: it needs no moment.
     std::optional<base::Instant> began = std::nullopt;
   };
 
-  Workspace(Coordinator& coordinator, std::shared_ptr<Attempt> attempt, Terms terms);
-  Workspace(const Workspace&) = delete;
-  Workspace& operator=(const Workspace&) = delete;
-  ~Workspace();
+  TxnBuffer(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt, Terms terms);
+  TxnBuffer(const TxnBuffer&) = delete;
+  TxnBuffer& operator=(const TxnBuffer&) = delete;
+  ~TxnBuffer();
 
   // Operations with one key each, all shards at once. What they point to may go when it returns.
   void perform(const std::vector<codec::Operation>& operations, OnAnswers done);
   // Reads, as the shards answer them; nothing is remembered.
-  void look_past_writes(const std::vector<codec::Operation>& operations, OnAnswers done);
+  void read_ignoring_own_writes(const std::vector<codec::Operation>& operations, OnAnswers done);
   // Takes the shard locks of those of the two keyspaces that need them, if the terms allow it.
   void lock_keyspaces(model::KeyspaceId first, model::KeyspaceId second,
                       std::move_only_function<void(base::Status)> done);
@@ -68,69 +68,71 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
   void empty(model::KeyspaceId keyspace);
   // A check_keys for what a walk has seen: the home shard has no seals. `records`: at most so many
   // were looked at.
-  void rely_on(const codec::Operation& check, std::int64_t records);
+  void add_range_check(const codec::Operation& check, std::int64_t records);
   // Releases the claims of the attempt. Errors: those of execute_in_buffer(); unknown_outcome.
   void commit(std::move_only_function<void(base::Status)> done);
   // Of what cannot go on: nothing of it will be committed.
   void fail(const base::Error& error) { failure_ = failure_.value_or(error); }
 
   [[nodiscard]] bool has_written() const { return has_written_; }
-  [[nodiscard]] bool has_emptied(model::KeyspaceId keyspace) const {
+  [[nodiscard]] bool has_flushed(model::KeyspaceId keyspace) const {
     return emptied_.contains(keyspace);
   }
   // The views last as long as it does.
   [[nodiscard]] std::vector<base::ByteView> written_in(model::KeyspaceId keyspace) const;
   // All that it has used, or tried to.
-  void add_keys_to(std::set<codec::KeyName>& keys) const;
+  void add_keys_to(std::set<codec::QualifiedKey>& keys) const;
   [[nodiscard]] Coordinator& coordinator() const { return coordinator_; }
   [[nodiscard]] const Terms& terms() const { return terms_; }
   // Null: it takes none.
   [[nodiscard]] const KeyLocks* locks() const { return terms_.locks.get(); }
-  [[nodiscard]] Attempt& attempt() const { return *attempt_; }
+  [[nodiscard]] TxnAttempt& attempt() const { return *attempt_; }
 
  private:
   struct Key {
-    std::optional<std::int64_t> stamp;  // when it was first looked at
-    std::vector<std::string> writes;    // commands
+    std::optional<std::int64_t> observed_version;  // when it was first looked at
+    std::vector<std::string> writes;               // commands
     // Its first write has replaced it unseen: it does not matter what others do to it.
-    [[nodiscard]] bool is_replaced() const { return !stamp.has_value() && !writes.empty(); }
+    [[nodiscard]] bool is_replaced() const {
+      return !observed_version.has_value() && !writes.empty();
+    }
   };
-  using Keys = std::map<codec::KeyName, Key>;
-  struct Look;
+  using Keys = std::map<codec::QualifiedKey, Key>;
+  struct BufferedRead;
   struct Part;
 
-  [[nodiscard]] base::Status plan(Look& look);
-  [[nodiscard]] base::Status plan_part(Look& look, Part& part);
-  [[nodiscard]] std::set<codec::KeyName> unlocked_keys(const Look& look) const;
-  void carry_out(std::shared_ptr<Look> look, const base::Status& planned);
-  void send(std::shared_ptr<Look> look);
-  void on_looked(const std::shared_ptr<Look>& look, RoundOutcome outcome);
-  [[nodiscard]] base::Status take(Look& look, std::vector<std::string>& results);
-  [[nodiscard]] base::Status take_view(Look& look, const Part& part, base::ByteView view);
-  [[nodiscard]] base::Status note_stamp(Key& key, base::ByteView stamp);
+  [[nodiscard]] base::Status plan(BufferedRead& look);
+  [[nodiscard]] base::Status plan_part(BufferedRead& look, Part& part);
+  [[nodiscard]] std::set<codec::QualifiedKey> unlocked_keys(const BufferedRead& look) const;
+  void carry_out(std::shared_ptr<BufferedRead> look, const base::Status& planned);
+  void send(std::shared_ptr<BufferedRead> look);
+  void on_buffered_read(const std::shared_ptr<BufferedRead>& look, RoundOutcome outcome);
+  [[nodiscard]] base::Status take(BufferedRead& look, std::vector<std::string>& results);
+  [[nodiscard]] base::Status take_view(BufferedRead& look, const Part& part, base::ByteView view);
+  [[nodiscard]] base::Status record_read_version(Key& key, base::ByteView observed_version);
   void add_write(Keys::value_type& key, const codec::Operation& operation, std::int64_t time_ms);
-  void end(Look& look, const base::Status& status);
+  void end(BufferedRead& look, const base::Status& status);
   void hold(std::size_t bytes);
   void add_removal(Keys::value_type& key);
-  void seal(std::set<model::KeyspaceId> keyspaces, std::set<model::KeyspaceId> emptied,
-            std::move_only_function<void(base::Status)> done);
+  void shard_lock(std::set<model::KeyspaceId> keyspaces, std::set<model::KeyspaceId> emptied,
+                  std::move_only_function<void(base::Status)> done);
 
   // txn_buffer_commit.cc
-  void seal_all(std::move_only_function<void(base::Status)> done);
+  void lock_all_shards(std::move_only_function<void(base::Status)> done);
   void check_reads(std::move_only_function<void(base::Status)> done);
   void commit_writes(std::move_only_function<void(base::Status)> done);
 
   Coordinator& coordinator_;
   router::RouterLoad& load_;  // for the destructor, which may run after the coordinator's
-  const std::shared_ptr<Attempt> attempt_;
+  const std::shared_ptr<TxnAttempt> attempt_;
   const Terms terms_;
   KeyspaceLocks keyspace_locks_{coordinator_, attempt_};
   std::set<model::KeyspaceId> emptied_;
   Keys keys_;
-  std::vector<std::string> walked_;  // commands of rely_on()
-  std::int64_t walked_records_ = 0;
-  std::size_t bytes_ = 0;    // counted in the load of the node
-  std::size_t moments_ = 0;  // at which shards were read
+  std::vector<std::string> scanned_;  // commands of add_range_check()
+  std::int64_t scanned_records_ = 0;
+  std::size_t bytes_ = 0;       // counted in the load of the node
+  std::size_t timestamps_ = 0;  // at which shards were read
   bool has_written_ = false;
   std::optional<base::Error> failure_;
 };

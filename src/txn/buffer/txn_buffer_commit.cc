@@ -10,9 +10,9 @@ namespace ostraka::txn {
 
 using codec::OpCode;
 
-void Workspace::commit(std::move_only_function<void(base::Status)> done) {
+void TxnBuffer::commit(std::move_only_function<void(base::Status)> done) {
   auto end = [self = shared_from_this(), then = std::move(done)](base::Status status) mutable {
-    self->coordinator_.release_claims(*self->attempt_);
+    self->coordinator_.release_locks(*self->attempt_);
     self->fail(status.has_value()
                    ? base::Error{base::ErrorCode::invalid_argument, "it has committed"}
                    : status.error());
@@ -20,19 +20,20 @@ void Workspace::commit(std::move_only_function<void(base::Status)> done) {
   };
   const bool is_unchecked =
       terms_.snapshot != nullptr || planted(base::PlantedBug::router_reads_unchecked);
-  if (!failure_.has_value() && attempt_->sealing.has_value()) {  // a seal may have been given up
-    seal_all(
-        [self = shared_from_this(), then = std::move(end)](const base::Status& sealed) mutable {
-          sealed.has_value() ? self->commit_writes(std::move(then)) : then(sealed);
-        });
+  if (!failure_.has_value() &&
+      attempt_->shard_lock_name.has_value()) {  // a seal may have been given up
+    lock_all_shards([self = shared_from_this(),
+                     then = std::move(end)](const base::Status& shard_locks) mutable {
+      shard_locks.has_value() ? self->commit_writes(std::move(then)) : then(shard_locks);
+    });
     return;
   }
   // What one shard has answered at once is of one moment.
-  if (failure_.has_value() || (!has_written_ && (moments_ <= 1 || is_unchecked))) {
-    coordinator_.errands.soon([then = std::move(end), failure = failure_]() mutable {
+  if (failure_.has_value() || (!has_written_ && (timestamps_ <= 1 || is_unchecked))) {
+    coordinator_.async_calls.soon([then = std::move(end), failure = failure_]() mutable {
       then(failure.has_value() ? std::unexpected(*failure) : base::Status());
     });
-  } else if (has_written_ || !walked_.empty()) {
+  } else if (has_written_ || !scanned_.empty()) {
     commit_writes(std::move(end));
   } else {
     check_reads(std::move(end));
@@ -40,7 +41,7 @@ void Workspace::commit(std::move_only_function<void(base::Status)> done) {
 }
 
 // What it stages ends with the seal of its shard: behind a flush there, and by whoever ends that.
-void Workspace::seal_all(std::move_only_function<void(base::Status)> done) {
+void TxnBuffer::lock_all_shards(std::move_only_function<void(base::Status)> done) {
   std::set<model::KeyspaceId> keyspaces = emptied_;
   for (const auto& [name, key] : keys_) {
     if (!keyspace_locks_.has(name.keyspace)) {
@@ -48,16 +49,16 @@ void Workspace::seal_all(std::move_only_function<void(base::Status)> done) {
     }
   }
   std::erase_if(keyspaces, [](model::KeyspaceId each) { return !model::is_partitioned(each); });
-  seal(std::move(keyspaces), emptied_, std::move(done));
+  shard_lock(std::move(keyspaces), emptied_, std::move(done));
 }
 
 // Each key was as it was read from then until now, so all of them were when the last one was read.
 // That takes no entry, and keeps no writer waiting.
-void Workspace::check_reads(std::move_only_function<void(base::Status)> done) {
+void TxnBuffer::check_reads(std::move_only_function<void(base::Status)> done) {
   RoundRequest request{.read_only = true, .deadline = attempt_->deadline};
   for (const auto& [name, key] : keys_) {
     request.operations.push_back(
-        {.code = OpCode::key_stamp, .keyspace = name.keyspace, .key = name.key});
+        {.code = OpCode::key_read_version, .keyspace = name.keyspace, .key = name.key});
   }
   run_round(coordinator_, std::move(request),
             [self = shared_from_this(), then = std::move(done)](RoundOutcome outcome) mutable {
@@ -70,7 +71,7 @@ void Workspace::check_reads(std::move_only_function<void(base::Status)> done) {
               auto answer = outcome.answers.begin();
               for (const auto& [name, key] : self->keys_) {
                 codec::ResultValue now;
-                const std::int64_t before = key.stamp.value_or(0);
+                const std::int64_t before = key.observed_version.value_or(0);
                 if (!codec::ResultReader(*answer++).take(now) ||
                     codec::version_in(now.integer) != codec::version_in(before)) {
                   then(base::fail(base::ErrorCode::conflict));
@@ -84,9 +85,9 @@ void Workspace::check_reads(std::move_only_function<void(base::Status)> done) {
             });
 }
 
-void Workspace::commit_writes(std::move_only_function<void(base::Status)> done) {
+void TxnBuffer::commit_writes(std::move_only_function<void(base::Status)> done) {
   std::vector<codec::Operation> operations;
-  for (const std::string& check : walked_) {
+  for (const std::string& check : scanned_) {
     static_cast<void>(codec::CommandReader(check).next(operations.emplace_back()));  // made here
   }
   for (const model::KeyspaceId keyspace : emptied_) {
@@ -97,13 +98,13 @@ void Workspace::commit_writes(std::move_only_function<void(base::Status)> done) 
   for (const auto& [name, key] : keys_) {
     codec::Operation step{.code = OpCode::check_version,
                           .keyspace = name.keyspace,
-                          .number = codec::version_in(key.stamp.value_or(0)),
+                          .number = codec::version_in(key.observed_version.value_or(0)),
                           .key = name.key};
     const bool is_guarded =
         key.writes.empty()
             ? terms_.snapshot == nullptr && !planted(base::PlantedBug::router_reads_unchecked)
             : terms_.snapshot == nullptr || !planted(base::PlantedBug::router_snapshot_overwrites);
-    if (key.stamp.has_value() && is_guarded) {
+    if (key.observed_version.has_value() && is_guarded) {
       operations.push_back(step);
     }
     bool is_timed = false;
@@ -118,8 +119,8 @@ void Workspace::commit_writes(std::move_only_function<void(base::Status)> done) 
       operations.push_back({.code = OpCode::at_time, .keyspace = name.keyspace, .key = name.key});
     }
   }
-  attempt_->has_viewed = has_written_;
-  commit_in_two_phases(
+  attempt_->has_returned_results = has_written_;
+  commit_two_phase(
       coordinator_, attempt_, std::move(operations),
       [self = shared_from_this(),
        then = std::move(done)](const base::Result<Committed>& outcome) mutable {

@@ -13,57 +13,59 @@ namespace ostraka::txn {
 namespace {
 
 // The more keys a bundle has, the likelier one of them is claimed, and all begin again.
-constexpr std::size_t kBundledMax = 32;
-constexpr std::size_t kBundleBytesMax = std::size_t{64} << 10;
+constexpr std::size_t kCommitBatchCommandsMax = 32;
+constexpr std::size_t kCommitBatchBytesMax = std::size_t{64} << 10;
 // Each is looked at for each command of the turn.
-constexpr std::size_t kOpenBundlesMax = 64;
+constexpr std::size_t kOpenCommitBatchesMax = 64;
 
 // A guard would speak for the others, and what has no key is about its command as a whole.
-bool concerns_only_its_keys(const codec::Operation& operation) {
+bool uses_only_named_keys(const codec::Operation& operation) {
   return !codec::is_guard(operation.code) && !codec::has_no_key(operation.code) &&
-         !codec::is_about_many(operation.code);
+         !codec::is_range_operation(operation.code);
 }
 
 }  // namespace
 
-void Bundles::commit(std::shared_ptr<Attempt> attempt, base::ByteView command,
-                     const std::vector<codec::Operation>& operations, OnCommitted done) {
+void CommitBatcher::commit(std::shared_ptr<TxnAttempt> attempt, base::ByteView command,
+                           const std::vector<codec::Operation>& operations, OnCommitted done) {
   Member member{.attempt = std::move(attempt), .operations = &operations, .done = std::move(done)};
   std::vector<model::ShardId> shards;
-  if (command.size() < kBundleBytesMax && std::ranges::all_of(operations, concerns_only_its_keys)) {
+  if (command.size() < kCommitBatchBytesMax &&
+      std::ranges::all_of(operations, uses_only_named_keys)) {
     shards = shards_of(coordinator_.context, operations).value_or(std::vector<model::ShardId>());
   }
   std::ranges::sort(shards);
   shards.erase(std::ranges::unique(shards).begin(), shards.end());
   const bool only_removes = codec::only_removes(command);
-  auto bundle = std::ranges::find_if(open_, [&](const Bundle& each) {
+  auto batch = std::ranges::find_if(open_, [&](const CommitBatch& each) {
     return each.shards == shards && each.only_removes == only_removes &&
-           each.members.size() < kBundledMax && each.bytes + command.size() <= kBundleBytesMax;
+           each.members.size() < kCommitBatchCommandsMax &&
+           each.bytes + command.size() <= kCommitBatchBytesMax;
   });
-  if (shards.empty() || (bundle == open_.end() && open_.size() == kOpenBundlesMax)) {
+  if (shards.empty() || (batch == open_.end() && open_.size() == kOpenCommitBatchesMax)) {
     commit_alone(std::move(member));
     return;
   }
   if (open_.empty()) {
-    coordinator_.errands.soon([this] {
-      for (Bundle& each : std::exchange(open_, {})) {
-        commit_together(std::move(each.members));
+    coordinator_.async_calls.soon([this] {
+      for (CommitBatch& each : std::exchange(open_, {})) {
+        commit_batch(std::move(each.members));
       }
     });
   }
-  if (bundle == open_.end()) {
-    bundle = open_.insert(bundle, {.shards = std::move(shards), .only_removes = only_removes});
+  if (batch == open_.end()) {
+    batch = open_.insert(batch, {.shards = std::move(shards), .only_removes = only_removes});
   }
-  bundle->bytes += command.size();
-  bundle->members.push_back(std::move(member));
+  batch->bytes += command.size();
+  batch->members.push_back(std::move(member));
 }
 
-void Bundles::commit_alone(Member member) {
-  commit_in_fewest_rounds(coordinator_, std::move(member.attempt), *member.operations,
-                          std::move(member.done));
+void CommitBatcher::commit_alone(Member member) {
+  commit_parallel_or_two_phase(coordinator_, std::move(member.attempt), *member.operations,
+                               std::move(member.done));
 }
 
-void Bundles::commit_together(std::vector<Member> members) {
+void CommitBatcher::commit_batch(std::vector<Member> members) {
   if (members.size() == 1) {
     commit_alone(std::move(members.front()));
     return;
@@ -74,21 +76,22 @@ void Bundles::commit_together(std::vector<Member> members) {
     operations.insert(operations.end(), member.operations->begin(), member.operations->end());
     deadline = std::min(deadline, member.attempt->deadline);
   }
-  commit_in_fewest_rounds(
+  commit_parallel_or_two_phase(
       coordinator_, coordinator_.begin_attempt(deadline), std::move(operations),
       [this, all = std::move(members)](const base::Result<Committed>& outcome) mutable {
-        share_out(all, outcome);
+        distribute_results(all, outcome);
       });
 }
 
-void Bundles::share_out(std::vector<Member>& members, const base::Result<Committed>& outcome) {
+void CommitBatcher::distribute_results(std::vector<Member>& members,
+                                       const base::Result<Committed>& outcome) {
   if (!outcome.has_value()) {
     const base::ErrorCode code = outcome.error().code;
     // What has kept all from being done may be the fault of one.
-    const bool may_be_of_one =
+    const bool is_batchable =
         base::certainty_of(code) == base::Certainty::definite && !base::is_retryable(code);
     for (Member& member : members) {
-      may_be_of_one ? commit_alone(std::move(member)) : member.done(outcome);
+      is_batchable ? commit_alone(std::move(member)) : member.done(outcome);
     }
     return;
   }

@@ -19,7 +19,7 @@
 namespace ostraka::txn {
 
 class Coordinator;
-struct Attempt;
+struct TxnAttempt;
 
 struct Committed {
   bool guards_held = true;  // else nothing was done
@@ -27,21 +27,21 @@ struct Committed {
 };
 using OnCommitted = std::move_only_function<void(base::Result<Committed>)>;
 
-class Bundles {
+class CommitBatcher {
  public:
-  explicit Bundles(Coordinator& coordinator) : coordinator_(coordinator) {}
+  explicit CommitBatcher(Coordinator& coordinator) : coordinator_(coordinator) {}
 
-  // As commit_in_fewest_rounds(). `operations` are those of `command`; `done` keeps both.
-  void commit(std::shared_ptr<Attempt> attempt, base::ByteView command,
+  // As commit_parallel_or_two_phase(). `operations` are those of `command`; `done` keeps both.
+  void commit(std::shared_ptr<TxnAttempt> attempt, base::ByteView command,
               const std::vector<codec::Operation>& operations, OnCommitted done);
 
  private:
   struct Member {
-    std::shared_ptr<Attempt> attempt;
+    std::shared_ptr<TxnAttempt> attempt;
     const std::vector<codec::Operation>* operations;
     OnCommitted done;
   };
-  struct Bundle {
+  struct CommitBatch {
     // The same for all, so that none fails for a shard that it does not need.
     std::vector<model::ShardId> shards;
     bool only_removes = false;  // a full disk takes it
@@ -50,11 +50,11 @@ class Bundles {
   };
 
   void commit_alone(Member member);
-  void commit_together(std::vector<Member> members);
-  void share_out(std::vector<Member>& members, const base::Result<Committed>& outcome);
+  void commit_batch(std::vector<Member> members);
+  void distribute_results(std::vector<Member>& members, const base::Result<Committed>& outcome);
 
   Coordinator& coordinator_;
-  std::vector<Bundle> open_;  // of this turn
+  std::vector<CommitBatch> open_;  // of this turn
 };
 
 }  // namespace ostraka::txn

@@ -8,8 +8,8 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
-#include "codec/txn/mvcc.h"
 #include "codec/command/result_value.h"
+#include "codec/txn/mvcc.h"
 #include "txn/commit/prepare_timestamps.h"
 
 #include <optional>
@@ -22,11 +22,11 @@ namespace ostraka::txn {
 }
 
 // Requires is_accepted().
-[[nodiscard]] inline codec::Moment take_commit_moment(base::ByteView& results) {
-  const std::optional<codec::Moment> moment = take_moment(results);
-  OSTRAKA_ASSERT(moment.has_value() && *moment >= codec::kTimeless,
+[[nodiscard]] inline codec::Timestamp take_commit_timestamp(base::ByteView& results) {
+  const std::optional<codec::Timestamp> timestamp = take_timestamp(results);
+  OSTRAKA_ASSERT(timestamp.has_value() && *timestamp >= codec::kUnorderedTimestamp,
                  "a committed transaction has a timestamp");
-  return *moment;
+  return *timestamp;
 }
 
 [[nodiscard]] inline base::ByteView take_committed_result(base::ByteView& results) {

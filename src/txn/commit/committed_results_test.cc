@@ -7,12 +7,12 @@
 namespace ostraka::txn {
 namespace {
 
-std::string accepted_with(std::optional<std::int64_t> moment) {
+std::string accepted_with(std::optional<std::int64_t> timestamp) {
   std::string results;
   codec::ResultWriter out(results);
   out.ok();
-  if (moment.has_value()) {
-    out.integer(*moment);
+  if (timestamp.has_value()) {
+    out.integer(*timestamp);
   }
   return results;
 }
@@ -22,7 +22,7 @@ TEST(CommittedResults, GivesTheTimestampAndThenEachResult) {
   codec::ResultWriter(value).bytes("v");
   const std::string answer = accepted_with(77) + value;
   base::ByteView rest = answer;
-  EXPECT_EQ(take_commit_moment(rest), 77);
+  EXPECT_EQ(take_commit_timestamp(rest), 77);
   EXPECT_EQ(take_committed_result(rest), value);
   EXPECT_TRUE(rest.empty());
 }
@@ -30,7 +30,7 @@ TEST(CommittedResults, GivesTheTimestampAndThenEachResult) {
 TEST(CommittedResultsDeathTest, AMissingTimestampOrResultHasNoDefault) {
   for (const std::string& answer : {accepted_with(std::nullopt), accepted_with(0)}) {
     base::ByteView rest = answer;
-    EXPECT_DEATH(static_cast<void>(take_commit_moment(rest)), "has a timestamp");
+    EXPECT_DEATH(static_cast<void>(take_commit_timestamp(rest)), "has a timestamp");
   }
   base::ByteView nothing;
   EXPECT_DEATH(static_cast<void>(take_committed_result(nothing)), "has a result");

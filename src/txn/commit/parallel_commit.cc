@@ -17,7 +17,7 @@ namespace {
 // Each claim has the witnesses, and each shard a list of all keys. And the more shards, the
 // likelier one is lost while all others have to wait for it.
 constexpr std::size_t kPartsMax = 8;
-constexpr std::size_t kWitnessBytesMax = 256;
+constexpr std::size_t kParticipantKeyBytesMax = 256;
 constexpr std::size_t kKeyListBytesMax = std::size_t{16} << 10;
 
 // What one shard stages.
@@ -28,14 +28,14 @@ struct Part {
 
 struct Plan {
   std::vector<Part> parts = {};
-  std::vector<std::string> witnesses = {};  // by part
-  std::vector<codec::KeyName> keys = {};
+  std::vector<std::string> participant_keys = {};  // by part
+  std::vector<codec::QualifiedKey> keys = {};
   std::string key_list = {};
 };
 
 // Of one keyspace: were another one dropped, nobody could tell whether its shard had staged.
-std::optional<Plan> plan_one_round(Coordinator& coordinator,
-                                   const std::vector<codec::Operation>& operations) {
+std::optional<Plan> plan_parallel_commit(Coordinator& coordinator,
+                                         const std::vector<codec::Operation>& operations) {
   const auto shards = shards_of(coordinator.context, operations);
   if (!shards.has_value()) {
     return std::nullopt;
@@ -53,27 +53,28 @@ std::optional<Plan> plan_one_round(Coordinator& coordinator,
       continue;
     }
     plan.keys.push_back({.keyspace = operation.keyspace, .key = std::string(operation.key)});
-    codec::append_key_name(plan.key_list, operation.keyspace, operation.key);
-    if (plan.witnesses.size() < plan.parts.size()) {
-      plan.witnesses.emplace_back(operation.key);
+    codec::append_qualified_key(plan.key_list, operation.keyspace, operation.key);
+    if (plan.participant_keys.size() < plan.parts.size()) {
+      plan.participant_keys.emplace_back(operation.key);
     }
-    if (!model::is_partitioned(operation.keyspace) || codec::is_step(operation.code) ||
+    if (!model::is_partitioned(operation.keyspace) || codec::is_txn_step(operation.code) ||
         operation.keyspace != plan.keys.front().keyspace || plan.parts.size() > kPartsMax ||
-        plan.witnesses.back().size() > kWitnessBytesMax ||
+        plan.participant_keys.back().size() > kParticipantKeyBytesMax ||
         plan.key_list.size() > kKeyListBytesMax) {
       return std::nullopt;
     }
   }
   // Keys that are staged beside a shard without a leader would wait for it.
-  const bool are_led = std::ranges::all_of(plan.parts, [&coordinator](const Part& part) {
+  const bool have_leaders = std::ranges::all_of(plan.parts, [&coordinator](const Part& part) {
     return !coordinator.shards.at(part.shard).leader().is_none();
   });
-  return plan.parts.size() > 1 && are_led ? std::optional(std::move(plan)) : std::nullopt;
+  return plan.parts.size() > 1 && have_leaders ? std::optional(std::move(plan)) : std::nullopt;
 }
 
-class OneRound : public std::enable_shared_from_this<OneRound> {
+class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
  public:
-  OneRound(Coordinator& coordinator, std::shared_ptr<Attempt> attempt, Plan plan, OnCommitted done)
+  ParallelCommit(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt, Plan plan,
+                 OnCommitted done)
       : coordinator_(coordinator),
         attempt_(std::move(attempt)),
         done_(std::move(done)),
@@ -81,20 +82,20 @@ class OneRound : public std::enable_shared_from_this<OneRound> {
         keys_(std::move(plan.keys)),
         key_list_(std::move(plan.key_list)),
         name_{.id = attempt_->id,
-              .anchor = {.keyspace = keys_.front().keyspace, .key = {}},
-              .deadline_ms = coordinator.commit_deadline_ms(),
-              .witnesses = std::move(plan.witnesses)},
+              .primary_key = {.keyspace = keys_.front().keyspace, .key = {}},
+              .expiry_ms = coordinator.commit_deadline_ms(),
+              .participant_keys = std::move(plan.participant_keys)},
         answers_(parts_.size()),
         open_(parts_.size()) {}
 
-  void stage(const std::vector<codec::Operation>& operations) {
+  void prepare(const std::vector<codec::Operation>& operations) {
     operation_count_ = operations.size();
-    OSTRAKA_ASSERT(name_.witnesses.size() == parts_.size(), "each shard has one witness");
+    OSTRAKA_ASSERT(name_.participant_keys.size() == parts_.size(), "each shard has one witness");
     for (std::size_t part = 0; part < parts_.size(); ++part) {
-      name_.anchor.key = name_.witnesses[part];
-      const std::string name = codec::encode_name(name_);
+      name_.primary_key.key = name_.participant_keys[part];
+      const std::string name = codec::encode_txn_meta(name_);
       const codec::PrepareStep step{
-          .keyspace = name_.anchor.keyspace,
+          .keyspace = name_.primary_key.keyspace,
           .name = name,
           .all_keys = key_list_,
           .extra_lease_ms = attempt_->more_lease_ms + lease_for_size_ms(operations)};
@@ -103,12 +104,12 @@ class OneRound : public std::enable_shared_from_this<OneRound> {
       for (const std::size_t i : parts_[part].operations) {
         command.add(operations[i]);
       }
-      coordinator_.errands.ask({.shard = parts_[part].shard,
-                                .command = base::Buffer::take(command.take()),
-                                .deadline = attempt_->deadline},
-                               [self = shared_from_this(), part](router::Answer answer) {
-                                 self->on_answer(part, std::move(answer));
-                               });
+      coordinator_.async_calls.ask({.shard = parts_[part].shard,
+                                    .command = base::Buffer::take(command.take()),
+                                    .deadline = attempt_->deadline},
+                                   [self = shared_from_this(), part](router::Answer answer) {
+                                     self->on_answer(part, std::move(answer));
+                                   });
     }
   }
 
@@ -117,16 +118,16 @@ class OneRound : public std::enable_shared_from_this<OneRound> {
     OSTRAKA_ASSERT(open_ > 0 && answers_[part].empty(), "each shard answers once");
     base::ByteView results = answer.has_value() ? base::ByteView(*answer) : base::ByteView();
     if (const auto prepared = take_prepare_timestamp(results)) {
-      moments_.note(*prepared);
+      timestamps_.note(*prepared);
       answers_[part] = results;
-    } else if (coordinator_.errands.has_moved(answer)) {
-      note_refusal(base::fail(base::ErrorCode::conflict));
+    } else if (coordinator_.async_calls.has_moved(answer)) {
+      record_lock_conflict(base::fail(base::ErrorCode::conflict));
     } else if (answer.has_value()) {
-      note_refusal(outcome_of_refusal(coordinator_, *attempt_, *answer));
+      record_lock_conflict(outcome_of_rejection(coordinator_, *attempt_, *answer));
     } else if (base::certainty_of(answer.error().code) == base::Certainty::definite) {
-      note_refusal(std::unexpected(answer.error()));
+      record_lock_conflict(std::unexpected(answer.error()));
     } else {
-      doubt_ = {base::ErrorCode::unknown_outcome, answer.error().context};
+      ambiguous_error_ = {base::ErrorCode::unknown_outcome, answer.error().context};
     }
     if (--open_ == 0) {
       end();
@@ -134,7 +135,7 @@ class OneRound : public std::enable_shared_from_this<OneRound> {
   }
 
   // A guard that does not hold ends the command; a claim only puts it off.
-  void note_refusal(base::Result<Committed> outcome) {
+  void record_lock_conflict(base::Result<Committed> outcome) {
     if (!refusal_.has_value()) {
       release();  // at once: another shard may take long to answer
     }
@@ -146,10 +147,12 @@ class OneRound : public std::enable_shared_from_this<OneRound> {
   void end() {
     if (refusal_.has_value()) {
       done_(*std::move(refusal_));
-    } else if (doubt_.has_value()) {
-      done_(std::unexpected(*std::move(doubt_)));  // the shards' leaders will ask each other
-    } else if (const std::optional<codec::Moment> moment = moments_.of_one_round()) {
-      commit(*moment);
+    } else if (ambiguous_error_.has_value()) {
+      done_(std::unexpected(
+          *std::move(ambiguous_error_)));  // the shards' leaders will ask each other
+    } else if (const std::optional<codec::Timestamp> timestamp =
+                   timestamps_.parallel_commit_timestamp()) {
+      commit(*timestamp);
     } else {
       release();
       done_(base::fail(base::ErrorCode::conflict));
@@ -157,10 +160,10 @@ class OneRound : public std::enable_shared_from_this<OneRound> {
   }
 
   // The releases leave before the answer: the client's next write comes behind them in each log.
-  void commit(codec::Moment moment) {
+  void commit(codec::Timestamp timestamp) {
     OSTRAKA_ASSERT(open_ == 0 && !is_released_, "it commits only when every shard has staged");
     ++coordinator_.context.counters.transactions;
-    coordinator_.finish(name_, std::move(keys_), moment);
+    coordinator_.finish(name_, std::move(keys_), timestamp);
     std::vector<base::ByteView> by_operation(operation_count_);
     for (std::size_t part = 0; part < parts_.size(); ++part) {
       base::ByteView results = answers_[part];
@@ -184,32 +187,33 @@ class OneRound : public std::enable_shared_from_this<OneRound> {
   }
 
   Coordinator& coordinator_;
-  const std::shared_ptr<Attempt> attempt_;
+  const std::shared_ptr<TxnAttempt> attempt_;
   OnCommitted done_;
   const std::vector<Part> parts_;
-  std::vector<codec::KeyName> keys_;
+  std::vector<codec::QualifiedKey> keys_;
   const std::string key_list_;
-  codec::TransactionName name_;
+  codec::TxnMeta name_;
   std::vector<std::string> answers_;  // by part
   std::size_t open_;
   std::size_t operation_count_ = 0;
   bool is_released_ = false;
-  StageMoments moments_;
+  PrepareTimestamps timestamps_;
   std::optional<base::Result<Committed>> refusal_;  // of a part that will never be staged
-  std::optional<base::Error> doubt_;                // whether one is
+  std::optional<base::Error> ambiguous_error_;      // whether one is
 };
 
 }  // namespace
 
-void commit_in_fewest_rounds(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
-                             std::vector<codec::Operation> operations, OnCommitted done) {
+void commit_parallel_or_two_phase(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
+                                  std::vector<codec::Operation> operations, OnCommitted done) {
   const bool is_ending =
-      attempt->is_abandoned || coordinator.errands.reason_to_end(attempt->deadline).has_value();
-  if (auto plan = is_ending ? std::nullopt : plan_one_round(coordinator, operations)) {
-    std::make_shared<OneRound>(coordinator, std::move(attempt), *std::move(plan), std::move(done))
-        ->stage(operations);
+      attempt->is_abandoned || coordinator.async_calls.abort_reason(attempt->deadline).has_value();
+  if (auto plan = is_ending ? std::nullopt : plan_parallel_commit(coordinator, operations)) {
+    std::make_shared<ParallelCommit>(coordinator, std::move(attempt), *std::move(plan),
+                                     std::move(done))
+        ->prepare(operations);
   } else {
-    commit_in_two_phases(coordinator, std::move(attempt), std::move(operations), std::move(done));
+    commit_two_phase(coordinator, std::move(attempt), std::move(operations), std::move(done));
   }
 }
 

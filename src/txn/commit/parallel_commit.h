@@ -7,9 +7,9 @@
 // sends the ResolveSteps and replies to the client without waiting for them.
 //
 // Invariant: the transaction is committed if and only if every part is prepared and the prepare
-// timestamps are at most codec::kMomentsApartMax apart. The commit timestamp is the latest of them.
-// The coordinator and recovery (txn/recovery.h) evaluate the same condition, and three rules keep
-// its value stable:
+// timestamps are at most codec::kTimestampSkewMax apart. The commit timestamp is the latest of
+// them. The coordinator and recovery (txn/recovery.h) evaluate the same condition, and three rules
+// keep its value stable:
 // - A status check that finds no write intent and no record at a participant key writes an abort
 //   record, so the shard refuses a prepare that arrives later. After the commit deadline the shard
 //   refuses it without a record.
@@ -46,9 +46,9 @@
 
 namespace ostraka::txn {
 
-// As commit_in_two_phases(), which it uses where one round would be wrong or unwise. For an attempt
+// As commit_two_phase(), which it uses where one round would be wrong or unwise. For an attempt
 // that has claimed nothing, and whose command is tried again after a conflict.
-void commit_in_fewest_rounds(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
-                             std::vector<codec::Operation> operations, OnCommitted done);
+void commit_parallel_or_two_phase(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
+                                  std::vector<codec::Operation> operations, OnCommitted done);
 
 }  // namespace ostraka::txn

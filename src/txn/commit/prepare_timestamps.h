@@ -1,8 +1,8 @@
 // The moments at which the shards of a transaction have staged or sealed, for its commit. A value.
 #pragma once
 
-#include "codec/txn/mvcc.h"
 #include "codec/command/result_value.h"
+#include "codec/txn/mvcc.h"
 #include "codec/txn/steps.h"
 
 #include <algorithm>
@@ -11,37 +11,37 @@
 
 namespace ostraka::txn {
 
-struct StageMoments {
-  codec::Moment latest = 0;
-  codec::Moment earliest = 0;  // 0: nothing is staged
-  bool is_past_kept = false;   // by any of them
+struct PrepareTimestamps {
+  codec::Timestamp latest = 0;
+  codec::Timestamp earliest = 0;  // 0: nothing is staged
+  bool retains_history = false;   // by any of them
 
   void note(codec::PrepareTimestamp prepared) {
     add({.latest = prepared.timestamp,
          .earliest = prepared.timestamp,
-         .is_past_kept = prepared.retains_versions});
+         .retains_history = prepared.retains_versions});
   }
-  void add(const StageMoments& other) {
+  void add(const PrepareTimestamps& other) {
     latest = std::max(latest, other.latest);
     if (other.earliest != 0) {
       earliest = earliest == 0 ? other.earliest : std::min(earliest, other.earliest);
     }
-    is_past_kept = is_past_kept || other.is_past_kept;
+    retains_history = retains_history || other.retains_history;
   }
   // Of a transaction whose shards have all staged at the same time. None: it is aborted, since no
   // shard may reach a moment that far ahead.
-  [[nodiscard]] std::optional<codec::Moment> of_one_round() const {
-    return latest - earliest > codec::kMomentsApartMax ? std::nullopt : std::optional(latest);
+  [[nodiscard]] std::optional<codec::Timestamp> parallel_commit_timestamp() const {
+    return latest - earliest > codec::kTimestampSkewMax ? std::nullopt : std::optional(latest);
   }
   void put_into(codec::CommitStep& commit) const {
     commit.latest_prepare = latest;
     commit.earliest_prepare = earliest;
-    commit.needs_timestamp = is_past_kept;
+    commit.needs_timestamp = retains_history;
   }
 };
 
 // Takes `ok` and the moment from what a stage or a commit has answered. None: it was refused.
-[[nodiscard]] inline std::optional<std::int64_t> take_moment(base::ByteView& results) {
+[[nodiscard]] inline std::optional<std::int64_t> take_timestamp(base::ByteView& results) {
   codec::ResultReader reader(results);
   codec::ResultValue value;
   if (!reader.take(value) || value.kind != codec::ValueKind::ok || !reader.take(value)) {
@@ -54,7 +54,7 @@ struct StageMoments {
 // The same for the reply to a PrepareStep.
 [[nodiscard]] inline std::optional<codec::PrepareTimestamp> take_prepare_timestamp(
     base::ByteView& results) {
-  return take_moment(results).transform(codec::PrepareTimestamp::decode);
+  return take_timestamp(results).transform(codec::PrepareTimestamp::decode);
 }
 
 }  // namespace ostraka::txn

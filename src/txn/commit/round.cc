@@ -13,7 +13,7 @@ namespace ostraka::txn {
 namespace {
 
 // Of operations that do not belong together: a command of a million would be refused for its size.
-constexpr std::size_t kClearedAtOnce = 1000;
+constexpr std::size_t kCleanupBatch = 1000;
 
 class Round : public std::enable_shared_from_this<Round> {
  public:
@@ -26,7 +26,7 @@ class Round : public std::enable_shared_from_this<Round> {
   }
 
   void send() {
-    if (request_.is_clearing_up) {
+    if (request_.is_background_cleanup) {
       std::erase_if(left_, [this](std::size_t i) {
         return coordinator_.context.map().was_dropped(request_.operations[i].keyspace);
       });
@@ -44,13 +44,13 @@ class Round : public std::enable_shared_from_this<Round> {
     std::map<model::ShardId, std::vector<std::size_t>> parts;
     for (std::size_t i = 0; shards.has_value() && i < left_.size(); ++i) {
       std::vector<std::size_t>& part = parts[(*shards)[i]];
-      if (request_.is_clearing_up && part.size() == kClearedAtOnce) {
+      if (request_.is_background_cleanup && part.size() == kCleanupBatch) {
         ask((*shards)[i], std::exchange(part, {}));
       }
       part.push_back(left_[i]);
     }
     if (parts.empty()) {
-      coordinator_.errands.soon([self = shared_from_this()] { self->go_on(); });
+      coordinator_.async_calls.soon([self = shared_from_this()] { self->proceed(); });
       return;
     }
     left_.clear();
@@ -69,7 +69,7 @@ class Round : public std::enable_shared_from_this<Round> {
       command.add(request_.operations[i]);
     }
     ++open_;
-    coordinator_.errands.ask(
+    coordinator_.async_calls.ask(
         {.shard = shard,
          .command = base::Buffer::take(command.take()),
          .read_only = request_.read_only,
@@ -77,7 +77,7 @@ class Round : public std::enable_shared_from_this<Round> {
         [self = shared_from_this(), shard, asked = std::move(part)](const router::Answer& answer) {
           self->take(shard, asked, answer);
           if (--self->open_ == 0) {
-            self->go_on();
+            self->proceed();
           }
         });
   }
@@ -85,7 +85,7 @@ class Round : public std::enable_shared_from_this<Round> {
   void take(model::ShardId shard, const std::vector<std::size_t>& part,
             const router::Answer& answer) {
     const bool is_busy = !answer.has_value() && answer.error().code == base::ErrorCode::busy;
-    if (coordinator_.errands.has_moved(answer) || (is_busy && request_.is_clearing_up)) {
+    if (coordinator_.async_calls.has_moved(answer) || (is_busy && request_.is_background_cleanup)) {
       left_.insert(left_.end(), part.begin(), part.end());
       return;
     }
@@ -101,10 +101,10 @@ class Round : public std::enable_shared_from_this<Round> {
     }
     base::ByteView results = *answer;
     const bool has_first =
-        request_.first.has_value() && request_.first->code != codec::OpCode::walk_past;
+        request_.first.has_value() && request_.first->code != codec::OpCode::scan_horizon;
     const bool is_refused = has_first
                                 ? !results.starts_with(static_cast<char>(codec::ValueKind::ok))
-                                : codec::is_sole_failure(results, codec::Failure::claimed);
+                                : codec::is_sole_failure(results, codec::Failure::locked);
     if (is_refused) {
       // A guard that does not hold ends the command; a claim only puts it off.
       if (!outcome_.refusal.has_value() || !codec::sole_failure(results).has_value()) {
@@ -114,14 +114,14 @@ class Round : public std::enable_shared_from_this<Round> {
       return;
     }
     ++outcome_.commands;
-    if (has_first && request_.first->code == codec::OpCode::stage) {
+    if (has_first && request_.first->code == codec::OpCode::prepare) {
       // Nothing is committed yet, so a bad answer only aborts the transaction.
       const auto prepared = take_prepare_timestamp(results);
       if (!prepared.has_value() || prepared->timestamp == 0) {
         outcome_.error = {base::ErrorCode::malformed, "a shard has staged without a timestamp"};
         return;
       }
-      outcome_.moments.note(*prepared);
+      outcome_.timestamps.note(*prepared);
     } else if (has_first) {
       results.remove_prefix(1);
     }
@@ -135,17 +135,17 @@ class Round : public std::enable_shared_from_this<Round> {
     }
   }
 
-  void go_on() {
+  void proceed() {
     OSTRAKA_ASSERT(open_ == 0, "a round continues only when no request is in flight");
     if (outcome_.is_complete() && !left_.empty()) {
-      outcome_.error = coordinator_.errands.reason_to_end(request_.deadline);
+      outcome_.error = coordinator_.async_calls.abort_reason(request_.deadline);
     }
     if (!outcome_.is_complete() || left_.empty()) {
       done_(std::move(outcome_));
       return;
     }
-    coordinator_.errands.after(router::Errands::pause_after_moves(moves_++),
-                               [self = shared_from_this()] { self->send(); });
+    coordinator_.async_calls.after(router::AsyncCalls::backoff_after_moves(moves_++),
+                                   [self = shared_from_this()] { self->send(); });
   }
 
   Coordinator& coordinator_;

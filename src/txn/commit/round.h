@@ -19,7 +19,7 @@
 namespace ostraka::txn {
 
 struct RoundRequest {
-  // In front of each shard's part; it answers `ok`, or for all of the part; walk_past nothing.
+  // In front of each shard's part; it answers `ok`, or for all of the part; scan_horizon nothing.
   std::optional<codec::Operation> first = {};
   // What they point to is kept by the closure. One without a key goes with the one before it.
   std::vector<codec::Operation> operations = {};
@@ -27,7 +27,7 @@ struct RoundRequest {
   base::Instant deadline;
   // Nobody waits for it: it goes again when a shard is busy, and leaves out keyspaces that were
   // dropped.
-  bool is_clearing_up = false;
+  bool is_background_cleanup = false;
 };
 
 struct RoundOutcome {
@@ -37,7 +37,7 @@ struct RoundOutcome {
   // What a shard answered to all of its part: a claim or a guard was in the way.
   std::optional<std::string> refusal;
   std::vector<model::ShardId> refusing;  // all that have refused
-  StageMoments moments;                  // of stages
+  PrepareTimestamps timestamps;          // of stages
 
   [[nodiscard]] bool is_complete() const { return !error.has_value() && !refusal.has_value(); }
 };

@@ -1,9 +1,9 @@
 #include "txn/commit/two_phase_commit.h"
 
 #include "base/assert.h"
-#include "codec/types/collection.h"
 #include "codec/command/result_value.h"
 #include "codec/txn/steps.h"
+#include "codec/types/collection.h"
 #include "txn/commit/committed_results.h"
 #include "txn/commit/round.h"
 
@@ -17,7 +17,7 @@ namespace ostraka::txn {
 namespace {
 
 // The home shard has no claims, so it decides whenever it takes part.
-codec::KeyName anchor_of(const std::vector<codec::Operation>& operations) {
+codec::QualifiedKey primary_key_of(const std::vector<codec::Operation>& operations) {
   OSTRAKA_ASSERT(!operations.empty(), "a transaction has an operation");
   const auto rank = [](const codec::Operation& operation) {
     return std::tuple(codec::has_no_key(operation.code), model::is_partitioned(operation.keyspace),
@@ -28,29 +28,29 @@ codec::KeyName anchor_of(const std::vector<codec::Operation>& operations) {
           .key = model::is_partitioned(first.keyspace) ? std::string(first.key) : std::string()};
 }
 
-class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
+class TwoPhaseCommit : public std::enable_shared_from_this<TwoPhaseCommit> {
  public:
-  TwoPhases(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
-            std::vector<codec::Operation> operations, OnCommitted done)
+  TwoPhaseCommit(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
+                 std::vector<codec::Operation> operations, OnCommitted done)
       : coordinator_(coordinator),
         attempt_(std::move(attempt)),
         operations_(std::move(operations)),
         done_(std::move(done)),
-        name_(attempt_->sealing.has_value()
-                  ? *attempt_->sealing
-                  : codec::TransactionName{.id = attempt_->id,
-                                           .anchor = anchor_of(operations_),
-                                           .deadline_ms = coordinator.commit_deadline_ms()}),
-        encoded_name_(codec::encode_name(name_)),
+        name_(attempt_->shard_lock_name.has_value()
+                  ? *attempt_->shard_lock_name
+                  : codec::TxnMeta{.id = attempt_->id,
+                                   .primary_key = primary_key_of(operations_),
+                                   .expiry_ms = coordinator.commit_deadline_ms()}),
+        encoded_txn_meta_(codec::encode_txn_meta(name_)),
         answers_(operations_.size()),
         left_(operations_.size()),
-        moments_(attempt_->sealed_at) {
+        timestamps_(attempt_->shard_lock_timestamps) {
     std::iota(left_.begin(), left_.end(), 0);
   }
 
   // Stages what does not lie with the anchor: after a split there may be more of that.
-  void go_on() {
-    if (const auto reason = coordinator_.errands.reason_to_end(attempt_->deadline)) {
+  void proceed() {
+    if (const auto reason = coordinator_.async_calls.abort_reason(attempt_->deadline)) {
       abort(std::unexpected(*reason));
       return;
     }
@@ -75,43 +75,43 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
       ((*shards)[i + 1] == shards->front() ? here : elsewhere).push_back(left_[i]);
     }
     left_ = std::move(here);
-    elsewhere.empty() ? commit(shards->front()) : stage(std::move(elsewhere));
+    elsewhere.empty() ? commit(shards->front()) : prepare(std::move(elsewhere));
   }
 
  private:
   [[nodiscard]] codec::CommitStep commit_step() const {
-    return {.keyspace = name_.anchor.keyspace,
-            .primary_key = name_.anchor.key,
-            .name = encoded_name_,
-            .results_were_seen = attempt_->has_viewed};
+    return {.keyspace = name_.primary_key.keyspace,
+            .primary_key = name_.primary_key.key,
+            .name = encoded_txn_meta_,
+            .results_were_seen = attempt_->has_returned_results};
   }
 
   // Who has to hear of the decision. What is staged in a sealed shard ends with the seal.
-  [[nodiscard]] const std::set<codec::KeyName>& participants() const {
-    return name_.seals ? attempt_->sealed : staged_;
+  [[nodiscard]] const std::set<codec::QualifiedKey>& participants() const {
+    return name_.locks_shards ? attempt_->shard_locks : prepared_;
   }
 
-  void stage(std::vector<std::size_t> part) {
+  void prepare(std::vector<std::size_t> part) {
     const codec::PrepareStep step{
         .keyspace = operations_[part.front()].keyspace,
-        .name = encoded_name_,
+        .name = encoded_txn_meta_,
         .extra_lease_ms = attempt_->more_lease_ms + lease_for_size_ms(operations_),
-        .results_were_seen = attempt_->has_viewed};
+        .results_were_seen = attempt_->has_returned_results};
     RoundRequest request{.first = step.encode(), .deadline = attempt_->deadline};
     request.operations.reserve(part.size());
     for (const std::size_t i : part) {
       const codec::Operation& operation = request.operations.emplace_back(operations_[i]);
       if (!codec::has_no_key(operation.code)) {
-        staged_.insert({.keyspace = operation.keyspace, .key = std::string(operation.key)});
+        prepared_.insert({.keyspace = operation.keyspace, .key = std::string(operation.key)});
       }
     }
     run_round(coordinator_, std::move(request),
               [self = shared_from_this(), asked = std::move(part)](RoundOutcome outcome) {
-                self->on_staged(asked, std::move(outcome));
+                self->on_prepared(asked, std::move(outcome));
               });
   }
 
-  void on_staged(const std::vector<std::size_t>& part, RoundOutcome outcome) {
+  void on_prepared(const std::vector<std::size_t>& part, RoundOutcome outcome) {
     if (outcome.error.has_value()) {
       abort(std::unexpected(not_committed(*outcome.error)));
     } else if (outcome.refusal.has_value()) {
@@ -120,29 +120,29 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
       for (std::size_t i = 0; i < part.size(); ++i) {
         answers_[part[i]] = std::move(outcome.answers[i]);
       }
-      moments_.add(outcome.moments);
-      go_on();
+      timestamps_.add(outcome.timestamps);
+      proceed();
     }
   }
 
   void commit(model::ShardId shard) {
     // A commit record without all write intents in place would make the transaction partial.
-    const auto unstaged = std::ranges::count_if(answers_, &std::string::empty);
-    OSTRAKA_ASSERT(!has_ended_ && std::cmp_equal(unstaged, left_.size()),
+    const auto unprepared = std::ranges::count_if(answers_, &std::string::empty);
+    OSTRAKA_ASSERT(!has_ended_ && std::cmp_equal(unprepared, left_.size()),
                    "what the commit does not carry is staged");
     std::string keys;
-    for (const codec::KeyName& key : participants()) {
-      codec::append_key_name(keys, key.keyspace, key.key);
+    for (const codec::QualifiedKey& key : participants()) {
+      codec::append_qualified_key(keys, key.keyspace, key.key);
     }
     codec::CommitStep step = commit_step();
     step.prepared_keys = keys;
-    moments_.put_into(step);
+    timestamps_.put_into(step);
     codec::CommandBuilder command;
     command.add(step.encode());
     for (const std::size_t i : left_) {
       command.add(operations_[i]);
     }
-    coordinator_.errands.ask(
+    coordinator_.async_calls.ask(
         {.shard = shard,
          .command = base::Buffer::take(command.take()),
          .deadline = attempt_->deadline},
@@ -150,7 +150,7 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
   }
 
   void on_decided(const router::Answer& answer) {
-    if (coordinator_.errands.has_moved(answer)) {
+    if (coordinator_.async_calls.has_moved(answer)) {
       pause();
     } else if (answer.has_value()) {
       is_accepted(*answer) ? on_committed(*answer) : on_refused(*answer);
@@ -159,8 +159,8 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
     } else {
       // Only the record knows. The leaders of the other shards will ask it.
       end_once();
-      attempt_->claimed.clear();
-      attempt_->sealed.clear();
+      attempt_->locked.clear();
+      attempt_->shard_locks.clear();
       done_(base::fail(base::ErrorCode::unknown_outcome, answer.error().context));
     }
   }
@@ -168,23 +168,22 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
   // The releases leave before the answer: the client's next write comes behind them in each log.
   void on_committed(base::ByteView results) {
     end_once();
-    const codec::Moment moment = take_commit_moment(results);
-    for (const codec::KeyName& key : staged_) {
-      attempt_->claimed.erase(key);
+    const codec::Timestamp timestamp = take_commit_timestamp(results);
+    for (const codec::QualifiedKey& key : prepared_) {
+      attempt_->locked.erase(key);
     }
-    for (std::size_t n = 0; n < left_.size() && !attempt_->claimed.empty(); ++n) {
+    for (std::size_t n = 0; n < left_.size() && !attempt_->locked.empty(); ++n) {
       const codec::Operation& operation = operations_[left_[n]];
       if (!codec::has_no_key(operation.code)) {
-        attempt_->claimed.erase(
-            {.keyspace = operation.keyspace, .key = std::string(operation.key)});
+        attempt_->locked.erase({.keyspace = operation.keyspace, .key = std::string(operation.key)});
       }
     }
     if (!participants().empty()) {
       ++coordinator_.context.counters.transactions;
-      coordinator_.finish(name_, {participants().begin(), participants().end()}, moment);
+      coordinator_.finish(name_, {participants().begin(), participants().end()}, timestamp);
     }
-    attempt_->sealed.clear();
-    coordinator_.release_claims(*attempt_);
+    attempt_->shard_locks.clear();
+    coordinator_.release_locks(*attempt_);
     for (const std::size_t i : left_) {
       answers_[i] = take_committed_result(results);
     }
@@ -197,14 +196,14 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
   }
 
   void on_refused(const std::string& results) {
-    abort(outcome_of_refusal(coordinator_, *attempt_, results));
+    abort(outcome_of_rejection(coordinator_, *attempt_, results));
   }
 
   // No commit of it is on its way, and none will be: that needs no record.
   void abort(base::Result<Committed> outcome) {
     end_once();
-    attempt_->claimed.merge(staged_);
-    coordinator_.release_claims(*attempt_);
+    attempt_->locked.merge(prepared_);
+    coordinator_.release_locks(*attempt_);
     done_(std::move(outcome));
   }
 
@@ -214,31 +213,31 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
   }
 
   void pause() {
-    coordinator_.errands.after(router::Errands::pause_after_moves(moves_++),
-                               [self = shared_from_this()] { self->go_on(); });
+    coordinator_.async_calls.after(router::AsyncCalls::backoff_after_moves(moves_++),
+                                   [self = shared_from_this()] { self->proceed(); });
   }
 
   Coordinator& coordinator_;
-  const std::shared_ptr<Attempt> attempt_;
+  const std::shared_ptr<TxnAttempt> attempt_;
   const std::vector<codec::Operation> operations_;
   OnCommitted done_;
-  const codec::TransactionName name_;
-  const std::string encoded_name_;
-  std::vector<std::string> answers_;  // by operation
-  std::vector<std::size_t> left_;     // operations that are not staged
-  std::set<codec::KeyName> staged_;   // or perhaps
-  StageMoments moments_;
+  const codec::TxnMeta name_;
+  const std::string encoded_txn_meta_;
+  std::vector<std::string> answers_;        // by operation
+  std::vector<std::size_t> left_;           // operations that are not staged
+  std::set<codec::QualifiedKey> prepared_;  // or perhaps
+  PrepareTimestamps timestamps_;
   unsigned moves_ = 0;
   bool has_ended_ = false;
 };
 
 }  // namespace
 
-void commit_in_two_phases(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
-                          std::vector<codec::Operation> operations, OnCommitted done) {
-  std::make_shared<TwoPhases>(coordinator, std::move(attempt), std::move(operations),
-                              std::move(done))
-      ->go_on();
+void commit_two_phase(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
+                      std::vector<codec::Operation> operations, OnCommitted done) {
+  std::make_shared<TwoPhaseCommit>(coordinator, std::move(attempt), std::move(operations),
+                                   std::move(done))
+      ->proceed();
 }
 
 std::int64_t lease_for_size_ms(const std::vector<codec::Operation>& operations) {
@@ -251,8 +250,8 @@ std::int64_t lease_for_size_ms(const std::vector<codec::Operation>& operations) 
   return static_cast<std::int64_t>(bytes / kBytesPerMs);
 }
 
-base::Result<Committed> outcome_of_refusal(Coordinator& coordinator, Attempt& attempt,
-                                           const std::string& results) {
+base::Result<Committed> outcome_of_rejection(Coordinator& coordinator, TxnAttempt& attempt,
+                                             const std::string& results) {
   const std::optional<codec::ResultValue> failure = codec::sole_failure(results);
   if (!failure.has_value()) {
     return Committed{.guards_held = false, .results = results};
@@ -261,10 +260,10 @@ base::Result<Committed> outcome_of_refusal(Coordinator& coordinator, Attempt& at
     return failure->integer == static_cast<std::int64_t>(kind);
   };
   if (is(codec::Failure::too_late)) {
-    attempt.more_lease_ms += codec::kClaimLeaseMs;  // its shards may be that slow each time
+    attempt.more_lease_ms += codec::kLockLeaseMs;  // its shards may be that slow each time
     coordinator.note_log_time(base::Reader(failure->bytes).i64());
   }
-  if (is(codec::Failure::too_late) || is(codec::Failure::claimed)) {
+  if (is(codec::Failure::too_late) || is(codec::Failure::locked)) {
     return base::fail(base::ErrorCode::conflict);
   }
   if (is(codec::Failure::clocks_differ)) {
@@ -273,7 +272,7 @@ base::Result<Committed> outcome_of_refusal(Coordinator& coordinator, Attempt& at
   if (is(codec::Failure::too_long)) {
     return base::fail(base::ErrorCode::too_large, "the values that it makes in one shard");
   }
-  if (is(codec::Failure::too_many_claims)) {
+  if (is(codec::Failure::too_many_locks)) {
     return base::fail(base::ErrorCode::busy, "too much is staged in a shard");
   }
   return base::fail(base::ErrorCode::invalid_argument, "a shard cannot do it in a transaction");

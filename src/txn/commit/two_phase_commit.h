@@ -29,7 +29,8 @@
 //   share a shard with the primary key are prepared first.
 // - The primary shard loses its quorum: the write intents block their keys until it returns.
 // - The shards' clocks are too far apart: the commit fails with clocks_differ if a shard retains
-//   old versions. Otherwise the transaction commits without a timestamp (codec::kTimeless).
+//   old versions. Otherwise the transaction commits without a timestamp
+//   (codec::kUnorderedTimestamp).
 //
 // Design: docs/design/0017-transactions.md. Threads: one reactor.
 #pragma once
@@ -48,15 +49,16 @@ namespace ostraka::txn {
 
 // What the operations point to is kept by `done`. All claims of the attempt are released.
 // Errors: conflict and other definite ones; unknown_outcome.
-void commit_in_two_phases(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
-                          std::vector<codec::Operation> operations, OnCommitted done);
+void commit_two_phase(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
+                      std::vector<codec::Operation> operations, OnCommitted done);
 
 // Else a large transaction would be given up on every way through the logs.
 [[nodiscard]] std::int64_t lease_for_size_ms(const std::vector<codec::Operation>& operations);
 
 // Of an attempt whose stage or commit a shard has refused with these results.
-[[nodiscard]] base::Result<Committed> outcome_of_refusal(Coordinator& coordinator, Attempt& attempt,
-                                                         const std::string& results);
+[[nodiscard]] base::Result<Committed> outcome_of_rejection(Coordinator& coordinator,
+                                                           TxnAttempt& attempt,
+                                                           const std::string& results);
 
 // Of a step before the commit: whatever became of that, the transaction was not done.
 [[nodiscard]] base::Error not_committed(const base::Error& error);

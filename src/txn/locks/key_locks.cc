@@ -13,33 +13,34 @@ namespace {
 // Each is written to its shard's log again with every renewal.
 constexpr std::size_t kLocksMax = 10'000;
 // With the lease behind it still less than a command waits: a client that hangs makes none fail.
-constexpr base::Duration kLockedInSilence = base::Duration::seconds(3);
+constexpr base::Duration kIdleLockTimeMax = base::Duration::seconds(3);
 
 }  // namespace
 
-KeyLocks::KeyLocks(Coordinator& coordinator, std::shared_ptr<Attempt> attempt, std::int64_t since)
+KeyLocks::KeyLocks(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
+                   std::int64_t since)
     : coordinator_(coordinator), attempt_(std::move(attempt)), since_(since) {}
 
-void KeyLocks::take(const std::set<codec::KeyName>& keys,
+void KeyLocks::take(const std::set<codec::QualifiedKey>& keys,
                     std::move_only_function<void(base::Status)> done) {
   base::Status refusal;
   if (has_ended_) {  // a script goes on after its client has left
     refusal = base::fail(base::ErrorCode::cancelled);
-  } else if (!std::ranges::all_of(keys, model::is_partitioned, &codec::KeyName::keyspace)) {
+  } else if (!std::ranges::all_of(keys, model::is_partitioned, &codec::QualifiedKey::keyspace)) {
     refusal = base::fail(base::ErrorCode::invalid_argument,
                          "LOCKING needs a database in shards: see 'ostraka keyspace alter --help'");
-  } else if (attempt_->claimed.size() + keys.size() > kLocksMax) {
+  } else if (attempt_->locked.size() + keys.size() > kLocksMax) {
     refusal = base::fail(base::ErrorCode::too_large,
                          "a transaction locks " + std::to_string(kLocksMax) + " keys at most");
   }
   if (!refusal.has_value()) {
-    coordinator_.errands.soon([refusal, then = std::move(done)]() mutable { then(refusal); });
+    coordinator_.async_calls.soon([refusal, then = std::move(done)]() mutable { then(refusal); });
     return;
   }
-  claim_keys(coordinator_, attempt_, keys, {.since = since_},
-             [then = std::move(done)](const base::Status& status) mutable {
-               then(status.has_value() ? status : std::unexpected(not_committed(status.error())));
-             });
+  lock_keys(coordinator_, attempt_, keys, {.since = since_},
+            [then = std::move(done)](const base::Status& status) mutable {
+              then(status.has_value() ? status : std::unexpected(not_committed(status.error())));
+            });
   renew_later();
 }
 
@@ -51,20 +52,20 @@ void KeyLocks::on_command_begun() {
 }
 
 void KeyLocks::on_command_ended() {
-  renewed_until_ = coordinator_.context.executor.now() + kLockedInSilence;
+  renewed_until_ = coordinator_.context.executor.now() + kIdleLockTimeMax;
 }
 
 // Not from within: whoever ends a transaction may be ending the node.
 void KeyLocks::release() {
-  if (!std::exchange(has_ended_, true) && !attempt_->claimed.empty()) {
-    coordinator_.errands.soon(
-        [self = shared_from_this()] { self->coordinator_.release_claims(*self->attempt_); });
+  if (!std::exchange(has_ended_, true) && !attempt_->locked.empty()) {
+    coordinator_.async_calls.soon(
+        [self = shared_from_this()] { self->coordinator_.release_locks(*self->attempt_); });
   }
 }
 
 void KeyLocks::renew_later() {
   if (!std::exchange(is_due_, true)) {
-    coordinator_.errands.after(kClaimRenewal, [weak = weak_from_this()] {
+    coordinator_.async_calls.after(kLockRenewalInterval, [weak = weak_from_this()] {
       if (const auto self = weak.lock()) {
         self->is_due_ = false;
         self->renew();
@@ -75,13 +76,13 @@ void KeyLocks::renew_later() {
 
 void KeyLocks::renew() {
   router::ShardedContext& context = coordinator_.context;
-  if (has_ended_ || attempt_->claimed.empty() || context.stopped() ||
+  if (has_ended_ || attempt_->locked.empty() || context.stopped() ||
       context.executor.now() >= renewed_until_) {
     return;
   }
   if (!std::exchange(is_renewing_, true)) {
-    renew_claims(coordinator_, *attempt_, {.since = since_},
-                 [self = shared_from_this()] { self->is_renewing_ = false; });
+    renew_locks(coordinator_, *attempt_, {.since = since_},
+                [self = shared_from_this()] { self->is_renewing_ = false; });
   }
   renew_later();
 }

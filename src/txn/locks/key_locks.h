@@ -21,15 +21,16 @@ namespace ostraka::txn {
 class KeyLocks : public std::enable_shared_from_this<KeyLocks> {
  public:
   // `since`: its rank in the queues.
-  KeyLocks(Coordinator& coordinator, std::shared_ptr<Attempt> attempt, std::int64_t since);
+  KeyLocks(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt, std::int64_t since);
 
   [[nodiscard]] std::int64_t since() const { return since_; }
-  [[nodiscard]] bool has(const codec::KeyName& key) const {
-    return attempt_->claimed.contains(key);
+  [[nodiscard]] bool has(const codec::QualifiedKey& key) const {
+    return attempt_->locked.contains(key);
   }
   // Of keys that it does not have. Errors, all definite: invalid_argument (a key of a database that
   // is whole), too_large, conflict (not before the attempt's deadline), those of shards.
-  void take(const std::set<codec::KeyName>& keys, std::move_only_function<void(base::Status)> done);
+  void take(const std::set<codec::QualifiedKey>& keys,
+            std::move_only_function<void(base::Status)> done);
 
   void on_command_begun();
   void on_command_ended();
@@ -43,7 +44,7 @@ class KeyLocks : public std::enable_shared_from_this<KeyLocks> {
   void renew();
 
   Coordinator& coordinator_;
-  const std::shared_ptr<Attempt> attempt_;
+  const std::shared_ptr<TxnAttempt> attempt_;
   const std::int64_t since_;
   base::Instant renewed_until_;
   bool is_due_ = false;       // renew() will be called

@@ -11,31 +11,31 @@
 namespace ostraka::txn {
 namespace {
 
-class Emptying : public std::enable_shared_from_this<Emptying> {
+class KeyspaceFlush : public std::enable_shared_from_this<KeyspaceFlush> {
  public:
-  Emptying(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
-           std::vector<codec::Operation> flushes, router::OnAnswer done)
+  KeyspaceFlush(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
+                std::vector<codec::Operation> flushes, router::OnAnswer done)
       : coordinator_(coordinator),
         attempt_(std::move(attempt)),
         flushes_(std::move(flushes)),
         done_(std::move(done)),
-        name_(sealing_name(coordinator, *attempt_)) {}
+        name_(make_shard_lock_name(coordinator, *attempt_)) {}
 
   void start() {
-    SealRequest request{.name = name_, .keyspaces = {}, .deadline = attempt_->deadline};
+    ShardLockRequest request{.name = name_, .keyspaces = {}, .deadline = attempt_->deadline};
     for (const codec::Operation& flush : flushes_) {
       if (flush.code == codec::OpCode::flush_keyspace && model::is_partitioned(flush.keyspace)) {
         request.keyspaces.insert(flush.keyspace);
       }
     }
     request.emptied = request.keyspaces;
-    seal_keyspaces(coordinator_, attempt_, std::move(request),
-                   [self = shared_from_this()](base::Result<Sealed> sealed) {
-                     if (sealed.has_value()) {
-                       self->sealed_ = *std::move(sealed);
+    lock_keyspaces(coordinator_, attempt_, std::move(request),
+                   [self = shared_from_this()](base::Result<LockedShards> shard_locks) {
+                     if (shard_locks.has_value()) {
+                       self->shard_locks_ = *std::move(shard_locks);
                        self->commit();
                      } else {
-                       self->done_(std::unexpected(sealed.error()));
+                       self->done_(std::unexpected(shard_locks.error()));
                      }
                    });
   }
@@ -44,13 +44,13 @@ class Emptying : public std::enable_shared_from_this<Emptying> {
   // Keyspaces of the home shard are emptied by the same entry.
   void commit() {
     std::string shards;
-    for (const codec::KeyName& shard : sealed_.shards) {
-      codec::append_key_name(shards, shard.keyspace, shard.key);
+    for (const codec::QualifiedKey& shard : shard_locks_.shards) {
+      codec::append_qualified_key(shards, shard.keyspace, shard.key);
     }
-    const std::string name = codec::encode_name(name_);
+    const std::string name = codec::encode_txn_meta(name_);
     codec::CommitStep step{
-        .keyspace = name_.anchor.keyspace, .name = name, .prepared_keys = shards};
-    sealed_.moments.put_into(step);
+        .keyspace = name_.primary_key.keyspace, .name = name, .prepared_keys = shards};
+    shard_locks_.timestamps.put_into(step);
     codec::CommandBuilder command;
     command.add(step.encode());
     for (const codec::Operation& flush : flushes_) {
@@ -58,8 +58,8 @@ class Emptying : public std::enable_shared_from_this<Emptying> {
         command.add(flush);
       }
     }
-    coordinator_.errands.ask(
-        {.shard = model::kHomeShard,
+    coordinator_.async_calls.ask(
+        {.shard = model::kMetaShard,
          .command = base::Buffer::take(command.take()),
          .deadline = attempt_->deadline},
         [self = shared_from_this()](const router::Answer& answer) { self->on_decided(answer); });
@@ -74,33 +74,33 @@ class Emptying : public std::enable_shared_from_this<Emptying> {
     }
     base::ByteView results = *answer;
     if (!is_accepted(results)) {
-      abort(codec::error_of_past(*answer).value_or(base::Error{base::ErrorCode::conflict, {}}));
+      abort(codec::mvcc_error_of(*answer).value_or(base::Error{base::ErrorCode::conflict, {}}));
       return;
     }
     ++coordinator_.context.counters.transactions;
     // Answered before, the client's next commands would only be turned away.
     coordinator_.finish(
-        name_, sealed_.shards, take_commit_moment(results), [self = shared_from_this()] {
+        name_, shard_locks_.shards, take_commit_timestamp(results), [self = shared_from_this()] {
           self->done_(std::string(self->flushes_.size(), static_cast<char>(codec::ValueKind::ok)));
         });
   }
 
   void abort(const base::Error& error) {
-    coordinator_.release(name_, sealed_.shards, {});
+    coordinator_.release(name_, shard_locks_.shards, {});
     done_(std::unexpected(error));
   }
 
   Coordinator& coordinator_;
-  const std::shared_ptr<Attempt> attempt_;
+  const std::shared_ptr<TxnAttempt> attempt_;
   const std::vector<codec::Operation> flushes_;
   router::OnAnswer done_;
-  const codec::TransactionName name_;
-  Sealed sealed_;
+  const codec::TxnMeta name_;
+  LockedShards shard_locks_;
 };
 
 }  // namespace
 
-bool only_empties(const std::vector<codec::Operation>& operations) {
+bool only_flushes(const std::vector<codec::Operation>& operations) {
   const bool is_signed = operations.size() > 1 && operations.back().code == codec::OpCode::touch;
   return std::all_of(operations.begin(), operations.end() - (is_signed ? 1 : 0),
                      [](const codec::Operation& operation) {
@@ -108,9 +108,10 @@ bool only_empties(const std::vector<codec::Operation>& operations) {
                      });
 }
 
-void empty_keyspaces(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
+void flush_keyspaces(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
                      std::vector<codec::Operation> flushes, router::OnAnswer done) {
-  std::make_shared<Emptying>(coordinator, std::move(attempt), std::move(flushes), std::move(done))
+  std::make_shared<KeyspaceFlush>(coordinator, std::move(attempt), std::move(flushes),
+                                  std::move(done))
       ->start();
 }
 

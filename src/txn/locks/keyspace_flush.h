@@ -14,10 +14,10 @@
 namespace ostraka::txn {
 
 // Whether the operations are flushes and nothing else, but for a touch that says who writes.
-[[nodiscard]] bool only_empties(const std::vector<codec::Operation>& operations);
+[[nodiscard]] bool only_flushes(const std::vector<codec::Operation>& operations);
 
 // Errors: conflict and other definite ones; unknown_outcome.
-void empty_keyspaces(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
+void flush_keyspaces(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
                      std::vector<codec::Operation> flushes, router::OnAnswer done);
 
 }  // namespace ostraka::txn

@@ -6,25 +6,26 @@ namespace ostraka::txn {
 
 void KeyspaceLocks::take(std::set<model::KeyspaceId> keyspaces, std::set<model::KeyspaceId> flushed,
                          std::move_only_function<void(base::Status)> done) {
-  if (!attempt_->sealing.has_value()) {
-    attempt_->sealing = sealing_name(coordinator_, *attempt_);
+  if (!attempt_->shard_lock_name.has_value()) {
+    attempt_->shard_lock_name = make_shard_lock_name(coordinator_, *attempt_);
   }
   keyspaces_.insert(keyspaces.begin(), keyspaces.end());
-  seal_keyspaces(
-      coordinator_, attempt_,
-      {.name = *attempt_->sealing,
-       .keyspaces = std::move(keyspaces),
-       .emptied = std::move(flushed),
-       .deadline = attempt_->deadline},
-      [attempt = attempt_, then = std::move(done)](const base::Result<Sealed>& sealed) mutable {
-        if (!sealed.has_value()) {
-          then(std::unexpected(sealed.error()));
-          return;
-        }
-        attempt->sealed.insert(sealed->shards.begin(), sealed->shards.end());
-        attempt->sealed_at.add(sealed->moments);
-        then({});
-      });
+  lock_keyspaces(coordinator_, attempt_,
+                 {.name = *attempt_->shard_lock_name,
+                  .keyspaces = std::move(keyspaces),
+                  .emptied = std::move(flushed),
+                  .deadline = attempt_->deadline},
+                 [attempt = attempt_,
+                  then = std::move(done)](const base::Result<LockedShards>& shard_locks) mutable {
+                   if (!shard_locks.has_value()) {
+                     then(std::unexpected(shard_locks.error()));
+                     return;
+                   }
+                   attempt->shard_locks.insert(shard_locks->shards.begin(),
+                                               shard_locks->shards.end());
+                   attempt->shard_lock_timestamps.add(shard_locks->timestamps);
+                   then({});
+                 });
 }
 
 }  // namespace ostraka::txn

@@ -17,7 +17,7 @@ namespace ostraka::txn {
 
 class KeyspaceLocks {
  public:
-  KeyspaceLocks(Coordinator& coordinator, std::shared_ptr<Attempt> attempt)
+  KeyspaceLocks(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt)
       : coordinator_(coordinator), attempt_(std::move(attempt)) {}
 
   // True from the call of take() on.
@@ -29,7 +29,7 @@ class KeyspaceLocks {
 
  private:
   Coordinator& coordinator_;
-  const std::shared_ptr<Attempt> attempt_;
+  const std::shared_ptr<TxnAttempt> attempt_;
   std::set<model::KeyspaceId> keyspaces_;
 };
 

@@ -14,33 +14,33 @@ namespace ostraka::txn {
 namespace {
 
 // It points to `keys` and `id`.
-RoundRequest request_for(const std::vector<codec::KeyName>& keys, base::ByteView id,
-                         Claimant claimant, base::Instant deadline) {
+RoundRequest request_for(const std::vector<codec::QualifiedKey>& keys, base::ByteView id,
+                         LockRequester requester, base::Instant deadline) {
   RoundRequest request{.deadline = deadline};
-  for (const codec::KeyName& key : keys) {
+  for (const codec::QualifiedKey& key : keys) {
     const codec::LockStep step{.keyspace = key.keyspace,
                                .key = key.key,
                                .id = id,
-                               .rank = claimant.since,
-                               .is_passing = claimant.is_passing};
+                               .rank = requester.since,
+                               .is_non_blocking = requester.is_non_blocking};
     request.operations.push_back(step.encode());
   }
   return request;
 }
 
-class Claiming : public std::enable_shared_from_this<Claiming> {
+class LockAcquisition : public std::enable_shared_from_this<LockAcquisition> {
  public:
-  Claiming(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
-           std::vector<codec::KeyName> keys, Claimant claimant,
-           std::move_only_function<void(base::Status)> done)
+  LockAcquisition(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
+                  std::vector<codec::QualifiedKey> keys, LockRequester requester,
+                  std::move_only_function<void(base::Status)> done)
       : coordinator_(coordinator),
         attempt_(std::move(attempt)),
         keys_(std::move(keys)),
-        claimant_(claimant),
+        requester_(requester),
         done_(std::move(done)) {}
 
   void ask() {
-    run_round(coordinator_, request_for(keys_, attempt_->id, claimant_, attempt_->deadline),
+    run_round(coordinator_, request_for(keys_, attempt_->id, requester_, attempt_->deadline),
               [self = shared_from_this()](const RoundOutcome& outcome) { self->take(outcome); });
   }
 
@@ -62,36 +62,37 @@ class Claiming : public std::enable_shared_from_this<Claiming> {
         waits_for_.push_back(i);
       }
     }
-    renew_at_ = std::min(coordinator_.context.executor.now() + kClaimRenewal, attempt_->deadline);
-    go_on();
+    renew_at_ =
+        std::min(coordinator_.context.executor.now() + kLockRenewalInterval, attempt_->deadline);
+    proceed();
   }
 
-  void go_on() {
+  void proceed() {
     const base::Instant now = coordinator_.context.executor.now();
     if (attempt_->is_abandoned) {
       done_(base::fail(base::ErrorCode::cancelled));
-    } else if (waits_for_.empty() || now >= claimant_.waits_until) {
+    } else if (waits_for_.empty() || now >= requester_.waits_until) {
       done_({});
-    } else if (const auto reason = coordinator_.errands.reason_to_end(attempt_->deadline)) {
+    } else if (const auto reason = coordinator_.async_calls.abort_reason(attempt_->deadline)) {
       done_(std::unexpected(*reason));
     } else if (now >= renew_at_) {
       ask();
     } else {
-      coordinator_.errands.wait_for_turn(keys_[waits_for_.back()], attempt_->id,
-                                         std::min(renew_at_, claimant_.waits_until) - now,
-                                         [self = shared_from_this()](bool has_turn) {
-                                           if (has_turn) {
-                                             self->waits_for_.pop_back();
-                                           }
-                                           self->go_on();
-                                         });
+      coordinator_.async_calls.wait_for_lock(keys_[waits_for_.back()], attempt_->id,
+                                             std::min(renew_at_, requester_.waits_until) - now,
+                                             [self = shared_from_this()](bool has_turn) {
+                                               if (has_turn) {
+                                                 self->waits_for_.pop_back();
+                                               }
+                                               self->proceed();
+                                             });
     }
   }
 
   Coordinator& coordinator_;
-  const std::shared_ptr<Attempt> attempt_;
-  const std::vector<codec::KeyName> keys_;
-  const Claimant claimant_;
+  const std::shared_ptr<TxnAttempt> attempt_;
+  const std::vector<codec::QualifiedKey> keys_;
+  const LockRequester requester_;
   std::move_only_function<void(base::Status)> done_;
   std::vector<std::size_t> waits_for_;  // of the keys
   base::Instant renew_at_;
@@ -99,30 +100,30 @@ class Claiming : public std::enable_shared_from_this<Claiming> {
 
 }  // namespace
 
-void claim_keys(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
-                const std::set<codec::KeyName>& keys, Claimant claimant,
-                std::move_only_function<void(base::Status)> done) {
-  std::vector<codec::KeyName> of_pieces;
-  std::ranges::copy_if(keys, std::back_inserter(of_pieces), [](const codec::KeyName& key) {
+void lock_keys(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
+               const std::set<codec::QualifiedKey>& keys, LockRequester requester,
+               std::move_only_function<void(base::Status)> done) {
+  std::vector<codec::QualifiedKey> of_pieces;
+  std::ranges::copy_if(keys, std::back_inserter(of_pieces), [](const codec::QualifiedKey& key) {
     return model::is_partitioned(key.keyspace);
   });
-  attempt->claimed.insert(of_pieces.begin(), of_pieces.end());
-  std::make_shared<Claiming>(coordinator, std::move(attempt), std::move(of_pieces), claimant,
-                             std::move(done))
+  attempt->locked.insert(of_pieces.begin(), of_pieces.end());
+  std::make_shared<LockAcquisition>(coordinator, std::move(attempt), std::move(of_pieces),
+                                    requester, std::move(done))
       ->ask();
 }
 
-void renew_claims(Coordinator& coordinator, const Attempt& attempt, Claimant claimant,
-                  port::Closure done) {
+void renew_locks(Coordinator& coordinator, const TxnAttempt& attempt, LockRequester requester,
+                 port::Closure done) {
   struct Kept {
     std::string id;
-    std::vector<codec::KeyName> keys;
+    std::vector<codec::QualifiedKey> keys;
   };
   auto kept = std::make_unique<Kept>(
-      Kept{.id = attempt.id, .keys = {attempt.claimed.begin(), attempt.claimed.end()}});
+      Kept{.id = attempt.id, .keys = {attempt.locked.begin(), attempt.locked.end()}});
   // Later it would be of no use, and could come behind the release.
-  RoundRequest request = request_for(kept->keys, kept->id, claimant,
-                                     coordinator.context.executor.now() + kClaimRenewal);
+  RoundRequest request = request_for(kept->keys, kept->id, requester,
+                                     coordinator.context.executor.now() + kLockRenewalInterval);
   run_round(
       coordinator, std::move(request),
       [held = std::move(kept), then = std::move(done)](const RoundOutcome&) mutable { then(); });

@@ -19,21 +19,21 @@
 namespace ostraka::txn {
 
 // Claims are made again so often while they are wanted, well within their lease.
-inline constexpr base::Duration kClaimRenewal =
-    base::Duration::milliseconds(codec::kClaimLeaseMs * 2 / 5);
+inline constexpr base::Duration kLockRenewalInterval =
+    base::Duration::milliseconds(codec::kLockLeaseMs * 2 / 5);
 
-struct Claimant {
-  std::int64_t since = 0;  // Coordinator::next_rank(); the same for all attempts of a command
-  bool is_passing = false;
+struct LockRequester {
+  std::int64_t since = 0;  // Coordinator::next_priority(); the same for all attempts of a command
+  bool is_non_blocking = false;
   base::Instant waits_until = base::Instant::never();  // then it goes on without its turn
 };
 
 // Keys of whole keyspaces are left out. Whatever the end, the attempt knows what it has to release.
-void claim_keys(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
-                const std::set<codec::KeyName>& keys, Claimant claimant,
-                std::move_only_function<void(base::Status)> done);
+void lock_keys(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
+               const std::set<codec::QualifiedKey>& keys, LockRequester requester,
+               std::move_only_function<void(base::Status)> done);
 // All that the attempt has, whatever the shards say.
-void renew_claims(Coordinator& coordinator, const Attempt& attempt, Claimant claimant,
-                  port::Closure done);
+void renew_locks(Coordinator& coordinator, const TxnAttempt& attempt, LockRequester requester,
+                 port::Closure done);
 
 }  // namespace ostraka::txn

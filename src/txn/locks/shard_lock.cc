@@ -13,18 +13,19 @@
 namespace ostraka::txn {
 namespace {
 
-class Sealing : public std::enable_shared_from_this<Sealing> {
+class ShardLockAcquisition : public std::enable_shared_from_this<ShardLockAcquisition> {
  public:
-  Sealing(Coordinator& coordinator, std::shared_ptr<Attempt> attempt, SealRequest request,
-          std::move_only_function<void(base::Result<Sealed>)> done)
+  ShardLockAcquisition(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
+                       ShardLockRequest request,
+                       std::move_only_function<void(base::Result<LockedShards>)> done)
       : coordinator_(coordinator),
         attempt_(std::move(attempt)),
         request_(std::move(request)),
         done_(std::move(done)),
-        encoded_name_(codec::encode_name(request_.name)) {}
+        encoded_txn_meta_(codec::encode_txn_meta(request_.name)) {}
 
-  void go_on() {
-    if (const auto reason = coordinator_.errands.reason_to_end(request_.deadline)) {
+  void proceed() {
+    if (const auto reason = coordinator_.async_calls.abort_reason(request_.deadline)) {
       abort(*reason);
       return;
     }
@@ -32,29 +33,29 @@ class Sealing : public std::enable_shared_from_this<Sealing> {
       abort({base::ErrorCode::cancelled, {}});
       return;
     }
-    std::set<codec::KeyName> open = open_positions();
+    std::set<codec::QualifiedKey> open = open_positions();
     if (open.empty()) {
       succeed();
       return;
     }
     // The first shard alone: of two that come together one gets all, and not each a half.
-    if (sealed_.empty()) {
+    if (shard_locks_.empty()) {
       open.erase(std::next(open.begin()), open.end());
     }
     RoundRequest request{.deadline = request_.deadline};
     std::vector<model::KeyspaceId> keyspaces;
-    for (const codec::KeyName& position : open) {
-      const codec::KeyName& kept = *asked_.insert(position).first;
+    for (const codec::QualifiedKey& position : open) {
+      const codec::QualifiedKey& kept = *asked_.insert(position).first;
       keyspaces.push_back(kept.keyspace);
       const codec::LockShardStep step{.keyspace = kept.keyspace,
                                       .position = kept.key,
-                                      .name = encoded_name_,
+                                      .name = encoded_txn_meta_,
                                       .flushes = request_.emptied.contains(kept.keyspace)};
       request.operations.push_back(step.encode());
     }
     run_round(coordinator_, std::move(request),
               [self = shared_from_this(), of = std::move(keyspaces)](const RoundOutcome& outcome) {
-                self->on_sealed(of, outcome);
+                self->on_shards_locked(of, outcome);
               });
   }
 
@@ -65,9 +66,9 @@ class Sealing : public std::enable_shared_from_this<Sealing> {
     codec::PrepareTimestamp locked_at = {};
   };
 
-  [[nodiscard]] bool is_sealed(const codec::KeyName& position) const {
-    const auto behind = sealed_.upper_bound(position);
-    if (behind == sealed_.begin()) {
+  [[nodiscard]] bool is_shard_locked(const codec::QualifiedKey& position) const {
+    const auto behind = shard_locks_.upper_bound(position);
+    if (behind == shard_locks_.begin()) {
       return false;
     }
     const auto& [lower, shard] = *std::prev(behind);
@@ -75,20 +76,21 @@ class Sealing : public std::enable_shared_from_this<Sealing> {
            (shard.upper.empty() || position.key < shard.upper);
   }
 
-  [[nodiscard]] std::set<codec::KeyName> open_positions() const {
-    std::set<codec::KeyName> open;
+  [[nodiscard]] std::set<codec::QualifiedKey> open_positions() const {
+    std::set<codec::QualifiedKey> open;
     for (const model::KeyspaceId keyspace : request_.keyspaces) {
-      router::ShardWalk walk(coordinator_.context.map(), keyspace);
-      for (auto each = sealed_.lower_bound({.keyspace = keyspace, .key = {}});
-           each != sealed_.end() && each->first.keyspace == keyspace; ++each) {
-        walk.note_end(each->second.upper);
+      router::ShardScan scan(coordinator_.context.map(), keyspace);
+      for (auto each = shard_locks_.lower_bound({.keyspace = keyspace, .key = {}});
+           each != shard_locks_.end() && each->first.keyspace == keyspace; ++each) {
+        scan.note_end(each->second.upper);
       }
-      while (walk.has_next()) {
-        open.insert({.keyspace = keyspace, .key = walk.take()});
+      while (scan.has_next()) {
+        open.insert({.keyspace = keyspace, .key = scan.take()});
       }
     }
-    std::erase_if(open, [this](const codec::KeyName& position) { return is_sealed(position); });
-    for (const auto& [lower, shard] : sealed_) {
+    std::erase_if(
+        open, [this](const codec::QualifiedKey& position) { return is_shard_locked(position); });
+    for (const auto& [lower, shard] : shard_locks_) {
       if (!shard.is_drained) {
         open.insert(lower);
       }
@@ -96,35 +98,36 @@ class Sealing : public std::enable_shared_from_this<Sealing> {
     return open;
   }
 
-  void on_sealed(const std::vector<model::KeyspaceId>& keyspaces, const RoundOutcome& outcome) {
+  void on_shards_locked(const std::vector<model::KeyspaceId>& keyspaces,
+                        const RoundOutcome& outcome) {
     if (!outcome.is_complete()) {
       abort(not_committed(outcome.error.value_or(base::Error{base::ErrorCode::conflict, {}})));
       return;
     }
-    const std::size_t before = sealed_.size();
+    const std::size_t before = shard_locks_.size();
     for (std::size_t i = 0; i < keyspaces.size(); ++i) {
       const auto reply = codec::read_shard_lock_reply(outcome.answers[i]);
       if (!reply.has_value()) {
         abort({base::ErrorCode::malformed, "the answer to a seal"});
         return;
       }
-      sealed_[{.keyspace = keyspaces[i], .key = std::string(reply->lower)}] = {
+      shard_locks_[{.keyspace = keyspaces[i], .key = std::string(reply->lower)}] = {
           .upper = std::string(reply->upper),
           .is_drained = reply->is_drained,
           .locked_at = reply->locked_at};
     }
     const bool is_all = open_positions().empty();
-    sealed_.size() > before || is_all ? go_on() : pause();
+    shard_locks_.size() > before || is_all ? proceed() : pause();
   }
 
   void succeed() {
-    Sealed sealed;
-    sealed.shards.reserve(sealed_.size());
-    for (const auto& [lower, shard] : sealed_) {
-      sealed.shards.push_back(lower);
-      sealed.moments.note(shard.locked_at);
+    LockedShards shard_locks;
+    shard_locks.shards.reserve(shard_locks_.size());
+    for (const auto& [lower, shard] : shard_locks_) {
+      shard_locks.shards.push_back(lower);
+      shard_locks.timestamps.note(shard.locked_at);
     }
-    done_(std::move(sealed));
+    done_(std::move(shard_locks));
   }
 
   void abort(const base::Error& error) {
@@ -133,33 +136,35 @@ class Sealing : public std::enable_shared_from_this<Sealing> {
   }
 
   void pause() {
-    coordinator_.errands.after(router::Errands::pause_after_moves(pauses_++),
-                               [self = shared_from_this()] { self->go_on(); });
+    coordinator_.async_calls.after(router::AsyncCalls::backoff_after_moves(pauses_++),
+                                   [self = shared_from_this()] { self->proceed(); });
   }
 
   Coordinator& coordinator_;
-  const std::shared_ptr<Attempt> attempt_;
-  const SealRequest request_;
-  std::move_only_function<void(base::Result<Sealed>)> done_;
-  const std::string encoded_name_;
-  std::set<codec::KeyName> asked_;          // positions
-  std::map<codec::KeyName, Shard> sealed_;  // by where they begin
+  const std::shared_ptr<TxnAttempt> attempt_;
+  const ShardLockRequest request_;
+  std::move_only_function<void(base::Result<LockedShards>)> done_;
+  const std::string encoded_txn_meta_;
+  std::set<codec::QualifiedKey> asked_;               // positions
+  std::map<codec::QualifiedKey, Shard> shard_locks_;  // by where they begin
   unsigned pauses_ = 0;
 };
 
 }  // namespace
 
-codec::TransactionName sealing_name(Coordinator& coordinator, const Attempt& attempt) {
+codec::TxnMeta make_shard_lock_name(Coordinator& coordinator, const TxnAttempt& attempt) {
   return {.id = attempt.id,
-          .anchor = {.keyspace = model::KeyspaceId(1), .key = {}},
-          .deadline_ms = coordinator.commit_deadline_ms(),
-          .seals = true};
+          .primary_key = {.keyspace = model::KeyspaceId(1), .key = {}},
+          .expiry_ms = coordinator.commit_deadline_ms(),
+          .locks_shards = true};
 }
 
-void seal_keyspaces(Coordinator& coordinator, std::shared_ptr<Attempt> attempt, SealRequest request,
-                    std::move_only_function<void(base::Result<Sealed>)> done) {
-  std::make_shared<Sealing>(coordinator, std::move(attempt), std::move(request), std::move(done))
-      ->go_on();
+void lock_keyspaces(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
+                    ShardLockRequest request,
+                    std::move_only_function<void(base::Result<LockedShards>)> done) {
+  std::make_shared<ShardLockAcquisition>(coordinator, std::move(attempt), std::move(request),
+                                         std::move(done))
+      ->proceed();
 }
 
 }  // namespace ostraka::txn

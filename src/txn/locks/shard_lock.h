@@ -18,9 +18,9 @@
 // - Another transaction holds a shard lock, a shard does not reply, or the deadline passes: the
 //   coordinator unlocks every shard that it has asked, and the error is definite.
 // - The coordinator fails, an unlock is lost, or the lock is held for longer than
-//   codec::kSealLeaseMs: recovery (txn/recovery.h) checks the status in the meta shard and ends the
-//   lock accordingly. If there is no commit record yet, the check aborts the transaction, so it
-//   cannot commit after losing a lock.
+//   codec::kShardLockLeaseMs: recovery (txn/recovery.h) checks the status in the meta shard and
+//   ends the lock accordingly. If there is no commit record yet, the check aborts the transaction,
+//   so it cannot commit after losing a lock.
 // - A leader changes: the lock is replicated state and stays.
 //
 // Design: docs/design/0017-transactions.md. Threads: one reactor.
@@ -39,23 +39,25 @@
 
 namespace ostraka::txn {
 
-struct SealRequest {
-  codec::TransactionName name;
+struct ShardLockRequest {
+  codec::TxnMeta name;
   std::set<model::KeyspaceId> keyspaces;     // that are cut
   std::set<model::KeyspaceId> emptied = {};  // by its commit
   base::Instant deadline;
 };
 
-struct Sealed {
-  std::vector<codec::KeyName> shards;  // by where they begin
-  StageMoments moments;
+struct LockedShards {
+  std::vector<codec::QualifiedKey> shards;  // by where they begin
+  PrepareTimestamps timestamps;
 };
 
 // Of an attempt that seals: the home shard decides it.
-[[nodiscard]] codec::TransactionName sealing_name(Coordinator& coordinator, const Attempt& attempt);
+[[nodiscard]] codec::TxnMeta make_shard_lock_name(Coordinator& coordinator,
+                                                  const TxnAttempt& attempt);
 
 // Errors, all definite: nothing stays sealed.
-void seal_keyspaces(Coordinator& coordinator, std::shared_ptr<Attempt> attempt, SealRequest request,
-                    std::move_only_function<void(base::Result<Sealed>)> done);
+void lock_keyspaces(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
+                    ShardLockRequest request,
+                    std::move_only_function<void(base::Result<LockedShards>)> done);
 
 }  // namespace ostraka::txn

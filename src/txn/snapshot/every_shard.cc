@@ -14,17 +14,18 @@
 namespace ostraka::txn {
 namespace {
 
-class EveryShard : public std::enable_shared_from_this<EveryShard> {
+class ShardBroadcast : public std::enable_shared_from_this<ShardBroadcast> {
  public:
-  EveryShard(Coordinator& coordinator, std::vector<codec::Operation> questions,
-             base::Instant deadline, std::move_only_function<void(base::Result<PastStatuses>)> done)
+  ShardBroadcast(Coordinator& coordinator, std::vector<codec::Operation> questions,
+                 base::Instant deadline,
+                 std::move_only_function<void(base::Result<MvccStatuses>)> done)
       : coordinator_(coordinator),
         questions_(std::move(questions)),
         deadline_(deadline),
         done_(std::move(done)),
         statuses_(questions_.size()) {
     for (const codec::Operation& question : questions_) {
-      walks_.emplace_back(coordinator_.context.map(), question.keyspace);
+      scans_.emplace_back(coordinator_.context.map(), question.keyspace);
     }
   }
 
@@ -33,9 +34,9 @@ class EveryShard : public std::enable_shared_from_this<EveryShard> {
                          .deadline = deadline_};
     std::vector<std::size_t> asked;
     for (std::size_t i = 0; i < questions_.size(); ++i) {
-      while (walks_[i].has_next()) {
+      while (scans_[i].has_next()) {
         request.operations.emplace_back(questions_[i]).key =
-            positions_.emplace_back(walks_[i].take());
+            positions_.emplace_back(scans_[i].take());
         asked.push_back(i);
       }
     }
@@ -53,33 +54,33 @@ class EveryShard : public std::enable_shared_from_this<EveryShard> {
       return;
     }
     for (std::size_t i = 0; i < questions.size(); ++i) {
-      std::optional<codec::PastStatus> status = codec::read_past_status(outcome.answers[i]);
+      std::optional<codec::MvccStatus> status = codec::read_mvcc_status(outcome.answers[i]);
       if (!status.has_value()) {
         done_(base::fail(base::ErrorCode::malformed, "what a shard says of its past"));
         return;
       }
-      walks_[questions[i]].note_end(status->upper);
+      scans_[questions[i]].note_end(status->upper);
       statuses_[questions[i]].push_back(*std::move(status));
     }
-    std::ranges::any_of(walks_, &router::ShardWalk::has_next) ? send()
+    std::ranges::any_of(scans_, &router::ShardScan::has_next) ? send()
                                                               : done_(std::move(statuses_));
   }
 
   Coordinator& coordinator_;
   const std::vector<codec::Operation> questions_;
   const base::Instant deadline_;
-  std::move_only_function<void(base::Result<PastStatuses>)> done_;
-  PastStatuses statuses_;
-  std::vector<router::ShardWalk> walks_;  // by question
+  std::move_only_function<void(base::Result<MvccStatuses>)> done_;
+  MvccStatuses statuses_;
+  std::vector<router::ShardScan> scans_;  // by question
   std::deque<std::string> positions_;     // that operations point to
 };
 
 }  // namespace
 
-void ask_every_shard(Coordinator& coordinator, std::vector<codec::Operation> questions,
-                     base::Instant deadline,
-                     std::move_only_function<void(base::Result<PastStatuses>)> done) {
-  std::make_shared<EveryShard>(coordinator, std::move(questions), deadline, std::move(done))
+void broadcast_to_shards(Coordinator& coordinator, std::vector<codec::Operation> questions,
+                         base::Instant deadline,
+                         std::move_only_function<void(base::Result<MvccStatuses>)> done) {
+  std::make_shared<ShardBroadcast>(coordinator, std::move(questions), deadline, std::move(done))
       ->send();
 }
 

@@ -1,4 +1,4 @@
-// past_status or keep_past, asked of every shard of a keyspace, whatever the map says.
+// mvcc_status or retain_history, asked of every shard of a keyspace, whatever the map says.
 //
 // Threads: one reactor.
 #pragma once
@@ -15,12 +15,12 @@
 namespace ostraka::txn {
 
 // By question; each has at least one.
-using PastStatuses = std::vector<std::vector<codec::PastStatus>>;
+using MvccStatuses = std::vector<std::vector<codec::MvccStatus>>;
 
 // `questions` have no key, and are all reads or all writes. Errors are definite: to keep a past
 // twice does no harm.
-void ask_every_shard(Coordinator& coordinator, std::vector<codec::Operation> questions,
-                     base::Instant deadline,
-                     std::move_only_function<void(base::Result<PastStatuses>)> done);
+void broadcast_to_shards(Coordinator& coordinator, std::vector<codec::Operation> questions,
+                         base::Instant deadline,
+                         std::move_only_function<void(base::Result<MvccStatuses>)> done);
 
 }  // namespace ostraka::txn

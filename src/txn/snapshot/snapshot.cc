@@ -11,7 +11,7 @@ namespace ostraka::txn {
 namespace {
 
 // Texts of scripts, cursors, what is only computed: no data of clients.
-bool has_no_past(const codec::Operation& operation) {
+bool has_no_history(const codec::Operation& operation) {
   return codec::has_no_key(operation.code) || operation.keyspace >= model::kPartitionedEnd;
 }
 
@@ -22,12 +22,12 @@ Snapshot::Snapshot(Coordinator& coordinator, std::optional<base::WallTime> at,
     : coordinator_(coordinator),
       is_of_client_(at.has_value()),
       time_max_ms_(time_max.as_milliseconds()),
-      moment_(at.has_value() ? codec::last_moment_of(at->as_milliseconds()) : 0),
+      timestamp_(at.has_value() ? codec::last_timestamp_of(at->as_milliseconds()) : 0),
       log_time_ms_(at.has_value() ? at->as_milliseconds() : 0),
       is_chosen_(at.has_value()) {}
 
 void Snapshot::read(RoundRequest request, OnOutcome done) {
-  if (std::ranges::all_of(request.operations, has_no_past)) {
+  if (std::ranges::all_of(request.operations, has_no_history)) {
     run_round(coordinator_, std::move(request), std::move(done));
     return;
   }
@@ -37,35 +37,35 @@ void Snapshot::read(RoundRequest request, OnOutcome done) {
   std::vector<codec::Operation> questions;
   for (const codec::Operation& operation : request_.operations) {
     const model::KeyspaceId keyspace = operation.keyspace;
-    if (!is_of_client_ && !has_no_past(operation) &&
+    if (!is_of_client_ && !has_no_history(operation) &&
         visited_.insert(model::is_partitioned(keyspace) ? keyspace : model::KeyspaceId()).second) {
-      questions.push_back({.code = codec::OpCode::past_status, .keyspace = keyspace});
+      questions.push_back({.code = codec::OpCode::mvcc_status, .keyspace = keyspace});
     }
   }
   questions.empty() ? send() : visit(std::move(questions));
 }
 
 void Snapshot::visit(std::vector<codec::Operation> questions) {
-  auto then = [self = shared_from_this(), questions](const base::Result<PastStatuses>& statuses) {
+  auto then = [self = shared_from_this(), questions](const base::Result<MvccStatuses>& statuses) {
     statuses.has_value() ? self->on_visited(questions, *statuses) : self->fail(statuses.error());
   };
-  ask_every_shard(coordinator_, std::move(questions), request_.deadline, std::move(then));
+  broadcast_to_shards(coordinator_, std::move(questions), request_.deadline, std::move(then));
 }
 
 // For twice as long as it needs: most transactions that come meanwhile write no entry for that.
 void Snapshot::on_visited(const std::vector<codec::Operation>& questions,
-                          const PastStatuses& statuses) {
+                          const MvccStatuses& statuses) {
   std::vector<codec::Operation> holds;
   for (std::size_t i = 0; i < questions.size(); ++i) {
     bool is_kept = true;
-    for (const codec::PastStatus& status : statuses[i]) {
-      moment_ = is_chosen_ ? moment_ : std::max(moment_, status.now);
-      is_kept = is_kept && std::max(status.held_ms, status.policy_ms) >= time_max_ms_;
+    for (const codec::MvccStatus& status : statuses[i]) {
+      timestamp_ = is_chosen_ ? timestamp_ : std::max(timestamp_, status.now);
+      is_kept = is_kept && std::max(status.held_ms, status.retention_ms) >= time_max_ms_;
     }
-    if (!is_kept && questions[i].code == codec::OpCode::past_status) {
+    if (!is_kept && questions[i].code == codec::OpCode::mvcc_status) {
       const codec::RetainVersionsStep step{.keyspace = questions[i].keyspace,
                                            .duration_ms = 2 * time_max_ms_,
-                                           .retain_from = moment_};
+                                           .retain_from = timestamp_};
       holds.push_back(step.encode());
     }
   }
@@ -77,11 +77,12 @@ void Snapshot::on_visited(const std::vector<codec::Operation>& questions,
   // it reads later would be as old.
   if (!std::exchange(is_chosen_, true)) {
     log_time_ms_ = coordinator_.log_time_ms();
-    moment_ = std::max(moment_, log_time_ms_ * codec::kMomentsPerMs);
+    timestamp_ = std::max(timestamp_, log_time_ms_ * codec::kTimestampsPerMs);
     // Its client's last transaction may have its moment from the shard of another keyspace.
-    const codec::Moment committed = coordinator_.last_moment();
-    moment_ =
-        committed - moment_ <= codec::kMomentsApartMax / 2 ? std::max(moment_, committed) : moment_;
+    const codec::Timestamp committed = coordinator_.last_timestamp();
+    timestamp_ = committed - timestamp_ <= codec::kTimestampSkewMax / 2
+                     ? std::max(timestamp_, committed)
+                     : timestamp_;
   }
   send();
 }
@@ -90,8 +91,8 @@ void Snapshot::send() {
   RoundRequest request = request_;
   request.first = {.code = codec::OpCode::as_of,
                    .keyspace = request.operations.front().keyspace,
-                   .number = moment_,
-                   .deadline_ms = log_time_ms_};
+                   .number = timestamp_,
+                   .expiry_ms = log_time_ms_};
   run_round(coordinator_, std::move(request), [self = shared_from_this()](RoundOutcome outcome) {
     self->on_answered(std::move(outcome));
   });
@@ -100,55 +101,56 @@ void Snapshot::send() {
 void Snapshot::on_answered(RoundOutcome outcome) {
   const base::ByteView refusal = outcome.refusal.has_value() ? *outcome.refusal : base::ByteView();
   if (outcome.error.has_value() || !outcome.refusal.has_value() ||
-      codec::is_sole_failure(refusal, codec::Failure::claimed)) {
+      codec::is_sole_failure(refusal, codec::Failure::locked)) {
     end(std::move(outcome));
   } else if (codec::is_sole_failure(refusal, codec::Failure::not_closed)) {
     close(outcome.refusing);
   } else if (codec::is_sole_failure(refusal, codec::Failure::past_is_gone) && !is_of_client_) {
     fail({base::ErrorCode::conflict, "a database has kept its past only since this one began"});
-  } else if (codec::is_sole_failure(refusal, codec::Failure::gate_closed)) {
+  } else if (codec::is_sole_failure(refusal, codec::Failure::fence_closed)) {
     fail({base::ErrorCode::database_moves, {}});
   } else {
-    fail(codec::error_of_past(refusal).value_or(
+    fail(codec::mvcc_error_of(refusal).value_or(
         base::Error{base::ErrorCode::invalid_argument, "a shard cannot do it in a snapshot"}));
   }
 }
 
 // Through their logs: so no leader, now or later, gives a write that moment.
 void Snapshot::close(const std::vector<model::ShardId>& shards) {
-  if (const auto reason = coordinator_.errands.reason_to_end(request_.deadline)) {
+  if (const auto reason = coordinator_.async_calls.abort_reason(request_.deadline)) {
     fail(*reason);
     return;
   }
-  const auto positions = std::make_shared<std::vector<codec::KeyName>>();
+  const auto positions = std::make_shared<std::vector<codec::QualifiedKey>>();
   for (const model::ShardId id : shards) {
-    if (id == model::kHomeShard) {
+    if (id == model::kMetaShard) {
       positions->push_back({.keyspace = model::KeyspaceId(1), .key = {}});
     } else if (const model::ShardRecord* const shard = coordinator_.context.map().shard(id)) {
       positions->push_back({.keyspace = shard->bounds.keyspace, .key = shard->bounds.lower});
     }
   }
   RoundRequest request{.deadline = request_.deadline};
-  for (const codec::KeyName& position : *positions) {
+  for (const codec::QualifiedKey& position : *positions) {
     const codec::RetainVersionsStep step{
-        .keyspace = position.keyspace, .position = position.key, .close_timestamp = moment_};
+        .keyspace = position.keyspace, .position = position.key, .close_timestamp = timestamp_};
     request.operations.push_back(step.encode());
   }
-  run_round(
-      coordinator_, std::move(request),
-      [self = shared_from_this(), positions](RoundOutcome outcome) {
-        for (const std::string& answer : outcome.answers) {
-          outcome.error = outcome.error.has_value() ? outcome.error : codec::error_of_past(answer);
-        }
-        if (outcome.error.has_value()) {
-          self->fail(not_committed(*outcome.error));
-        } else if (self->closings_++ == 0) {
-          self->send();
-        } else {  // the map is old
-          self->coordinator_.errands.after(router::Errands::pause_after_moves(self->closings_ - 2),
-                                           [self] { self->send(); });
-        }
-      });
+  run_round(coordinator_, std::move(request),
+            [self = shared_from_this(), positions](RoundOutcome outcome) {
+              for (const std::string& answer : outcome.answers) {
+                outcome.error =
+                    outcome.error.has_value() ? outcome.error : codec::mvcc_error_of(answer);
+              }
+              if (outcome.error.has_value()) {
+                self->fail(not_committed(*outcome.error));
+              } else if (self->closings_++ == 0) {
+                self->send();
+              } else {  // the map is old
+                self->coordinator_.async_calls.after(
+                    router::AsyncCalls::backoff_after_moves(self->closings_ - 2),
+                    [self] { self->send(); });
+              }
+            });
 }
 
 void Snapshot::end(RoundOutcome outcome) {

@@ -33,7 +33,7 @@ class Snapshot : public std::enable_shared_from_this<Snapshot> {
 
  private:
   void visit(std::vector<codec::Operation> questions);
-  void on_visited(const std::vector<codec::Operation>& questions, const PastStatuses& statuses);
+  void on_visited(const std::vector<codec::Operation>& questions, const MvccStatuses& statuses);
   void send();
   void on_answered(RoundOutcome outcome);
   void close(const std::vector<model::ShardId>& shards);
@@ -43,7 +43,7 @@ class Snapshot : public std::enable_shared_from_this<Snapshot> {
   Coordinator& coordinator_;
   const bool is_of_client_;  // the moment is
   const std::int64_t time_max_ms_;
-  codec::Moment moment_ = 0;
+  codec::Timestamp timestamp_ = 0;
   std::int64_t log_time_ms_ = 0;  // by which keys have expired
   bool is_chosen_ = false;
   std::set<model::KeyspaceId> visited_;  // none stands for the home shard

@@ -18,7 +18,7 @@
 // - A lock is already gone in step 4, or the unlock gets no reply: that shard may have written
 //   below the timestamp after others wrote above it. The timestamp is discarded, with `conflict`.
 // - The timestamp would be far ahead of a shard with a retention policy: clocks_differ, unless the
-//   request has codec::kPastAnyDistance.
+//   request has codec::kRetainAnySkew.
 // - The coordinator fails: recovery (txn/recovery.h) ends the locks, and the retention expires.
 //
 // Design: docs/design/0018-the-past.md. Threads: one reactor.
@@ -32,11 +32,11 @@
 
 namespace ostraka::txn {
 
-[[nodiscard]] bool only_fixes_moment(const std::vector<codec::Operation>& operations);
+[[nodiscard]] bool only_chooses_snapshot_timestamp(const std::vector<codec::Operation>& operations);
 
-// Errors are definite; conflict: another try may do. clocks_differ, unless kPastAnyDistance: it
+// Errors are definite; conflict: another try may do. clocks_differ, unless kRetainAnySkew: it
 // would be far ahead of a shard that keeps history.
-void fix_moment(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
-                std::vector<codec::Operation> operations, router::OnAnswer done);
+void choose_snapshot_timestamp(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
+                               std::vector<codec::Operation> operations, router::OnAnswer done);
 
 }  // namespace ostraka::txn

@@ -169,11 +169,11 @@ void LogStream::attach(model::ShardId shard, port::DurableListener& listener) {
   // Whoever had the log before may have used the same cookies: a copy that is deleted twice, with
   // no write in between, would wait for its end for ever.
   state.formed_cookie = 0;
-  state.told_cookie = 0;
-  if (flags_.full_told) {
+  state.notified_cookie = 0;
+  if (flags_.is_full_reported) {
     executor_.post([this, alive = alive_, shard] {
       // The listener may have been replaced and destroyed meanwhile.
-      if (*alive && flags_.full_told && state_of(shard).listener != nullptr) {
+      if (*alive && flags_.is_full_reported && state_of(shard).listener != nullptr) {
         state_of(shard).listener->on_space(true);
       }
     });
@@ -202,10 +202,10 @@ void LogStream::reset(model::ShardId shard, std::uint64_t cookie, model::LogInde
   enqueue(std::move(pending));
 }
 
-void LogStream::start_behind(model::ShardId shard, std::uint64_t cookie, model::LogIndex index,
-                             model::Term term) {
+void LogStream::start_after(model::ShardId shard, std::uint64_t cookie, model::LogIndex index,
+                            model::Term term) {
   Pending pending;
-  pending.kind = Kind::start_behind;
+  pending.kind = Kind::start_after;
   pending.shard = shard;
   pending.cookie = cookie;
   pending.start = index;
@@ -224,7 +224,7 @@ void LogStream::enqueue(Pending pending) {
   if (write.truncate_from.has_value()) {
     touches = std::min(touches, *write.truncate_from);
   }
-  if (pending.kind == Kind::reset || pending.kind == Kind::start_behind) {
+  if (pending.kind == Kind::reset || pending.kind == Kind::start_after) {
     touches = {};
   }
   shard.unsettled_from =
@@ -380,15 +380,15 @@ void LogStream::enqueue_copies(const std::vector<EntryToRead>& wanted,
 
 void LogStream::on_pool_change() {
   if (pool_.is_full()) {
-    tell_space(true);
+    notify_space(true);
   }
   if (has_work()) {
     schedule_form();
   }
 }
 
-void LogStream::tell_space(bool full) {
-  if (std::exchange(flags_.full_told, full) == full) {
+void LogStream::notify_space(bool full) {
+  if (std::exchange(flags_.is_full_reported, full) == full) {
     return;
   }
   for (const auto& [id, shard] : shards_) {

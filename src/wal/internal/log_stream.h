@@ -58,15 +58,15 @@ class LogStream {
   void read(model::ShardId shard, model::LogIndex first, model::LogIndex end, std::size_t max_bytes,
             port::LogStore::OnRead on_read);
   void compact(model::ShardId shard, model::LogIndex index, model::Term term);
-  void start_behind(model::ShardId shard, std::uint64_t cookie, model::LogIndex index,
-                    model::Term term);
+  void start_after(model::ShardId shard, std::uint64_t cookie, model::LogIndex index,
+                   model::Term term);
   void reset(model::ShardId shard, std::uint64_t cookie, model::LogIndex index, model::Term term,
              const protocol::HardState& hard_state);
   [[nodiscard]] std::uint64_t pinned_bytes(model::ShardId shard) const;
   void add_stats(port::LogStoreStats& stats) const;
 
  private:
-  enum class Kind : std::uint8_t { write, reset, start_behind, copy };
+  enum class Kind : std::uint8_t { write, reset, start_after, copy };
 
   // One queued change of one shard.
   struct Pending {
@@ -74,8 +74,8 @@ class LogStream {
     model::ShardId shard;
     std::uint64_t cookie = 0;
     port::LogWrite write;               // reset: hard_state only; copy: entries only
-    model::LogIndex start;              // reset, start_behind
-    model::Term start_term;             // reset, start_behind
+    model::LogIndex start;              // reset, start_after
+    model::Term start_term;             // reset, start_after
     std::vector<IndexedEntry> sources;  // copy: where each entry was read
     std::uint64_t bytes = 0;            // upper bound in a batch
   };
@@ -109,7 +109,7 @@ class LogStream {
     bool want_batch = false;  // a batch must be written although nothing is queued
     bool sealed = true;       // the last batch holds nothing
     bool failed = false;
-    bool full_told = false;
+    bool is_full_reported = false;
     bool seal_armed = false;
     bool collection_stuck = false;  // the oldest segment cannot be read
     bool reading_copies = false;
@@ -138,7 +138,7 @@ class LogStream {
   void start_io();
   void finish_io();
   void complete_batch();
-  void tell_durable();
+  void notify_durable();
   void fail(const base::Error& error);
 
   // Space: floors, collection, full disks, seals.
@@ -151,7 +151,7 @@ class LogStream {
                       const std::vector<model::ShardId>& owners,
                       std::vector<port::LogEntry> entries);
   void on_pool_change();
-  void tell_space(bool full);
+  void notify_space(bool full);
   void arm_seal();
   void on_seal_timer();
 

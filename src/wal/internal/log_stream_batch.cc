@@ -63,7 +63,7 @@ bool LogStream::open_segment(std::uint64_t bytes) {
   std::shared_ptr<SegmentFile> file = pool_.take(needed);
   if (file == nullptr) {
     if (pool_.is_full()) {
-      tell_space(true);
+      notify_space(true);
     }
     return false;
   }
@@ -146,7 +146,7 @@ void LogStream::put_in_batch(Pending& pending) {
       record_.type = codec::LogRecordType::reset;
       shard.formed_cookie = pending.cookie;
       break;
-    case Kind::start_behind:
+    case Kind::start_after:
       record_.type = codec::LogRecordType::compact;
       shard.formed_cookie = pending.cookie;
       break;
@@ -239,7 +239,7 @@ void LogStream::finish_io() {
   // Nothing of a batch that could not be written has been promised: the same bytes go to the same
   // place once there is space. Any other failure leaves nothing to be sure of.
   if (status.error().code == base::ErrorCode::disk_full) {
-    tell_space(true);
+    notify_space(true);
     timers_.retry->arm(executor_.now() + timers_.backoff);
     timers_.backoff = std::min(timers_.backoff * 2, options_.retry_max);
     return;
@@ -253,9 +253,9 @@ void LogStream::complete_batch() {
   queues_.bytes -= std::exchange(queues_.in_flight, 0);
   queues_.copies -= std::exchange(flight_.copies, 0);
   release_segments(flight_.floor);
-  tell_durable();
-  if (flags_.full_told && !pool_.is_full()) {
-    tell_space(false);
+  notify_durable();
+  if (flags_.is_full_reported && !pool_.is_full()) {
+    notify_space(false);
   }
   reader_.resume_reads();
   arm_seal();
@@ -265,15 +265,15 @@ void LogStream::complete_batch() {
   }
 }
 
-void LogStream::tell_durable() {
+void LogStream::notify_durable() {
   // Listeners may append, which touches neither list.
   for (StreamShard* const shard : flight_.shards) {
     shard->in_flight = false;
     shard->completed = shard->formed;
   }
   for (StreamShard* const shard : flight_.shards) {
-    if (shard->listener != nullptr && shard->formed_cookie != shard->told_cookie) {
-      shard->told_cookie = shard->formed_cookie;
+    if (shard->listener != nullptr && shard->formed_cookie != shard->notified_cookie) {
+      shard->notified_cookie = shard->formed_cookie;
       shard->listener->on_durable(shard->formed_cookie);
     }
   }

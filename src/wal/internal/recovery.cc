@@ -42,7 +42,7 @@ struct Candidate {
 };
 
 // Where reading a segment ended.
-struct WalkEnd {
+struct ScanEnd {
   std::uint32_t batches = 0;
   std::uint64_t offset = 0;
   std::uint64_t last_batch = 0;  // where the last one begins
@@ -166,8 +166,8 @@ class Recovery {
   }
 
   // Reads batches from the start of a segment until `limit` or one that is not valid.
-  Result<WalkEnd> walk(const Candidate& candidate, std::uint32_t limit) {
-    WalkEnd end;
+  Result<ScanEnd> walk(const Candidate& candidate, std::uint32_t limit) {
+    ScanEnd end;
     while (end.batches < limit) {
       OSTRAKA_ASSIGN(const BatchState state,
                      load_batch(candidate.source(), format_, end.offset, batch_));
@@ -188,7 +188,7 @@ class Recovery {
     return end;
   }
 
-  [[nodiscard]] bool is_expected(const Candidate& candidate, const WalkEnd& end) const {
+  [[nodiscard]] bool is_expected(const Candidate& candidate, const ScanEnd& end) const {
     const bool same_life = planted(base::PlantedBug::wal_no_generation) ||
                            batch_.header.position.generation == candidate.first.position.generation;
     return same_life && batch_.header.position.number == end.batches;
@@ -230,7 +230,7 @@ class Recovery {
         }
         return missing(generation);
       }
-      OSTRAKA_ASSIGN(const WalkEnd end, walk(found->second, batches));
+      OSTRAKA_ASSIGN(const ScanEnd end, walk(found->second, batches));
       if (end.batches < batches && !cuts_always()) {
         return base::fail(ErrorCode::corruption,
                           fmt::format("{} at offset {}: batch {} of {} is damaged",
@@ -318,7 +318,7 @@ class Recovery {
   RecoveredStream out_;
   Candidates candidates_;
   Candidates::iterator last_ = candidates_.end();
-  WalkEnd last_end_;
+  ScanEnd last_end_;
   Evidence evidence_;
   std::map<std::uint64_t, std::string> aside_;  // highest generation claimed inside -> file
   LoadedBatch batch_;

@@ -17,10 +17,10 @@ std::uint64_t round_up(std::uint64_t bytes) {
 }
 
 base::Status fill(port::FileSystem& files, const std::string& folder, const StreamFormat& format,
-                  SegmentFile& file, base::Pace& pace) {
+                  SegmentFile& file, base::RateLimit& pace) {
   const std::string unfinished = file.path + std::string(kUnfinishedSuffix);
   OSTRAKA_ASSIGN(file.writer, files.open(unfinished, port::OpenMode::create_new));
-  OSTRAKA_TRY(file.writer->preallocate_at_pace(file.bytes, pace));
+  OSTRAKA_TRY(file.writer->preallocate_rate_limited(file.bytes, pace));
   codec::BatchHeader header;
   header.kind = codec::BatchKind::spare;
   header.identity = format.identity;
@@ -38,7 +38,7 @@ base::Status fill(port::FileSystem& files, const std::string& folder, const Stre
 struct SpareOrder {
   std::uint64_t number = 0;
   std::uint64_t bytes = 0;
-  base::Pace pace;
+  base::RateLimit pace;
 };
 
 // Makes a zero-filled file that says it is a spare, durably.
@@ -64,7 +64,9 @@ base::Result<std::shared_ptr<SegmentFile>> make_file(port::FileSystem& files,
 
 struct SegmentPool::Job {
   Job(std::uint64_t number, std::uint64_t bytes, std::uint64_t bytes_per_second)
-      : order{.number = number, .bytes = round_up(bytes), .pace = base::Pace(bytes_per_second)} {}
+      : order{.number = number,
+              .bytes = round_up(bytes),
+              .pace = base::RateLimit(bytes_per_second)} {}
   SpareOrder order;
   base::Result<std::shared_ptr<SegmentFile>> result = nullptr;
 };

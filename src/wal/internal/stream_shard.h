@@ -21,7 +21,7 @@ struct StreamShard {
   std::uint64_t completed = 0;  // of them durable
   std::uint64_t bulk_waiting = 0;
   std::uint64_t formed_cookie = 0;
-  std::uint64_t told_cookie = 0;
+  std::uint64_t notified_cookie = 0;
   // lowest index that a change not yet durable touches; valid while enqueued > completed
   model::LogIndex unsettled_from;
   bool in_flight = false;  // named in in_flight_shards_

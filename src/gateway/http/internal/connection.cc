@@ -41,7 +41,7 @@ base::Instant Connection::last_progress() {
   return std::max(last_active_, stream_->partly_taken_at());
 }
 
-void Connection::cut_for_memory() {
+void Connection::evict_for_memory() {
   ++server_.stats_.refused;
   stream_->abort();
   server_.remove(id_);

@@ -18,7 +18,7 @@
 namespace ostraka::gateway::http {
 
 class Connection final : public port::StreamHandler,
-                         public MemoryHolder,
+                         public MemoryConsumer,
                          public std::enable_shared_from_this<Connection> {
  public:
   Connection(Server& server, std::uint64_t id, std::unique_ptr<port::Stream> stream);
@@ -37,7 +37,7 @@ class Connection final : public port::StreamHandler,
 
   [[nodiscard]] base::Instant last_progress() override;
   void on_memory_reserved() override {}  // it never asks, it only counts
-  void cut_for_memory() override;
+  void evict_for_memory() override;
 
  private:
   void take_request();

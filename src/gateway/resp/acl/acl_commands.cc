@@ -1,9 +1,9 @@
 // ACL: the users of this node's file, and what they were refused.
 #include "codec/resp/resp_number.h"
-#include "gateway/resp/command/errors.h"
-#include "gateway/resp/command/local.h"
 #include "gateway/resp/acl/authentication.h"
 #include "gateway/resp/acl/command_permissions.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/local.h"
 
 #include <fmt/format.h>
 
@@ -24,17 +24,17 @@ constexpr std::int64_t kPasswordBitsMax = 4096;
 auth::User shown(const ServerContext& server, const auth::User& user) {
   auth::User out = user;
   if (!user.is_from_file && !server.options.password.empty()) {
-    out.needs_no_password = false;
+    out.no_password = false;
     out.passwords = {auth::password_hash(server.options.password)};
   }
   return out;
 }
 
 std::string unknown_user(base::ByteView name) {
-  return fmt::format("ERR User '{}' not found", name.substr(0, auth::Denials::kTextBytesMax));
+  return fmt::format("ERR User '{}' not found", name.substr(0, auth::AclLog::kTextBytesMax));
 }
 
-void write_denial(const auth::Denial& denial, base::Instant now, RespWriter& reply) {
+void write_denial(const auth::AclLogEntry& denial, base::Instant now, RespWriter& reply) {
   reply.map(7);
   reply.bulk("count");
   reply.integer(static_cast<std::int64_t>(denial.count));
@@ -54,12 +54,12 @@ void write_denial(const auth::Denial& denial, base::Instant now, RespWriter& rep
 
 }  // namespace
 
-void answer_acl_cat(LocalContext& /*context*/, Arguments words, RespWriter& reply) {
-  if (words.size() > 3) {
-    reply.error(wrong_subcommand(words));
+void answer_acl_cat(LocalContext& /*context*/, Arguments args, RespWriter& reply) {
+  if (args.size() > 3) {
+    reply.error(wrong_subcommand(args));
     return;
   }
-  if (words.size() == 2) {
+  if (args.size() == 2) {
     const auto categories = all_categories();
     reply.array(categories.size());
     for (const std::string_view category : categories) {
@@ -71,13 +71,13 @@ void answer_acl_cat(LocalContext& /*context*/, Arguments words, RespWriter& repl
   for (const CommandSpec& spec : all_commands()) {
     const auto categories = categories_of(spec);
     if (std::ranges::any_of(categories, [&](std::string_view category) {
-          return equals_ignoring_case(category.substr(1), words[2]);
+          return equals_ignoring_case(category.substr(1), args[2]);
         })) {
       names.push_back(spec.name);
     }
   }
   if (names.empty()) {
-    reply.error(fmt::format("ERR Unknown category '{}'", words[2].substr(0, 64)));
+    reply.error(fmt::format("ERR Unknown category '{}'", args[2].substr(0, 64)));
     return;
   }
   reply.array(names.size());
@@ -86,38 +86,39 @@ void answer_acl_cat(LocalContext& /*context*/, Arguments words, RespWriter& repl
   }
 }
 
-void answer_acl_dryrun(LocalContext& context, Arguments words, RespWriter& reply) {
-  const auto user = context.server.users().find(words[2]);
-  const Arguments command = words.subspan(3);
-  const CommandSpec* const spec = find_called(command);
+void answer_acl_dryrun(LocalContext& context, Arguments args, RespWriter& reply) {
+  const auto user = context.server.users().find(args[2]);
+  const Arguments command = args.subspan(3);
+  const CommandSpec* const spec = resolve_command(command);
   if (user == nullptr) {
-    reply.error(unknown_user(words[2]));
+    reply.error(unknown_user(args[2]));
   } else if (spec == nullptr) {
     reply.error(fmt::format("ERR Command '{}' not found", command[0].substr(0, 64)));
   } else if (!arity_matches(*spec, command.size())) {
     reply.error(wrong_arity(spec->name));
-  } else if (const auth::MissingRight missing = missing_right(*user, *spec, command); missing.any) {
-    reply.bulk(refusal_when_tried(missing));
+  } else if (const auth::MissingPermission missing = missing_permission(*user, *spec, command);
+             missing.any) {
+    reply.bulk(dry_run_permission_error(missing));
   } else {
     reply.simple("OK");
   }
 }
 
-void answer_acl_genpass(LocalContext& context, Arguments words, RespWriter& reply) {
+void answer_acl_genpass(LocalContext& context, Arguments args, RespWriter& reply) {
   const auto bits =
-      words.size() == 2 ? std::optional(kPasswordBits) : codec::parse_resp_integer(words[2]);
-  if (words.size() > 3 || !bits || *bits < 1 || *bits > kPasswordBitsMax) {
+      args.size() == 2 ? std::optional(kPasswordBits) : codec::parse_resp_integer(args[2]);
+  if (args.size() > 3 || !bits || *bits < 1 || *bits > kPasswordBitsMax) {
     reply.error(
         "ERR ACL GENPASS argument must be the number of bits for the output password, a positive "
         "number up to 4096");
     return;
   }
-  if (!context.server.options.draw_secret) {
+  if (!context.server.options.generate_secret) {
     reply.error("ERR this node makes no passwords");
     return;
   }
   const auto digits = static_cast<std::size_t>((*bits + 3) / 4);
-  const std::string secret = context.server.options.draw_secret((digits + 1) / 2);
+  const std::string secret = context.server.options.generate_secret((digits + 1) / 2);
   std::string text;
   for (const char byte : secret) {
     text += fmt::format("{:02x}", static_cast<unsigned char>(byte));
@@ -125,8 +126,8 @@ void answer_acl_genpass(LocalContext& context, Arguments words, RespWriter& repl
   reply.bulk(std::string_view(text).substr(0, digits));
 }
 
-void answer_acl_getuser(LocalContext& context, Arguments words, RespWriter& reply) {
-  const auto found = context.server.users().find(words[2]);
+void answer_acl_getuser(LocalContext& context, Arguments args, RespWriter& reply) {
+  const auto found = context.server.users().find(args[2]);
   if (found == nullptr) {
     reply.null();
     return;
@@ -134,9 +135,9 @@ void answer_acl_getuser(LocalContext& context, Arguments words, RespWriter& repl
   const auth::User user = shown(context.server, *found);
   reply.map(6);
   reply.bulk("flags");
-  reply.set(user.needs_no_password ? 2 : 1);
+  reply.set(user.no_password ? 2 : 1);
   reply.simple(user.is_on ? "on" : "off");
-  if (user.needs_no_password) {
+  if (user.no_password) {
     reply.simple("nopass");
   }
   reply.bulk("passwords");
@@ -162,25 +163,25 @@ void answer_acl_list(LocalContext& context, Arguments /*words*/, RespWriter& rep
   }
 }
 
-void answer_acl_log(LocalContext& context, Arguments words, RespWriter& reply) {
-  auth::Denials& denials = context.server.denials;
-  if (words.size() == 3 && equals_ignoring_case(words[2], "reset")) {
-    denials.clear();
+void answer_acl_log(LocalContext& context, Arguments args, RespWriter& reply) {
+  auth::AclLog& acl_log = context.server.acl_log;
+  if (args.size() == 3 && equals_ignoring_case(args[2], "reset")) {
+    acl_log.clear();
     reply.simple("OK");
     return;
   }
   const auto count =
-      words.size() == 2 ? std::optional(kEntriesByDefault) : codec::parse_resp_integer(words[2]);
-  if (words.size() > 3 || !count) {
-    reply.error(words.size() > 3 ? wrong_subcommand(words) : std::string(text::kNotInteger));
+      args.size() == 2 ? std::optional(kEntriesByDefault) : codec::parse_resp_integer(args[2]);
+  if (args.size() > 3 || !count) {
+    reply.error(args.size() > 3 ? wrong_subcommand(args) : std::string(text::kNotInteger));
     return;
   }
-  const auto shown_entries = std::min(denials.entries().size(),
+  const auto shown_entries = std::min(acl_log.entries().size(),
                                       static_cast<std::size_t>(std::max<std::int64_t>(*count, 0)));
   const base::Instant now = context.server.executor.now();
   reply.array(shown_entries);
   for (std::size_t i = 0; i < shown_entries; ++i) {
-    write_denial(denials.entries()[i], now, reply);
+    write_denial(acl_log.entries()[i], now, reply);
   }
 }
 

@@ -1,6 +1,5 @@
 // Users with rights of their own: their file, what they may do, and the commands about them.
 #include "gateway/auth/users.h"
-
 #include "gateway/resp/acl/command_catalog.h"
 #include "gateway/resp/testing/test_world.h"
 
@@ -84,14 +83,14 @@ TEST(UsersFile, ACommentEndsAtEveryKindOfLineEnd) {
   EXPECT_EQ(error_of("user a\r\nuser b\r\nx"), "line 3: a line begins with: user NAME");
 }
 
-TEST(UsersFile, RightsSurviveTheirText) {
+TEST(UsersFile, PermissionsRoundTripThroughText) {
   auth::Users users(command_catalog());
   ASSERT_TRUE(
       users.load("user a ~k:* ~l &c +@all -@dangerous +keys -config|set\nuser b").has_value());
   for (const char* const name : {"a", "b"}) {
     const auth::User& user = *users.find(name);
     auth::User again;
-    for (const base::ByteView rule : auth::words_of_rights(auth::rights_of(user))) {
+    for (const base::ByteView rule : auth::permission_rules(auth::permissions_of(user))) {
       EXPECT_EQ(auth::apply_rule(command_catalog(), again, rule), "");
     }
     EXPECT_EQ(again.commands, user.commands);
@@ -187,7 +186,7 @@ TEST_F(UsersTest, MayRunACommandWithAnAllowedFirstArgumentOnly) {
   EXPECT_EQ(login("late")->command("SELECT 0"), no_command("select"));
 }
 
-TEST_F(UsersTest, AConnectionWithoutAPasswordGainsNoRightsThatNeedOne) {
+TEST_F(UsersTest, AnUnauthenticatedConnectionGainsNoProtectedPermissions) {
   for (const char* file : {"user default on >pw ~* +@all", ""}) {
     load("user default on nopass +ping");
     const auto anonymous = world.connect();
@@ -226,7 +225,7 @@ TEST_F(UsersTest, LogInWithTheirPasswordOnly) {
   EXPECT_EQ(client->command("PING"), "+PONG\r\n");
 }
 
-TEST_F(UsersTest, TheDefaultUserMayHaveFewRightsOrNone) {
+TEST_F(UsersTest, TheDefaultUserMayHaveFewPermissionsOrNone) {
   load("user default off\nuser app on >pw +@all ~*");
   const auto client = world.connect();
   EXPECT_EQ(client->command("GET a"), "-NOAUTH Authentication required.\r\n");
@@ -238,7 +237,7 @@ TEST_F(UsersTest, TheDefaultUserMayHaveFewRightsOrNone) {
   EXPECT_EQ(other->command("GET a"), no_command("get"));
 }
 
-TEST_F(UsersTest, ScriptsHaveTheRightsOfWhoCallsThem) {
+TEST_F(UsersTest, ScriptsHaveTheCallersPermissions) {
   load("user app on >pw ~app:* &app +@all -del");
   const auto client = login("app");
   const auto eval = [&client](const std::string& call) {
@@ -265,7 +264,7 @@ TEST_F(UsersTest, ListenToTheirChannelsOnly) {
             "*3\r\n$10\r\npsubscribe\r\n$6\r\nnews.*\r\n:1\r\n");
 }
 
-TEST_F(UsersTest, NewRightsHoldForWhoIsConnected) {
+TEST_F(UsersTest, NewPermissionsApplyToConnectedClients) {
   load("user app on >pw ~* &news +@all\nuser gone on >pw &news +@all");
   const auto client = login("app");
   const auto listener = login("app");
@@ -295,8 +294,8 @@ TEST_F(UsersTest, WhatWasRefusedIsLogged) {
   client->command("AUTH app wrong");
   const std::string log = admin->command("ACL LOG");
   EXPECT_TRUE(log.starts_with("*3\r\n")) << log;
-  const auto words = testing::strings_of(log);
-  EXPECT_EQ(words[2], "auth");
+  const auto args = testing::strings_of(log);
+  EXPECT_EQ(args[2], "auth");
   EXPECT_NE(log.find("count\r\n:2\r\n$6\r\nreason\r\n$7\r\ncommand"), std::string::npos) << log;
   EXPECT_TRUE(admin->command("ACL LOG 1").starts_with("*1\r\n"));
   EXPECT_EQ(admin->command("ACL LOG RESET"), "+OK\r\n");

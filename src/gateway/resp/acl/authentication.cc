@@ -1,27 +1,26 @@
 #include "gateway/resp/acl/authentication.h"
 
 #include "gateway/auth/permissions.h"
-#include "gateway/resp/command/local.h"
 #include "gateway/resp/acl/command_permissions.h"
+#include "gateway/resp/command/local.h"
 
 #include <algorithm>
 
 namespace ostraka::gateway::resp {
 namespace {
 
-void note(ServerContext& server, const ClientState& client, auth::Denial denial) {
+void note(ServerContext& server, const ClientState& client, auth::AclLogEntry denial) {
   denial.context = client.transaction.active ? "multi" : "toplevel";
   denial.at = server.executor.now();
   denial.client = describe_client(client, denial.at);
-  server.denials.add(std::move(denial));
+  server.acl_log.add(std::move(denial));
 }
 
 }  // namespace
 
 bool default_user_logs_in(const ServerContext& server) {
   const auto user = server.users().find(auth::kDefaultUser);
-  return user->is_from_file ? !user->is_on || !user->needs_no_password
-                            : !server.options.password.empty();
+  return user->is_from_file ? !user->is_on || !user->no_password : !server.options.password.empty();
 }
 
 void become_default_user(const ServerContext& server, ClientState& client) {
@@ -52,9 +51,9 @@ std::string_view user_name_of(const ClientState& client) {
   return client.user == nullptr ? auth::kDefaultUser : std::string_view(client.user->name);
 }
 
-std::string refusal_of_rights(ServerContext& server, const ClientState& client,
-                              const CommandSpec& spec, Arguments words) {
-  const auth::MissingRight missing = missing_right(*client.user, spec, words);
+std::string permission_error(ServerContext& server, const ClientState& client,
+                             const CommandSpec& spec, Arguments args) {
+  const auth::MissingPermission missing = missing_permission(*client.user, spec, args);
   if (!missing.any) {
     return {};
   }
@@ -65,15 +64,15 @@ std::string refusal_of_rights(ServerContext& server, const ClientState& client,
         .user = client.user->name,
         .client = {},
         .at = {}});
-  return refusal_to_client(missing);
+  return client_permission_error(missing);
 }
 
 bool may_stay_connected(const ServerContext& server, ClientState& client) {
   const std::uint64_t version = server.users().version();
-  if (client.user == nullptr || client.rights_seen == version) {
+  if (client.user == nullptr || client.permissions_version == version) {
     return true;
   }
-  client.rights_seen = version;
+  client.permissions_version = version;
   if (client.user->is_removed || client.user->has_all_channels) {
     return !client.user->is_removed;  // there may be a million subscriptions
   }
@@ -82,7 +81,7 @@ bool may_stay_connected(const ServerContext& server, ClientState& client) {
       std::array{ChannelKind::channel, ChannelKind::pattern, ChannelKind::shard},
       [&client](ChannelKind kind) {
         return std::ranges::all_of(client.subscriptions.of(kind), [&](const std::string& name) {
-          return auth::may_listen(*client.user, name, kind == ChannelKind::pattern);
+          return auth::may_subscribe(*client.user, name, kind == ChannelKind::pattern);
         });
       });
 }

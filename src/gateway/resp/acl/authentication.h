@@ -20,8 +20,8 @@ void become_default_user(const ServerContext& server, ClientState& client);
 [[nodiscard]] std::string_view user_name_of(const ClientState& client);
 
 // The error for a command that the client's user may not run, which is noted; empty: it may.
-[[nodiscard]] std::string refusal_of_rights(ServerContext& server, const ClientState& client,
-                                            const CommandSpec& spec, Arguments words);
+[[nodiscard]] std::string permission_error(ServerContext& server, const ClientState& client,
+                                           const CommandSpec& spec, Arguments args);
 // False: its user has been removed, or may no longer listen to a channel that it listens to.
 [[nodiscard]] bool may_stay_connected(const ServerContext& server, ClientState& client);
 

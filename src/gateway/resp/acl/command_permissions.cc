@@ -12,60 +12,61 @@ namespace ostraka::gateway::resp {
 namespace {
 
 // SORT … BY w_* GET o_*: keys made of what is sorted, which nobody knows before it runs.
-base::ByteView pattern_of_sort(const CommandSpec& spec, Arguments words) {
+base::ByteView pattern_of_sort(const CommandSpec& spec, Arguments args) {
   if (spec.id != CommandId::sort && spec.id != CommandId::sort_ro) {
     return {};
   }
-  for (std::size_t i = 2; i + 1 < words.size(); ++i) {
+  for (std::size_t i = 2; i + 1 < args.size(); ++i) {
     const bool names_keys =
-        equals_ignoring_case(words[i], "by") || equals_ignoring_case(words[i], "get");
-    if (names_keys && words[i + 1].find('*') != base::ByteView::npos) {
-      return words[i + 1];
+        equals_ignoring_case(args[i], "by") || equals_ignoring_case(args[i], "get");
+    if (names_keys && args[i + 1].find('*') != base::ByteView::npos) {
+      return args[i + 1];
     }
   }
   return {};
 }
 
-bool may_access(const auth::User& user, const CommandSpec& spec, Arguments words,
-                base::ByteView key, bool is_first_key) {
+bool may_access(const auth::User& user, const CommandSpec& spec, Arguments args, base::ByteView key,
+                bool is_first_key) {
   if (auth::has_full_access(user, key)) {
     return true;
   }
-  const KeyAccess access = key_access(spec, words, is_first_key);
+  const KeyAccess access = key_access(spec, args, is_first_key);
   return auth::has_restricted_access(user, key, access.reads, access.writes);
 }
 
-bool is_first_argument_allowed(const auth::User& user, const CommandSpec& spec, Arguments words) {
-  return words.size() > 1 && std::ranges::any_of(user.first_arguments, [&](const auto& allowed) {
+bool is_first_argument_allowed(const auth::User& user, const CommandSpec& spec, Arguments args) {
+  return args.size() > 1 && std::ranges::any_of(user.first_arguments, [&](const auto& allowed) {
            return allowed.first == catalog_index(spec.id) &&
-                  equals_ignoring_case(words[1], allowed.second);
+                  equals_ignoring_case(args[1], allowed.second);
          });
 }
 
-auth::MissingRight missing_key(const auth::User& user, const CommandSpec& spec, Arguments words) {
-  const KeyPositions keys = key_positions(spec, words);
+auth::MissingPermission missing_key(const auth::User& user, const CommandSpec& spec,
+                                    Arguments args) {
+  const KeyPositions keys = key_positions(spec, args);
   for (std::size_t i = keys.first; keys.first != 0 && i <= keys.last; i = keys.next(i)) {
-    if (!may_access(user, spec, words, words[i], i == keys.first)) {
-      return {.any = true, .right = auth::Right::key, .object = words[i]};
+    if (!may_access(user, spec, args, args[i], i == keys.first)) {
+      return {.any = true, .right = auth::Permission::key, .object = args[i]};
     }
   }
-  const base::ByteView pattern = pattern_of_sort(spec, words);
+  const base::ByteView pattern = pattern_of_sort(spec, args);
   const bool reads_all = std::ranges::count(user.read_only_keys, "*") != 0;
-  return {.any = !pattern.empty() && !reads_all, .right = auth::Right::key, .object = pattern};
+  return {.any = !pattern.empty() && !reads_all, .right = auth::Permission::key, .object = pattern};
 }
 
-auth::MissingRight missing_channel(const auth::User& user, const CommandSpec& spec,
-                                   Arguments words) {
+auth::MissingPermission missing_channel(const auth::User& user, const CommandSpec& spec,
+                                        Arguments args) {
   const bool is_pattern = spec.id == CommandId::psubscribe;
   std::size_t last = 0;
   if (publishes(spec.id)) {
     last = 1;
   } else if (is_pattern || spec.id == CommandId::subscribe || spec.id == CommandId::ssubscribe) {
-    last = words.size() - 1;
+    last = args.size() - 1;
   }
   for (std::size_t i = 1; i <= last; ++i) {
-    if (!auth::may_listen(user, words[i], is_pattern)) {
-      return {.any = true, .right = auth::Right::channel, .object = words[i]};
+    if (!auth::may_subscribe(user, args[i], is_pattern)) {
+      return {.any = true, .right = auth::Permission::channel, .object = args[i]};
     }
   }
   return {};
@@ -73,54 +74,55 @@ auth::MissingRight missing_channel(const auth::User& user, const CommandSpec& sp
 
 }  // namespace
 
-auth::MissingRight missing_right(const auth::User& user, const CommandSpec& spec, Arguments words) {
+auth::MissingPermission missing_permission(const auth::User& user, const CommandSpec& spec,
+                                           Arguments args) {
   if (is_allowed_unauthenticated(spec.id)) {
     return {};
   }
-  if (!user.may_run(catalog_index(spec.id)) && !is_first_argument_allowed(user, spec, words)) {
-    return {.any = true, .right = auth::Right::command, .object = spec.name};
+  if (!user.may_run(catalog_index(spec.id)) && !is_first_argument_allowed(user, spec, args)) {
+    return {.any = true, .right = auth::Permission::command, .object = spec.name};
   }
   if (!user.has_all_keys) {
-    if (const auth::MissingRight missing = missing_key(user, spec, words); missing.any) {
+    if (const auth::MissingPermission missing = missing_key(user, spec, args); missing.any) {
       return missing;
     }
   }
-  return user.has_all_channels ? auth::MissingRight() : missing_channel(user, spec, words);
+  return user.has_all_channels ? auth::MissingPermission() : missing_channel(user, spec, args);
 }
 
-std::string refusal_to_client(const auth::MissingRight& missing) {
+std::string client_permission_error(const auth::MissingPermission& missing) {
   switch (missing.right) {
-    case auth::Right::command:
+    case auth::Permission::command:
       return fmt::format("NOPERM this user has no permissions to run the '{}' command",
                          missing.object);
-    case auth::Right::key:
+    case auth::Permission::key:
       return "NOPERM this user has no permissions to access one of the keys used as arguments";
-    case auth::Right::channel:
+    case auth::Permission::channel:
       break;
   }
   return "NOPERM this user has no permissions to access one of the channels used as arguments";
 }
 
-std::string refusal_to_script(const auth::MissingRight& missing) {
+std::string script_permission_error(const auth::MissingPermission& missing) {
   switch (missing.right) {
-    case auth::Right::command:
+    case auth::Permission::command:
       return "ERR The user executing the script can't run this command or subcommand";
-    case auth::Right::key:
+    case auth::Permission::key:
       return "ERR The user executing the script can't access at least one of the keys mentioned in "
              "the command arguments";
-    case auth::Right::channel:
+    case auth::Permission::channel:
       break;
   }
   return "ERR The user executing the script can't publish to the channel mentioned in the command";
 }
 
-std::string refusal_when_tried(const auth::MissingRight& missing) {
+std::string dry_run_permission_error(const auth::MissingPermission& missing) {
   switch (missing.right) {
-    case auth::Right::command:
+    case auth::Permission::command:
       return fmt::format("This user has no permissions to run the '{}' command", missing.object);
-    case auth::Right::key:
+    case auth::Permission::key:
       return fmt::format("This user has no permissions to access the '{}' key", missing.object);
-    case auth::Right::channel:
+    case auth::Permission::channel:
       break;
   }
   return fmt::format("This user has no permissions to access the '{}' channel", missing.object);

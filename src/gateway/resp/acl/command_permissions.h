@@ -11,12 +11,12 @@
 namespace ostraka::gateway::resp {
 
 // The arity of the command matches.
-[[nodiscard]] auth::MissingRight missing_right(const auth::User& user, const CommandSpec& spec,
-                                               Arguments words);
+[[nodiscard]] auth::MissingPermission missing_permission(const auth::User& user,
+                                                         const CommandSpec& spec, Arguments args);
 
 // In Redis' words: to a client, to a script, and to ACL DRYRUN.
-[[nodiscard]] std::string refusal_to_client(const auth::MissingRight& missing);
-[[nodiscard]] std::string refusal_to_script(const auth::MissingRight& missing);
-[[nodiscard]] std::string refusal_when_tried(const auth::MissingRight& missing);
+[[nodiscard]] std::string client_permission_error(const auth::MissingPermission& missing);
+[[nodiscard]] std::string script_permission_error(const auth::MissingPermission& missing);
+[[nodiscard]] std::string dry_run_permission_error(const auth::MissingPermission& missing);
 
 }  // namespace ostraka::gateway::resp

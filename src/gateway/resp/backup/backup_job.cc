@@ -1,13 +1,13 @@
 // OSTRAKA.BACKUP: the questions of `ostraka backup`, each an operation or two on the past of the
 // shards. The tool puts them together: docs/formats/backup.md.
 #include "codec/cluster/directory.h"
-#include "codec/leaderless/backup_rows.h"
-#include "codec/txn/mvcc.h"
-#include "codec/resp/resp_number.h"
 #include "codec/command/result_value.h"
+#include "codec/leaderless/backup_rows.h"
+#include "codec/resp/resp_number.h"
+#include "codec/txn/mvcc.h"
+#include "gateway/resp/backup/restore_note.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/job.h"
-#include "gateway/resp/backup/restore_note.h"
 
 #include <limits>
 #include <string>
@@ -32,8 +32,8 @@ std::string_view refusal_of_backup(const ServerContext& server, const ClientStat
     return "ERR a backup is made and restored at a node's --redis address, not at one of Redis "
            "Cluster";
   }
-  if (server.info.cluster_version() < model::kClusterVersionPast) {
-    return refusal_of_version(
+  if (server.info.cluster_version() < model::kClusterVersionMvcc) {
+    return version_error(
         server, "ERR no backups until every node runs this release and the cluster version is 3");
   }
   // Else a keyspace that this node has not heard of yet would count as dropped.
@@ -56,9 +56,9 @@ std::optional<model::KeyspaceId> backup_part(base::ByteView word) {
 
 class BackupJob final : public Job {
  public:
-  JobNext start(JobContext& context, Arguments words) override {
+  JobNext start(JobContext& context, Arguments args) override {
     std::string_view refusal = refusal_of_backup(context.server, context.client);
-    if (refusal.empty() && !ask(context, words[1], words.subspan(2))) {
+    if (refusal.empty() && !ask(context, args[1], args.subspan(2))) {
       refusal = text::kSyntax;
     }
     if (!refusal.empty()) {
@@ -70,7 +70,7 @@ class BackupJob final : public Job {
   }
 
   JobNext resume(JobContext& context, base::ByteView results) override {
-    if (const std::optional<base::Error> error = codec::error_of_past(results)) {
+    if (const std::optional<base::Error> error = codec::mvcc_error_of(results)) {
       context.reply.error(error_reply(*error, Effect::read_only));
     } else if (const auto failure = codec::sole_failure(results)) {
       context.reply.error(failure_reply(static_cast<codec::Failure>(failure->integer)));
@@ -98,23 +98,24 @@ class BackupJob final : public Job {
     }
     if (is("history", 0, 0)) {
       answer_ = &BackupJob::answer_history;
-      context.call.add({.code = codec::OpCode::past_status, .keyspace = keyspace_of(0)});
+      context.call.add({.code = codec::OpCode::mvcc_status, .keyspace = keyspace_of(0)});
       return true;
     }
     if (is("keyspaces", 1, 1)) {
-      moment_ = backup_number(arguments[0]).value_or(-1);
+      timestamp_ = backup_number(arguments[0]).value_or(-1);
       ask_keyspaces(context.call, codec::directory_key(model::KeyspaceId()));
-      return moment_ >= 0;
+      return timestamp_ >= 0;
     }
     if (is("fix", 3, kAny)) {
-      return ask_moment(context.call, 0, {}, arguments);
+      return request_timestamp(context.call, 0, {}, arguments);
     }
     if (is("force", 3, kAny)) {
-      return ask_moment(context.call, codec::kPastAnyDistance, {}, arguments);
+      return request_timestamp(context.call, codec::kRetainAnySkew, {}, arguments);
     }
     if (is("renew", 4, kAny)) {
       return backup_number(arguments[0]).has_value() &&
-             ask_moment(context.call, codec::kPastRenews, arguments[0], arguments.subspan(1));
+             request_timestamp(context.call, codec::kRetainRenewOnly, arguments[0],
+                               arguments.subspan(1));
     }
     if (is("gather", 3, 4)) {
       return ask_gathered(context.call, arguments);
@@ -123,10 +124,10 @@ class BackupJob final : public Job {
   }
 
   bool ask_identity(JobContext& context) {
-    const auto& draw_secret = context.server.options.draw_secret;
+    const auto& generate_secret = context.server.options.generate_secret;
     const std::string drawn =
-        auth::password_hash(draw_secret ? draw_secret(kIdentityBytes)
-                                        : std::to_string(context.server.prng.next()))
+        auth::password_hash(generate_secret ? generate_secret(kIdentityBytes)
+                                            : std::to_string(context.server.prng.next()))
             .substr(0, kIdentityBytes);
     context.call.add({.code = codec::OpCode::set,
                       .keyspace = kBackupKeyspace,
@@ -152,9 +153,10 @@ class BackupJob final : public Job {
   }
 
   void ask_keyspaces(codec::CommandBuilder& call, base::ByteView from) {
-    if (moment_ > 0) {
-      call.add(
-          {.code = codec::OpCode::as_of, .keyspace = model::kDirectoryKeyspace, .number = moment_});
+    if (timestamp_ > 0) {
+      call.add({.code = codec::OpCode::as_of,
+                .keyspace = model::kDirectoryKeyspace,
+                .number = timestamp_});
     }
     call.add({.code = codec::OpCode::scan,
               .keyspace = model::kDirectoryKeyspace,
@@ -166,37 +168,37 @@ class BackupJob final : public Job {
   }
 
   // With an `owner` no moment is fixed, and a lease of nothing ends its hold.
-  bool ask_moment(codec::CommandBuilder& call, std::uint32_t flags, base::ByteView owner,
-                  Arguments arguments) {
+  bool request_timestamp(codec::CommandBuilder& call, std::uint32_t flags, base::ByteView owner,
+                         Arguments arguments) {
     const std::int64_t lease_ms = backup_number(arguments[0]).value_or(-1);
     for (std::size_t i = 1; i + 1 < arguments.size(); i += 2) {
       const std::optional<model::KeyspaceId> part = backup_part(arguments[i]);
-      const std::optional<codec::Moment> from = backup_number(arguments[i + 1]);
+      const std::optional<codec::Timestamp> from = backup_number(arguments[i + 1]);
       if (!part.has_value() || !from.has_value()) {
         return false;
       }
-      call.add({.code = codec::OpCode::fix_moment,
+      call.add({.code = codec::OpCode::choose_snapshot_timestamp,
                 .keyspace = *part,
                 .flags = flags,
                 .number = lease_ms,
                 .number2 = *from,
                 .key2 = owner});
     }
-    answer_ = &BackupJob::answer_moment;
+    answer_ = &BackupJob::answer_timestamp;
     return lease_ms >= (owner.empty() ? 1 : 0) && lease_ms <= kBackupLeaseMsMax &&
            arguments.size() % 2 == 1;
   }
 
   bool ask_rows(codec::CommandBuilder& call, Arguments arguments) {
     const std::optional<model::KeyspaceId> part = backup_part(arguments[0]);
-    const codec::Moment moment = backup_number(arguments[1]).value_or(0);
-    const codec::Moment from = backup_number(arguments[2]).value_or(0);
-    if (!part.has_value() || from == 0 || from > moment) {
+    const codec::Timestamp timestamp = backup_number(arguments[1]).value_or(0);
+    const codec::Timestamp from = backup_number(arguments[2]).value_or(0);
+    if (!part.has_value() || from == 0 || from > timestamp) {
       return false;
     }
-    call.add({.code = codec::OpCode::past_rows,
+    call.add({.code = codec::OpCode::mvcc_rows,
               .keyspace = *part,
-              .number = moment,
+              .number = timestamp,
               .number2 = from,
               .key = arguments[3],
               .key2 = arguments[4]});
@@ -210,7 +212,7 @@ class BackupJob final : public Job {
     if (!part.has_value() || !model::is_partitioned(*part) || (!skips && arguments.size() == 4)) {
       return false;
     }
-    call.add({.code = codec::OpCode::past_rows,
+    call.add({.code = codec::OpCode::mvcc_rows,
               .keyspace = *part,
               .flags = skips ? codec::kGatherSkipsAbsent : 0,
               .key = arguments[1],
@@ -233,9 +235,9 @@ class BackupJob final : public Job {
   }
 
   bool answer_history(JobContext& context, base::ByteView results) {
-    const std::optional<codec::PastStatus> status = codec::read_past_status(results);
+    const std::optional<codec::MvccStatus> status = codec::read_mvcc_status(results);
     if (status.has_value()) {
-      context.reply.integer(status->policy_ms);
+      context.reply.integer(status->retention_ms);
     }
     return status.has_value();
   }
@@ -244,7 +246,7 @@ class BackupJob final : public Job {
     codec::ResultReader reader(results);
     codec::ResultValue value;
     codec::ResultValue next;
-    if ((moment_ > 0 && !reader.take(value)) || !reader.take(value) || !reader.take(next) ||
+    if ((timestamp_ > 0 && !reader.take(value)) || !reader.take(value) || !reader.take(next) ||
         !reader.take(value) || value.kind != codec::ValueKind::array) {
       return false;
     }
@@ -262,18 +264,18 @@ class BackupJob final : public Job {
     return true;
   }
 
-  bool answer_moment(JobContext& context, base::ByteView results) {
-    std::vector<codec::FixedMoment> all;
+  bool answer_timestamp(JobContext& context, base::ByteView results) {
+    std::vector<codec::SnapshotTimestamp> all;
     while (!results.empty()) {
-      const auto fixed = codec::read_fixed_moment(codec::take_value(results).value_or(""));
+      const auto fixed = codec::read_snapshot_timestamp(codec::take_value(results).value_or(""));
       if (!fixed.has_value()) {
         return false;
       }
       all.push_back(*fixed);
     }
     context.reply.array(2 * all.size());
-    for (const codec::FixedMoment& fixed : all) {
-      context.reply.integer(fixed.moment);
+    for (const codec::SnapshotTimestamp& fixed : all) {
+      context.reply.integer(fixed.timestamp);
       context.reply.integer(fixed.since);
     }
     return true;
@@ -285,7 +287,7 @@ class BackupJob final : public Job {
   }
 
   bool (BackupJob::*answer_)(JobContext&, base::ByteView) = nullptr;
-  codec::Moment moment_ = 0;          // as of which keyspaces are listed; 0: now
+  codec::Timestamp timestamp_ = 0;    // as of which keyspaces are listed; 0: now
   std::vector<std::string> records_;  // of them
 };
 

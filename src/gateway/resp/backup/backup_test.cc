@@ -34,7 +34,7 @@ TEST(Backup, WaitsForTheClusterVersionAndThenHasOneIdentity) {
   const auto client = world.connect();
   world.info.version = model::ClusterVersion(2);
   EXPECT_THAT(client->command("OSTRAKA.BACKUP IDENTITY"), HasSubstr("cluster version is 3"));
-  world.info.version = model::kClusterVersionPast;
+  world.info.version = model::kClusterVersionMvcc;
   const std::string identity = client->command("OSTRAKA.BACKUP IDENTITY");
   EXPECT_THAT(identity, StartsWith("$32\r\n"));
   client->command("FLUSHALL");

@@ -30,11 +30,11 @@ std::string_view refusal_of_sync(const ServerContext& server, const ClientState&
   if (!client.user->has_all_keys && !client.sync.without_keys) {
     return "NOPERM a dump has all keys, and this user has no permissions to access all of them";
   }
-  if (server.moves.is_any_cut()) {
+  if (server.moves.is_any_sharded()) {
     return "ERR one of databases 0 to 15 is cut into shards, and no node has all keys: use "
            "`ostraka export` or `ostraka backup`";
   }
-  if (server.options.cluster != nullptr || client.database.is_cut()) {
+  if (server.options.cluster != nullptr || client.database.is_sharded()) {
     return "ERR a dump has databases 0 to 15 only: read a keyspace in shards with SCAN and DUMP";
   }
   if (server.dumps >= kDumpsMax) {
@@ -46,9 +46,9 @@ std::string_view refusal_of_sync(const ServerContext& server, const ClientState&
 // A client that could guess it could store it as a value, and so end the file early.
 std::string draw_mark(ServerContext& server) {
   constexpr std::size_t kMarkBytes = 40;
-  const auto& draw_secret = server.options.draw_secret;
-  return auth::password_hash(draw_secret ? draw_secret(kMarkBytes)
-                                         : std::to_string(server.prng.next()))
+  const auto& generate_secret = server.options.generate_secret;
+  return auth::password_hash(generate_secret ? generate_secret(kMarkBytes)
+                                             : std::to_string(server.prng.next()))
       .substr(0, kMarkBytes);
 }
 
@@ -75,7 +75,7 @@ class SyncJob final : public Job {
 
   JobNext resume(JobContext& context, base::ByteView /*results*/) override {
     out_ = &context.reply.out();
-    const base::Result<JobNext> next = dump_ == nullptr ? begin() : go_on();
+    const base::Result<JobNext> next = dump_ == nullptr ? begin() : proceed();
     if (!next.has_value()) {
       context.reply.error(error_reply(next.error(), Effect::read_only));
     }
@@ -107,7 +107,7 @@ class SyncJob final : public Job {
     return JobNext::more;
   }
 
-  base::Result<JobNext> go_on() {
+  base::Result<JobNext> proceed() {
     if (database_ == kDatabases) {
       OSTRAKA_TRY(file_.finish());
       out_->append(mark_);
@@ -134,26 +134,26 @@ class SyncJob final : public Job {
 
 }  // namespace
 
-void answer_replconf(LocalContext& context, Arguments words, codec::RespWriter& reply) {
-  if (words.size() % 2 == 0) {
+void answer_replconf(LocalContext& context, Arguments args, codec::RespWriter& reply) {
+  if (args.size() % 2 == 0) {
     reply.error(text::kSyntax);
     return;
   }
-  SyncWishes wishes = context.client.sync;
-  for (std::size_t i = 1; i < words.size(); i += 2) {
-    const base::ByteView value = words[i + 1];
-    if (equals_ignoring_case(words[i], "capa")) {
+  SyncOptions wishes = context.client.sync;
+  for (std::size_t i = 1; i < args.size(); i += 2) {
+    const base::ByteView value = args[i + 1];
+    if (equals_ignoring_case(args[i], "capa")) {
       wishes.takes_mark = wishes.takes_mark || equals_ignoring_case(value, "eof");
-    } else if (equals_ignoring_case(words[i], "rdb-only") && (value == "0" || value == "1")) {
+    } else if (equals_ignoring_case(args[i], "rdb-only") && (value == "0" || value == "1")) {
       wishes.file_only = value == "1";
-    } else if (equals_ignoring_case(words[i], "rdb-filter-only") &&
+    } else if (equals_ignoring_case(args[i], "rdb-filter-only") &&
                equals_ignoring_case(value, "functions")) {
       wishes.without_keys = true;
     } else {
       reply.error(
           fmt::format("ERR Unrecognized REPLCONF option: {}; a node takes no replicas, only "
                       "what `redis-cli --rdb` and `--functions-rdb` send",
-                      words[i]));
+                      args[i]));
       return;
     }
   }

@@ -100,11 +100,11 @@ TEST_F(Sync, GivesEveryTypeSmallAndLarge) {
                      "redis.call('HSET', 'h', i, -i) redis.call('ZADD', 'z', i / 7, i) "
                      "redis.call('XADD', 'x', i, 'f', i) end",
                      "0", size});
-    for (const char* words :
+    for (const char* args :
          {"XGROUP CREATE x g 0", "XGROUP CREATE x idle $",
           "XREADGROUP GROUP g b COUNT 2 STREAMS x >", "XREADGROUP GROUP g a STREAMS x >",
           "XDEL x 1", "XGROUP CREATE empty g $ MKSTREAM", "SET '' v"}) {
-      EXPECT_FALSE(client->command(words).starts_with('-')) << words;
+      EXPECT_FALSE(client->command(args).starts_with('-')) << args;
     }
     Values values = values_in(fetched()).value();
     EXPECT_EQ(values.size(), 7U);
@@ -116,12 +116,12 @@ TEST_F(Sync, GivesEveryTypeSmallAndLarge) {
   }
 }
 
-TEST_F(Sync, KeepsDeadlinesAndLeavesOutWhatHasExpired) {
-  for (const char* words :
+TEST_F(Sync, KeepsExpiriesAndLeavesOutWhatHasExpired) {
+  for (const char* args :
        {"SELECT 15", "SET gone v PX 5", "SET later v PX 100", "HSET h a 1 b 2 c 3",
         "HPEXPIRE h 5 FIELDS 1 a", "COPY h plain", "HPEXPIRE h 100 FIELDS 1 b", "HSET over a 1",
         "HPEXPIRE over 5 FIELDS 1 a"}) {
-    EXPECT_FALSE(client->command(words).starts_with('-')) << words;
+    EXPECT_FALSE(client->command(args).starts_with('-')) << args;
   }
   world.router.advance(10);
   Values values = values_in(fetched()).value();
@@ -132,7 +132,7 @@ TEST_F(Sync, KeepsDeadlinesAndLeavesOutWhatHasExpired) {
   EXPECT_EQ(client->command("HPTTL again FIELDS 3 a b c"), "*3\r\n:-2\r\n:90\r\n:-1\r\n");
 }
 
-TEST_F(Sync, WaitsForItsReaderAndShowsOneMoment) {
+TEST_F(Sync, WaitsForItsReaderAndShowsOneSnapshot) {
   fill();
   client->command("SET zz before");
   const std::string before = dumped("zz");
@@ -150,8 +150,8 @@ TEST_F(Sync, WaitsForItsReaderAndShowsOneMoment) {
 TEST_F(Sync, ComesBehindEarlierCommandsAndNothingComesBetween) {
   fill();
   const auto reader = prepared();
-  for (const char* words : {"HELLO 3", "SUBSCRIBE c"}) {
-    reader->command(words);
+  for (const char* args : {"HELLO 3", "SUBSCRIBE c"}) {
+    reader->command(args);
   }
   world.router.hold = true;
   EXPECT_EQ(reader->ask("SET k v\r\nSYNC\r\nPING\r\n"), "");

@@ -1,8 +1,8 @@
 #include "gateway/resp/blocking/blocked_command.h"
 
 #include "base/assert.h"
-#include "codec/types/collection.h"
 #include "codec/command/result_value.h"
+#include "codec/types/collection.h"
 #include "gateway/resp/blocking/blocking_arguments.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/txn/transaction_plan.h"
@@ -73,29 +73,29 @@ bool add_return(const Operation& taken, base::ByteView results, codec::CommandBu
 }  // namespace
 
 BlockedCommand::BlockedCommand(BlockedCommands& all, BlockedClient& client,
-                               const ClientState& state, const BlockingWords& command)
+                               const ClientState& state, const BlockingArguments& command)
     : all_(all),
       client_(&client),
       client_state_(&state),
       client_id_(state.id),
       id_(command.id),
       encode_(command.encode),
-      words_(command.words.begin(), command.words.end()),
+      args_(command.args.begin(), command.args.end()),
       timer_(all.server_.executor.make_timer([this] { on_time(); })) {
   codec::CommandBuilder unused;
   Plan plan(unused);
-  const auto timeout = timeout_of(id_, command.words, plan);
+  const auto timeout = timeout_of(id_, command.args, plan);
   OSTRAKA_ASSERT(timeout.has_value(), "the words were encoded");
   const base::Instant now = all.server_.executor.now();
   ends_at_ = *timeout == base::Duration() ? base::Instant::never() : now + *timeout;
   wish.keyspace = state.database.keyspace;
   wish.type = type_for(id_);
   wish.since = now;
-  for (const base::ByteView key : awaited_keys(id_, command.words)) {
+  for (const base::ByteView key : awaited_keys(id_, command.args)) {
     wish.keys.emplace_back(key);
     held_bytes_ += key.size();
   }
-  for (const std::string& word : words_) {
+  for (const std::string& word : args_) {
     held_bytes_ += word.size() + 2 * sizeof(std::string);
   }
 }
@@ -104,7 +104,7 @@ void BlockedCommand::start() {
   if (state_ != State::idle) {
     return;
   }
-  go_on();
+  proceed();
 }
 
 void BlockedCommand::wait() {
@@ -114,16 +114,16 @@ void BlockedCommand::wait() {
 }
 
 // Which of several shards calls first is chance, and the order of the keys must not be.
-void BlockedCommand::on_turn(std::size_t key) {
-  const std::vector<base::ByteView> words(words_.begin(), words_.end());
-  asks_all_ = link.is_in_parts && key > 0 && !reads_streams(id_) && !has_met_other_type_;
-  take(asks_all_ ? words : words_for_key(id_, words, key));
+void BlockedCommand::on_wakeup(std::size_t key) {
+  const std::vector<base::ByteView> args(args_.begin(), args_.end());
+  checks_all_keys_ = link.is_cross_shard_wait && key > 0 && !reads_streams(id_) && !saw_wrong_type_;
+  take(checks_all_keys_ ? args : arguments_for_key(id_, args, key));
 }
 
-void BlockedCommand::take(Arguments words) {
+void BlockedCommand::take(Arguments args) {
   codec::CommandBuilder builder;
   Plan plan(builder);
-  const bool encoded = encode_(make_encode_context(all_.server_, *client_state_, id_), words, plan);
+  const bool encoded = encode_(make_encode_context(all_.server_, *client_state_, id_), args, plan);
   OSTRAKA_ASSERT(encoded, "the command was encoded before");
   if (moves(id_)) {  // a refusal does not say which of the two keys has another type
     builder.add({.code = OpCode::type_of, .keyspace = wish.keyspace, .key = wish.keys.front()});
@@ -154,15 +154,15 @@ void BlockedCommand::complete(const base::Result<base::ByteView>& results) {
   } else if (client_ == nullptr) {
     give_back(*results);
   } else if (state_ == State::looking) {
-    on_looked(*results);
+    on_peeked(*results);
   } else if (const std::string_view error = lost_group(*results); !error.empty()) {
     all_.server_.router.leave(*this);
     BlockedClient& client = *std::exchange(client_, nullptr);
     all_.remove(*this);
     client.on_unblocked(error);
   } else if (found_nothing(*results)) {
-    has_met_other_type_ = has_met_other_type_ || !codec::begins_with_nil(*results);
-    on_vain_turn();
+    saw_wrong_type_ = saw_wrong_type_ || !codec::begins_with_nil(*results);
+    on_empty_wakeup();
   } else {
     all_.server_.router.leave(*this);
     BlockedClient& client = *std::exchange(client_, nullptr);
@@ -190,30 +190,30 @@ bool BlockedCommand::found_nothing(base::ByteView results) const {
 
 // A key that a transaction over shards writes calls whether it has elements or not. That must hide
 // neither the type of another key, nor its elements when there is no time for another turn.
-void BlockedCommand::on_vain_turn() {
-  const bool has_other_keys = wish.keys.size() > 1 && !asks_all_ && !reads_streams(id_);
+void BlockedCommand::on_empty_wakeup() {
+  const bool has_other_keys = wish.keys.size() > 1 && !checks_all_keys_ && !reads_streams(id_);
   if (has_other_keys && model::is_partitioned(wish.keyspace) &&
       (over_.has_value() || link.met_other_type)) {
-    asks_all_ = true;
-    take(std::vector<base::ByteView>(words_.begin(), words_.end()));
+    checks_all_keys_ = true;
+    take(std::vector<base::ByteView>(args_.begin(), args_.end()));
     return;
   }
   wish.is_new = false;
-  go_on();
+  proceed();
 }
 
-bool BlockedCommand::is_left_behind() const {
+bool BlockedCommand::has_database_migrated() const {
   return client_state_ != nullptr && wish.keyspace != client_state_->database.keyspace;
 }
 
-void BlockedCommand::go_on() {
-  if (is_left_behind()) {
+void BlockedCommand::proceed() {
+  if (has_database_migrated()) {
     all_.server_.router.leave(*this);
     wish.keyspace = client_state_->database.keyspace;
   }
   if (over_.has_value()) {
     end();
-  } else if (reads_streams(id_) && !has_looked_) {
+  } else if (reads_streams(id_) && !has_peeked_) {
     look();
   } else {
     wait();
@@ -221,7 +221,7 @@ void BlockedCommand::go_on() {
 }
 
 void BlockedCommand::on_refused(const base::Error& error) {
-  const base::ErrorCode code = explain_by_move(all_.server_, command.view(), error).code;
+  const base::ErrorCode code = explain_by_migration(all_.server_, command.view(), error).code;
   const bool again =
       base::certainty_of(code) == base::Certainty::definite && base::is_retryable(code);
   if (again && (state_ == State::returning || client_ != nullptr)) {
@@ -312,7 +312,7 @@ void BlockedCommand::on_time() {
       all_.session_->submit(*this);
       return;
     }
-    go_on();
+    proceed();
     return;
   }
   arm();
@@ -339,7 +339,7 @@ BlockedCommands::~BlockedCommands() {
 }
 
 BlockedCommand& BlockedCommands::begin(BlockedClient& client, const ClientState& state,
-                                       const BlockingWords& command) {
+                                       const BlockingArguments& command) {
   if (session_ == nullptr) {
     session_ = server_.router.open_session();
   }
@@ -353,8 +353,8 @@ BlockedCommand& BlockedCommands::begin(BlockedClient& client, const ClientState&
 // Those that are being served notice it when they go on.
 void BlockedCommands::follow_databases() {
   for (const auto& [number, command] : all_) {
-    if (command->state_ == BlockedCommand::State::waiting && command->is_left_behind()) {
-      command->go_on();
+    if (command->state_ == BlockedCommand::State::waiting && command->has_database_migrated()) {
+      command->proceed();
     }
   }
 }

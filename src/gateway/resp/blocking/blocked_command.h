@@ -11,13 +11,13 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "codec/command/operation.h"
+#include "gateway/resp/command/plan.h"
 #include "gateway/resp/command_table.h"
 #include "gateway/resp/connection/client_state.h"
-#include "gateway/resp/command/plan.h"
 #include "gateway/resp/server/server_context.h"
 #include "port/executor.h"
-#include "router/router.h"
 #include "router/blocking/waiter.h"
+#include "router/router.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -49,16 +49,16 @@ enum class Unblock : std::uint8_t { as_timeout, as_error };
 class BlockedCommands;
 
 // Requires words that `encode` accepts.
-struct BlockingWords {
+struct BlockingArguments {
   CommandId id;
   EncodeFunction encode;
-  Arguments words;
+  Arguments args;
 };
 
 class BlockedCommand final : public router::Waiter, public router::Call {
  public:
   BlockedCommand(BlockedCommands& all, BlockedClient& client, const ClientState& state,
-                 const BlockingWords& command);
+                 const BlockingArguments& command);
 
   // Every earlier command of its connection has its answer.
   void start();
@@ -74,7 +74,7 @@ class BlockedCommand final : public router::Waiter, public router::Call {
   [[nodiscard]] bool has_client() const { return client_ != nullptr; }
   [[nodiscard]] std::size_t held_bytes() const { return held_bytes_; }
 
-  void on_turn(std::size_t key) override;
+  void on_wakeup(std::size_t key) override;
   void complete(const base::Result<base::ByteView>& results) override;
 
  private:
@@ -89,13 +89,13 @@ class BlockedCommand final : public router::Waiter, public router::Call {
   };
 
   void wait();
-  void on_vain_turn();
-  void go_on();
+  void on_empty_wakeup();
+  void proceed();
   // Its database has got another place.
-  [[nodiscard]] bool is_left_behind() const;
+  [[nodiscard]] bool has_database_migrated() const;
   void look();
-  void on_looked(base::ByteView results);
-  void take(Arguments words);
+  void on_peeked(base::ByteView results);
+  void take(Arguments args);
   void on_refused(const base::Error& error);
   void give_back(base::ByteView results);
   void submit(codec::CommandBuilder& builder, State state);
@@ -114,13 +114,13 @@ class BlockedCommand final : public router::Waiter, public router::Call {
   const std::uint64_t client_id_;
   const CommandId id_;
   const EncodeFunction encode_;
-  std::vector<std::string> words_;
+  std::vector<std::string> args_;
   std::size_t held_bytes_ = 0;
   State state_ = State::idle;
-  bool has_looked_ = false;
-  bool asks_all_ = false;            // in this turn, and not only the key that has called
-  bool has_met_other_type_ = false;  // a key got one during the wait: it must not hide the others
-  std::optional<Unblock> over_;      // it is not to wait any more
+  bool has_peeked_ = false;
+  bool checks_all_keys_ = false;  // in this turn, and not only the key that has called
+  bool saw_wrong_type_ = false;   // a key got one during the wait: it must not hide the others
+  std::optional<Unblock> over_;   // it is not to wait any more
   base::Instant ends_at_ = base::Instant::never();
   base::Instant began_;
   base::Instant retry_at_ = base::Instant::never();
@@ -139,7 +139,7 @@ class BlockedCommands {
   BlockedCommands& operator=(const BlockedCommands&) = delete;
 
   [[nodiscard]] BlockedCommand& begin(BlockedClient& client, const ClientState& state,
-                                      const BlockingWords& command);
+                                      const BlockingArguments& command);
   // False: this client is not blocked.
   bool unblock(std::uint64_t client, Unblock how);
   // Who waits in a database that has moved goes on waiting in its new place.

@@ -5,8 +5,8 @@
 #include "codec/types/stream.h"
 #include "gateway/resp/blocking/blocked_command.h"
 #include "gateway/resp/command/encoders.h"
-#include "gateway/resp/types/stream/stream_arguments.h"
 #include "gateway/resp/txn/transaction_plan.h"
+#include "gateway/resp/types/stream/stream_arguments.h"
 
 #include <utility>
 
@@ -17,11 +17,11 @@ using codec::ResultValue;
 using codec::ValueKind;
 
 void BlockedCommand::look() {
-  const std::vector<base::ByteView> words(words_.begin(), words_.end());
+  const std::vector<base::ByteView> args(args_.begin(), args_.end());
   codec::CommandBuilder builder;
   Plan plan(builder);
   const bool encoded =
-      encode_stream_peek(make_encode_context(all_.server_, *client_state_, id_), words, plan);
+      encode_stream_peek(make_encode_context(all_.server_, *client_state_, id_), args, plan);
   OSTRAKA_ASSERT(encoded, "the command was encoded before");
   render_ = plan.render();
   began_ = all_.server_.executor.now();
@@ -30,7 +30,7 @@ void BlockedCommand::look() {
 }
 
 // An error, or whether there is something and the places behind which it waits otherwise.
-void BlockedCommand::on_looked(base::ByteView results) {
+void BlockedCommand::on_peeked(base::ByteView results) {
   ResultReader reader(results);
   ResultValue finds;
   ResultValue mark;
@@ -41,25 +41,25 @@ void BlockedCommand::on_looked(base::ByteView results) {
     client.on_served(render_, began_, results);
     return;
   }
-  has_looked_ = true;
+  has_peeked_ = true;
   wish.is_new = false;
-  const std::vector<base::ByteView> words(words_.begin(), words_.end());
+  const std::vector<base::ByteView> args(args_.begin(), args_.end());
   codec::CommandBuilder unused;
   Plan plan(unused);
-  const auto reading = parse_stream_reading(id_, words, plan);
+  const auto reading = parse_xread_options(id_, args, plan);
   std::size_t id = reading->first_key + reading->keys;
   while (reader.next(mark).value_or(false)) {
     if (reading->group) {
-      wish.marks.push_back(codec::make_mark(codec::StreamMark::group, *reading->group));
+      wish.marks.push_back(codec::make_stream_start(codec::StreamStart::group, *reading->group));
     } else {
       wish.marks.emplace_back(mark.bytes);
-      words_[id++] = codec::text_of(codec::decode_stream_id(mark.bytes.substr(1)));
+      args_[id++] = codec::text_of(codec::decode_stream_id(mark.bytes.substr(1)));
     }
   }
   if (finds.integer != 0) {
-    take(std::vector<base::ByteView>(words_.begin(), words_.end()));
+    take(std::vector<base::ByteView>(args_.begin(), args_.end()));
   } else {
-    go_on();
+    proceed();
   }
 }
 

@@ -4,8 +4,8 @@
 #pragma once
 
 #include "base/time.h"
-#include "gateway/resp/command_table.h"
 #include "gateway/resp/command/plan.h"
+#include "gateway/resp/command_table.h"
 
 #include <cstddef>
 #include <optional>
@@ -14,15 +14,15 @@
 namespace ostraka::gateway::resp {
 
 // Rounded up to milliseconds; zero: for ever. Nothing: the plan has the error.
-[[nodiscard]] std::optional<base::Duration> timeout_of(CommandId id, Arguments words, Plan& plan);
+[[nodiscard]] std::optional<base::Duration> timeout_of(CommandId id, Arguments args, Plan& plan);
 // XREAD, XREADGROUP: entries stay for others, and an id may mean what is there now.
 [[nodiscard]] bool reads_streams(CommandId id);
 
 // Whose elements are waited for: of BLMOVE the source alone. Requires words that were encoded.
-[[nodiscard]] std::vector<base::ByteView> awaited_keys(CommandId id, Arguments words);
+[[nodiscard]] std::vector<base::ByteView> awaited_keys(CommandId id, Arguments args);
 // The command as if it named this one of them only.
-[[nodiscard]] std::vector<base::ByteView> words_for_key(CommandId id, Arguments words,
-                                                        std::size_t key);
+[[nodiscard]] std::vector<base::ByteView> arguments_for_key(CommandId id, Arguments args,
+                                                            std::size_t key);
 
 [[nodiscard]] inline bool moves(CommandId id) {
   return id == CommandId::blmove || id == CommandId::brpoplpush;

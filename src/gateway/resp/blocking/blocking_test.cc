@@ -17,8 +17,8 @@ constexpr const char* kNothing = "*-1\r\n";
 class Blocking : public ::testing::Test {
  protected:
   // Sent, and nothing has come back.
-  void block(Client& client, const std::string& words) {
-    EXPECT_EQ(client.command(words), "") << words;
+  void block(Client& client, const std::string& args) {
+    EXPECT_EQ(client.command(args), "") << args;
   }
   std::string later(Client& client) {
     world_.settle();
@@ -208,7 +208,7 @@ TEST_F(Blocking, ATimeoutLongOverWithoutAnOutcomeSaysSoAndLosesNothing) {
   EXPECT_EQ(third_->command("LRANGE l 0 -1"), "*1\r\n$1\r\nx\r\n");
 }
 
-TEST_F(Blocking, WhatIsRefusedForTheMomentIsTriedAgain) {
+TEST_F(Blocking, TransientErrorsAreRetried) {
   third_->command("RPUSH l x");
   int refusals = 0;
   world_.router.before_call = [&refusals](const router::Call&) {

@@ -2,8 +2,8 @@
 #include "codec/types/collection.h"
 #include "gateway/resp/blocking/blocking_arguments.h"
 #include "gateway/resp/command/encoders.h"
-#include "gateway/resp/types/string/float_text.h"
 #include "gateway/resp/types/stream/stream_arguments.h"
+#include "gateway/resp/types/string/float_text.h"
 
 #include <cmath>
 #include <cstdint>
@@ -30,8 +30,8 @@ Twin twin_of(CommandId id) {
 }
 
 // The last word, or the first one of BLMPOP and BZMPOP.
-base::ByteView timeout_word(CommandId id, Arguments words) {
-  return counts_keys(id) ? words[1] : words.back();
+base::ByteView timeout_word(CommandId id, Arguments args) {
+  return counts_keys(id) ? args[1] : args.back();
 }
 
 std::optional<base::Duration> read_timeout(base::ByteView word, Plan& plan) {
@@ -54,12 +54,12 @@ std::optional<base::Duration> read_timeout(base::ByteView word, Plan& plan) {
 // Of a stream that somebody waited for: what it gets when it did not say how much.
 constexpr base::ByteView kAwaitedEntriesMax = "1000";
 
-std::vector<base::ByteView> words_for_stream(CommandId id, Arguments words, std::size_t key) {
-  const KeyPositions keys = key_positions(spec_of(id), words);
-  const Arguments options = words.subspan(0, keys.first - 1);
+std::vector<base::ByteView> arguments_for_stream(CommandId id, Arguments args, std::size_t key) {
+  const KeyPositions keys = key_positions(spec_of(id), args);
+  const Arguments options = args.subspan(0, keys.first - 1);
   std::vector<base::ByteView> fewer = {options[0], "count", kAwaitedEntriesMax};
   fewer.insert(fewer.end(), options.begin() + 1, options.end());  // a later COUNT counts
-  fewer.insert(fewer.end(), {"streams", words[keys.first + key], words[keys.last + 1 + key]});
+  fewer.insert(fewer.end(), {"streams", args[keys.first + key], args[keys.last + 1 + key]});
   return fewer;
 }
 
@@ -67,48 +67,48 @@ std::vector<base::ByteView> words_for_stream(CommandId id, Arguments words, std:
 
 bool reads_streams(CommandId id) { return id == CommandId::xread || id == CommandId::xreadgroup; }
 
-std::optional<base::Duration> timeout_of(CommandId id, Arguments words, Plan& plan) {
+std::optional<base::Duration> timeout_of(CommandId id, Arguments args, Plan& plan) {
   if (!reads_streams(id)) {
-    return read_timeout(timeout_word(id, words), plan);
+    return read_timeout(timeout_word(id, args), plan);
   }
-  const auto reading = parse_stream_reading(id, words, plan);
+  const auto reading = parse_xread_options(id, args, plan);
   return reading ? reading->block : std::nullopt;
 }
 
-std::vector<base::ByteView> awaited_keys(CommandId id, Arguments words) {
+std::vector<base::ByteView> awaited_keys(CommandId id, Arguments args) {
   if (moves(id)) {
-    return {words[1]};
+    return {args[1]};
   }
-  const KeyPositions keys = key_positions(spec_of(id), words);
-  const Arguments named = words.subspan(keys.first, keys.last - keys.first + 1);
+  const KeyPositions keys = key_positions(spec_of(id), args);
+  const Arguments named = args.subspan(keys.first, keys.last - keys.first + 1);
   return {named.begin(), named.end()};
 }
 
-std::vector<base::ByteView> words_for_key(CommandId id, Arguments words, std::size_t key) {
+std::vector<base::ByteView> arguments_for_key(CommandId id, Arguments args, std::size_t key) {
   if (reads_streams(id)) {
-    return words_for_stream(id, words, key);
+    return arguments_for_stream(id, args, key);
   }
   if (moves(id)) {
-    return {words.begin(), words.end()};
+    return {args.begin(), args.end()};
   }
-  const KeyPositions keys = key_positions(spec_of(id), words);
-  std::vector<base::ByteView> fewer = {words[0]};
+  const KeyPositions keys = key_positions(spec_of(id), args);
+  std::vector<base::ByteView> fewer = {args[0]};
   if (counts_keys(id)) {
-    fewer.insert(fewer.end(), {words[1], "1"});
+    fewer.insert(fewer.end(), {args[1], "1"});
   }
-  fewer.push_back(words[keys.first + key]);
-  const Arguments rest = words.subspan(keys.last + 1);
+  fewer.push_back(args[keys.first + key]);
+  const Arguments rest = args.subspan(keys.last + 1);
   fewer.insert(fewer.end(), rest.begin(), rest.end());
   return fewer;
 }
 
 // BLPOP, BRPOP, BZPOPMIN, BZPOPMAX
-bool encode_blocking_pop(const EncodeContext& context, Arguments words, Plan& plan) {
-  if (!read_timeout(words.back(), plan)) {
+bool encode_blocking_pop(const EncodeContext& context, Arguments args, Plan& plan) {
+  if (!read_timeout(args.back(), plan)) {
     return false;
   }
   std::string others;
-  for (const base::ByteView key : words.subspan(2, words.size() - 3)) {
+  for (const base::ByteView key : args.subspan(2, args.size() - 3)) {
     codec::append_item(others, key);
   }
   const CommandId id = context.command;
@@ -121,25 +121,25 @@ bool encode_blocking_pop(const EncodeContext& context, Arguments words, Plan& pl
             .keyspace = context.keyspace,
             .flags = flags,
             .number = 1,
-            .key = words[1],
+            .key = args[1],
             .value = others});
   plan.render_as(sorted ? Render::scored_one_of_key : Render::popped_one);
   return true;
 }
 
 // BLMOVE, BRPOPLPUSH, BLMPOP, BZMPOP. The timeout is looked at last.
-bool encode_blocking_twin(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_non_blocking_variant(const EncodeContext& context, Arguments args, Plan& plan) {
   const Twin twin = twin_of(context.command);
   EncodeContext as_twin = context;
   as_twin.command = twin.command;
-  std::vector<base::ByteView> others(words.begin(), words.end());
+  std::vector<base::ByteView> others(args.begin(), args.end());
   others.erase(counts_keys(context.command) ? others.begin() + 1 : others.end() - 1);
   codec::CommandBuilder unused;
   Plan trial(unused);
   if (!twin.encode(as_twin, others, trial)) {
     return plan.fail(trial.error());
   }
-  return read_timeout(timeout_word(context.command, words), plan) &&
+  return read_timeout(timeout_word(context.command, args), plan) &&
          twin.encode(as_twin, others, plan);
 }
 

@@ -1,8 +1,8 @@
 #include "codec/resp/resp_number.h"
+#include "gateway/resp/acl/authentication.h"
 #include "gateway/resp/blocking/blocked_command.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
-#include "gateway/resp/acl/authentication.h"
 
 #include <fmt/format.h>
 
@@ -52,17 +52,17 @@ struct ListFilter {
 };
 
 // Empty when the words are fine, else the error.
-std::string read_list_filter(Arguments words, ListFilter& filter) {
-  if (words.size() == 2) {
+std::string read_list_filter(Arguments args, ListFilter& filter) {
+  if (args.size() == 2) {
     return {};
   }
-  if (words.size() == 4 && equals_ignoring_case(words[2], "type")) {
-    filter.type = client_type_named(words[3]);
-    return filter.type ? std::string() : unknown_client_type(words[3]);
+  if (args.size() == 4 && equals_ignoring_case(args[2], "type")) {
+    filter.type = client_type_named(args[3]);
+    return filter.type ? std::string() : unknown_client_type(args[3]);
   }
-  if (words.size() > 3 && equals_ignoring_case(words[2], "id")) {
+  if (args.size() > 3 && equals_ignoring_case(args[2], "id")) {
     filter.by_id = true;
-    for (const base::ByteView word : words.subspan(3)) {
+    for (const base::ByteView word : args.subspan(3)) {
       const auto id = codec::parse_resp_integer(word);
       if (!id) {
         return "ERR Invalid client ID";
@@ -147,9 +147,9 @@ void answer_client_info(LocalContext& context, Arguments /*words*/, RespWriter& 
   reply.verbatim(describe_client(context.client, context.server.executor.now()) + "\n");
 }
 
-void answer_client_list(LocalContext& context, Arguments words, RespWriter& reply) {
+void answer_client_list(LocalContext& context, Arguments args, RespWriter& reply) {
   ListFilter filter;
-  const std::string error = read_list_filter(words, filter);
+  const std::string error = read_list_filter(args, filter);
   if (!error.empty()) {
     reply.error(error);
     return;
@@ -167,9 +167,9 @@ void answer_client_list(LocalContext& context, Arguments words, RespWriter& repl
   reply.verbatim(lines);
 }
 
-void answer_client_no_evict(LocalContext& context, Arguments words, RespWriter& reply) {
-  const bool on = equals_ignoring_case(words[2], "on");
-  if (!on && !equals_ignoring_case(words[2], "off")) {
+void answer_client_no_evict(LocalContext& context, Arguments args, RespWriter& reply) {
+  const bool on = equals_ignoring_case(args[2], "on");
+  if (!on && !equals_ignoring_case(args[2], "off")) {
     reply.error(text::kSyntax);
     return;
   }
@@ -177,41 +177,41 @@ void answer_client_no_evict(LocalContext& context, Arguments words, RespWriter& 
   reply.simple("OK");
 }
 
-void answer_client_setinfo(LocalContext& context, Arguments words, RespWriter& reply) {
-  if (!is_client_name(words[3])) {
+void answer_client_setinfo(LocalContext& context, Arguments args, RespWriter& reply) {
+  if (!is_client_name(args[3])) {
     reply.error(
-        fmt::format("ERR {} cannot contain spaces, newlines or special characters.", words[2]));
-  } else if (equals_ignoring_case(words[2], "lib-name")) {
-    context.client.library_name = words[3];
+        fmt::format("ERR {} cannot contain spaces, newlines or special characters.", args[2]));
+  } else if (equals_ignoring_case(args[2], "lib-name")) {
+    context.client.library_name = args[3];
     reply.simple("OK");
-  } else if (equals_ignoring_case(words[2], "lib-ver")) {
-    context.client.library_version = words[3];
+  } else if (equals_ignoring_case(args[2], "lib-ver")) {
+    context.client.library_version = args[3];
     reply.simple("OK");
   } else {
-    reply.error(fmt::format("ERR Unrecognized option '{}'", words[2]));
+    reply.error(fmt::format("ERR Unrecognized option '{}'", args[2]));
   }
 }
 
-void answer_client_setname(LocalContext& context, Arguments words, RespWriter& reply) {
-  if (!is_client_name(words[2])) {
+void answer_client_setname(LocalContext& context, Arguments args, RespWriter& reply) {
+  if (!is_client_name(args[2])) {
     reply.error("ERR Client names cannot contain spaces, newlines or special characters.");
     return;
   }
-  context.client.name = words[2];
+  context.client.name = args[2];
   reply.simple("OK");
 }
 
-void answer_client_unblock(LocalContext& context, Arguments words, RespWriter& reply) {
-  const bool as_error = words.size() == 4 && equals_ignoring_case(words[3], "error");
-  if (words.size() > 4) {
-    reply.error(wrong_subcommand(words));
+void answer_client_unblock(LocalContext& context, Arguments args, RespWriter& reply) {
+  const bool as_error = args.size() == 4 && equals_ignoring_case(args[3], "error");
+  if (args.size() > 4) {
+    reply.error(wrong_subcommand(args));
     return;
   }
-  if (words.size() == 4 && !as_error && !equals_ignoring_case(words[3], "timeout")) {
+  if (args.size() == 4 && !as_error && !equals_ignoring_case(args[3], "timeout")) {
     reply.error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
     return;
   }
-  const auto id = codec::parse_resp_integer(words[2]);
+  const auto id = codec::parse_resp_integer(args[2]);
   if (!id) {
     reply.error(text::kNotInteger);
     return;

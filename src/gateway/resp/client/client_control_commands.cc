@@ -1,9 +1,9 @@
 // CLIENT KILL, PAUSE, UNPAUSE and REPLY: what one connection does to others, and to its own
 // replies.
 #include "codec/resp/resp_number.h"
+#include "gateway/resp/acl/authentication.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
-#include "gateway/resp/acl/authentication.h"
 
 #include <fmt/format.h>
 
@@ -94,10 +94,10 @@ std::int64_t kill(LocalContext& context, const KillFilter& filter) {
 
 }  // namespace
 
-void answer_client_kill(LocalContext& context, Arguments words, RespWriter& reply) {
+void answer_client_kill(LocalContext& context, Arguments args, RespWriter& reply) {
   KillFilter filter;
-  if (words.size() == 3) {  // the old form: an address
-    filter.address = words[2];
+  if (args.size() == 3) {  // the old form: an address
+    filter.address = args[2];
     filter.spares_self = false;
     if (kill(context, filter) == 0) {
       reply.error("ERR No such client");
@@ -106,7 +106,7 @@ void answer_client_kill(LocalContext& context, Arguments words, RespWriter& repl
     }
     return;
   }
-  std::string error = read_filter(words.subspan(2), filter);
+  std::string error = read_filter(args.subspan(2), filter);
   if (error.empty() && filter.user && context.server.users().find(*filter.user) == nullptr) {
     error = fmt::format("ERR No such user '{}'", *filter.user);
   }
@@ -117,18 +117,18 @@ void answer_client_kill(LocalContext& context, Arguments words, RespWriter& repl
   reply.integer(kill(context, filter));
 }
 
-void answer_client_pause(LocalContext& context, Arguments words, RespWriter& reply) {
+void answer_client_pause(LocalContext& context, Arguments args, RespWriter& reply) {
   constexpr std::int64_t kYear = std::int64_t{365} * 24 * 3600 * 1000;
-  const bool only_writes = words.size() == 4 && equals_ignoring_case(words[3], "write");
-  if (words.size() > 4) {
-    reply.error(wrong_subcommand(words));
+  const bool only_writes = args.size() == 4 && equals_ignoring_case(args[3], "write");
+  if (args.size() > 4) {
+    reply.error(wrong_subcommand(args));
     return;
   }
-  if (words.size() == 4 && !only_writes && !equals_ignoring_case(words[3], "all")) {
+  if (args.size() == 4 && !only_writes && !equals_ignoring_case(args[3], "all")) {
     reply.error("ERR CLIENT PAUSE mode must be WRITE or ALL");
     return;
   }
-  const auto milliseconds = codec::parse_resp_integer(words[2]);
+  const auto milliseconds = codec::parse_resp_integer(args[2]);
   if (!milliseconds) {
     reply.error("ERR timeout is not an integer or out of range");
     return;
@@ -149,14 +149,14 @@ void answer_client_unpause(LocalContext& context, Arguments /*words*/, RespWrite
 }
 
 // OFF and SKIP are not answered themselves.
-void answer_client_reply(LocalContext& context, Arguments words, RespWriter& reply) {
+void answer_client_reply(LocalContext& context, Arguments args, RespWriter& reply) {
   Replies& replies = context.client.replies;
-  if (equals_ignoring_case(words[2], "on")) {
+  if (equals_ignoring_case(args[2], "on")) {
     replies = Replies::on;
     reply.simple("OK");
-  } else if (equals_ignoring_case(words[2], "off")) {
+  } else if (equals_ignoring_case(args[2], "off")) {
     replies = Replies::off;
-  } else if (!equals_ignoring_case(words[2], "skip")) {
+  } else if (!equals_ignoring_case(args[2], "skip")) {
     reply.error(text::kSyntax);
   } else if (replies != Replies::off) {
     replies = Replies::skip_next;

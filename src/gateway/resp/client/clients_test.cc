@@ -132,9 +132,9 @@ TEST_F(Clients, RepliesAreLeftOutWhenAskedFor) {
                           encode({"PING"}) + encode({"PING", "x"})),
               "$1\r\nv\r\n$1\r\nx\r\n");
     EXPECT_EQ(client->command("CLIENT REPLY OFF"), "");
-    for (const char* words : {"SET k w", "PING", "NOPE", "GET", "KEYS *", "BLPOP l 0.001",
-                              "CLIENT REPLY SKIP", "CLIENT REPLY nope", "PUBLISH news x"}) {
-      EXPECT_EQ(client->command(words), "") << words;
+    for (const char* args : {"SET k w", "PING", "NOPE", "GET", "KEYS *", "BLPOP l 0.001",
+                             "CLIENT REPLY SKIP", "CLIENT REPLY nope", "PUBLISH news x"}) {
+      EXPECT_EQ(client->command(args), "") << args;
     }
     EXPECT_EQ(client->ask(encode({"GET", "k"}) + encode({"CLIENT", "REPLY", "ON"}) +
                           encode({"GET", "k"})),

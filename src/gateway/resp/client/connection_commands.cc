@@ -1,10 +1,10 @@
 #include "base/hash.h"
 #include "codec/resp/resp_number.h"
-#include "gateway/resp/database/databases.h"
-#include "gateway/resp/command/errors.h"
-#include "gateway/resp/consistency/leaderless_commands.h"
-#include "gateway/resp/command/local.h"
 #include "gateway/resp/acl/authentication.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/local.h"
+#include "gateway/resp/consistency/leaderless_commands.h"
+#include "gateway/resp/database/databases.h"
 #include "gateway/resp/pubsub/publishing.h"
 
 #include <algorithm>
@@ -25,9 +25,9 @@ struct HelloOptions {
 };
 
 // Empty when the words are fine, else the error.
-std::string read_hello(Arguments words, HelloOptions& options) {
-  if (words.size() >= 2) {
-    const auto version = codec::parse_resp_integer(words[1]);
+std::string read_hello(Arguments args, HelloOptions& options) {
+  if (args.size() >= 2) {
+    const auto version = codec::parse_resp_integer(args[1]);
     if (!version) {
       return "ERR Protocol version is not an integer or out of range";
     }
@@ -36,19 +36,19 @@ std::string read_hello(Arguments words, HelloOptions& options) {
     }
     options.protocol = *version == 3 ? RespProtocol::resp3 : RespProtocol::resp2;
   }
-  for (std::size_t i = 2; i < words.size(); ++i) {
-    const std::size_t left = words.size() - 1 - i;
-    if (equals_ignoring_case(words[i], "auth") && left >= 2) {
+  for (std::size_t i = 2; i < args.size(); ++i) {
+    const std::size_t left = args.size() - 1 - i;
+    if (equals_ignoring_case(args[i], "auth") && left >= 2) {
       options.has_login = true;
-      options.user = words[i + 1];
-      options.password = words[i + 2];
+      options.user = args[i + 1];
+      options.password = args[i + 2];
       i += 2;
-    } else if (equals_ignoring_case(words[i], "setname") && left >= 1) {
+    } else if (equals_ignoring_case(args[i], "setname") && left >= 1) {
       options.has_name = true;
-      options.name = words[i + 1];
+      options.name = args[i + 1];
       ++i;
     } else {
-      return "ERR Syntax error in HELLO option '" + std::string(words[i]) + "'";
+      return "ERR Syntax error in HELLO option '" + std::string(args[i]) + "'";
     }
   }
   return {};
@@ -75,33 +75,33 @@ void write_greeting(const LocalContext& context, RespWriter& reply) {
 
 }  // namespace
 
-void answer_auth(LocalContext& context, Arguments words, RespWriter& reply) {
-  if (words.size() > 3) {
+void answer_auth(LocalContext& context, Arguments args, RespWriter& reply) {
+  if (args.size() > 3) {
     reply.error(text::kSyntax);
     return;
   }
-  if (words.size() == 2 && !default_user_logs_in(context.server)) {
+  if (args.size() == 2 && !default_user_logs_in(context.server)) {
     reply.error(
         "ERR AUTH <password> called without any password configured for the default user. Are you "
         "sure your configuration is correct?");
     return;
   }
-  const base::ByteView user = words.size() == 3 ? words[1] : auth::kDefaultUser;
-  if (!log_in(context.server, context.client, user, words.back(), "AUTH")) {
+  const base::ByteView user = args.size() == 3 ? args[1] : auth::kDefaultUser;
+  if (!log_in(context.server, context.client, user, args.back(), "AUTH")) {
     reply.error(text::kWrongPass);
     return;
   }
   reply.simple("OK");
 }
 
-void answer_echo(LocalContext& /*context*/, Arguments words, RespWriter& reply) {
-  reply.bulk(words[1]);
+void answer_echo(LocalContext& /*context*/, Arguments args, RespWriter& reply) {
+  reply.bulk(args[1]);
 }
 
-void answer_hello(LocalContext& context, Arguments words, RespWriter& reply) {
+void answer_hello(LocalContext& context, Arguments args, RespWriter& reply) {
   ClientState& client = context.client;
   HelloOptions options{.protocol = client.protocol};
-  const std::string error = read_hello(words, options);
+  const std::string error = read_hello(args, options);
   if (!error.empty()) {
     reply.error(error);
     return;
@@ -130,15 +130,15 @@ void answer_hello(LocalContext& context, Arguments words, RespWriter& reply) {
   write_greeting(context, greeting);
 }
 
-void answer_ping(LocalContext& context, Arguments words, RespWriter& reply) {
-  if (words.size() > 2) {
+void answer_ping(LocalContext& context, Arguments args, RespWriter& reply) {
+  if (args.size() > 2) {
     reply.error(wrong_arity("ping"));
   } else if (context.client.subscriptions.any() && !reply.is_resp3()) {
     reply.array(2);  // like a message, for clients that expect nothing else
     reply.bulk("pong");
-    reply.bulk(words.size() == 2 ? words[1] : base::ByteView());
-  } else if (words.size() == 2) {
-    reply.bulk(words[1]);
+    reply.bulk(args.size() == 2 ? args[1] : base::ByteView());
+  } else if (args.size() == 2) {
+    reply.bulk(args[1]);
   } else {
     reply.simple("PONG");
   }
@@ -158,8 +158,8 @@ void answer_reset(LocalContext& context, Arguments /*words*/, RespWriter& reply)
   RespWriter(reply.out(), context.client.protocol).simple("RESET");
 }
 
-void answer_select(LocalContext& context, Arguments words, RespWriter& reply) {
-  DatabaseChoice choice = choose_database(context.server, words[1]);
+void answer_select(LocalContext& context, Arguments args, RespWriter& reply) {
+  DatabaseChoice choice = choose_database(context.server, args[1]);
   if (choice && choice->is_leaderless() && context.client.open != nullptr) {
     context.client.open->fail(kNoLeaderlessTransaction);
     choice = std::unexpected(kNoLeaderlessTransaction);
@@ -175,20 +175,20 @@ std::uint64_t source_of(std::string_view address) {
   return base::hash64(address.substr(0, address.rfind(':')));
 }
 
-void answer_readonly(LocalContext& context, Arguments words, RespWriter& reply) {
+void answer_readonly(LocalContext& context, Arguments args, RespWriter& reply) {
   base::Duration bound = context.server.options.readonly_staleness_max;
-  if (words.size() > 2) {
+  if (args.size() > 2) {
     reply.error(wrong_arity("readonly"));
     return;
   }
-  if (words.size() == 2 && equals_ignoring_case(words[1], "any")) {
+  if (args.size() == 2 && equals_ignoring_case(args[1], "any")) {
     context.client.read_with({.kind = router::ConsistencyKind::stale, .max_staleness = {}});
     reply.simple("OK");
     return;
   }
-  if (words.size() == 2) {
+  if (args.size() == 2) {
     constexpr std::int64_t kMillisecondsMax = 3'600'000;
-    const auto milliseconds = codec::parse_resp_integer(words[1]);
+    const auto milliseconds = codec::parse_resp_integer(args[1]);
     if (!milliseconds || *milliseconds < 0 || *milliseconds > kMillisecondsMax) {
       reply.error(text::kNotInteger);
       return;
@@ -225,9 +225,9 @@ void answer_time(LocalContext& context, Arguments /*words*/, RespWriter& reply) 
   reply.bulk_integer(now % 1000 * 1000);
 }
 
-void answer_wait(LocalContext& context, Arguments words, RespWriter& reply) {
-  const auto replicas = codec::parse_resp_integer(words[1]);
-  const auto timeout = codec::parse_resp_integer(words[2]);
+void answer_wait(LocalContext& context, Arguments args, RespWriter& reply) {
+  const auto replicas = codec::parse_resp_integer(args[1]);
+  const auto timeout = codec::parse_resp_integer(args[2]);
   if (!replicas) {
     reply.error(text::kNotInteger);
   } else if (!timeout) {

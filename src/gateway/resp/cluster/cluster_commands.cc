@@ -1,8 +1,8 @@
 // CLUSTER and ASKING: what clients of Redis Cluster ask before they choose a node.
 #include "codec/cluster/position.h"
+#include "gateway/resp/cluster/slot_owners.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
-#include "gateway/resp/cluster/slot_owners.h"
 
 #include <fmt/format.h>
 
@@ -148,16 +148,16 @@ void answer_cluster_nodes(LocalContext& context, Arguments /*words*/, RespWriter
   reply.verbatim(lines);
 }
 
-void answer_cluster_replicas(LocalContext& context, Arguments words, RespWriter& reply) {
+void answer_cluster_replicas(LocalContext& context, Arguments args, RespWriter& reply) {
   const std::optional<SlotMap> map = find_map(context, reply);
   if (!map.has_value()) {
     return;
   }
   const auto master = static_cast<std::size_t>(
-      std::ranges::find(map->nodes, words[2], &ClusterNode::id) - map->nodes.begin());
+      std::ranges::find(map->nodes, args[2], &ClusterNode::id) - map->nodes.begin());
   const SlotOwners owners = owners_of(*map);
   if (master == map->nodes.size()) {
-    reply.error("ERR Unknown node " + std::string(words[2]));
+    reply.error("ERR Unknown node " + std::string(args[2]));
     return;
   }
   if (owners.master_of[master].has_value()) {
@@ -186,8 +186,8 @@ void answer_cluster_myshardid(LocalContext& context, Arguments /*words*/, RespWr
 }
 
 // A function of the key alone, so every address answers.
-void answer_cluster_keyslot(LocalContext& /*context*/, Arguments words, RespWriter& reply) {
-  reply.integer(codec::slot_of(words[2]));
+void answer_cluster_keyslot(LocalContext& /*context*/, Arguments args, RespWriter& reply) {
+  reply.integer(codec::slot_of(args[2]));
 }
 
 void answer_cluster_info(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
@@ -209,14 +209,14 @@ void answer_cluster_info(LocalContext& context, Arguments /*words*/, RespWriter&
       has_slots ? "ok" : "fail", slots, slots, map->nodes.size(), std::ranges::count(owns, true)));
 }
 
-void answer_cluster_count_failure_reports(LocalContext& context, Arguments words,
+void answer_cluster_count_failure_reports(LocalContext& context, Arguments args,
                                           RespWriter& reply) {
   const std::optional<SlotMap> map = find_map(context, reply);
   if (!map.has_value()) {
     return;
   }
-  if (std::ranges::find(map->nodes, words[2], &ClusterNode::id) == map->nodes.end()) {
-    reply.error("ERR Unknown node " + std::string(words[2]));
+  if (std::ranges::find(map->nodes, args[2], &ClusterNode::id) == map->nodes.end()) {
+    reply.error("ERR Unknown node " + std::string(args[2]));
   } else {
     reply.integer(0);
   }

@@ -74,7 +74,7 @@ TEST_F(ClusterAddress, ServesWhatNobodyElseIsKnownToLead) {
   play(*clients[2], {{"SET bar 1", kOk}, {"SET foo 1", "-MOVED 12182 10.0.0.1:7000\r\n"}});
 }
 
-TEST_F(ClusterAddress, ReadonlyReadsCopiesAndAskingInsistsOnce) {
+TEST_F(ClusterAddress, ReadonlyReadsReplicasAndAskingAppliesOnce) {
   play(*clients[1], {{"SET bar 1", kOk}});
   play(*clients[2], {{"GET bar", "-MOVED 5061 10.0.0.1:7001\r\n"},
                      {"READONLY", kOk},
@@ -180,7 +180,7 @@ TEST_F(ClusterAddress, TellsWhoHasWhichSlots) {
 }
 
 // Clients ask every master and put the answers together.
-TEST_F(ClusterAddress, WalksGoOverTheNodesOwnSlots) {
+TEST_F(ClusterAddress, ScansCoverTheNodesOwnSlots) {
   ordinary->command("SELECT 18");
   std::string filling;
   for (int i = 0; i < 1000; ++i) {

@@ -9,26 +9,27 @@
 
 namespace ostraka::gateway::resp {
 
-std::string redirection_of(const ServerContext& server, const ClientState& client,
-                           const CommandSpec& spec, Arguments words, bool asking) {
-  const KeyPositions keys = key_positions(spec, words);
+std::string moved_redirect(const ServerContext& server, const ClientState& client,
+                           const CommandSpec& spec, Arguments args, bool asking) {
+  const KeyPositions keys = key_positions(spec, args);
   if (server.options.cluster == nullptr || keys.first == 0 || asking) {
     return {};
   }
-  const std::uint16_t slot = codec::slot_of(words[keys.first]);
+  const std::uint16_t slot = codec::slot_of(args[keys.first]);
   const SlotMap& map = server.options.cluster->slots();
   const SlotRange* range = find_range(map, slot);
   if (range == nullptr || !range->leader || *range->leader == map.self) {
     return {};
   }
-  const bool reads_copies =
+  const bool reads_from_replicas =
       !may_write(spec.id) && client.consistency.kind != router::ConsistencyKind::linearizable;
-  if (reads_copies && std::ranges::find(range->replicas, map.self) != range->replicas.end()) {
+  if (reads_from_replicas &&
+      std::ranges::find(range->replicas, map.self) != range->replicas.end()) {
     return {};
   }
   // Reads of keys in several slots have no better node than this one.
   for (std::size_t i = keys.next(keys.first); i <= keys.last; i = keys.next(i)) {
-    if (codec::slot_of(words[i]) != slot) {
+    if (codec::slot_of(args[i]) != slot) {
       return {};
     }
   }

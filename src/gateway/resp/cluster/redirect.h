@@ -11,7 +11,7 @@ namespace ostraka::gateway::resp {
 
 // The MOVED reply for a command whose keys another node leads; empty: it is answered here, if need
 // be by forwarding it. `asking`: the client was sent here, or insists.
-[[nodiscard]] std::string redirection_of(const ServerContext& server, const ClientState& client,
-                                         const CommandSpec& spec, Arguments words, bool asking);
+[[nodiscard]] std::string moved_redirect(const ServerContext& server, const ClientState& client,
+                                         const CommandSpec& spec, Arguments args, bool asking);
 
 }  // namespace ostraka::gateway::resp

@@ -62,12 +62,12 @@ bool is_literal(std::string_view word) {
 }
 bool is_value(std::string_view word) { return !word.empty() && word[0] >= 'a' && word[0] <= 'z'; }
 
-std::vector<ArgumentDoc> parse_alternatives(Words& words, std::string_view end);
+std::vector<ArgumentDoc> parse_alternatives(Words& args, std::string_view end);
 
 // One of several sequences, or one sequence, up to `end`.
-ArgumentDoc parse_group(Words& words, std::string_view end) {
-  std::vector<ArgumentDoc> alternatives = parse_alternatives(words, end);
-  OSTRAKA_ASSERT(words.take_if(end), "a group is closed");
+ArgumentDoc parse_group(Words& args, std::string_view end) {
+  std::vector<ArgumentDoc> alternatives = parse_alternatives(args, end);
+  OSTRAKA_ASSERT(args.take_if(end), "a group is closed");
   if (alternatives.size() == 1) {
     return std::move(alternatives.front());
   }
@@ -76,30 +76,30 @@ ArgumentDoc parse_group(Words& words, std::string_view end) {
   return group;
 }
 
-ArgumentDoc parse_item(Words& words) {
+ArgumentDoc parse_item(Words& args) {
   ArgumentDoc item;
-  if (words.take_if("[")) {
-    item = parse_group(words, "]");
+  if (args.take_if("[")) {
+    item = parse_group(args, "]");
     item.optional = true;
-  } else if (words.take_if("(")) {
-    item = parse_group(words, ")");
+  } else if (args.take_if("(")) {
+    item = parse_group(args, ")");
   } else {
-    const std::string_view word = words.take();
+    const std::string_view word = args.take();
     OSTRAKA_ASSERT(is_literal(word) || is_value(word), "a word of the notation");
     item.name = lowered(word);
     if (is_literal(word)) {
       item.token = word;
       item.kind = Kind::token;
-      if (is_value(words.peek())) {
+      if (is_value(args.peek())) {
         item.kind = Kind::value;
-        item.name = lowered(words.take());
-      } else if (words.take_if("(")) {
-        item = parse_group(words, ")");
+        item.name = lowered(args.take());
+      } else if (args.take_if("(")) {
+        item = parse_group(args, ")");
         item.token = word;
       }
     }
   }
-  if (words.take_if("...")) {
+  if (args.take_if("...")) {
     item.multiple = true;
   }
   return item;
@@ -115,14 +115,14 @@ ArgumentDoc sequence_of(std::vector<ArgumentDoc> items) {
   return block;
 }
 
-std::vector<ArgumentDoc> parse_alternatives(Words& words, std::string_view end) {
+std::vector<ArgumentDoc> parse_alternatives(Words& args, std::string_view end) {
   std::vector<ArgumentDoc> alternatives;
   std::vector<ArgumentDoc> items;
-  while (words.peek() != end) {
-    if (words.take_if("|")) {
+  while (args.peek() != end) {
+    if (args.take_if("|")) {
       alternatives.push_back(sequence_of(std::exchange(items, {})));
     } else {
-      items.push_back(parse_item(words));
+      items.push_back(parse_item(args));
     }
   }
   alternatives.push_back(sequence_of(std::move(items)));
@@ -203,10 +203,10 @@ void write_argument(const ArgumentDoc& argument, codec::RespWriter& reply) {
 }  // namespace
 
 std::vector<ArgumentDoc> parse_arguments(std::string_view notation) {
-  Words words(notation);
+  Words args(notation);
   std::vector<ArgumentDoc> arguments;
-  while (!words.peek().empty()) {
-    arguments.push_back(parse_item(words));
+  while (!args.peek().empty()) {
+    arguments.push_back(parse_item(args));
   }
   return arguments;
 }

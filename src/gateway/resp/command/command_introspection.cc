@@ -26,9 +26,9 @@ std::vector<const CommandSpec*> top_level() {
   return commands;
 }
 
-void write_words(const std::vector<std::string_view>& words, RespWriter& reply) {
-  reply.set(words.size());
-  for (const std::string_view word : words) {
+void write_arguments_array(const std::vector<std::string_view>& args, RespWriter& reply) {
+  reply.set(args.size());
+  for (const std::string_view word : args) {
     reply.simple(word);
   }
 }
@@ -37,11 +37,11 @@ void write_info(const CommandSpec& spec, RespWriter& reply) {
   reply.array(10);
   reply.bulk(spec.name);
   reply.integer(spec.arity);
-  write_words(flags_of(spec), reply);
+  write_arguments_array(flags_of(spec), reply);
   reply.integer(spec.first_key);
   reply.integer(spec.last_key);
   reply.integer(spec.key_step);
-  write_words(categories_of(spec), reply);
+  write_arguments_array(categories_of(spec), reply);
   reply.set(0);  // tips
   write_key_specs(spec, reply);
   const auto subcommands = subcommands_of(spec);
@@ -106,13 +106,13 @@ void answer_command_count(LocalContext& /*context*/, Arguments /*words*/, RespWr
   reply.integer(static_cast<std::int64_t>(top_level().size()));
 }
 
-void answer_command_info(LocalContext& context, Arguments words, RespWriter& reply) {
-  if (words.size() == 2) {
-    answer_command(context, words, reply);
+void answer_command_info(LocalContext& context, Arguments args, RespWriter& reply) {
+  if (args.size() == 2) {
+    answer_command(context, args, reply);
     return;
   }
-  reply.array(words.size() - 2);
-  for (const base::ByteView name : words.subspan(2)) {
+  reply.array(args.size() - 2);
+  for (const base::ByteView name : args.subspan(2)) {
     const CommandSpec* spec = find_named(name);
     if (spec == nullptr) {
       reply.null();
@@ -122,12 +122,12 @@ void answer_command_info(LocalContext& context, Arguments words, RespWriter& rep
   }
 }
 
-void answer_command_docs(LocalContext& /*context*/, Arguments words, RespWriter& reply) {
+void answer_command_docs(LocalContext& /*context*/, Arguments args, RespWriter& reply) {
   std::vector<const CommandSpec*> commands;
-  if (words.size() == 2) {
+  if (args.size() == 2) {
     commands = top_level();
   }
-  for (const base::ByteView name : words.subspan(2)) {
+  for (const base::ByteView name : args.subspan(2)) {
     if (const CommandSpec* spec = find_named(name); spec != nullptr) {
       commands.push_back(spec);
     }
@@ -138,22 +138,22 @@ void answer_command_docs(LocalContext& /*context*/, Arguments words, RespWriter&
   }
 }
 
-void answer_command_list(LocalContext& /*context*/, Arguments words, RespWriter& reply) {
+void answer_command_list(LocalContext& /*context*/, Arguments args, RespWriter& reply) {
   std::vector<const CommandSpec*> found;
-  if (words.size() == 2) {
+  if (args.size() == 2) {
     for (const CommandSpec& spec : all_commands()) {
       found.push_back(&spec);
     }
-  } else if (words.size() == 5 && equals_ignoring_case(words[2], "filterby")) {
-    const bool by_module = equals_ignoring_case(words[3], "module");
-    const bool by_category = equals_ignoring_case(words[3], "aclcat");
-    if (!by_module && !by_category && !equals_ignoring_case(words[3], "pattern")) {
+  } else if (args.size() == 5 && equals_ignoring_case(args[2], "filterby")) {
+    const bool by_module = equals_ignoring_case(args[3], "module");
+    const bool by_category = equals_ignoring_case(args[3], "aclcat");
+    if (!by_module && !by_category && !equals_ignoring_case(args[3], "pattern")) {
       reply.error(text::kSyntax);
       return;
     }
     for (const CommandSpec& spec : all_commands()) {
-      const bool wanted = by_category ? has_category(spec, words[4])
-                                      : !by_module && base::glob_matches(words[4], spec.name,
+      const bool wanted = by_category ? has_category(spec, args[4])
+                                      : !by_module && base::glob_matches(args[4], spec.name,
                                                                          base::LetterCase::ignored);
       if (wanted) {
         found.push_back(&spec);
@@ -170,8 +170,8 @@ void answer_command_list(LocalContext& /*context*/, Arguments words, RespWriter&
 }
 
 // The lines that Redis' clients print as they come.
-void answer_help(LocalContext& /*context*/, Arguments words, RespWriter& reply) {
-  const CommandSpec& container = *find_command(words[0]);
+void answer_help(LocalContext& /*context*/, Arguments args, RespWriter& reply) {
+  const CommandSpec& container = *find_command(args[0]);
   const auto subcommands = subcommands_of(container);
   reply.array(1 + 2 * subcommands.size());
   reply.simple(upper(container.name) + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:");
@@ -186,8 +186,8 @@ void answer_help(LocalContext& /*context*/, Arguments words, RespWriter& reply) 
 }
 
 // Also GETKEYSANDFLAGS.
-void answer_command_getkeys(LocalContext& /*context*/, Arguments words, RespWriter& reply) {
-  const Arguments command = words.subspan(2);
+void answer_command_getkeys(LocalContext& /*context*/, Arguments args, RespWriter& reply) {
+  const Arguments command = args.subspan(2);
   const CommandSpec* spec = find_command(command[0]);
   if (spec != nullptr && is_container(*spec) && command.size() > 1) {
     const CommandSpec* subcommand = find_subcommand(*spec, command[1]);
@@ -209,9 +209,9 @@ void answer_command_getkeys(LocalContext& /*context*/, Arguments words, RespWrit
       reply.error("ERR Invalid arguments specified for command");
       return;
     }
-    reply.array((keys.last - keys.first) / keys.step + (keys.counted_behind_first ? 0 : 1));
+    reply.array((keys.last - keys.first) / keys.step + (keys.numkeys_after_first ? 0 : 1));
     for (std::size_t i = keys.first; i <= keys.last; i = keys.next(i)) {
-      if (equals_ignoring_case(words[1], "getkeys")) {
+      if (equals_ignoring_case(args[1], "getkeys")) {
         reply.bulk(command[i]);
         continue;
       }

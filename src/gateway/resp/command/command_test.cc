@@ -312,7 +312,7 @@ TEST_F(Commands, WholeDatabases) {
         {"KEYS *", "*0\r\n"}});
 }
 
-TEST_F(Commands, KeysAndDbsizeWalkInSeveralCalls) {
+TEST_F(Commands, KeysAndDbsizeScanInSeveralCalls) {
   std::string pipeline;
   for (int i = 0; i < 2500; ++i) {
     pipeline += testing::encode({"SET", "key:" + std::to_string(i), "v"});
@@ -335,21 +335,21 @@ TEST_F(Commands, ArityIsCheckedForEveryCommand) {
   for (const CommandSpec& spec : all_commands()) {
     const auto fewest = static_cast<std::size_t>(spec.arity < 0 ? -spec.arity : spec.arity);
     const std::size_t bar = spec.name.find('|');
-    std::vector<std::string> words{std::string(spec.name.substr(0, bar))};
+    std::vector<std::string> args{std::string(spec.name.substr(0, bar))};
     if (bar != std::string_view::npos) {
-      words.emplace_back(spec.name.substr(bar + 1));
+      args.emplace_back(spec.name.substr(bar + 1));
     }
     const std::string expected =
         std::string(spec.id == CommandId::exec ? "-EXECABORT Transaction discarded because of:"
                                                : "-ERR") +
         " wrong number of arguments for '" + std::string(spec.name) + "' command\r\n";
-    if (fewest > words.size()) {
-      words.resize(fewest - 1, "x");
-      EXPECT_EQ(client->command(words), expected);
+    if (fewest > args.size()) {
+      args.resize(fewest - 1, "x");
+      EXPECT_EQ(client->command(args), expected);
     }
     if (spec.arity > 0) {
-      words.resize(fewest + 1, "x");
-      EXPECT_EQ(client->command(words), expected);
+      args.resize(fewest + 1, "x");
+      EXPECT_EQ(client->command(args), expected);
     }
   }
 }

@@ -29,7 +29,7 @@ std::string_view definite_prefix(base::ErrorCode code) {
 
 }  // namespace
 
-std::string_view refusal_of_version(const ServerContext& server, std::string_view refusal) {
+std::string_view version_error(const ServerContext& server, std::string_view refusal) {
   if (server.info.is_catching_up()) {
     return "TRYAGAIN this node has just started and does not know yet what the cluster understands";
   }
@@ -91,13 +91,13 @@ std::string_view failure_reply(codec::Failure failure) {
       return "ERR The ID specified in XSETID is smaller than the target stream top item";
     case codec::Failure::fewer_than_entries:
       return "ERR The entries_added specified in XSETID is smaller than the target stream length";
-    case codec::Failure::no_registers:
+    case codec::Failure::not_hyperloglog:
       return "WRONGTYPE Key is not a valid HyperLogLog string value.";
-    case codec::Failure::damaged_registers:
+    case codec::Failure::corrupt_hyperloglog:
       return "INVALIDOBJ Corrupted HLL object detected";
-    case codec::Failure::claimed:  // routers deal with these
+    case codec::Failure::locked:  // routers deal with these
     case codec::Failure::too_late:
-    case codec::Failure::too_many_claims:
+    case codec::Failure::too_many_locks:
     case codec::Failure::several_shards:
       return "TRYAGAIN a transaction was in the way";
     case codec::Failure::past_is_gone:
@@ -105,7 +105,7 @@ std::string_view failure_reply(codec::Failure failure) {
     case codec::Failure::not_closed:
     case codec::Failure::clocks_differ:
       return "TRYAGAIN the clocks of two shards are too far apart";
-    case codec::Failure::gate_closed:
+    case codec::Failure::fence_closed:
       return "TRYAGAIN the database is being moved";
     case codec::Failure::refused:
       break;  // it says itself why
@@ -117,10 +117,10 @@ std::string wrong_arity(std::string_view command) {
   return "ERR wrong number of arguments for '" + std::string(command) + "' command";
 }
 
-std::string wrong_subcommand(Arguments words) {
+std::string wrong_subcommand(Arguments args) {
   constexpr std::size_t kQuotedBytesMax = 128;
-  const base::ByteView name = words[1].substr(0, std::min(words[1].find('\0'), kQuotedBytesMax));
-  std::string container(words[0]);
+  const base::ByteView name = args[1].substr(0, std::min(args[1].find('\0'), kQuotedBytesMax));
+  std::string container(args[0]);
   std::ranges::transform(container, container.begin(), [](char c) {
     return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
   });

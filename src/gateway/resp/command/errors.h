@@ -35,7 +35,7 @@ inline constexpr std::string_view kNoScriptRuns = "NOTBUSY No scripts in executi
 inline constexpr std::string_view kScriptTooLong = "ERR a script is longer than 1048576 bytes";
 inline constexpr std::string_view kWrongShard =
     "CROSSSLOT the keys of this command do not belong to one shard";
-inline constexpr std::string_view kCopyApart =
+inline constexpr std::string_view kCopyCrossShard =
     "CROSSSLOT COPY to another database works among databases 0 to 15 only";
 inline constexpr std::string_view kBadResults =
     "ERR internal error: results that do not fit the command";
@@ -47,7 +47,7 @@ inline constexpr std::string_view kWrongPass =
 inline constexpr std::string_view kExecAbort =
     "EXECABORT Transaction discarded because of previous errors.";
 inline constexpr std::string_view kNoSelect = "ERR SELECT is not allowed in cluster mode";
-inline constexpr std::string_view kNoCopy =
+inline constexpr std::string_view kCopyUnsupported =
     "ERR Copying to another database is not allowed in cluster mode";
 inline constexpr std::string_view kNoCluster = "ERR This instance has cluster support disabled";
 inline constexpr std::string_view kDatabase = "ERR DB index is out of range";
@@ -70,7 +70,7 @@ enum class Effect : std::uint8_t { read_only, may_write };
 
 [[nodiscard]] std::string wrong_arity(std::string_view command);
 // Of a container's subcommand whose arguments only look right in number.
-[[nodiscard]] std::string wrong_subcommand(Arguments words);
+[[nodiscard]] std::string wrong_subcommand(Arguments args);
 [[nodiscard]] std::string invalid_expire(std::string_view command);
 
 }  // namespace ostraka::gateway::resp

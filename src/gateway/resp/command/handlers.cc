@@ -1,10 +1,10 @@
 #include "gateway/resp/command/handlers.h"
 
 #include "gateway/resp/command/encoders.h"
-#include "gateway/resp/types/geo/geo_search.h"
 #include "gateway/resp/consistency/leaderless_commands.h"
-#include "gateway/resp/txn/interactive_commands.h"
 #include "gateway/resp/script/script_plan.h"
+#include "gateway/resp/txn/interactive_commands.h"
+#include "gateway/resp/types/geo/geo_search.h"
 #include "gateway/resp/types/key/sorting.h"
 #include "gateway/resp/types/stream/stream_arguments.h"
 
@@ -41,10 +41,10 @@ class Table {
   }
   constexpr void local_alone(CommandId id, LocalFunction function) {
     local_in_turn(id, function);
-    at(id).holds_back = true;
+    at(id).is_barrier = true;
   }
   // Only when the connection postpones it.
-  constexpr void holds_back(CommandId id) { at(id).holds_back = true; }
+  constexpr void is_barrier(CommandId id) { at(id).is_barrier = true; }
   [[nodiscard]] constexpr const Handlers& handlers() const { return handlers_; }
 
  private:
@@ -176,7 +176,7 @@ constexpr void add_local(Table& table) {
   table.local(CommandId::role, answer_role);
   table.local(CommandId::time, answer_time);
   table.local(CommandId::wait, answer_wait);
-  table.holds_back(CommandId::wait);
+  table.is_barrier(CommandId::wait);
   table.local(CommandId::unwatch, answer_unwatch);
   table.local(CommandId::ostraka_begin, answer_begin);
   table.job(CommandId::ostraka_commit, make_commit_job);
@@ -391,8 +391,8 @@ constexpr void add_sorted_sets(Table& table) {
 }
 
 // Around a place that is given one read is enough.
-bool has_no_center(const ServerContext& /*server*/, Arguments words) {
-  return centers_in(find_command(words[0])->id, words).empty();
+bool has_no_center(const ServerContext& /*server*/, Arguments args) {
+  return centers_in(find_command(args[0])->id, args).empty();
 }
 
 constexpr void add_geo(Table& table) {
@@ -475,8 +475,8 @@ constexpr void add_streams(Table& table) {
   table.encode(CommandId::xtrim, encode_xtrim);
 }
 
-bool is_script_known(const ServerContext& server, Arguments words) {
-  return server.scripts.find(digest_from(words[1])) != nullptr;
+bool is_script_known(const ServerContext& server, Arguments args) {
+  return server.scripts.find(digest_from(args[1])) != nullptr;
 }
 
 constexpr void add_scripts(Table& table) {
@@ -509,12 +509,12 @@ constexpr void add_scripts(Table& table) {
 }
 
 constexpr void add_blocking(Table& table) {
-  table.blocking(CommandId::blmove, encode_blocking_twin);
-  table.blocking(CommandId::blmpop, encode_blocking_twin);
+  table.blocking(CommandId::blmove, encode_non_blocking_variant);
+  table.blocking(CommandId::blmpop, encode_non_blocking_variant);
   table.blocking(CommandId::blpop, encode_blocking_pop);
   table.blocking(CommandId::brpop, encode_blocking_pop);
-  table.blocking(CommandId::brpoplpush, encode_blocking_twin);
-  table.blocking(CommandId::bzmpop, encode_blocking_twin);
+  table.blocking(CommandId::brpoplpush, encode_non_blocking_variant);
+  table.blocking(CommandId::bzmpop, encode_non_blocking_variant);
   table.blocking(CommandId::bzpopmax, encode_blocking_pop);
   table.blocking(CommandId::bzpopmin, encode_blocking_pop);
 }

@@ -27,7 +27,7 @@ struct Handler {
   // A local command that others can see: not before everything in front of it is done.
   bool in_turn = false;
   // The same, and nothing behind it begins before it is done.
-  bool holds_back = false;
+  bool is_barrier = false;
 };
 
 [[nodiscard]] const Handler& handler_of(CommandId id);

@@ -38,7 +38,7 @@ class Job {
   Job& operator=(const Job&) = delete;
   virtual ~Job() = default;
   // `words` live during the call only.
-  [[nodiscard]] virtual JobNext start(JobContext& context, Arguments words) = 0;
+  [[nodiscard]] virtual JobNext start(JobContext& context, Arguments args) = 0;
   // The results of the call; errors have been answered by the connection.
   [[nodiscard]] virtual JobNext resume(JobContext& context, base::ByteView results) = 0;
   // The call ended with an error, which the connection answers.
@@ -51,7 +51,7 @@ class Job {
   // Reads of this job must be linearizable whatever READONLY said.
   [[nodiscard]] virtual bool needs_latest() const { return false; }
   // The next call is about nothing of the client's: it is no part of an open transaction.
-  [[nodiscard]] virtual bool calls_beside_open() const { return false; }
+  [[nodiscard]] virtual bool bypasses_interactive_txn() const { return false; }
 };
 
 using JobFactory = std::unique_ptr<Job> (*)();

@@ -126,9 +126,9 @@ std::vector<KeySpec> key_specs_of(const CommandSpec& spec) {
   return {{.flags = use.first, .at = spec.first_key}, from(spec.first_key + 1, use.others)};
 }
 
-std::string_view flags_of_key(const CommandSpec& spec, Arguments words, bool is_first_key) {
-  const auto has_option = [words](std::size_t from, std::string_view option) {
-    return std::ranges::any_of(words.subspan(from), [option](base::ByteView word) {
+std::string_view flags_of_key(const CommandSpec& spec, Arguments args, bool is_first_key) {
+  const auto has_option = [args](std::size_t from, std::string_view option) {
+    return std::ranges::any_of(args.subspan(from), [option](base::ByteView word) {
       return equals_ignoring_case(word, option);
     });
   };
@@ -142,10 +142,10 @@ std::string_view flags_of_key(const CommandSpec& spec, Arguments words, bool is_
   return flags;
 }
 
-void write_flag_words(std::string_view flags, RespWriter& reply) {
-  const std::vector<base::ByteView> words = auth::words_of_rights(flags);
-  reply.set(words.size());
-  for (const base::ByteView word : words) {
+void write_flag_names(std::string_view flags, RespWriter& reply) {
+  const std::vector<base::ByteView> args = auth::permission_rules(flags);
+  reply.set(args.size());
+  for (const base::ByteView word : args) {
     reply.simple(word);
   }
 }
@@ -171,7 +171,7 @@ void write_method(std::string_view type, std::string_view keyword,
 void write_key_spec(const KeySpec& spec, RespWriter& reply) {
   reply.map(3);
   reply.bulk("flags");
-  write_flag_words(spec.flags, reply);
+  write_flag_names(spec.flags, reply);
   reply.bulk("begin_search");
   if (spec.keys == KeySpec::Keys::unknown) {
     write_method("unknown", {}, {}, reply);
@@ -201,16 +201,16 @@ void write_key_specs(const CommandSpec& spec, RespWriter& reply) {
   }
 }
 
-KeyAccess key_access(const CommandSpec& spec, Arguments words, bool is_first_key) {
-  const std::string_view flags = flags_of_key(spec, words, is_first_key);
+KeyAccess key_access(const CommandSpec& spec, Arguments args, bool is_first_key) {
+  const std::string_view flags = flags_of_key(spec, args, is_first_key);
   return {.reads = has_word(flags, "access"),
           .writes =
               has_word(flags, "insert") || has_word(flags, "update") || has_word(flags, "delete")};
 }
 
-void write_key_flags(const CommandSpec& spec, Arguments words, bool is_first_key,
+void write_key_flags(const CommandSpec& spec, Arguments args, bool is_first_key,
                      RespWriter& reply) {
-  write_flag_words(flags_of_key(spec, words, is_first_key), reply);
+  write_flag_names(flags_of_key(spec, args, is_first_key), reply);
 }
 
 }  // namespace ostraka::gateway::resp

@@ -18,10 +18,10 @@ struct KeyAccess {
   bool reads = false;
   bool writes = false;
 };
-[[nodiscard]] KeyAccess key_access(const CommandSpec& spec, Arguments words, bool is_first_key);
+[[nodiscard]] KeyAccess key_access(const CommandSpec& spec, Arguments args, bool is_first_key);
 
 // Of one key of a whole command, for COMMAND GETKEYSANDFLAGS.
-void write_key_flags(const CommandSpec& spec, Arguments words, bool is_first_key,
+void write_key_flags(const CommandSpec& spec, Arguments args, bool is_first_key,
                      codec::RespWriter& reply);
 
 }  // namespace ostraka::gateway::resp

@@ -22,119 +22,119 @@ struct LocalContext {
 using LocalFunction = void (*)(LocalContext&, Arguments, codec::RespWriter&);
 
 // connection
-void answer_auth(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_echo(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_hello(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_ping(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_quit(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_reset(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_select(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_readonly(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_readwrite(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_unwatch(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_session(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_last(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void answer_auth(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_echo(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_hello(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_ping(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_quit(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_reset(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_select(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_readonly(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_readwrite(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_unwatch(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_session(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_last(LocalContext& context, Arguments args, codec::RespWriter& reply);
 // A call of a client with a session has ended.
 void follow_session(ServerContext& server, ClientState& client, const router::Call& call,
                     const base::Result<base::ByteView>& results);
 
 // CLIENT
-void answer_client_getname(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_client_id(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_client_info(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_client_kill(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_client_list(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_client_no_evict(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_client_pause(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_client_reply(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_client_setinfo(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_client_setname(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_client_unblock(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_client_unpause(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_client_tracking(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_client_caching(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_client_getredir(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_client_trackinginfo(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void answer_client_getname(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_client_id(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_client_info(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_client_kill(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_client_list(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_client_no_evict(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_client_pause(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_client_reply(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_client_setinfo(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_client_setname(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_client_unblock(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_client_unpause(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_client_tracking(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_client_caching(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_client_getredir(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_client_trackinginfo(LocalContext& context, Arguments args, codec::RespWriter& reply);
 // As CLIENT TRACKING OFF.
 void end_tracking(LocalContext& context);
 
 // server
-void answer_role(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_time(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_wait(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_info(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_config_get(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_config_set(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_config_resetstat(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_memory_doctor(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_memory_stats(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_lastsave(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_lolwut(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_module_list(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_replconf(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_replicaof(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void answer_role(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_time(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_wait(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_info(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_config_get(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_config_set(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_config_resetstat(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_memory_doctor(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_memory_stats(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_lastsave(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_lolwut(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_module_list(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_replconf(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_replicaof(LocalContext& context, Arguments args, codec::RespWriter& reply);
 // Of commands whose summary begins with "Refused".
-void refuse_by_summary(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void refuse_by_summary(LocalContext& context, Arguments args, codec::RespWriter& reply);
 
 // MONITOR, SLOWLOG and LATENCY
-void answer_monitor(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_slowlog_get(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_slowlog_len(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_slowlog_reset(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_latency_doctor(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_latency_graph(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_latency_histogram(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_latency_history(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_latency_latest(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_latency_reset(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void answer_monitor(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_slowlog_get(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_slowlog_len(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_slowlog_reset(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_latency_doctor(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_latency_graph(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_latency_histogram(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_latency_history(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_latency_latest(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_latency_reset(LocalContext& context, Arguments args, codec::RespWriter& reply);
 
 // COMMAND
-void answer_command(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_command_count(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_command_docs(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_command_getkeys(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_command_info(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_command_list(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void answer_command(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_command_count(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_command_docs(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_command_getkeys(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_command_info(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_command_list(LocalContext& context, Arguments args, codec::RespWriter& reply);
 
 // ACL
-void answer_acl_cat(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_acl_dryrun(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_acl_genpass(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_acl_getuser(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_acl_list(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_acl_log(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_acl_users(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_acl_whoami(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void answer_acl_cat(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_acl_dryrun(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_acl_genpass(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_acl_getuser(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_acl_list(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_acl_log(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_acl_users(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_acl_whoami(LocalContext& context, Arguments args, codec::RespWriter& reply);
 // DELUSER, LOAD, SAVE and SETUSER: users are changed in a file.
-void refuse_acl_change(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void refuse_acl_change(LocalContext& context, Arguments args, codec::RespWriter& reply);
 
 // SCRIPT
-void answer_script_debug(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_script_kill(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void answer_script_debug(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_script_kill(LocalContext& context, Arguments args, codec::RespWriter& reply);
 
 // Publish and subscribe. A subscription writes one confirmation for each name.
-void answer_subscribe(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_unsubscribe(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_publish(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_pubsub_channels(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_pubsub_numpat(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_pubsub_numsub(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void answer_subscribe(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_unsubscribe(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_publish(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_pubsub_channels(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_pubsub_numpat(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_pubsub_numsub(LocalContext& context, Arguments args, codec::RespWriter& reply);
 
 // CLUSTER
-void answer_asking(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_cluster_count_failure_reports(LocalContext& context, Arguments words,
+void answer_asking(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_cluster_count_failure_reports(LocalContext& context, Arguments args,
                                           codec::RespWriter& reply);
-void answer_cluster_info(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_cluster_keyslot(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_cluster_myid(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_cluster_myshardid(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_cluster_nodes(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_cluster_replicas(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_cluster_shards(LocalContext& context, Arguments words, codec::RespWriter& reply);
-void answer_cluster_slots(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void answer_cluster_info(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_cluster_keyslot(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_cluster_myid(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_cluster_myshardid(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_cluster_nodes(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_cluster_replicas(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_cluster_shards(LocalContext& context, Arguments args, codec::RespWriter& reply);
+void answer_cluster_slots(LocalContext& context, Arguments args, codec::RespWriter& reply);
 
 // HELP of every container.
-void answer_help(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void answer_help(LocalContext& context, Arguments args, codec::RespWriter& reply);
 
 // Printable, without spaces.
 [[nodiscard]] bool is_client_name(base::ByteView name);

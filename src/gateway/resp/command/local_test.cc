@@ -1,8 +1,8 @@
 // Commands that the node answers by itself, and the table behind COMMAND.
 #include "gateway/resp/command/argument_docs.h"
-#include "gateway/resp/types/string/float_text.h"
 #include "gateway/resp/command/handlers.h"
 #include "gateway/resp/testing/test_world.h"
+#include "gateway/resp/types/string/float_text.h"
 
 #include <gtest/gtest.h>
 
@@ -272,7 +272,7 @@ TEST(Info, EachKeyOfAReadIsAHitOrAMiss) {
     client->command("CONFIG RESETSTAT");
     client->command(read);
     const Statistics& all = world.server().statistics();
-    return std::to_string(all.keys_found) + " " + std::to_string(all.keys_missed);
+    return std::to_string(all.keyspace_hits) + " " + std::to_string(all.keyspace_misses);
   };
   for (const char* read : {"HGETALL none", "LRANGE none 0 -1", "SMEMBERS none", "EXISTS none",
                            "TTL none", "ZCARD none", "HGET none a", "STRLEN none"}) {
@@ -287,8 +287,8 @@ TEST(Info, EachKeyOfAReadIsAHitOrAMiss) {
     client->command(queued);
   }
   client->command("EXEC");
-  EXPECT_EQ(world.server().statistics().keys_found, 2U);
-  EXPECT_EQ(world.server().statistics().keys_missed, 1U);
+  EXPECT_EQ(world.server().statistics().keyspace_hits, 2U);
+  EXPECT_EQ(world.server().statistics().keyspace_misses, 1U);
 }
 
 TEST(Info, HasTheFieldsOfExporters) {

@@ -3,8 +3,8 @@
 
 #include "base/prng.h"
 #include "codec/command/operation.h"
-#include "codec/resp/resp_writer.h"
 #include "codec/command/result_value.h"
+#include "codec/resp/resp_writer.h"
 #include "gateway/resp/command_table.h"
 #include "model/ids.h"
 #include "model/shard.h"
@@ -20,7 +20,7 @@ struct User;
 namespace ostraka::gateway::resp {
 
 struct ServerContext;
-class ScriptTexts;
+class ScriptCache;
 
 // How the results of a command's operations are shown.
 enum class Render : std::uint8_t {
@@ -73,7 +73,7 @@ enum class Render : std::uint8_t {
   bad_expiry_if_present,
   time_left_s,   // deadline, log time -> seconds
   time_left_ms,  // deadline, log time -> milliseconds
-  deadline_s,    // deadline -> seconds since 1970
+  expiry_s,      // deadline -> seconds since 1970
   keys,          // the keys of one scan that must have reached the end
   total,         // DBSIZE's count that must have reached the end
   fixed,         // the reply is known; the results are passed over
@@ -82,12 +82,12 @@ enum class Render : std::uint8_t {
 // What becomes of the results behind a note. It is the note's first byte; what else the reply needs
 // to know follows.
 enum class Note : char {
-  geo_places = 'p',    // scores -> longitudes and latitudes
-  geo_hashes = 'h',    // scores -> geohashes
-  geo_distance = 'd',  // two scores -> their distance
-  geo_search = 's',    // ranges of a sorted set -> what lies there
-  common_text = 'c',   // of LCS: two strings
-  sorted = 'o',        // of SORT: the elements of the key
+  geo_positions = 'p',  // scores -> longitudes and latitudes
+  geo_hashes = 'h',     // scores -> geohashes
+  geo_distance = 'd',   // two scores -> their distance
+  geo_search = 's',     // ranges of a sorted set -> what lies there
+  common_text = 'c',    // of LCS: two strings
+  sorted = 'o',         // of SORT: the elements of the key
 };
 
 struct EncodeContext {
@@ -98,7 +98,7 @@ struct EncodeContext {
   std::uint32_t database_number;
   codec::RespProtocol protocol;
   const auth::User* user;  // null: a script, whose rights are its own
-  ScriptTexts& scripts;    // that this node has seen
+  ScriptCache& scripts;    // that this node has seen
   std::int64_t now_ms;     // log time, about; whether a time from now is in range
   std::uint64_t random;
   std::size_t value_bytes_max;

@@ -340,7 +340,7 @@ bool render_reply(Render render, std::uint32_t operations, ResultReader& results
       return write_all_if_absent(operations, results, reply);
     case Render::time_left_s:
     case Render::time_left_ms:
-    case Render::deadline_s:
+    case Render::expiry_s:
       return write_time(render, results, reply);
     case Render::keys:
       return write_keys(results, reply);

@@ -1,7 +1,7 @@
 // Replies that are computed from what the operations gave, and not only written.
-#include "gateway/resp/types/hyperloglog/cardinality.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/plan.h"
+#include "gateway/resp/types/hyperloglog/cardinality.h"
 
 #include <iterator>
 
@@ -22,7 +22,7 @@ bool write_cardinality(ResultReader& results, RespWriter& reply) {
     reply.error(failure_reply(static_cast<codec::Failure>(value.integer)));
     return true;
   }
-  RankCounts counts{};
+  RegisterHistogram counts{};
   if (value.kind != ValueKind::array || value.integer != std::ssize(counts)) {
     return false;
   }
@@ -55,7 +55,7 @@ bool write_noted(std::uint32_t operations, ResultReader& results, RespWriter& re
       return render_lcs(details, results, reply);
     case Note::sorted:
       return render_sorted(details, results, reply);
-    case Note::geo_places:
+    case Note::geo_positions:
     case Note::geo_hashes:
     case Note::geo_distance:
     case Note::geo_search:

@@ -15,15 +15,15 @@ BlockingState::BlockingState(const ConnectionContext& context, CommandPipeline& 
       host_(context.host),
       pipeline_(pipeline) {}
 
-void BlockingState::execute(const CommandSpec& spec, EncodeFunction encode, Arguments words) {
+void BlockingState::execute(const CommandSpec& spec, EncodeFunction encode, Arguments args) {
   codec::CommandBuilder trial;
   Plan plan(trial);
-  if (!encode(make_encode_context(server_, client_, spec.id), words, plan)) {
+  if (!encode(make_encode_context(server_, client_, spec.id), args, plan)) {
     pipeline_.answer_error(spec, plan.error());
     return;
   }
   Slot& slot = pipeline_.begin_slot(spec.id);
-  slot.request.keep(request_.bytes, words);
+  slot.request.keep(request_.bytes, args);
   slot.started = server_.executor.now();
   slot.operations = plan.operations();
   slot.read_only = false;
@@ -34,7 +34,7 @@ void BlockingState::execute(const CommandSpec& spec, EncodeFunction encode, Argu
     client_.note_write(trial.take());
   }
   blocked_ =
-      &server_.blocked->begin(*this, client_, {.id = spec.id, .encode = encode, .words = words});
+      &server_.blocked->begin(*this, client_, {.id = spec.id, .encode = encode, .args = args});
   blocked_slot_ = &slot;
   client_.blocked = true;
   start_if_first();

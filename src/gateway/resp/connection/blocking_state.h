@@ -4,9 +4,9 @@
 // Threads: the server's reactor.
 #pragma once
 
+#include "gateway/resp/blocking/blocked_command.h"
 #include "gateway/resp/connection/command_pipeline.h"
 #include "gateway/resp/connection/connection_context.h"
-#include "gateway/resp/blocking/blocked_command.h"
 
 #include <cstddef>
 #include <string_view>
@@ -21,7 +21,7 @@ class BlockingState final : public BlockedClient {
   // Requires is_blocked().
   [[nodiscard]] BlockedCommand& command() const { return *blocked_; }
 
-  void execute(const CommandSpec& spec, EncodeFunction encode, Arguments words);
+  void execute(const CommandSpec& spec, EncodeFunction encode, Arguments args);
   // Requires is_blocked().
   void start_if_first();
   // Whether the connection keeps reading although `unparsed` bytes cannot be parsed yet.

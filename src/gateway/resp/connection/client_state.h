@@ -6,10 +6,10 @@
 #include "gateway/auth/users.h"
 #include "gateway/resp/command_table.h"
 #include "gateway/resp/consistency/client_session.h"
-#include "gateway/resp/txn/interactive_transaction.h"
 #include "gateway/resp/pubsub/subscriptions.h"
-#include "gateway/resp/tracking/tracked_client.h"
 #include "gateway/resp/server_info.h"
+#include "gateway/resp/tracking/tracked_client.h"
+#include "gateway/resp/txn/interactive_transaction.h"
 #include "model/ids.h"
 #include "model/shard.h"
 #include "router/router.h"
@@ -22,22 +22,22 @@
 namespace ostraka::gateway::resp {
 
 // SELECT's number, and what it stood for then.
-struct ChosenDatabase {
+struct SelectedDatabase {
   std::uint32_t number = 0;
   model::KeyspaceId keyspace = keyspace_of(0);
-  model::Partition partition = model::Partition::whole;
+  model::Partition partition = model::Partition::unsharded;
   // A SELECT failed for a transient reason. The commands behind it were meant for another database,
   // so none may use this one until a SELECT succeeds.
   bool is_suspended = false;
 
   // Cut into shards: what is written together must stay together, and positions are not keys.
-  [[nodiscard]] bool is_cut() const { return partition != model::Partition::whole; }
+  [[nodiscard]] bool is_sharded() const { return partition != model::Partition::unsharded; }
   [[nodiscard]] bool is_leaderless() const { return partition == model::Partition::ring; }
 };
 
 struct WatchedKey {
   model::KeyspaceId keyspace;
-  model::Partition partition = model::Partition::whole;
+  model::Partition partition = model::Partition::unsharded;
   std::string key;
   std::int64_t version;  // when WATCH ran
 };
@@ -45,7 +45,7 @@ struct WatchedKey {
 // A command between MULTI and EXEC. Its words are owned: they wait for EXEC.
 struct QueuedCommand {
   CommandId id;
-  std::vector<std::string> words;
+  std::vector<std::string> args;
 };
 
 struct TransactionState {
@@ -62,8 +62,8 @@ struct TransactionState {
   }
 };
 
-class Watcher;     // monitors.h
-class CopyHolder;  // tracking.h
+class MonitorClient;         // monitors.h
+class InvalidationListener;  // tracking.h
 
 // Whether commands are answered (CLIENT REPLY).
 enum class Replies : std::uint8_t {
@@ -74,7 +74,7 @@ enum class Replies : std::uint8_t {
 };
 
 // What REPLCONF has said.
-struct SyncWishes {
+struct SyncOptions {
   bool file_only = false;
   bool takes_mark = false;  // at the end of the file, instead of a length in front of it
   bool without_keys = false;
@@ -88,11 +88,11 @@ struct ClientState {
   std::string library_name;
   std::string library_version;
   codec::RespProtocol protocol = codec::RespProtocol::resp2;
-  ChosenDatabase database;
+  SelectedDatabase database;
   bool authenticated = false;
   std::shared_ptr<const auth::User>
-      user;                       // whose rights it has; null: of a script, which has its own
-  std::uint64_t rights_seen = 0;  // Users::version() when they were last compared
+      user;  // whose rights it has; null: of a script, which has its own
+  std::uint64_t permissions_version = 0;  // Users::version() when they were last compared
   bool close_after_reply = false;
   bool no_evict = false;
   bool blocked = false;             // its command waits (blocked.h, pause.h)
@@ -105,8 +105,8 @@ struct ClientState {
   TransactionState transaction;
   std::vector<WatchedKey> watched;
   std::unique_ptr<OpenTransaction> open;  // from OSTRAKA.BEGIN to its end
-  ChosenDatabase database_at_begin;
-  std::shared_ptr<router::Seniority> seniority;  // from its first BEGIN LOCKING on
+  SelectedDatabase database_at_begin;
+  std::shared_ptr<router::TxnPriority> txn_priority;  // from its first BEGIN LOCKING on
   Subscriptions subscriptions;
   base::Instant connected_at;
   base::Instant last_active;
@@ -115,16 +115,16 @@ struct ClientState {
   std::size_t output_pending = 0;  // refreshed before it is shown
   Replies replies = Replies::on;
   bool is_monitor = false;
-  SyncWishes sync;
-  Watcher* watcher = nullptr;               // the connection
-  CopyHolder* holder = nullptr;             // the same
-  std::unique_ptr<TrackedClient> tracking;  // null: CLIENT TRACKING is off
+  SyncOptions sync;
+  MonitorClient* watcher = nullptr;            // the connection
+  InvalidationListener* subscriber = nullptr;  // the same
+  std::unique_ptr<TrackedClient> tracking;     // null: CLIENT TRACKING is off
 
   [[nodiscard]] bool has_session() const { return consistency.mark != nullptr; }
   // A session goes on, and the level for leaderless keys stays.
   void read_with(router::Consistency wanted) {
     wanted.mark = consistency.mark;
-    wanted.copies = consistency.copies;
+    wanted.replicas = consistency.replicas;
     consistency = wanted;
   }
   // The call is about to be submitted.
@@ -146,7 +146,7 @@ struct ClientState {
     }
   }
   void note_reached(const router::Call& call) {
-    if (call.reached != router::Reached() && &call == last.call) [[unlikely]] {
+    if (call.reached != router::QuorumAcks() && &call == last.call) [[unlikely]] {
       last.reached = call.reached;
     }
   }

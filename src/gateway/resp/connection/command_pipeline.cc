@@ -1,14 +1,14 @@
 #include "gateway/resp/connection/command_pipeline.h"
 
 #include "codec/resp/resp_number.h"
-#include "gateway/resp/connection/slow_commands.h"
 #include "gateway/resp/command/errors.h"
-#include "gateway/resp/server/keyspace_hits.h"
 #include "gateway/resp/command/handlers.h"
-#include "gateway/resp/txn/interactive_commands.h"
-#include "gateway/resp/pubsub/publishing.h"
-#include "gateway/resp/txn/transaction_plan.h"
+#include "gateway/resp/connection/slow_commands.h"
 #include "gateway/resp/pubsub/keyspace_notifications.h"
+#include "gateway/resp/pubsub/publishing.h"
+#include "gateway/resp/server/keyspace_hits.h"
+#include "gateway/resp/txn/interactive_commands.h"
+#include "gateway/resp/txn/transaction_plan.h"
 
 #include <algorithm>
 #include <utility>
@@ -28,7 +28,7 @@ CommandPipeline::CommandPipeline(const ConnectionContext& context, SlotPool& poo
                                                   : server_.router.open_session()) {}
 
 router::Session& CommandPipeline::session_for(CommandId id) {
-  return client_.open == nullptr || is_beside_open(id) ? *session_ : *client_.open;
+  return client_.open == nullptr || is_outside_interactive_txn(id) ? *session_ : *client_.open;
 }
 
 void CommandPipeline::submit(Slot& slot, std::string command, bool read_only) {
@@ -51,18 +51,18 @@ void CommandPipeline::submit(Slot& slot, std::string command, bool read_only) {
 // Copying costs more than all the rest, so a request that can be rebuilt from its operation is not
 // copied: a read of one key, and SET without options.
 void CommandPipeline::keep_request(Slot& slot) {
-  const std::size_t words = request_.parser.arguments().size();
-  if (!(words <= 2 && slot.read_only) && !(words == 3 && slot.id == CommandId::set)) {
+  const std::size_t args = request_.parser.arguments().size();
+  if (!(args <= 2 && slot.read_only) && !(args == 3 && slot.id == CommandId::set)) {
     slot.request.keep(request_.bytes, request_.parser.arguments());
   }
 }
 
-void CommandPipeline::postpone(const CommandSpec& spec, Arguments words) {
+void CommandPipeline::postpone(const CommandSpec& spec, Arguments args) {
   Slot& slot = begin_slot(spec.id);
   slot.is_silent = client_.is_silent() && !is_subscription(spec.id);
-  slot.postponed.assign(words.begin(), words.end());
-  is_held_back_ = handler_of(spec.id).holds_back;
-  slot.request.keep(request_.bytes, words);
+  slot.postponed.assign(args.begin(), args.end());
+  is_held_back_ = handler_of(spec.id).is_barrier;
+  slot.request.keep(request_.bytes, args);
 }
 
 void CommandPipeline::write_reply(Slot& slot, const base::Result<base::ByteView>& results) {
@@ -87,15 +87,15 @@ void CommandPipeline::render(Slot& slot, const base::Result<base::ByteView>& res
   const std::size_t start = out.size();
   codec::RespWriter reply(out, slot.protocol);
   if (!results.has_value()) {
-    reply.error(error_reply(explain_by_move(server_, slot.command.view(), results.error()),
+    reply.error(error_reply(explain_by_migration(server_, slot.command.view(), results.error()),
                             slot.read_only ? Effect::read_only : Effect::may_write));
   } else if (results->size() > server_.options.connection.output_bytes_max) {
     reply.error("ERR the reply is larger than a client may be sent");
   } else {
     if (slot.read_only) {
-      count_found_keys(slot.command.view(), *results, server_.statistics);
+      count_keyspace_hits(slot.command.view(), *results, server_.statistics);
       if (codec::begins_with_nil(*results)) {
-        tell_missed(server_.channels, client_.database.number, slot.command.view());
+        publish_missed_events(server_.channels, client_.database.number, slot.command.view());
       }
     }
     codec::ResultReader reader(*results);
@@ -123,13 +123,13 @@ void CommandPipeline::take_finished() {
     if (slot->id == CommandId::wait && begin_replica_wait(*slot)) [[unlikely]] {
       break;
     }
-    const std::vector<base::ByteView> words(slot->postponed.begin(), slot->postponed.end());
+    const std::vector<base::ByteView> args(slot->postponed.begin(), slot->postponed.end());
     std::string reply;  // messages may come into out_ meanwhile
     codec::RespWriter writer(reply, slot->protocol);
     LocalContext context{.server = server_, .client = client_};
     const base::Instant began = server_.executor.now();  // waiting for its turn does not count
-    handler_of(slot->id).local(context, words, writer);
-    is_held_back_ = is_held_back_ && !handler_of(slot->id).holds_back;
+    handler_of(slot->id).local(context, args, writer);
+    is_held_back_ = is_held_back_ && !handler_of(slot->id).is_barrier;
     account(slot->id, began, reply, slot);
     slot->reply = std::move(reply);
     slot->done = true;
@@ -166,7 +166,7 @@ bool CommandPipeline::begin_replica_wait(Slot& slot) {
 // A finished reply of a command that was executed.
 void CommandPipeline::answer(const CommandSpec& spec, std::string_view encoded_reply) {
   account(spec.id, server_.executor.now(), encoded_reply, nullptr);
-  reply_in_turn(encoded_reply);
+  reply_in_order(encoded_reply);
 }
 
 void CommandPipeline::answer_error(const CommandSpec& spec, std::string_view error) {
@@ -195,7 +195,7 @@ void CommandPipeline::reject(const CommandSpec* spec, std::string_view error) {
     writer.error(error);
   }
   server_.statistics.count_error(reply);
-  reply_in_turn(reply);
+  reply_in_order(reply);
 }
 
 // Under overload most of what arrives ends here: no encoding, no allocation.
@@ -212,11 +212,11 @@ void CommandPipeline::refuse_busy(const CommandSpec& spec) {
   client_.last = {.id = spec.id, .failure = base::Certainty::definite};
   ++server_.statistics.of(spec.id).rejected;
   server_.statistics.count_error(kReply);
-  reply_in_turn(kReply);
+  reply_in_order(kReply);
 }
 
 // Behind the replies of the commands before it.
-void CommandPipeline::reply_in_turn(std::string_view encoded_reply) {
+void CommandPipeline::reply_in_order(std::string_view encoded_reply) {
   if (pipeline_.empty()) {
     if (!client_.is_silent()) {
       out_.append(encoded_reply);

@@ -52,7 +52,7 @@ class CommandPipeline {
   }
   void submit(Slot& slot, std::string command, bool read_only);
   // Defers a local command until all earlier commands have finished.
-  void postpone(const CommandSpec& spec, Arguments words);
+  void postpone(const CommandSpec& spec, Arguments args);
   // Writes the reply for the results of a call. The caller ends the slot.
   void write_reply(Slot& slot, const base::Result<base::ByteView>& results);
   // Moves the replies of the finished slots at the front to the output.
@@ -63,7 +63,7 @@ class CommandPipeline {
   void answer_error(const CommandSpec& spec, std::string_view error);
   void reject(const CommandSpec* spec, std::string_view error);
   void refuse_busy(const CommandSpec& spec);
-  void reply_in_turn(std::string_view encoded_reply);
+  void reply_in_order(std::string_view encoded_reply);
 
   // Updates the statistics for a finished command. `slot` is null for the current request.
   void account(CommandId id, base::Instant started, std::string_view reply, const Slot* slot);
@@ -101,7 +101,7 @@ class CommandPipeline {
   std::string out_;
   std::size_t largest_reply_ = 0;  // among the recent replies
   codec::CommandBuilder builder_;
-  bool is_held_back_ = false;  // the next request waits for a postponed one (Handler::holds_back)
+  bool is_held_back_ = false;  // the next request waits for a postponed one (Handler::is_barrier)
   std::unique_ptr<router::Session> session_;  // last: its destructor completes calls
 };
 

@@ -1,7 +1,7 @@
 #include "gateway/resp/connection/connection.h"
 
-#include "gateway/resp/connection/pause_check.h"
 #include "gateway/resp/acl/authentication.h"
+#include "gateway/resp/connection/pause_check.h"
 #include "gateway/resp/pubsub/publishing.h"
 
 #include <algorithm>
@@ -37,7 +37,7 @@ Connection::Connection(ServerContext& server, SlotPool& pool, ConnectionOwner& o
   become_default_user(server_, client_);
   client_.subscriptions.listener = &pushes_;
   client_.watcher = &pushes_;
-  client_.holder = &tracker_;
+  client_.subscriber = &tracker_;
   client_.writes = server_.info.track_writes();
   client_.connected_at = now;
   client_.last_active = now;
@@ -72,7 +72,7 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
   request_memory_ = 0;
   while (can_take()) {
     if (taken == server_.options.connection.commands_per_turn_max) {
-      read_on_next_turn();
+      resume_reading_next_turn();
       break;
     }
     const auto status = request_.parser.parse(bytes.substr(used));
@@ -84,7 +84,8 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
       refuse_protocol_error();
       break;
     }
-    if (server_.pause.is_asked() && puts_off(request_.parser.arguments(), bytes.size() - used)) {
+    if (server_.pause.is_asked() &&
+        defers_command(request_.parser.arguments(), bytes.size() - used)) {
       break;
     }
     request_.bytes = base::ByteView(bytes.data() + used, request_.parser.consumed());
@@ -108,7 +109,7 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
     end_if_drained(false);
   }
   flush();
-  close_if_asked();
+  close_if_requested();
   return used;
 }
 
@@ -133,10 +134,10 @@ bool Connection::reserve_request(std::size_t held) {
 }
 
 // True: the request stays in the stream, and is presented again.
-bool Connection::puts_off(Arguments words, std::size_t held) {
+bool Connection::defers_command(Arguments args, std::size_t held) {
   const bool awaits_retries = !retry_.follow_database();
-  if (!awaits_retries && !(server_.pause.is_on() && is_held_by_pause(server_, client_, words)) &&
-      !retry_.waits_for_switch(words)) {
+  if (!awaits_retries && !(server_.pause.is_on() && is_held_by_pause(server_, client_, args)) &&
+      !retry_.waits_for_switch(args)) {
     return false;
   }
   static_cast<void>(reserve_request(held));  // reading stops either way
@@ -161,7 +162,7 @@ void Connection::end_pause() {
   if (is_paused_) {
     is_paused_ = false;
     client_.blocked = false;
-    read_on_next_turn();
+    resume_reading_next_turn();
   }
 }
 
@@ -170,16 +171,16 @@ void Connection::on_databases_changed() {
   end_pause();
 }
 
-void Connection::read_on_next_turn() {
+void Connection::resume_reading_next_turn() {
   socket_.stop_reading();
   server_.executor.post([weak = weak_from_this()] {
     if (const auto connection = weak.lock(); connection != nullptr) {
-      connection->read_on_if_possible();
+      connection->resume_reading_if_possible();
     }
   });
 }
 
-void Connection::read_on_if_possible() {
+void Connection::resume_reading_if_possible() {
   if (socket_.is_reading_stopped() && !is_paused_ && can_take()) {
     socket_.resume_reading();
   }
@@ -192,7 +193,7 @@ void Connection::refuse_protocol_error() {
   codec::RespWriter(reply, client_.protocol).error("ERR " + request_.parser.error_text());
   server_.statistics.count_error(reply);
   client_.close_after_reply = true;
-  pipeline_.reply_in_turn(reply);
+  pipeline_.reply_in_order(reply);
 }
 
 void Connection::check_time(base::Instant now) {
@@ -207,7 +208,7 @@ void Connection::check_time(base::Instant now) {
   if (!server_.pause.is_on()) {
     end_pause();  // the switch of a database is not awaited for ever
   }
-  read_on_if_possible();  // a queue that was never above the stream's own mark tells nobody
+  resume_reading_if_possible();  // a queue that was never above the stream's own mark tells nobody
   // A client may write for long before it reads.
   const bool stalled = socket_.pending_bytes() > 0 && now - last_progress() >= limits.output_stall;
   const bool starved = !blocking_.is_blocked() && socket_.check_starved(now);
@@ -217,12 +218,12 @@ void Connection::check_time(base::Instant now) {
   const bool anonymous =
       !client_.authenticated && now - client_.connected_at >= limits.authentication_max;
   if (stalled || starved || idle || anonymous || !may_stay_connected(server_, client_)) {
-    ++server_.statistics.connections_cut;
+    ++server_.statistics.connections_dropped;
     cut();
     return;
   }
   count_memory();
-  close_if_asked();
+  close_if_requested();
 }
 
 // To the moment: of two that read, the one that was looked at earlier must not seem the idler.
@@ -234,15 +235,15 @@ base::Instant Connection::last_progress() {
   return pipeline_.slots().empty() ? client_.last_active : server_.executor.now();
 }
 
-void Connection::cut_for_memory() {
-  ++server_.statistics.connections_cut;
+void Connection::evict_for_memory() {
+  ++server_.statistics.connections_dropped;
   cut();
 }
 
 void Connection::on_drained() {
   count_memory();
-  close_if_asked();
-  read_on_if_possible();
+  close_if_requested();
+  resume_reading_if_possible();
 }
 
 void Connection::on_closed(const base::Error& /*reason*/) {
@@ -292,7 +293,7 @@ void Connection::end_if_drained(bool grace_over) {
     return;
   }
   if (socket_.is_reading_stopped()) {
-    read_on_if_possible();  // what it holds is answered first
+    resume_reading_if_possible();  // what it holds is answered first
     return;
   }
   if (socket_.is_open() && pipeline_.slots().empty() && socket_.pending_bytes() == 0 &&
@@ -345,7 +346,7 @@ void Connection::flush() {
   if (!pipeline_.output().empty()) {
     socket_.write(pipeline_.output());
     if (socket_.pending_bytes() > server_.options.connection.output_bytes_max) {
-      ++server_.statistics.connections_cut;
+      ++server_.statistics.connections_dropped;
       cut();
       return;
     }
@@ -372,7 +373,7 @@ void Connection::count_memory() {
   share_->hold(bytes);
 }
 
-void Connection::close_if_asked() {
+void Connection::close_if_requested() {
   // A stream that is closed sends on for a few seconds only, and nobody counts what it holds.
   if (socket_.is_open() && client_.close_after_reply && pipeline_.slots().empty() &&
       socket_.pending_bytes() <= (jobs_.has_long_reply() ? 0 : kLeftToStreamMax)) {
@@ -385,7 +386,7 @@ void Connection::on_complete(Slot& slot, const base::Result<base::ByteView>& res
     slot.done = true;  // recycled with the pipeline
     return;
   }
-  if (!results.has_value() && retry_.strand(slot, results.error())) {
+  if (!results.has_value() && retry_.park(slot, results.error())) {
     return;
   }
   pipeline_.write_reply(slot, results);
@@ -401,8 +402,8 @@ void Connection::end_slot(Slot& slot) {
   }
   if (!socket_.is_processing_input()) {
     flush();
-    close_if_asked();
-    read_on_if_possible();
+    close_if_requested();
+    resume_reading_if_possible();
   }
 }
 
@@ -414,11 +415,11 @@ void Connection::resume_job() {
   if (results.has_value()) {
     jobs_.resume();
   } else {
-    retry_.strand_job(jobs_.last_command(), results.error());
+    retry_.park_job(jobs_.last_command(), results.error());
   }
   flush();
-  close_if_asked();
-  read_on_if_possible();
+  close_if_requested();
+  resume_reading_if_possible();
 }
 
 }  // namespace ostraka::gateway::resp

@@ -35,7 +35,7 @@ class ConnectionOwner {
   virtual void on_ended(std::uint64_t id) = 0;
 };
 
-class Connection final : public port::StreamHandler, public ConnectionHost, public MemoryHolder {
+class Connection final : public port::StreamHandler, public ConnectionHost, public MemoryConsumer {
  public:
   // shared_ptr: closures that continue a job or reading may run after the connection has ended.
   Connection(ServerContext& server, SlotPool& pool, ConnectionOwner& owner,
@@ -64,29 +64,29 @@ class Connection final : public port::StreamHandler, public ConnectionHost, publ
   [[nodiscard]] const ClientState& client() const { return client_; }
   void refresh_client() { client_.output_pending = socket_.pending_bytes(); }
   // An invalidation for another connection, which redirects its invalidations to this one.
-  void tell_stale(std::optional<base::ByteView> key) { tracker_.tell_stale(key); }
+  void send_invalidation(std::optional<base::ByteView> key) { tracker_.send_invalidation(key); }
 
   std::size_t on_bytes(base::ByteView bytes) override;
   void on_drained() override;
   void on_closed(const base::Error& reason) override;
   void on_complete(Slot& slot, const base::Result<base::ByteView>& results) override;
   [[nodiscard]] base::Instant last_progress() override;
-  void on_memory_reserved() override { read_on_if_possible(); }
-  void cut_for_memory() override;
+  void on_memory_reserved() override { resume_reading_if_possible(); }
+  void evict_for_memory() override;
 
  private:
   void end_slot(Slot& slot) override;
   void resume_job() override;
   void flush() override;
-  void close_if_asked() override;
-  void read_on_if_possible() override;
+  void close_if_requested() override;
+  void resume_reading_if_possible() override;
 
   [[nodiscard]] ConnectionContext context();
   [[nodiscard]] bool can_take() const;
   [[nodiscard]] bool reserve_request(std::size_t held);
-  [[nodiscard]] bool puts_off(Arguments words, std::size_t held);
+  [[nodiscard]] bool defers_command(Arguments args, std::size_t held);
   void wait_for_pause();
-  void read_on_next_turn();
+  void resume_reading_next_turn();
   void refuse_protocol_error();
   void count_memory();
   void end(bool at_once);

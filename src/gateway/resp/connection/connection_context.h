@@ -33,8 +33,8 @@ class ConnectionHost : public SlotOwner, public std::enable_shared_from_this<Con
   virtual void resume_job() = 0;
   // Passes the output to the stream. The connection may have ended afterwards.
   virtual void flush() = 0;
-  virtual void close_if_asked() = 0;
-  virtual void read_on_if_possible() = 0;
+  virtual void close_if_requested() = 0;
+  virtual void resume_reading_if_possible() = 0;
   // Disconnects at once and discards the pending output.
   virtual void cut() = 0;
 };

@@ -232,7 +232,7 @@ TEST(Connection, APipelinedClientGetsAShareOfATurn) {
   EXPECT_EQ(bytes, "");
 }
 
-TEST(Connection, AReaderThatNeverReadsIsCut) {
+TEST(Connection, AReaderThatNeverReadsIsDisconnected) {
   Options options;
   options.connection.output_bytes_max = 1'000'000;
   options.connection.output_stall = Duration::seconds(5);
@@ -247,11 +247,11 @@ TEST(Connection, AReaderThatNeverReadsIsCut) {
   EXPECT_EQ(world.server().statistics().connections_open, 2U);
   world.run(Duration::seconds(10));
   EXPECT_EQ(world.server().statistics().connections_open, 1U);
-  EXPECT_EQ(world.server().statistics().connections_cut, 1U);
+  EXPECT_EQ(world.server().statistics().connections_dropped, 1U);
   EXPECT_EQ(good->command("PING"), "+PONG\r\n");
 }
 
-TEST(Connection, OutputBeyondTheHardBoundIsCutAtOnce) {
+TEST(Connection, OutputBeyondTheHardLimitDisconnectsAtOnce) {
   Options options;
   options.connection.output_bytes_max = 300'000;
   World world(options);
@@ -262,10 +262,10 @@ TEST(Connection, OutputBeyondTheHardBoundIsCutAtOnce) {
   client->ask(repeated(encode({"GET", "a"}), 10));
   world.router.release();
   world.settle();
-  EXPECT_EQ(world.server().statistics().connections_cut, 1U);
+  EXPECT_EQ(world.server().statistics().connections_dropped, 1U);
 }
 
-TEST(Connection, ForWantOfMemoryWhoDoesNotReadIsCutBeforeWhoReads) {
+TEST(Connection, MemoryPressureEvictsStalledReadersFirst) {
   Options options;
   options.memory_bytes_max = 2'500'000;
   World world(options);
@@ -278,12 +278,12 @@ TEST(Connection, ForWantOfMemoryWhoDoesNotReadIsCutBeforeWhoReads) {
     deaf.back()->stop_reading();
     deaf.back()->ask(much);
   }
-  const std::uint64_t cut = world.server().statistics().connections_cut;
+  const std::uint64_t cut = world.server().statistics().connections_dropped;
   EXPECT_GT(cut, 0U);
   good->send(much);
   world.run(Duration::seconds(1));
   EXPECT_GT(good->take().size(), 1'600'000U);
-  EXPECT_GT(world.server().statistics().connections_cut, cut);
+  EXPECT_GT(world.server().statistics().connections_dropped, cut);
 }
 
 TEST(Connection, HalfReceivedCommandsMustProgress) {
@@ -484,7 +484,7 @@ TEST(Connection, AWebPageCannotWrite) {
     browser->ask(request);
     EXPECT_TRUE(browser->is_closed()) << request;
     EXPECT_EQ(world.connect()->command("EXISTS evil"), ":0\r\n") << request;
-    EXPECT_EQ(world.server().statistics().connections_cut, 1U);
+    EXPECT_EQ(world.server().statistics().connections_dropped, 1U);
   }
 }
 

@@ -2,15 +2,15 @@
 
 #include "base/assert.h"
 #include "codec/resp/resp_number.h"
-#include "gateway/resp/database/databases.h"
+#include "gateway/resp/acl/authentication.h"
+#include "gateway/resp/cluster/redirect.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/consistency/leaderless_commands.h"
-#include "gateway/resp/acl/authentication.h"
-#include "gateway/resp/txn/interactive_commands.h"
-#include "gateway/resp/pubsub/publishing.h"
-#include "gateway/resp/cluster/redirect.h"
 #include "gateway/resp/database/colocation.h"
+#include "gateway/resp/database/databases.h"
+#include "gateway/resp/pubsub/publishing.h"
+#include "gateway/resp/txn/interactive_commands.h"
 #include "gateway/resp/txn/transaction_plan.h"
 
 #include <algorithm>
@@ -29,11 +29,11 @@ base::ByteView printed(base::ByteView word, std::size_t bytes_max) {
   return word.substr(0, std::min(word.find('\0'), bytes_max));
 }
 
-std::string unknown_command(Arguments words) {
+std::string unknown_command(Arguments args) {
   std::string text = "ERR unknown command '";
-  text.append(printed(words[0], kQuotedBytesMax)).append("', with args beginning with: ");
+  text.append(printed(args[0], kQuotedBytesMax)).append("', with args beginning with: ");
   std::string quoted;
-  for (const base::ByteView word : words.subspan(1)) {
+  for (const base::ByteView word : args.subspan(1)) {
     if (quoted.size() >= kQuotedBytesMax) {
       break;
     }
@@ -77,8 +77,8 @@ bool needs_database(const ClientState& client, const CommandSpec& spec) {
          spec.id != CommandId::ostraka_commit;
 }
 
-bool may_block(const Handler& handler, Arguments words) {
-  return handler.blocks && (handler.blocks_with == nullptr || handler.blocks_with(words));
+bool may_block(const Handler& handler, Arguments args) {
+  return handler.blocks && (handler.blocks_with == nullptr || handler.blocks_with(args));
 }
 
 }  // namespace
@@ -96,7 +96,7 @@ Dispatcher::Dispatcher(const ConnectionContext& context, CommandPipeline& pipeli
       tracker_(tracker),
       multi_(context, pipeline, jobs) {}
 
-void Dispatcher::dispatch(Arguments words) {
+void Dispatcher::dispatch(Arguments args) {
   ++client_.commands;
   client_.begin_command();
   if (server_.draining) {
@@ -113,40 +113,40 @@ void Dispatcher::dispatch(Arguments words) {
         "TRYAGAIN this node was removed from the cluster: nothing was done, ask another node");
     return;
   }
-  const CommandSpec* spec = look_up(words);
-  if (spec == nullptr || (client_.open != nullptr && !is_taken_by_open(*spec)) ||
-      !accepts(*spec, words)) {
+  const CommandSpec* spec = look_up(args);
+  if (spec == nullptr || (client_.open != nullptr && !is_handled_by_interactive_txn(*spec)) ||
+      !accepts(*spec, args)) {
     return;
   }
   client_.last_command = spec->id;
   pipeline_.note_accepted(spec->id);
   if (client_.transaction.active && !is_immediate(spec->id)) {
-    multi_.queue(*spec, words);
+    multi_.queue(*spec, args);
   } else if (client_.tracking == nullptr) [[likely]] {
-    execute(*spec, words);
+    execute(*spec, args);
   } else {
-    execute_tracked(*spec, words);
+    execute_tracked(*spec, args);
   }
 }
 
 // Null: refused, answered.
-const CommandSpec* Dispatcher::look_up(Arguments words) {
-  const CommandSpec* spec = find_command(words[0]);
+const CommandSpec* Dispatcher::look_up(Arguments args) {
+  const CommandSpec* spec = find_command(args[0]);
   if (spec == nullptr || is_subcommand(*spec)) {
     ++server_.statistics.unknown_commands;
-    if (is_http(words[0])) {
-      ++server_.statistics.connections_cut;
+    if (is_http(args[0])) {
+      ++server_.statistics.connections_dropped;
       host_.cut();
       return nullptr;
     }
-    pipeline_.reject(nullptr, unknown_command(words));
+    pipeline_.reject(nullptr, unknown_command(args));
     return nullptr;
   }
-  if (is_container(*spec) && words.size() > 1) {
-    const CommandSpec* subcommand = find_subcommand(*spec, words[1]);
+  if (is_container(*spec) && args.size() > 1) {
+    const CommandSpec* subcommand = find_subcommand(*spec, args[1]);
     if (subcommand == nullptr) {
       ++server_.statistics.unknown_commands;
-      pipeline_.reject(nullptr, unknown_subcommand(*spec, words[1]));
+      pipeline_.reject(nullptr, unknown_subcommand(*spec, args[1]));
     }
     return subcommand;
   }
@@ -154,17 +154,17 @@ const CommandSpec* Dispatcher::look_up(Arguments words) {
 }
 
 // False: refused, answered.
-bool Dispatcher::is_taken_by_open(const CommandSpec& spec) {
+bool Dispatcher::is_handled_by_interactive_txn(const CommandSpec& spec) {
   client_.open->fail_if_overdue(server_.executor.now());
-  const std::string refusal = refusal_in_open(client_, spec);
+  const std::string refusal = interactive_txn_error(client_, spec);
   if (!refusal.empty()) {
     pipeline_.reject(&spec, refusal);
   }
   return refusal.empty();
 }
 
-bool Dispatcher::accepts(const CommandSpec& spec, Arguments words) {
-  if (!arity_matches(spec, words.size())) {
+bool Dispatcher::accepts(const CommandSpec& spec, Arguments args) {
+  if (!arity_matches(spec, args.size())) {
     pipeline_.reject(&spec, wrong_arity(spec.name));
     return false;
   }
@@ -173,8 +173,8 @@ bool Dispatcher::accepts(const CommandSpec& spec, Arguments words) {
     return false;
   }
   // Who had no right to begin a transaction must be able to get out of it.
-  if (!client_.user->may_do_all() && (client_.open == nullptr || !client_.open->has_failed())) {
-    if (const std::string refusal = refusal_of_rights(server_, client_, spec, words);
+  if (!client_.user->may_run_all() && (client_.open == nullptr || !client_.open->has_failed())) {
+    if (const std::string refusal = permission_error(server_, client_, spec, args);
         !refusal.empty()) {
       pipeline_.reject(&spec, refusal);
       return false;
@@ -188,15 +188,15 @@ bool Dispatcher::accepts(const CommandSpec& spec, Arguments words) {
                    "in this context");
     return false;
   }
-  if (came_with_collections(spec.id) && !has_collections(server_)) {
-    pipeline_.reject(&spec, refusal_of_version(server_, text::kNoCollections));
+  if (requires_collections_version(spec.id) && !has_collections(server_)) {
+    pipeline_.reject(&spec, version_error(server_, text::kNoCollections));
     return false;
   }
-  const KeyPositions keys = key_positions(spec, words);
+  const KeyPositions keys = key_positions(spec, args);
   if (keys.first != 0) {
     const std::size_t bytes_max = server_.options.connection.key_bytes_max;
     for (std::size_t i = keys.first; i <= keys.last; i = keys.next(i)) {
-      if (words[i].size() > bytes_max) {
+      if (args[i].size() > bytes_max) {
         pipeline_.reject(&spec, "ERR a key is longer than " + std::to_string(bytes_max) + " bytes");
         return false;
       }
@@ -210,8 +210,8 @@ bool Dispatcher::accepts(const CommandSpec& spec, Arguments words) {
   if (server_.options.cluster != nullptr) {
     client_.database = current_database(server_, client_.database);
   }
-  if (client_.database.is_cut()) {
-    const std::string refusal = refusal_of_shards(spec, words, asking);
+  if (client_.database.is_sharded()) {
+    const std::string refusal = cross_shard_error(spec, args, asking);
     if (!refusal.empty()) {
       pipeline_.reject(&spec, refusal);
     }
@@ -222,9 +222,9 @@ bool Dispatcher::accepts(const CommandSpec& spec, Arguments words) {
 
 // Whether a database that is cut into shards is there, and can do the command from here. Empty:
 // yes.
-std::string Dispatcher::refusal_of_shards(const CommandSpec& spec, Arguments words, bool asking) {
+std::string Dispatcher::cross_shard_error(const CommandSpec& spec, Arguments args, bool asking) {
   if (client_.database.is_leaderless()) [[unlikely]] {
-    return refusal_of_leaderless(server_, client_, spec, words);
+    return leaderless_error(server_, client_, spec, args);
   }
   if (spec.scope == Scope::local) {
     return {};
@@ -233,13 +233,13 @@ std::string Dispatcher::refusal_of_shards(const CommandSpec& spec, Arguments wor
   // Queued commands are looked at together by EXEC; clients of Redis Cluster expect it at once.
   if (refusal.empty() && !spans_shards(server_) &&
       (!client_.transaction.active || server_.options.cluster != nullptr)) {
-    refusal = refusal_of(client_.database, spec, words);
+    refusal = refusal_of(client_.database, spec, args);
   }
-  return refusal.empty() ? redirection_of(server_, client_, spec, words, asking) : refusal;
+  return refusal.empty() ? moved_redirect(server_, client_, spec, args, asking) : refusal;
 }
 
 // False: the command is not to be carried out.
-bool Dispatcher::feed_monitors(const CommandSpec& spec, Arguments words) {
+bool Dispatcher::feed_monitors(const CommandSpec& spec, Arguments args) {
   if (client_.is_monitor && (has_effects(spec.id) || has_flag(spec, "readonly"))) {
     pipeline_.reject(&spec, "ERR Replica can't interact with the keyspace");
     return false;
@@ -251,24 +251,24 @@ bool Dispatcher::feed_monitors(const CommandSpec& spec, Arguments words) {
   std::uint32_t database = client_.database.number;
   if (spec.id == CommandId::exec && !client_.transaction.dirty) {
     for (const QueuedCommand& queued : client_.transaction.queue) {
-      const std::vector<base::ByteView> queued_words(queued.words.begin(), queued.words.end());
+      const std::vector<base::ByteView> queued_arguments(queued.args.begin(), queued.args.end());
       if (!has_flag(spec_of(queued.id), "admin")) {
-        server_.monitors.show(now, client_, database, queued_words);
+        server_.monitors.show(now, client_, database, queued_arguments);
       }
       if (queued.id == CommandId::select) {
-        const auto number = codec::parse_resp_integer(queued_words[1]);
+        const auto number = codec::parse_resp_integer(queued_arguments[1]);
         database = number ? static_cast<std::uint32_t>(*number) : database;
       }
     }
   }
   if (!has_flag(spec, "admin")) {
-    server_.monitors.show(now, client_, database, words);
+    server_.monitors.show(now, client_, database, args);
   }
   return socket_.is_open();  // it may have been too slow a watcher itself
 }
 
-void Dispatcher::execute(const CommandSpec& spec, Arguments words) {
-  if (server_.monitors.any() && !feed_monitors(spec, words)) {
+void Dispatcher::execute(const CommandSpec& spec, Arguments args) {
+  if (server_.monitors.any() && !feed_monitors(spec, args)) {
     return;
   }
   const Handler& handler = handler_of(spec.id);
@@ -280,46 +280,46 @@ void Dispatcher::execute(const CommandSpec& spec, Arguments words) {
     multi_.discard(spec);
   } else if (spec.id == CommandId::wait && client_.writes != nullptr &&
              client_.writes->has_to_ask()) {
-    pipeline_.postpone(spec, words);
+    pipeline_.postpone(spec, args);
     pipeline_.take_finished();
   } else if (handler.in_turn && !pipeline_.slots().empty()) {
-    pipeline_.postpone(spec, words);
+    pipeline_.postpone(spec, args);
   } else if (handler.local != nullptr && handler.job == nullptr) {
-    execute_local(spec, handler.local, words);
-  } else if (handler.has_joined_steps != nullptr && handler.has_joined_steps(words, false)) {
-    execute_plan(spec, encode_at_leader, words);
+    execute_local(spec, handler.local, args);
+  } else if (handler.has_joined_steps != nullptr && handler.has_joined_steps(args, false)) {
+    execute_plan(spec, encode_at_leader, args);
   } else if (handler.job != nullptr &&
-             (handler.needs_no_job == nullptr || !handler.needs_no_job(server_, words))) {
-    jobs_.start(spec, handler.job(), words);
-  } else if (handler.encode != nullptr && (!may_block(handler, words) || client_.open != nullptr)) {
-    execute_plan(spec, handler.encode, words);
+             (handler.needs_no_job == nullptr || !handler.needs_no_job(server_, args))) {
+    jobs_.start(spec, handler.job(), args);
+  } else if (handler.encode != nullptr && (!may_block(handler, args) || client_.open != nullptr)) {
+    execute_plan(spec, handler.encode, args);
   } else if (handler.encode != nullptr) {
-    blocking_.execute(spec, handler.encode, words);
+    blocking_.execute(spec, handler.encode, args);
   } else {
     OSTRAKA_UNREACHABLE("every command has a handler");
   }
 }
 
-void Dispatcher::execute_tracked(const CommandSpec& spec, Arguments words) {
-  std::unique_ptr<TrackedReads> reads = tracker_.before_command(spec, words);
+void Dispatcher::execute_tracked(const CommandSpec& spec, Arguments args) {
+  std::unique_ptr<TrackedReads> reads = tracker_.before_command(spec, args);
   const Slot* const last_before = pipeline_.slots().last();
-  execute(spec, words);
+  execute(spec, args);
   tracker_.after_command(std::move(reads), last_before);
 }
 
-void Dispatcher::execute_local(const CommandSpec& spec, LocalFunction function, Arguments words) {
+void Dispatcher::execute_local(const CommandSpec& spec, LocalFunction function, Arguments args) {
   const base::Instant started = server_.executor.now();
   LocalContext context{.server = server_, .client = client_};
   if (pipeline_.slots().empty() && !client_.is_silent()) {
     const std::size_t start = pipeline_.output().size();
     codec::RespWriter reply(pipeline_.output(), client_.protocol);
-    function(context, words, reply);
+    function(context, args, reply);
     pipeline_.account(spec.id, started, std::string_view(pipeline_.output()).substr(start),
                       nullptr);
   } else {
     Slot& slot = pipeline_.begin_slot(spec.id);
     codec::RespWriter reply(slot.reply, client_.protocol);
-    function(context, words, reply);
+    function(context, args, reply);
     pipeline_.account(spec.id, started, slot.reply, nullptr);
     slot.is_silent = client_.is_silent() && !is_subscription(spec.id);  // REPLY ON is answered
     slot.done = true;
@@ -328,14 +328,14 @@ void Dispatcher::execute_local(const CommandSpec& spec, LocalFunction function, 
   request_.parser.set_unauthenticated(!client_.authenticated);
 }
 
-void Dispatcher::execute_plan(const CommandSpec& spec, EncodeFunction encode, Arguments words) {
+void Dispatcher::execute_plan(const CommandSpec& spec, EncodeFunction encode, Arguments args) {
   if (may_write(spec.id) && !client_.database.is_leaderless() && server_.router.refuse_write()) {
     pipeline_.refuse_busy(spec);
     return;
   }
   const base::Instant started = client_.last_active;  // when it was read
   Plan plan(pipeline_.builder());
-  if (!encode(make_encode_context(server_, client_, spec.id), words, plan)) {
+  if (!encode(make_encode_context(server_, client_, spec.id), args, plan)) {
     pipeline_.answer_error(spec, plan.error());
     return;
   }

@@ -4,13 +4,13 @@
 // Threads: the server's reactor.
 #pragma once
 
+#include "gateway/resp/command/handlers.h"
 #include "gateway/resp/connection/blocking_state.h"
 #include "gateway/resp/connection/command_pipeline.h"
 #include "gateway/resp/connection/connection_context.h"
 #include "gateway/resp/connection/job_runner.h"
 #include "gateway/resp/connection/key_tracker.h"
 #include "gateway/resp/connection/multi_exec.h"
-#include "gateway/resp/command/handlers.h"
 
 #include <string>
 
@@ -22,21 +22,20 @@ class Dispatcher {
              BlockingState& blocking, KeyTracker& tracker);
 
   // `words` are the arguments of the current request; not empty.
-  void dispatch(Arguments words);
+  void dispatch(Arguments args);
   // Whether a command was rejected because the node is shutting down or was removed.
   [[nodiscard]] bool has_refused() const { return refused_; }
 
  private:
-  [[nodiscard]] const CommandSpec* look_up(Arguments words);
-  [[nodiscard]] bool is_taken_by_open(const CommandSpec& spec);
-  [[nodiscard]] bool accepts(const CommandSpec& spec, Arguments words);
-  [[nodiscard]] std::string refusal_of_shards(const CommandSpec& spec, Arguments words,
-                                              bool asking);
-  [[nodiscard]] bool feed_monitors(const CommandSpec& spec, Arguments words);
-  void execute(const CommandSpec& spec, Arguments words);
-  void execute_tracked(const CommandSpec& spec, Arguments words);
-  void execute_local(const CommandSpec& spec, LocalFunction function, Arguments words);
-  void execute_plan(const CommandSpec& spec, EncodeFunction encode, Arguments words);
+  [[nodiscard]] const CommandSpec* look_up(Arguments args);
+  [[nodiscard]] bool is_handled_by_interactive_txn(const CommandSpec& spec);
+  [[nodiscard]] bool accepts(const CommandSpec& spec, Arguments args);
+  [[nodiscard]] std::string cross_shard_error(const CommandSpec& spec, Arguments args, bool asking);
+  [[nodiscard]] bool feed_monitors(const CommandSpec& spec, Arguments args);
+  void execute(const CommandSpec& spec, Arguments args);
+  void execute_tracked(const CommandSpec& spec, Arguments args);
+  void execute_local(const CommandSpec& spec, LocalFunction function, Arguments args);
+  void execute_plan(const CommandSpec& spec, EncodeFunction encode, Arguments args);
 
   ServerContext& server_;
   ClientState& client_;

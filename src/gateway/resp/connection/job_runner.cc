@@ -1,10 +1,10 @@
 #include "gateway/resp/connection/job_runner.h"
 
-#include "gateway/resp/connection/watched_keys.h"
-#include "gateway/resp/database/databases.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/handlers.h"
 #include "gateway/resp/command/local.h"
+#include "gateway/resp/connection/watched_keys.h"
+#include "gateway/resp/database/databases.h"
 
 #include <utility>
 
@@ -14,7 +14,7 @@ namespace {
 // No piece is made while the client has so much to take.
 constexpr std::size_t kUntakenBytesMax = std::size_t{1} << 20;
 // Leaves about half of the reactor's time to everybody else.
-constexpr base::Duration kBetweenPieces = base::Duration::milliseconds(1);
+constexpr base::Duration kChunkInterval = base::Duration::milliseconds(1);
 
 }  // namespace
 
@@ -70,7 +70,7 @@ JobContext JobRunner::context_for(codec::RespWriter& reply) {
   return {.server = server_, .client = client_, .call = pipeline_.builder(), .reply = reply};
 }
 
-void JobRunner::start(const CommandSpec& spec, std::unique_ptr<Job> job, Arguments words) {
+void JobRunner::start(const CommandSpec& spec, std::unique_ptr<Job> job, Arguments args) {
   Slot& slot = pipeline_.begin_slot(spec.id);
   slot.started = server_.executor.now();
   slot.request.keep(request_.bytes, request_.parser.arguments());
@@ -79,12 +79,12 @@ void JobRunner::start(const CommandSpec& spec, std::unique_ptr<Job> job, Argumen
   deadline_ = slot.started + server_.options.call_deadline;
   codec::RespWriter reply(slot.reply, slot.protocol);
   JobContext context = context_for(reply);
-  advance(job_->start(context, words));
+  advance(job_->start(context, args));
 }
 
 void JobRunner::advance(JobNext next) {
   if (next == JobNext::more) {
-    wait_for_next_piece();
+    wait_for_next_chunk();
     return;
   }
   if (next == JobNext::call) {
@@ -102,7 +102,7 @@ void JobRunner::advance(JobNext next) {
       client_.last.read_only = !client_.open->may_have_written();
       client_.last.is_of_snapshot = client_.open->is_snapshot();
     }
-    (job_->calls_beside_open() ? pipeline_.session() : pipeline_.session_for(slot_->id))
+    (job_->bypasses_interactive_txn() ? pipeline_.session() : pipeline_.session_for(slot_->id))
         .submit(call);
     return;
   }
@@ -122,7 +122,7 @@ void JobRunner::resume() {
 }
 
 void JobRunner::abandon(const base::Error& error) {
-  slot_->is_stranded = false;
+  slot_->is_parked = false;
   codec::RespWriter reply(slot_->reply, slot_->protocol);
   JobContext context = context_for(reply);
   job_->abandoned(context);
@@ -141,7 +141,7 @@ void JobRunner::restart() {
   job_ = job != nullptr ? std::move(job) : handler_of(slot.id).job();
   client_.database = current_database(server_, client_.database);
   codec::RespRequestParser request(server_.options.connection.requests);
-  static_cast<void>(request.parse(slot.request.as_it_came()));  // it has passed once
+  static_cast<void>(request.parse(slot.request.raw_request()));  // it has passed once
   if (slot.id == CommandId::exec && abort_if_watched_key_moved(server_, client_)) {
     reply.null_array();
     advance(JobNext::done);
@@ -150,17 +150,17 @@ void JobRunner::restart() {
   }
 }
 
-void JobRunner::wait_for_next_piece() {
+void JobRunner::wait_for_next_chunk() {
   if (pace_ == nullptr) {
-    pace_ = server_.executor.make_timer([this] { send_next_piece(); });
+    pace_ = server_.executor.make_timer([this] { send_next_chunk(); });
   }
-  pace_->arm(server_.executor.now() + kBetweenPieces);
+  pace_->arm(server_.executor.now() + kChunkInterval);
 }
 
-void JobRunner::send_next_piece() {
+void JobRunner::send_next_chunk() {
   Slot& slot = *slot_;
   if (!pipeline_.slots().is_first(slot) || socket_.pending_bytes() > kUntakenBytesMax) {
-    wait_for_next_piece();
+    wait_for_next_chunk();
     return;
   }
   socket_.note_large_reply();
@@ -168,7 +168,7 @@ void JobRunner::send_next_piece() {
   JobContext context = context_for(reply);
   advance(job_->resume(context, {}));
   host_.flush();
-  host_.close_if_asked();
+  host_.close_if_requested();
 }
 
 // At once: the connection itself may outlive what its job reads from.

@@ -4,9 +4,9 @@
 // Threads: the server's reactor.
 #pragma once
 
+#include "gateway/resp/command/job.h"
 #include "gateway/resp/connection/command_pipeline.h"
 #include "gateway/resp/connection/connection_context.h"
-#include "gateway/resp/command/job.h"
 #include "port/executor.h"
 
 #include <cstddef>
@@ -28,7 +28,7 @@ class JobRunner {
   [[nodiscard]] base::Instant deadline() const { return deadline_; }
   [[nodiscard]] std::size_t held_bytes() const { return is_running() ? job_->held_bytes() : 0; }
 
-  void start(const CommandSpec& spec, std::unique_ptr<Job> job, Arguments words);
+  void start(const CommandSpec& spec, std::unique_ptr<Job> job, Arguments args);
 
   // The call that completed last.
   [[nodiscard]] base::ByteView last_command() const;
@@ -49,8 +49,8 @@ class JobRunner {
 
   [[nodiscard]] JobContext context_for(codec::RespWriter& reply);
   void advance(JobNext next);
-  void wait_for_next_piece();
-  void send_next_piece();
+  void wait_for_next_chunk();
+  void send_next_chunk();
 
   ServerContext& server_;
   ClientState& client_;

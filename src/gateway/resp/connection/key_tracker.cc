@@ -16,10 +16,10 @@ bool writes_keys(CommandId id) {
 }
 
 template <typename Visit>
-void visit_keys(const CommandSpec& spec, Arguments words, const Visit& visit) {
-  const KeyPositions keys = key_positions(spec, words);
+void visit_keys(const CommandSpec& spec, Arguments args, const Visit& visit) {
+  const KeyPositions keys = key_positions(spec, args);
   for (std::size_t i = keys.first; keys.first != 0 && i <= keys.last; i = keys.next(i)) {
-    visit(words[i]);
+    visit(args[i]);
   }
 }
 
@@ -39,14 +39,14 @@ KeyTracker::KeyTracker(const ConnectionContext& context, CommandPipeline& pipeli
     : server_(context.server), client_(context.client), pipeline_(pipeline), pushes_(pushes) {}
 
 // What the command makes of the client's copies; null: nothing.
-std::unique_ptr<TrackedReads> KeyTracker::track(const CommandSpec& spec, Arguments words) {
+std::unique_ptr<TrackedReads> KeyTracker::track(const CommandSpec& spec, Arguments args) {
   auto reads = std::make_unique<TrackedReads>();
-  const auto look_at = [&](const CommandSpec& command, Arguments its_words) {
-    if (writes_keys(command.id) && !client_.tracking->spares_own) {
-      visit_keys(command, its_words, [&](base::ByteView key) { track_write(key, *reads); });
+  const auto look_at = [&](const CommandSpec& command, Arguments its_arguments) {
+    if (writes_keys(command.id) && !client_.tracking->no_loop) {
+      visit_keys(command, its_arguments, [&](base::ByteView key) { track_write(key, *reads); });
     }
     if (reads_keys(command.id) && client_.tracking->keeps(client_.commands)) {
-      visit_keys(command, its_words, [&](base::ByteView key) { track_read(key, *reads); });
+      visit_keys(command, its_arguments, [&](base::ByteView key) { track_read(key, *reads); });
     }
   };
   if (spec.id == CommandId::exec) {
@@ -54,7 +54,7 @@ std::unique_ptr<TrackedReads> KeyTracker::track(const CommandSpec& spec, Argumen
       look_at(spec_of(queued.id), views_of(queued));
     }
   } else {
-    look_at(spec, words);
+    look_at(spec, args);
   }
   return reads->is_empty() ? nullptr : std::move(reads);
 }
@@ -70,12 +70,12 @@ void KeyTracker::track_read(base::ByteView key, TrackedReads& reads) {
   }
   // Of a key that is written where nobody tells it, a copy is stale as soon as it is there. So it
   // is when any copy may answer, which may be older than what the client has been told.
-  const bool may_keep = !client_.database.is_cut() ||
-                        (server_.tracking.may_keep_of_shards() &&
+  const bool may_keep = !client_.database.is_sharded() ||
+                        (server_.tracking.may_cache_sharded_keys() &&
                          client_.consistency.kind == router::ConsistencyKind::linearizable);
   // What an open transaction reads may be its own write, which may never be done.
   if (!may_keep || client_.open != nullptr) {
-    reads.note_stale(key);
+    reads.note_invalidation(key);
   }
 }
 
@@ -86,11 +86,11 @@ void KeyTracker::track_write(base::ByteView key, TrackedReads& reads) {
   if (tracked.broadcasts ? has_prefix(tracked, key)
                          : server_.tracking.forget(tracked.number, key)) {
     reads.add(key);
-    reads.note_stale(key);
+    reads.note_invalidation(key);
   }
 }
 
-std::unique_ptr<TrackedReads> KeyTracker::before_command(const CommandSpec& spec, Arguments words) {
+std::unique_ptr<TrackedReads> KeyTracker::before_command(const CommandSpec& spec, Arguments args) {
   TrackedClient& tracked = *client_.tracking;
   const bool is_named = tracked.caching_for == client_.commands;
   if (spec.id == CommandId::multi) {
@@ -100,11 +100,11 @@ std::unique_ptr<TrackedReads> KeyTracker::before_command(const CommandSpec& spec
   } else if (is_named && spec.name.starts_with("client|")) {
     ++tracked.caching_for;  // the next one that may read
   }
-  std::unique_ptr<TrackedReads> reads = track(spec, words);
+  std::unique_ptr<TrackedReads> reads = track(spec, args);
   if (reads != nullptr && tracked.redirect != 0) {
     // Its client waits for the reply, and takes nothing for a copy that is called stale meanwhile.
     for (const std::string& key : reads->stale()) {
-      on_stale(key);
+      on_invalidate(key);
     }
     reads.reset();
   }
@@ -119,15 +119,15 @@ void KeyTracker::after_command(std::unique_ptr<TrackedReads> reads, const Slot* 
   if (last != nullptr && last != last_before) {
     last->reads = std::move(reads);
   } else {
-    reads->append_stale(pipeline_.output());  // it has been answered
+    reads->append_invalidations(pipeline_.output());  // it has been answered
   }
 }
 
-void KeyTracker::on_stale(std::optional<base::ByteView> key) {
+void KeyTracker::on_invalidate(std::optional<base::ByteView> key) {
   TrackedClient& tracked = *client_.tracking;
   if (tracked.redirect != 0) {
     const bool was_broken = tracked.is_broken;
-    tracked.is_broken = !server_.tell_stale(tracked.redirect, key);
+    tracked.is_broken = !server_.send_invalidation(tracked.redirect, key);
     if (tracked.is_broken && !was_broken && client_.protocol == codec::RespProtocol::resp3) {
       std::string message;
       codec::RespWriter writer(message, client_.protocol);
@@ -141,21 +141,21 @@ void KeyTracker::on_stale(std::optional<base::ByteView> key) {
   if (client_.protocol != codec::RespProtocol::resp3) {
     return;  // it could not tell a message from a reply
   }
-  tell_stale(key);
+  send_invalidation(key);
   for (Slot* slot = pipeline_.slots().first(); slot != nullptr; slot = slot->next) {
     if (slot->reads != nullptr) {
-      slot->reads->note_stale(key);
+      slot->reads->note_invalidation(key);
     }
   }
 }
 
-void KeyTracker::tell_stale(std::optional<base::ByteView> key) {
+void KeyTracker::send_invalidation(std::optional<base::ByteView> key) {
   if (client_.protocol != codec::RespProtocol::resp3 && !client_.subscriptions.any()) {
     return;
   }
   std::string message;
   codec::RespWriter writer(message, client_.protocol);
-  write_stale(writer, key);
+  write_invalidation(writer, key);
   pushes_.push(message);
 }
 

@@ -15,24 +15,24 @@
 
 namespace ostraka::gateway::resp {
 
-class KeyTracker final : public CopyHolder {
+class KeyTracker final : public InvalidationListener {
  public:
   KeyTracker(const ConnectionContext& context, CommandPipeline& pipeline, PushSender& pushes);
 
   // Call before a command executes; requires that tracking is on. Returns the keys whose
   // invalidations must follow the reply, or null if there are none.
   [[nodiscard]] std::unique_ptr<TrackedReads> before_command(const CommandSpec& spec,
-                                                             Arguments words);
+                                                             Arguments args);
   // Call after the command has begun, even if it turned tracking off. `last_before` is the slot
   // that was last in the pipeline before the command.
   void after_command(std::unique_ptr<TrackedReads> reads, const Slot* last_before);
 
-  void on_stale(std::optional<base::ByteView> key) override;
+  void on_invalidate(std::optional<base::ByteView> key) override;
   // Sends an invalidation on this connection, also for a connection that redirects to this one.
-  void tell_stale(std::optional<base::ByteView> key);
+  void send_invalidation(std::optional<base::ByteView> key);
 
  private:
-  [[nodiscard]] std::unique_ptr<TrackedReads> track(const CommandSpec& spec, Arguments words);
+  [[nodiscard]] std::unique_ptr<TrackedReads> track(const CommandSpec& spec, Arguments args);
   void track_read(base::ByteView key, TrackedReads& reads);
   void track_write(base::ByteView key, TrackedReads& reads);
 

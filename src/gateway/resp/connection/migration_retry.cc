@@ -1,7 +1,7 @@
 #include "gateway/resp/connection/migration_retry.h"
 
-#include "gateway/resp/database/databases.h"
 #include "gateway/resp/command/handlers.h"
+#include "gateway/resp/database/databases.h"
 
 #include <optional>
 #include <string>
@@ -12,7 +12,7 @@ namespace ostraka::gateway::resp {
 namespace {
 
 // Without news of the database: the copy that has answered may have been behind.
-constexpr base::Duration kStrandedLook = base::Duration::milliseconds(50);
+constexpr base::Duration kParkedRetryInterval = base::Duration::milliseconds(50);
 
 bool may_use_other_databases(CommandId id) {
   return id == CommandId::exec || id == CommandId::flushall || id == CommandId::swapdb ||
@@ -48,23 +48,23 @@ bool is_repeatable_read(const Slot& slot) {
 // Returns how many reads were stranded.
 std::uint32_t strand_overtaking_reads(const ServerContext& server, const Pipeline& pipeline) {
   std::vector<Slot*> reads;
-  bool is_behind_stranded = false;
+  bool is_after_parked = false;
   for (Slot* slot = pipeline.first(); slot != nullptr; slot = slot->next) {
-    if (slot->is_stranded) {
-      is_behind_stranded = true;
+    if (slot->is_parked) {
+      is_after_parked = true;
     } else if (is_repeatable_read(*slot) && relocate(server, slot->command.view()).has_value()) {
-      if (is_behind_stranded) {
+      if (is_after_parked) {
         reads.push_back(slot);
       }
     } else if (was_done_by_shard(*slot) && !may_pass_a_read(server, *slot)) {
       // What is in front of this command cannot be repeated.
       reads.clear();
-      is_behind_stranded = false;
+      is_after_parked = false;
     }
   }
   for (Slot* read : reads) {
     read->done = false;
-    read->is_stranded = true;
+    read->is_parked = true;
     read->reply.clear();
   }
   return static_cast<std::uint32_t>(reads.size());
@@ -82,20 +82,20 @@ MigrationRetry::MigrationRetry(const ConnectionContext& context, CommandPipeline
       jobs_(jobs) {}
 
 bool MigrationRetry::follow_database() {
-  if ((moves_seen_ != server_.moves.count() || stranded_ > 0) && !pipeline_.slots().empty()) {
+  if ((migrations_seen_ != server_.moves.count() || parked_ > 0) && !pipeline_.slots().empty()) {
     return false;
   }
-  moves_seen_ = server_.moves.count();
+  migrations_seen_ = server_.moves.count();
   client_.database = current_database(server_, client_.database);
   return true;
 }
 
-bool MigrationRetry::waits_for_switch(Arguments words) const {
+bool MigrationRetry::waits_for_switch(Arguments args) const {
   const base::Instant now = client_.last_active;  // when it was read
-  if (words.empty() || server_.draining || !server_.moves.holds_any(now)) {
+  if (args.empty() || server_.draining || !server_.moves.holds_any(now)) {
     return false;
   }
-  const CommandSpec* const spec = find_called(words);
+  const CommandSpec* const spec = resolve_command(args);
   return spec != nullptr &&
          (may_use_other_databases(spec->id) ||
           (spec->scope != Scope::local && server_.moves.holds(client_.database.number, now)));
@@ -109,81 +109,80 @@ void MigrationRetry::on_databases_changed() {
     client_.open->note_move();
   }
   if (client_.tracking != nullptr && client_.tracking->broadcasts) {
-    listen_to_cut_databases(server_);
+    listen_to_sharded_databases(server_);
   }
-  if (stranded_ > 0) {
-    stranded_timer_->arm(server_.executor.now());
+  if (parked_ > 0) {
+    parked_timer_->arm(server_.executor.now());
   }
 }
 
-bool MigrationRetry::strand(Slot& slot, const base::Error& error) {
+bool MigrationRetry::park(Slot& slot, const base::Error& error) {
   const base::ByteView command = slot.command.view();
   return !command.empty() &&
-         explain_by_move(server_, command, error).code == base::ErrorCode::database_moves &&
-         strand(slot, command, slot.deadline);
+         explain_by_migration(server_, command, error).code == base::ErrorCode::database_moves &&
+         park(slot, command, slot.deadline);
 }
 
-void MigrationRetry::strand_job(base::ByteView command, const base::Error& error) {
+void MigrationRetry::park_job(base::ByteView command, const base::Error& error) {
   Slot& slot = *jobs_.slot();
-  const base::Error explained = explain_by_move(server_, command, error);
-  if (explained.code != base::ErrorCode::database_moves || slot.request.as_it_came().empty() ||
-      !strand(slot, command, jobs_.deadline())) {
+  const base::Error explained = explain_by_migration(server_, command, error);
+  if (explained.code != base::ErrorCode::database_moves || slot.request.raw_request().empty() ||
+      !park(slot, command, jobs_.deadline())) {
     jobs_.abandon(explained);
   }
 }
 
 // An open transaction has seen the old place: its client has to begin again.
-bool MigrationRetry::strand(Slot& slot, base::ByteView command, base::Instant deadline) {
+bool MigrationRetry::park(Slot& slot, base::ByteView command, base::Instant deadline) {
   const base::Instant now = server_.executor.now();
   if (server_.options.cluster != nullptr || client_.open != nullptr || now >= deadline) {
     return false;
   }
-  if (stranded_timer_ == nullptr) {
-    stranded_timer_ = server_.executor.make_timer([this] { send_stranded(); });
+  if (parked_timer_ == nullptr) {
+    parked_timer_ = server_.executor.make_timer([this] { resubmit_parked(); });
   }
-  slot.is_stranded = true;
-  if (stranded_++ == 0) {
+  slot.is_parked = true;
+  if (parked_++ == 0) {
     const bool is_known = has_moved(server_, codec::first_keyspace(command));
-    stranded_timer_->arm(is_known ? now : now + kStrandedLook);
+    parked_timer_->arm(is_known ? now : now + kParkedRetryInterval);
   }
   server_.pause.ask_always();
   return true;
 }
 
 // When all that was sent has its answer: one that a later command has overtaken must not be done.
-void MigrationRetry::send_stranded() {
+void MigrationRetry::resubmit_parked() {
   const std::shared_ptr<ConnectionHost> kept = host_.shared_from_this();
   const base::Instant now = server_.executor.now();
-  if (!socket_.is_open() || stranded_ == 0) {
+  if (!socket_.is_open() || parked_ == 0) {
     return;
   }
-  const bool is_at_rest =
-      pipeline_.session().in_flight() == 0 &&
-      (!jobs_.is_running() || jobs_.slot()->is_stranded || jobs_.has_long_reply());
-  if (is_at_rest) {
-    stranded_ += strand_overtaking_reads(server_, pipeline_.slots());
+  const bool is_idle = pipeline_.session().in_flight() == 0 &&
+                       (!jobs_.is_running() || jobs_.slot()->is_parked || jobs_.has_long_reply());
+  if (is_idle) {
+    parked_ += strand_overtaking_reads(server_, pipeline_.slots());
   }
   std::vector<Slot*> slots;
   std::size_t overtaken = 0;  // so many of them
   std::size_t overtaken_reads = 0;
-  for (Slot* slot = pipeline_.slots().first(); is_at_rest && slot != nullptr; slot = slot->next) {
-    if (slot->is_stranded) {
+  for (Slot* slot = pipeline_.slots().first(); is_idle && slot != nullptr; slot = slot->next) {
+    if (slot->is_parked) {
       slots.push_back(slot);
     } else if (was_done_by_shard(*slot)) {
       overtaken = slots.size();
       overtaken_reads = may_pass_a_read(server_, *slot) ? overtaken_reads : slots.size();
     }
   }
-  stranded_timer_->arm(now + kStrandedLook);
+  parked_timer_->arm(now + kParkedRetryInterval);
   for (std::size_t i = 0; i < slots.size() && socket_.is_open(); ++i) {
     Slot& slot = *slots[i];
-    slot.is_stranded = false;
-    --stranded_;
+    slot.is_parked = false;
+    --parked_;
     if (&slot == jobs_.slot()) {  // the last one
       jobs_.restart();
       host_.flush();
-      host_.close_if_asked();
-      host_.read_on_if_possible();
+      host_.close_if_requested();
+      host_.resume_reading_if_possible();
       return;
     }
     std::optional<std::string> command = relocate(server_, slot.command.view());
@@ -193,7 +192,7 @@ void MigrationRetry::send_stranded() {
       host_.on_complete(slot, base::fail(base::ErrorCode::database_moves));
     } else {
       slot.command = base::Buffer::take(*std::move(command));
-      slot.consistency.is_marked = false;  // that was of the answer that turned it away
+      slot.consistency.is_progress_updated = false;  // that was of the answer that turned it away
       pipeline_.session().submit(slot);
     }
   }

@@ -23,17 +23,17 @@ class MigrationRetry {
   // still have to be sent there first, so the next request must wait for them.
   [[nodiscard]] bool follow_database();
   // Whether the request must wait because a database that it may use is being switched.
-  [[nodiscard]] bool waits_for_switch(Arguments words) const;
+  [[nodiscard]] bool waits_for_switch(Arguments args) const;
   void on_databases_changed();
 
   // The call of the slot has failed. True: it will be retried. False: the error is its reply.
-  [[nodiscard]] bool strand(Slot& slot, const base::Error& error);
+  [[nodiscard]] bool park(Slot& slot, const base::Error& error);
   // The call of the running job has failed: the job is restarted later, or abandoned now.
-  void strand_job(base::ByteView command, const base::Error& error);
+  void park_job(base::ByteView command, const base::Error& error);
 
  private:
-  [[nodiscard]] bool strand(Slot& slot, base::ByteView command, base::Instant deadline);
-  void send_stranded();
+  [[nodiscard]] bool park(Slot& slot, base::ByteView command, base::Instant deadline);
+  void resubmit_parked();
 
   ServerContext& server_;
   ClientState& client_;
@@ -41,9 +41,9 @@ class MigrationRetry {
   ConnectionHost& host_;
   CommandPipeline& pipeline_;
   JobRunner& jobs_;
-  std::uint64_t moves_seen_ = 0;  // DatabaseMoves::count() when the last command began
-  std::uint32_t stranded_ = 0;    // slots
-  std::unique_ptr<port::Timer> stranded_timer_;
+  std::uint64_t migrations_seen_ = 0;  // DatabaseMigrations::count() when the last command began
+  std::uint32_t parked_ = 0;           // slots
+  std::unique_ptr<port::Timer> parked_timer_;
 };
 
 }  // namespace ostraka::gateway::resp

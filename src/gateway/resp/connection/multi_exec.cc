@@ -1,13 +1,13 @@
 #include "gateway/resp/connection/multi_exec.h"
 
-#include "gateway/resp/connection/watched_keys.h"
-#include "gateway/resp/database/databases.h"
+#include "gateway/resp/acl/authentication.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/handlers.h"
-#include "gateway/resp/acl/authentication.h"
+#include "gateway/resp/connection/watched_keys.h"
+#include "gateway/resp/database/colocation.h"
+#include "gateway/resp/database/databases.h"
 #include "gateway/resp/pubsub/publishing.h"
 #include "gateway/resp/script/script_plan.h"
-#include "gateway/resp/database/colocation.h"
 #include "gateway/resp/txn/transaction_plan.h"
 
 #include <algorithm>
@@ -24,12 +24,12 @@ bool runs_at_leader(const QueuedCommand& queued) {
 
 // Rights may have been taken away since a command was queued.
 std::string refusal_of_queued(ServerContext& server, const ClientState& client) {
-  if (client.user->may_do_all()) {
+  if (client.user->may_run_all()) {
     return {};
   }
   for (const QueuedCommand& queued : client.transaction.queue) {
-    const std::vector<base::ByteView> words = views_of(queued);
-    if (std::string refusal = refusal_of_rights(server, client, spec_of(queued.id), words);
+    const std::vector<base::ByteView> args = views_of(queued);
+    if (std::string refusal = permission_error(server, client, spec_of(queued.id), args);
         !refusal.empty()) {
       return refusal;
     }
@@ -58,7 +58,7 @@ void MultiExec::discard(const CommandSpec& spec) {
   pipeline_.answer(spec, "+OK\r\n");
 }
 
-void MultiExec::queue(const CommandSpec& spec, Arguments words) {
+void MultiExec::queue(const CommandSpec& spec, Arguments args) {
   const Handler& handler = handler_of(spec.id);
   // What a connection is sent from now on is not a matter of its transaction.
   const bool listens = (handler.in_turn && !publishes(spec.id)) ||
@@ -71,11 +71,11 @@ void MultiExec::queue(const CommandSpec& spec, Arguments words) {
     pipeline_.reject(&spec, "ERR Command not allowed inside a transaction");
     return;
   }
-  QueuedCommand queued{.id = spec.id, .words = {}};
+  QueuedCommand queued{.id = spec.id, .args = {}};
   std::size_t bytes = 0;
-  for (const base::ByteView word : words) {
+  for (const base::ByteView word : args) {
     bytes += word.size() + sizeof(std::string);
-    queued.words.emplace_back(word);
+    queued.args.emplace_back(word);
   }
   TransactionState& transaction = client_.transaction;
   if (transaction.bytes + bytes > server_.options.connection.transaction_bytes_max) {
@@ -104,7 +104,7 @@ void MultiExec::exec(const CommandSpec& spec) {
     refusal = check_selects_of_transaction(server_, client_);
   }
   if (refusal.empty()) {
-    refusal = refusal_of_transaction(server_, client_);
+    refusal = transaction_error(server_, client_);
   }
   if (!refusal.empty()) {
     transaction.clear();

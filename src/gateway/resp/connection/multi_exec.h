@@ -18,7 +18,7 @@ class MultiExec {
       : server_(context.server), client_(context.client), pipeline_(pipeline), jobs_(jobs) {}
 
   void multi(const CommandSpec& spec);
-  void queue(const CommandSpec& spec, Arguments words);
+  void queue(const CommandSpec& spec, Arguments args);
   void exec(const CommandSpec& spec);
   void discard(const CommandSpec& spec);
 

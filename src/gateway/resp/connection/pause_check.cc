@@ -11,12 +11,12 @@ namespace {
 
 // Flags of functions, and of scripts that this node has not seen, are known only where they run.
 template <typename Words>
-bool may_have_effects(const ServerContext& server, CommandId id, const Words& words) {
+bool may_have_effects(const ServerContext& server, CommandId id, const Words& args) {
   if (id == CommandId::eval) {
-    return words[1].size() > kScriptBytesMax || !read_script_header(words[1]).no_writes;
+    return args[1].size() > kScriptBytesMax || !read_script_header(args[1]).no_writes;
   }
   if (id == CommandId::evalsha) {
-    const std::string* const text = server.scripts.find(words[1]);
+    const std::string* const text = server.scripts.find(args[1]);
     return text == nullptr || !read_script_header(*text).no_writes;
   }
   return runs_script(id) ? id == CommandId::fcall : has_effects(id);
@@ -25,9 +25,9 @@ bool may_have_effects(const ServerContext& server, CommandId id, const Words& wo
 }  // namespace
 
 // What is refused anyway is refused at once.
-bool is_held_by_pause(const ServerContext& server, const ClientState& client, Arguments words) {
-  const CommandSpec* const spec = words.empty() ? nullptr : find_called(words);
-  if (spec == nullptr || !arity_matches(*spec, words.size()) ||
+bool is_held_by_pause(const ServerContext& server, const ClientState& client, Arguments args) {
+  const CommandSpec* const spec = args.empty() ? nullptr : resolve_command(args);
+  if (spec == nullptr || !arity_matches(*spec, args.size()) ||
       (!client.authenticated && !is_allowed_unauthenticated(spec->id))) {
     return false;
   }
@@ -35,9 +35,9 @@ bool is_held_by_pause(const ServerContext& server, const ClientState& client, Ar
   const bool commits = spec->id == CommandId::ostraka_commit && client.open != nullptr &&
                        !client.open->is_read_only();
   const bool writes =
-      commits || may_have_effects(server, spec->id, words) ||
+      commits || may_have_effects(server, spec->id, args) ||
       (spec->id == CommandId::exec && std::ranges::any_of(queue, [&server](const auto& queued) {
-         return may_have_effects(server, queued.id, queued.words);
+         return may_have_effects(server, queued.id, queued.args);
        }));
   return server.pause.holds(writes);
 }

@@ -9,6 +9,6 @@ namespace ostraka::gateway::resp {
 
 // Whether the request must wait for the end of the current pause.
 [[nodiscard]] bool is_held_by_pause(const ServerContext& server, const ClientState& client,
-                                    Arguments words);
+                                    Arguments args);
 
 }  // namespace ostraka::gateway::resp

@@ -43,7 +43,7 @@ Pipeline::~Pipeline() {
     Slot* const slot = head_;
     head_ = slot->next;
     slot->reads.reset();
-    slot->is_stranded = false;
+    slot->is_parked = false;
     pool_.give_back(*slot);
   }
 }
@@ -68,7 +68,7 @@ void Pipeline::pop_finished(std::string& out) {
       out.append(slot->reply);
     }
     if (slot->reads != nullptr) [[unlikely]] {
-      std::exchange(slot->reads, nullptr)->append_stale(out);
+      std::exchange(slot->reads, nullptr)->append_invalidations(out);
     }
     head_ = slot->next;
     if (head_ == nullptr) {

@@ -60,11 +60,11 @@ class Slot final : public router::Call {
   Render render = Render::value;
   std::uint32_t operations = 0;
   bool done = false;
-  bool is_silent = false;    // the reply is dropped (CLIENT REPLY)
-  bool is_stranded = false;  // not done since its database moves, and to be sent again
+  bool is_silent = false;  // the reply is dropped (CLIENT REPLY)
+  bool is_parked = false;  // not done since its database moves, and to be sent again
   base::Instant started;
   std::string reply;
-  KeptRequest request;                            // of a command that is not answered at once
+  SlowLogRequest request;                         // of a command that is not answered at once
   std::unique_ptr<TransactionParts> transaction;  // EXEC only
   std::vector<std::string> postponed;             // words: carried out when the slot is the first
   std::unique_ptr<TrackedReads> reads;            // of a client that keeps copies

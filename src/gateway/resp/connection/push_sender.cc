@@ -31,7 +31,7 @@ void PushSender::push(base::ByteView message) {
   });
 }
 
-bool PushSender::on_line(base::ByteView line) {
+bool PushSender::on_monitor_line(base::ByteView line) {
   const std::size_t waiting = pipeline_.output().size() + socket_.pending_bytes();
   if (waiting + line.size() > server_.options.connection.monitor_bytes_max) {
     return false;
@@ -40,8 +40,8 @@ bool PushSender::on_line(base::ByteView line) {
   return true;
 }
 
-void PushSender::on_late() {
-  ++server_.statistics.connections_cut;
+void PushSender::on_monitor_overflow() {
+  ++server_.statistics.connections_dropped;
   host_.cut();
 }
 

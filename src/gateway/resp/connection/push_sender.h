@@ -3,15 +3,15 @@
 // Threads: the server's reactor.
 #pragma once
 
-#include "gateway/resp/pubsub/channels.h"
 #include "gateway/resp/connection/command_pipeline.h"
 #include "gateway/resp/connection/connection_context.h"
 #include "gateway/resp/connection/job_runner.h"
+#include "gateway/resp/pubsub/channels.h"
 #include "gateway/resp/server/monitors.h"
 
 namespace ostraka::gateway::resp {
 
-class PushSender final : public ChannelListener, public Watcher {
+class PushSender final : public ChannelListener, public MonitorClient {
  public:
   PushSender(const ConnectionContext& context, CommandPipeline& pipeline, const JobRunner& jobs);
 
@@ -19,8 +19,8 @@ class PushSender final : public ChannelListener, public Watcher {
   void push(base::ByteView message);
 
   void on_message(ChannelMessage& message) override { push(message.encoded(client_.protocol)); }
-  [[nodiscard]] bool on_line(base::ByteView line) override;
-  void on_late() override;
+  [[nodiscard]] bool on_monitor_line(base::ByteView line) override;
+  void on_monitor_overflow() override;
 
  private:
   ServerContext& server_;

@@ -70,7 +70,7 @@ TEST_F(TransientSelect, ANodeThatStillReplaysItsLogDoesNotDenyTheDatabase) {
 }
 
 // Shards stop serving a database that moves one by one, so a later read may still be answered.
-TEST(MovingDatabase, ReadsThatOvertookARetriedCommandAreRepeatedBehindIt) {
+TEST(MigratingDatabase, ReadsThatOvertookARetriedCommandAreRepeatedBehindIt) {
   testing::World world;
   const std::unique_ptr<testing::Client> client = world.connect();
   ASSERT_EQ(client->command("SET k 1"), "+OK\r\n");

@@ -9,30 +9,30 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// As slow_log_words() gives them.
+// As slow_log_arguments() gives them.
 std::string request_of(const SlowCommand& command) {
   const Slot* const slot = command.slot;
   if (slot == nullptr) {
-    return slow_log_words(command.current_request);
+    return slow_log_arguments(command.current_request);
   }
   if (!slot->request.empty()) {
-    return slot->request.words();
+    return slot->request.args();
   }
   const CommandSpec& spec = spec_of(slot->id);
   std::string name(spec.name);
   std::ranges::transform(name, name.begin(), [](char c) {
     return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
   });
-  std::vector<base::ByteView> words = {name};
+  std::vector<base::ByteView> args = {name};
   codec::CommandReader operations(slot->command.view());
   codec::Operation operation;
   if (has_keys(spec) && operations.next(operation).value_or(false)) {
-    words.push_back(operation.key);
+    args.push_back(operation.key);
     if (slot->id == CommandId::set) {
-      words.push_back(operation.value);
+      args.push_back(operation.value);
     }
   }
-  return slow_log_words(words);
+  return slow_log_arguments(args);
 }
 
 }  // namespace
@@ -49,7 +49,7 @@ void note_slow_command(ServerContext& server, const ClientState& client,
   if (took >= options.slow_log_from) {
     server.slow_log.add({.unix_seconds = now,
                          .microseconds = took.as_microseconds(),
-                         .words = request_of(command),
+                         .args = request_of(command),
                          .address = client.address,
                          .name = client.name},
                         options.slow_log_entries_max);

@@ -15,15 +15,15 @@
 namespace ostraka::gateway::resp {
 
 // How reads after READONLY are kept from going back.
-enum class SessionMeans : std::uint8_t {
+enum class SessionMechanism : std::uint8_t {
   token,   // a copy answers when it has all that the session has seen
   leader,  // no copy answers
   window,  // none for a while after a write, then any
 };
 
 struct ClientSession {
-  router::SessionMark mark = {};
-  SessionMeans means = SessionMeans::token;
+  router::SessionProgress mark = {};
+  SessionMechanism means = SessionMechanism::token;
   base::Duration window = {};
   base::WallTime wrote_at = {};
 };
@@ -39,7 +39,7 @@ struct LastCommand {
   bool is_of_snapshot = false;  // the commit of a transaction that has read one
   std::optional<base::Certainty> failure = {};
   base::Duration max_staleness = {};
-  router::Reached reached = {};  // of a leaderless keyspace
+  router::QuorumAcks reached = {};  // of a leaderless keyspace
 };
 
 }  // namespace ostraka::gateway::resp

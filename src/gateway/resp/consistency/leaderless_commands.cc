@@ -1,7 +1,7 @@
 #include "gateway/resp/consistency/leaderless_commands.h"
 
-#include "gateway/resp/database/databases.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/database/databases.h"
 
 #include <fmt/format.h>
 
@@ -23,8 +23,8 @@ constexpr std::array kServedWithoutLeader{
     CommandId::dbsize};
 
 // By the numbers of router::Copies.
-constexpr std::array<std::string_view, 5> kCopiesNames{"default", "one", "quorum", "all",
-                                                       "local-quorum"};
+constexpr std::array<std::string_view, 5> kConsistencyLevelNames{"default", "one", "quorum", "all",
+                                                                 "local-quorum"};
 
 bool is_condition(base::ByteView word) {
   return std::ranges::any_of(std::array{"nx", "xx", "get", "gt", "lt"},
@@ -32,13 +32,13 @@ bool is_condition(base::ByteView word) {
 }
 
 // Empty when it has none.
-base::ByteView condition_in(const CommandSpec& spec, Arguments words) {
+base::ByteView condition_in(const CommandSpec& spec, Arguments args) {
   constexpr std::size_t kFirstOption = 3;
   const bool has_options =
-      words.size() > kFirstOption &&
+      args.size() > kFirstOption &&
       (spec.id == CommandId::set || spec.id == CommandId::expire || spec.id == CommandId::pexpire ||
        spec.id == CommandId::expireat || spec.id == CommandId::pexpireat);
-  const Arguments options = has_options ? words.subspan(kFirstOption) : Arguments();
+  const Arguments options = has_options ? args.subspan(kFirstOption) : Arguments();
   const auto found = std::ranges::find_if(options, is_condition);
   return found == options.end() ? base::ByteView() : *found;
 }
@@ -55,8 +55,8 @@ std::string_view why_not_served(const CommandSpec& spec) {
 
 }  // namespace
 
-std::string refusal_of_leaderless(const ServerContext& server, const ClientState& client,
-                                  const CommandSpec& spec, Arguments words) {
+std::string leaderless_error(const ServerContext& server, const ClientState& client,
+                             const CommandSpec& spec, Arguments args) {
   // MULTI is taken, or the commands behind it would be carried out one by one. OSTRAKA.COMMIT ends
   // a transaction that has failed at its beginning.
   const bool is_beside_keys = spec.scope == Scope::local || spec.id == CommandId::ostraka_commit;
@@ -70,7 +70,7 @@ std::string refusal_of_leaderless(const ServerContext& server, const ClientState
     return fmt::format("ERR '{}' is refused in a leaderless keyspace: {}", spec.name,
                        why_not_served(spec));
   }
-  if (const base::ByteView condition = condition_in(spec, words); !condition.empty()) {
+  if (const base::ByteView condition = condition_in(spec, args); !condition.empty()) {
     return fmt::format("ERR '{}' with {} is refused in a leaderless keyspace: it needs agreement",
                        spec.name, condition);
   }
@@ -87,21 +87,21 @@ std::string refusal_of_leaderless(const ServerContext& server, const ClientState
   return missing_database(server, client.database);
 }
 
-void answer_consistency(LocalContext& context, Arguments words, codec::RespWriter& reply) {
-  router::Copies& copies = context.client.consistency.copies;
-  if (words.size() == 1) {
-    reply.bulk(kCopiesNames.at(static_cast<std::size_t>(copies)));
+void answer_consistency(LocalContext& context, Arguments args, codec::RespWriter& reply) {
+  router::ConsistencyLevel& replicas = context.client.consistency.replicas;
+  if (args.size() == 1) {
+    reply.bulk(kConsistencyLevelNames.at(static_cast<std::size_t>(replicas)));
     return;
   }
-  const auto* const named = std::ranges::find_if(kCopiesNames, [words](std::string_view name) {
-    return equals_ignoring_case(words[1], name);
-  });
-  if (words.size() > 2) {
+  const auto* const named = std::ranges::find_if(
+      kConsistencyLevelNames,
+      [args](std::string_view name) { return equals_ignoring_case(args[1], name); });
+  if (args.size() > 2) {
     reply.error(wrong_arity("ostraka.consistency"));
-  } else if (named == kCopiesNames.end()) {
+  } else if (named == kConsistencyLevelNames.end()) {
     reply.error("ERR OSTRAKA.CONSISTENCY takes default, one, quorum, all or local-quorum");
   } else {
-    copies = static_cast<router::Copies>(named - kCopiesNames.begin());
+    replicas = static_cast<router::ConsistencyLevel>(named - kConsistencyLevelNames.begin());
     reply.simple("OK");
   }
 }

@@ -4,9 +4,9 @@
 #pragma once
 
 #include "codec/resp/resp_writer.h"
+#include "gateway/resp/command/local.h"
 #include "gateway/resp/command_table.h"
 #include "gateway/resp/connection/client_state.h"
-#include "gateway/resp/command/local.h"
 #include "gateway/resp/server/server_context.h"
 
 #include <string>
@@ -19,10 +19,9 @@ inline constexpr std::string_view kNoLeaderlessTransaction =
     "nothing orders its writes";
 
 // Of a client that has chosen such a keyspace. Empty: the command may run.
-[[nodiscard]] std::string refusal_of_leaderless(const ServerContext& server,
-                                                const ClientState& client, const CommandSpec& spec,
-                                                Arguments words);
+[[nodiscard]] std::string leaderless_error(const ServerContext& server, const ClientState& client,
+                                           const CommandSpec& spec, Arguments args);
 
-void answer_consistency(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void answer_consistency(LocalContext& context, Arguments args, codec::RespWriter& reply);
 
 }  // namespace ostraka::gateway::resp

@@ -20,11 +20,11 @@ constexpr std::int64_t kSessionWindowMsMax = 3'600'000;
 
 // Tells the router who may answer the session's reads: any copy by the token, or the leader.
 void place_session_reads(ServerContext& server, ClientSession& session) {
-  router::SessionMark& mark = session.mark;
-  mark.binds_copies = session.means == SessionMeans::token;
+  router::SessionProgress& mark = session.mark;
+  mark.restricts_replicas = session.means == SessionMechanism::token;
   mark.leader_until =
-      session.means == SessionMeans::leader ? base::Instant::never() : base::Instant();
-  if (session.means == SessionMeans::window) {
+      session.means == SessionMechanism::leader ? base::Instant::never() : base::Instant();
+  if (session.means == SessionMechanism::window) {
     const std::int64_t now_ms = server.router.log_time_now().as_milliseconds();
     const std::int64_t wrote_ms =
         std::clamp(session.wrote_at.as_milliseconds(), now_ms - kSessionWindowMsMax, now_ms);
@@ -85,19 +85,19 @@ void take_token(LocalContext& context, base::ByteView text, codec::RespWriter& r
   }
 }
 
-void choose_session_means(LocalContext& context, Arguments words, codec::RespWriter& reply) {
-  SessionMeans means = SessionMeans::token;
+void choose_session_means(LocalContext& context, Arguments args, codec::RespWriter& reply) {
+  SessionMechanism means = SessionMechanism::token;
   std::int64_t window_ms = 0;
-  if (words.size() == 2 && equals_ignoring_case(words[0], "window")) {
-    means = SessionMeans::window;
-    window_ms = codec::parse_resp_integer(words[1]).value_or(0);
+  if (args.size() == 2 && equals_ignoring_case(args[0], "window")) {
+    means = SessionMechanism::window;
+    window_ms = codec::parse_resp_integer(args[1]).value_or(0);
     if (window_ms < 1 || window_ms > kSessionWindowMsMax) {
       reply.error("ERR the window is 1 to 3600000 milliseconds");
       return;
     }
-  } else if (words.size() == 1 && equals_ignoring_case(words[0], "leader")) {
-    means = SessionMeans::leader;
-  } else if (words.size() != 1 || !equals_ignoring_case(words[0], "token")) {
+  } else if (args.size() == 1 && equals_ignoring_case(args[0], "leader")) {
+    means = SessionMechanism::leader;
+  } else if (args.size() != 1 || !equals_ignoring_case(args[0], "token")) {
     reply.error("ERR OSTRAKA.SESSION BY takes TOKEN, LEADER or WINDOW milliseconds");
     return;
   }
@@ -133,7 +133,7 @@ struct LastPromise {
 LastPromise promise_of_last(const ClientState& client, const model::Replication& replication) {
   const LastCommand& last = client.last;
   if (replication.kind == model::ReplicationKind::leaderless) {
-    return {.quorum = last.reached.stand_ins > 0 ? "sloppy" : "owners",
+    return {.quorum = last.reached.fallback_replicas > 0 ? "sloppy" : "owners",
             .consistency = last.is_in_session ? "session" : "eventual",
             .staleness = std::nullopt};
   }
@@ -158,13 +158,14 @@ void follow_session(ServerContext& server, ClientState& client, const router::Ca
   if (&call == client.last.call) {
     read_only = client.last.read_only;
     client.last.kind = call.consistency.kind;
-    client.last.is_in_session = call.consistency.is_marked || call.reached != router::Reached();
+    client.last.is_in_session =
+        call.consistency.is_progress_updated || call.reached != router::QuorumAcks();
   }
   // What has certainly not happened leaves the session where a copy without a leader can serve it.
   const bool is_nothing =
       !results.has_value() &&
       (read_only || base::certainty_of(results.error().code) == base::Certainty::definite);
-  if (is_nothing || (read_only && call.consistency.is_marked)) {
+  if (is_nothing || (read_only && call.consistency.is_progress_updated)) {
     return;
   }
   ClientSession& session = *client.session;
@@ -175,14 +176,14 @@ void follow_session(ServerContext& server, ClientState& client, const router::Ca
   }
 }
 
-void answer_session(LocalContext& context, Arguments words, codec::RespWriter& reply) {
-  if (words.size() == 2 && equals_ignoring_case(words[1], "get")) {
+void answer_session(LocalContext& context, Arguments args, codec::RespWriter& reply) {
+  if (args.size() == 2 && equals_ignoring_case(args[1], "get")) {
     give_token(context, reply);
-  } else if (words.size() == 3 && equals_ignoring_case(words[1], "set")) {
-    take_token(context, words[2], reply);
-  } else if (equals_ignoring_case(words[1], "by")) {
-    choose_session_means(context, words.subspan(2), reply);
-  } else if (words.size() == 2 && equals_ignoring_case(words[1], "end")) {
+  } else if (args.size() == 3 && equals_ignoring_case(args[1], "set")) {
+    take_token(context, args[2], reply);
+  } else if (equals_ignoring_case(args[1], "by")) {
+    choose_session_means(context, args.subspan(2), reply);
+  } else if (args.size() == 2 && equals_ignoring_case(args[1], "end")) {
     context.client.consistency.mark = nullptr;
     reply.simple("OK");
   } else {
@@ -204,8 +205,8 @@ void answer_last(LocalContext& context, Arguments /*words*/, codec::RespWriter& 
   const std::optional<model::Replication> replication =
       context.server.info.replication_of(last.keyspace);
   const bool promises = !last.failure.has_value() && replication.has_value();
-  const int copies = promises ? last.reached.owners + last.reached.stand_ins : 0;
-  reply.map((promises ? 6U : 2U) + (copies > 0 ? 1U : 0U));
+  const int replicas = promises ? last.reached.owners + last.reached.fallback_replicas : 0;
+  reply.map((promises ? 6U : 2U) + (replicas > 0 ? 1U : 0U));
   field("command", spec_of(last.id).name);
   field("outcome", !last.failure.has_value()                                     ? "done"
                    : last.read_only || last.failure == base::Certainty::definite ? "not-done"
@@ -221,9 +222,9 @@ void answer_last(LocalContext& context, Arguments /*words*/, codec::RespWriter& 
   field("consistency", promise.consistency);
   reply.bulk("staleness-ms");
   reply.integer(promise.staleness.has_value() ? promise.staleness->as_milliseconds() : -1);
-  if (copies > 0) {
+  if (replicas > 0) {
     reply.bulk("copies");
-    reply.integer(copies);
+    reply.integer(replicas);
   }
 }
 

@@ -23,7 +23,7 @@ SessionToken token_in_reply(const std::string& reply) {
   return token.value_or(SessionToken());
 }
 
-router::CopyState some_copy_state() {
+router::ReplicaProgress some_replica_progress() {
   return {.shard = model::ShardId(7), .term = model::Term(2), .index = model::LogIndex(300)};
 }
 
@@ -51,7 +51,7 @@ TEST(SessionCommand, OfATokenOnlyThatCountsWhichIsOfThisClusterAndThisProcess) {
   World world;
   const auto client = world.connect();
   SessionToken given = token_in_reply(client->command("OSTRAKA.SESSION GET"));
-  given.last_read = some_copy_state();
+  given.last_read = some_replica_progress();
   const auto taken = [&client](const SessionToken& token) {
     EXPECT_EQ(client->command("OSTRAKA.SESSION SET " + encode_token(token)), "+OK\r\n");
     return token_in_reply(client->command("OSTRAKA.SESSION GET"));
@@ -81,7 +81,7 @@ TEST(SessionCommand, WhatIsDoneTakesTheSessionFurther) {
   World world;
   const auto client = world.connect();
   SessionToken given = token_in_reply(client->command("OSTRAKA.SESSION GET"));
-  given.last_read = some_copy_state();
+  given.last_read = some_replica_progress();
   const auto is_kept_by = [&](const std::string& command) {
     client->command("OSTRAKA.SESSION SET " + encode_token(given));
     client->command(command);
@@ -128,8 +128,8 @@ TEST(SessionCommand, ItOutlastsReadonlyAndEndsWithEndOrReset) {
   EXPECT_FALSE(reads_in_session("OSTRAKA.SESSION END"));
   EXPECT_TRUE(reads_in_session("OSTRAKA.SESSION GET"));
   EXPECT_FALSE(reads_in_session("RESET"));
-  for (const char* words : {"SET", "GET x", "BY", "BY LUCK", "BY WINDOW", "BY LEADER 1", "NEW"}) {
-    EXPECT_THAT(client->command(std::string("OSTRAKA.SESSION ") + words), StartsWith("-ERR"));
+  for (const char* args : {"SET", "GET x", "BY", "BY LUCK", "BY WINDOW", "BY LEADER 1", "NEW"}) {
+    EXPECT_THAT(client->command(std::string("OSTRAKA.SESSION ") + args), StartsWith("-ERR"));
   }
   client->command("MULTI");
   EXPECT_THAT(client->command("OSTRAKA.SESSION GET"), StartsWith("-ERR Command not allowed"));

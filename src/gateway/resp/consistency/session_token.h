@@ -22,7 +22,7 @@ struct SessionToken {
   std::uint64_t cluster = 0;  // whose shards `last_read` counts
   std::uint64_t process = 0;  // whose clock `seen_by` is of
   base::Instant seen_by = {};
-  router::CopyState last_read = {};
+  router::ReplicaProgress last_read = {};
   base::WallTime wrote_at = {};
   friend bool operator==(const SessionToken&, const SessionToken&) = default;
 };

@@ -1,8 +1,8 @@
 #include "gateway/resp/database/colocation.h"
 
 #include "codec/cluster/position.h"
-#include "gateway/resp/database/databases.h"
 #include "gateway/resp/consistency/leaderless_commands.h"
+#include "gateway/resp/database/databases.h"
 #include "gateway/resp/txn/transaction_plan.h"
 
 #include <vector>
@@ -26,87 +26,87 @@ std::string refuse_by_name(const CommandSpec& spec) {
 
 }  // namespace
 
-void KeysTogether::add(model::KeyspaceId keyspace, Partition partition, base::ByteView key) {
+void SameShardCheck::add(model::KeyspaceId keyspace, Partition partition, base::ByteView key) {
   if (!first_) {
     const std::uint16_t slot = partition == Partition::slots ? codec::slot_of(key) : 0;
     first_ = First{.keyspace = keyspace, .partition = partition, .key = key, .slot = slot};
     return;
   }
-  if (partition == Partition::whole && first_->partition == Partition::whole) {
+  if (partition == Partition::unsharded && first_->partition == Partition::unsharded) {
     return;
   }
   if (keyspace != first_->keyspace) {
-    in_databases_apart_ = true;
-  } else if (!refusal_of_write_.empty()) {
+    in_cross_shard_databases_ = true;
+  } else if (!write_error_.empty()) {
     return;
   } else if (partition == Partition::slots) {
-    refusal_of_write_ = codec::slot_of(key) == first_->slot ? std::string_view() : kSlotsDiffer;
-  } else if (!codec::stay_together(partition, first_->key, key)) {
-    refusal_of_write_ = kRangesDiffer;
+    write_error_ = codec::slot_of(key) == first_->slot ? std::string_view() : kSlotsDiffer;
+  } else if (!codec::are_colocated(partition, first_->key, key)) {
+    write_error_ = kRangesDiffer;
   }
 }
 
-std::string_view KeysTogether::refusal(bool writes) const {
-  if (in_databases_apart_) {
+std::string_view SameShardCheck::refusal(bool writes) const {
+  if (in_cross_shard_databases_) {
     return kDatabasesDiffer;
   }
-  return writes ? refusal_of_write_ : std::string_view();
+  return writes ? write_error_ : std::string_view();
 }
 
-std::string_view refusal_of(const ChosenDatabase& database, const CommandSpec& spec,
-                            Arguments words) {
-  if (!database.is_cut() || !needs_keys_together(spec.id)) {
+std::string_view refusal_of(const SelectedDatabase& database, const CommandSpec& spec,
+                            Arguments args) {
+  if (!database.is_sharded() || !needs_same_shard(spec.id)) {
     return {};
   }
-  const KeyPositions keys = key_positions(spec, words);
-  KeysTogether together;
+  const KeyPositions keys = key_positions(spec, args);
+  SameShardCheck together;
   for (std::size_t i = keys.first; keys.first < keys.last && i <= keys.last; i = keys.next(i)) {
-    together.add(database, words[i]);
+    together.add(database, args[i]);
   }
   return together.refusal(true);
 }
 
-std::string refusal_of_transaction(const ServerContext& server, const ClientState& client) {
+std::string transaction_error(const ServerContext& server, const ClientState& client) {
   for (const QueuedCommand& queued : client.transaction.queue) {
     if (queued.id == CommandId::select &&
-        choose_database(server, queued.words[1]).value_or(ChosenDatabase()).is_leaderless()) {
+        choose_database(server, queued.args[1]).value_or(SelectedDatabase()).is_leaderless()) {
       return std::string(kNoLeaderlessTransaction);
     }
   }
   if (spans_shards(server)) {
     return {};
   }
-  KeysTogether together;
+  SameShardCheck together;
   // A watched key is compared in the entry that writes, so it makes one of what only reads.
   bool writes = !client.watched.empty();
   for (const WatchedKey& watched : client.watched) {
     together.add(watched.keyspace, watched.partition, watched.key);
   }
-  ChosenDatabase database = client.database;
+  SelectedDatabase database = client.database;
   for (const QueuedCommand& queued : client.transaction.queue) {
     const CommandSpec& spec = spec_of(queued.id);
     if (queued.id == CommandId::select) {
-      database = choose_database(server, queued.words[1]).value_or(database);
+      database = choose_database(server, queued.args[1]).value_or(database);
     }
     if (spec.scope == Scope::local || queued.id == CommandId::script_load) {
       continue;
     }
-    writes = writes || needs_keys_together(queued.id);
-    const std::vector<base::ByteView> words = views_of(queued);
-    const KeyPositions keys = key_positions(spec, words);
+    writes = writes || needs_same_shard(queued.id);
+    const std::vector<base::ByteView> args = views_of(queued);
+    const KeyPositions keys = key_positions(spec, args);
     if (keys.first == 0) {
       const bool is_first_sixteen =
           queued.id == CommandId::swapdb ||
           (queued.id == CommandId::flushall && server.options.cluster == nullptr);
-      const ChosenDatabase all = is_first_sixteen ? ChosenDatabase() : database;
-      if (all.is_cut()) {
+      const SelectedDatabase all = is_first_sixteen ? SelectedDatabase() : database;
+      if (all.is_sharded()) {
         return refuse_by_name(spec);
       }
       together.add(all, {});
       continue;
     }
     for (std::size_t i = keys.first; i <= keys.last; i = keys.next(i)) {
-      together.add(database, queued.words[i]);
+      together.add(database, queued.args[i]);
     }
   }
   return std::string(together.refusal(writes));

@@ -22,11 +22,11 @@ namespace ostraka::gateway::resp {
 }
 
 // Keys, one after the other. Time and memory do not depend on how long the first one is.
-class KeysTogether {
+class SameShardCheck {
  public:
   // The key must live as long as this object.
   void add(model::KeyspaceId keyspace, model::Partition partition, base::ByteView key);
-  void add(const ChosenDatabase& database, base::ByteView key) {
+  void add(const SelectedDatabase& database, base::ByteView key) {
     add(database.keyspace, database.partition, key);
   }
   // The error reply for one command with all of them; empty: it can be done.
@@ -40,15 +40,14 @@ class KeysTogether {
     std::uint16_t slot;
   };
   std::optional<First> first_;
-  bool in_databases_apart_ = false;
-  std::string_view refusal_of_write_;
+  bool in_cross_shard_databases_ = false;
+  std::string_view write_error_;
 };
 
 // Why a command can't be carried out in the database; empty: it can.
-[[nodiscard]] std::string_view refusal_of(const ChosenDatabase& database, const CommandSpec& spec,
-                                          Arguments words);
+[[nodiscard]] std::string_view refusal_of(const SelectedDatabase& database, const CommandSpec& spec,
+                                          Arguments args);
 // The same for what the client has queued and watched, as one.
-[[nodiscard]] std::string refusal_of_transaction(const ServerContext& server,
-                                                 const ClientState& client);
+[[nodiscard]] std::string transaction_error(const ServerContext& server, const ClientState& client);
 
 }  // namespace ostraka::gateway::resp

@@ -43,20 +43,22 @@ bool add_relocated_script(const ServerContext& server, codec::Operation script,
 
 }  // namespace
 
-DatabaseMoves::News DatabaseMoves::look(const router::Router& router, base::Instant now) {
-  News news = News::none;
+DatabaseMigrations::MigrationEvent DatabaseMigrations::look(const router::Router& router,
+                                                            base::Instant now) {
+  MigrationEvent news = MigrationEvent::none;
   for (std::uint32_t number = 0; number < places_.size(); ++number) {
     Place& place = places_[number];
     const router::Database database = router.database(number).value_or(router::Database());
     const model::KeyspaceId cut =
         model::is_partitioned(database.keyspace) ? database.keyspace : model::KeyspaceId();
-    if (database.is_about_to_move != place.held_until.has_value()) {
-      place.held_until = database.is_about_to_move ? std::optional(now + kHoldMax) : std::nullopt;
-      news = std::max(news, News::of_holding);
+    if (database.is_migration_pending != place.held_until.has_value()) {
+      place.held_until =
+          database.is_migration_pending ? std::optional(now + kHoldMax) : std::nullopt;
+      news = std::max(news, MigrationEvent::of_holding);
     }
     if (std::exchange(place.cut, cut) != cut) {
       ++count_;
-      news = News::of_places;
+      news = MigrationEvent::of_places;
     }
     if (!cut.is_none()) {
       numbers_[cut] = number;
@@ -68,20 +70,20 @@ DatabaseMoves::News DatabaseMoves::look(const router::Router& router, base::Inst
   return news;
 }
 
-bool DatabaseMoves::is_any_cut() const {
+bool DatabaseMigrations::is_any_sharded() const {
   return std::ranges::any_of(places_, [](const Place& place) { return !place.cut.is_none(); });
 }
 
-bool DatabaseMoves::holds(std::uint32_t database, base::Instant now) const {
+bool DatabaseMigrations::holds(std::uint32_t database, base::Instant now) const {
   return database < places_.size() && now < places_[database].held_until.value_or(now);
 }
 
-bool DatabaseMoves::holds_any(base::Instant now) const {
+bool DatabaseMigrations::holds_any(base::Instant now) const {
   return std::ranges::any_of(
       places_, [now](const Place& place) { return now < place.held_until.value_or(now); });
 }
 
-std::optional<std::uint32_t> DatabaseMoves::number_of(model::KeyspaceId keyspace) const {
+std::optional<std::uint32_t> DatabaseMigrations::number_of(model::KeyspaceId keyspace) const {
   if (!model::is_partitioned(keyspace)) {
     return database_of(keyspace);
   }
@@ -119,14 +121,15 @@ std::optional<std::string> relocate(const ServerContext& server, base::ByteView 
   return relocated.take();
 }
 
-base::Error explain_by_move(const ServerContext& server, base::ByteView command,
-                            const base::Error& error) {
+base::Error explain_by_migration(const ServerContext& server, base::ByteView command,
+                                 const base::Error& error) {
   codec::CommandReader reader(command);
   for (codec::Operation each;
        error.code == base::ErrorCode::not_found && reader.next(each).value_or(false);) {
     // A backup asks for the keyspace itself, not for a database's number: that one is gone for
     // good.
-    if (each.code == codec::OpCode::fix_moment || each.code == codec::OpCode::past_rows) {
+    if (each.code == codec::OpCode::choose_snapshot_timestamp ||
+        each.code == codec::OpCode::mvcc_rows) {
       break;
     }
     if (has_moved(server, each.keyspace) || has_moved(server, each.keyspace2)) {

@@ -18,14 +18,14 @@ namespace ostraka::gateway::resp {
 
 struct ServerContext;
 
-class DatabaseMoves {
+class DatabaseMigrations {
  public:
-  enum class News : std::uint8_t { none, of_holding, of_places };
-  [[nodiscard]] News look(const router::Router& router, base::Instant now);
+  enum class MigrationEvent : std::uint8_t { none, of_holding, of_places };
+  [[nodiscard]] MigrationEvent look(const router::Router& router, base::Instant now);
 
   // How often one of them has got another place.
   [[nodiscard]] std::uint64_t count() const { return count_; }
-  [[nodiscard]] bool is_any_cut() const;
+  [[nodiscard]] bool is_any_sharded() const;
   // Whether new commands wait for the switch. Not for long: while the mover is away the old place
   // may well serve them.
   [[nodiscard]] bool holds(std::uint32_t database, base::Instant now) const;
@@ -38,7 +38,7 @@ class DatabaseMoves {
     model::KeyspaceId cut;  // none: it is whole
     std::optional<base::Instant> held_until;
   };
-  std::array<Place, router::kWholeDatabases> places_;
+  std::array<Place, router::kDefaultDatabases> places_;
   std::map<model::KeyspaceId, std::uint32_t> numbers_;  // of the latest keyspaces
   std::uint64_t count_ = 0;
 };
@@ -51,7 +51,7 @@ class DatabaseMoves {
                                                   base::ByteView command);
 // The keyspace of a database that has gone back to the home shard is dropped: to its clients that
 // is database_moves. Other errors stay as they are.
-[[nodiscard]] base::Error explain_by_move(const ServerContext& server, base::ByteView command,
-                                          const base::Error& error);
+[[nodiscard]] base::Error explain_by_migration(const ServerContext& server, base::ByteView command,
+                                               const base::Error& error);
 
 }  // namespace ostraka::gateway::resp

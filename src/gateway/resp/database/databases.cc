@@ -28,7 +28,7 @@ DatabaseChoice choose_database(const ServerContext& server, base::ByteView word)
     const bool is_certain = server.router.knows_databases() && !server.info.is_catching_up();
     return std::unexpected(is_certain ? text::kDatabase : text::kDatabaseEarly);
   }
-  return ChosenDatabase{
+  return SelectedDatabase{
       .number = index, .keyspace = database->keyspace, .partition = database->partition};
 }
 
@@ -47,7 +47,7 @@ std::string_view check_selects_of_transaction(const ServerContext& server, Clien
       }
       continue;
     }
-    const DatabaseChoice choice = choose_database(server, queued.words[1]);
+    const DatabaseChoice choice = choose_database(server, queued.args[1]);
     if (choice) {
       is_suspended = false;
       ends_elsewhere = choice->number != client.database.number;
@@ -70,14 +70,14 @@ void select(const DatabaseChoice& choice, ClientState& client, codec::RespWriter
   }
 }
 
-ChosenDatabase current_database(const ServerContext& server, const ChosenDatabase& chosen) {
+SelectedDatabase current_database(const ServerContext& server, const SelectedDatabase& chosen) {
   if (server.options.cluster == nullptr) {
     const auto now =
         chosen.number < kDatabases ? server.router.database(chosen.number) : std::nullopt;
-    return now ? ChosenDatabase{.number = chosen.number,
-                                .keyspace = now->keyspace,
-                                .partition = now->partition,
-                                .is_suspended = chosen.is_suspended}
+    return now ? SelectedDatabase{.number = chosen.number,
+                                  .keyspace = now->keyspace,
+                                  .partition = now->partition,
+                                  .is_suspended = chosen.is_suspended}
                : chosen;
   }
   return {.number = 0,
@@ -85,14 +85,14 @@ ChosenDatabase current_database(const ServerContext& server, const ChosenDatabas
           .partition = model::Partition::slots};
 }
 
-void listen_to_cut_databases(ServerContext& server) {
-  if (server.moves.is_any_cut()) {
-    static_cast<void>(server.tracking.may_keep_of_shards());
+void listen_to_sharded_databases(ServerContext& server) {
+  if (server.moves.is_any_sharded()) {
+    static_cast<void>(server.tracking.may_cache_sharded_keys());
   }
 }
 
-std::string missing_database(const ServerContext& server, const ChosenDatabase& database) {
-  if (!database.is_cut()) {
+std::string missing_database(const ServerContext& server, const SelectedDatabase& database) {
+  if (!database.is_sharded()) {
     return {};
   }
   if (server.options.cluster != nullptr) {

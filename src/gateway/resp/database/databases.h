@@ -13,17 +13,17 @@
 namespace ostraka::gateway::resp {
 
 // The database that a word names, or the error reply.
-using DatabaseChoice = std::expected<ChosenDatabase, std::string_view>;
+using DatabaseChoice = std::expected<SelectedDatabase, std::string_view>;
 [[nodiscard]] DatabaseChoice choose_database(const ServerContext& server, base::ByteView word);
 
 // Databases 0 to 15, and that of an address that speaks Redis Cluster, as they are now; else what
 // was chosen.
-[[nodiscard]] ChosenDatabase current_database(const ServerContext& server,
-                                              const ChosenDatabase& chosen);
+[[nodiscard]] SelectedDatabase current_database(const ServerContext& server,
+                                                const SelectedDatabase& chosen);
 
 // For a client that is told of keys which it has not read: those of databases 0 to 15 are among
 // them, wherever they lie.
-void listen_to_cut_databases(ServerContext& server);
+void listen_to_sharded_databases(ServerContext& server);
 
 // The database may exist although this node cannot select it yet.
 [[nodiscard]] bool is_transient(const DatabaseChoice& choice);
@@ -41,6 +41,6 @@ void select(const DatabaseChoice& choice, ClientState& client, codec::RespWriter
 // stands for another one by now: what was meant for one must not go to the other. Empty: it is
 // there.
 [[nodiscard]] std::string missing_database(const ServerContext& server,
-                                           const ChosenDatabase& database);
+                                           const SelectedDatabase& database);
 
 }  // namespace ostraka::gateway::resp

@@ -179,7 +179,7 @@ TEST_F(Shards, WholeDatabasesOverAllShards) {
 }
 
 // Splits and merges between the pages of a walk.
-void cut_anew(World& world, base::Prng& prng, std::uint32_t database) {
+void reshard_randomly(World& world, base::Prng& prng, std::uint32_t database) {
   std::set<std::string> ends;
   for (std::uint64_t n = prng.below(8); n > 0; --n) {
     ends.insert(database == kSlotsDatabase
@@ -206,7 +206,7 @@ TEST_F(Shards, ScanGivesEveryKeyWhileShardsChange) {
     std::string cursor = "0";
     int pages = 0;
     do {
-      cut_anew(world, prng, database);
+      reshard_randomly(world, prng, database);
       const auto page = strings_of(client->command("SCAN " + cursor + " COUNT 7"));
       ASSERT_FALSE(page.empty());
       cursor = page.front();
@@ -284,7 +284,7 @@ TEST_F(Shards, AnswersDoNotDependOnWhereShardsEnd) {
   for (int i = 0; i < 4000; ++i) {
     if (i % 50 == 0) {
       for (const std::uint32_t database : {kRangeDatabase, kSlotsDatabase}) {
-        cut_anew(world, prng, database);
+        reshard_randomly(world, prng, database);
       }
     }
     const std::string command = random_command(prng);

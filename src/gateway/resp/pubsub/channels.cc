@@ -106,7 +106,7 @@ std::uint64_t Channels::deliver_to(const codec::PublishedMessage& message, const
 
 // At a cluster address database 0 is its keyspace, whose events come by deliver_to_cluster(). The
 // events of another database are given there only to whoever names their channel.
-std::uint64_t Channels::deliver_here(const codec::PublishedMessage& message) {
+std::uint64_t Channels::deliver_locally(const codec::PublishedMessage& message) {
   const base::ByteView database = has_cluster_listeners_ ? database_part_of(message) : "";
   return deliver_to(message, [database](const ChannelListener& listener, bool by_pattern) {
     return listener.cluster == nullptr || database.empty() ||
@@ -125,12 +125,12 @@ std::uint64_t Channels::publish(const codec::PublishedMessage& message) {
   if (peers_ != nullptr) {
     peers_->publish(message);
   }
-  return deliver_here(message);
+  return deliver_locally(message);
 }
 
 void Channels::deliver(const codec::PublishedMessage& message) {
   if (message.kind != ChannelKind::pattern) {
-    static_cast<void>(deliver_here(message));
+    static_cast<void>(deliver_locally(message));
   }
 }
 
@@ -143,33 +143,33 @@ void Channels::set_key_events(std::uint16_t classes, base::WallTime now) {
   }
 }
 
-void Channels::note_elsewhere(model::NodeId node, const codec::ListenerCount& count) {
+void Channels::note_remote_subscribers(model::NodeId node, const codec::ListenerCount& count) {
   if (count.kind == ChannelKind::setting) {
     key_events_ = std::max(key_events_, count.name == kKeyEvents ? count.count : 0);
     return;
   }
-  Elsewhere& known = elsewhere_[node];
+  RemoteSubscribers& known = remote_[node];
   const auto found = known.find({count.kind, std::string(count.name)});
   const std::uint64_t before = found == known.end() ? 0 : found->second;
-  if (before == count.count || (found == known.end() && names_elsewhere_ >= kNamesElsewhereMax)) {
+  if (before == count.count || (found == known.end() && remote_channels_ >= kRemoteChannelsMax)) {
     return;
   }
   channel(count.kind, count.name).elsewhere += count.count - before;
   if (count.count == 0) {
     known.erase(found);
-    --names_elsewhere_;
+    --remote_channels_;
     drop_if_unused(count.kind, of(count.kind).find(count.name));
   } else if (found == known.end()) {
     known.emplace(std::pair(count.kind, std::string(count.name)), count.count);
-    ++names_elsewhere_;
+    ++remote_channels_;
   } else {
     found->second = count.count;
   }
 }
 
 void Channels::forget(model::NodeId node) {
-  const auto known = elsewhere_.find(node);
-  if (known == elsewhere_.end()) {
+  const auto known = remote_.find(node);
+  if (known == remote_.end()) {
     return;
   }
   for (const auto& [name, count] : known->second) {
@@ -177,8 +177,8 @@ void Channels::forget(model::NodeId node) {
     found->second.elsewhere -= count;
     drop_if_unused(name.first, found);
   }
-  names_elsewhere_ -= known->second.size();
-  elsewhere_.erase(known);
+  remote_channels_ -= known->second.size();
+  remote_.erase(known);
 }
 
 std::uint64_t Channels::receivers(ChannelKind kind, base::ByteView channel) const {
@@ -202,7 +202,7 @@ void Channels::visit(ChannelKind kind, const std::function<void(base::ByteView)>
   }
 }
 
-void Channels::visit_here(const std::function<void(const codec::ListenerCount&)>& visitor) const {
+void Channels::visit_local(const std::function<void(const codec::ListenerCount&)>& visitor) const {
   if (key_events_ != 0) {
     visitor({.kind = ChannelKind::setting, .name = kKeyEvents, .count = key_events_});
   }

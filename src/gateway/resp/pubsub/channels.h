@@ -71,7 +71,7 @@ class Channels {
  public:
   // Names of other nodes that are remembered; what is beyond is missing in numbers, not in
   // deliveries.
-  static constexpr std::size_t kNamesElsewhereMax = 1'000'000;
+  static constexpr std::size_t kRemoteChannelsMax = 1'000'000;
 
   // Null, as at first: there is nobody else.
   void set_peers(ChannelPeers* peers) { peers_ = peers; }
@@ -90,7 +90,7 @@ class Channels {
 
   // From another node.
   void deliver(const codec::PublishedMessage& message);
-  void note_elsewhere(model::NodeId node, const codec::ListenerCount& count);
+  void note_remote_subscribers(model::NodeId node, const codec::ListenerCount& count);
   // Nothing is known of the node's listeners any more.
   void forget(model::NodeId node);
 
@@ -109,7 +109,7 @@ class Channels {
   [[nodiscard]] std::size_t names(codec::ChannelKind kind) const { return of(kind).size(); }
   void visit(codec::ChannelKind kind, const std::function<void(base::ByteView)>& visitor) const;
   // Of this node alone.
-  void visit_here(const std::function<void(const codec::ListenerCount&)>& visitor) const;
+  void visit_local(const std::function<void(const codec::ListenerCount&)>& visitor) const;
 
  private:
   struct Channel {
@@ -121,7 +121,7 @@ class Channels {
     std::size_t operator()(base::ByteView name) const { return base::hash64(name); }
   };
   using Names = std::unordered_map<std::string, Channel, Hash, std::equal_to<>>;
-  using Elsewhere = std::map<std::pair<codec::ChannelKind, std::string>, std::uint64_t>;
+  using RemoteSubscribers = std::map<std::pair<codec::ChannelKind, std::string>, std::uint64_t>;
 
   [[nodiscard]] Names& of(codec::ChannelKind kind) {
     return names_[static_cast<std::size_t>(kind)];
@@ -135,11 +135,11 @@ class Channels {
   // `wants(listener, by_pattern)` says who gets it.
   template <class Wants>
   std::uint64_t deliver_to(const codec::PublishedMessage& message, const Wants& wants);
-  [[nodiscard]] std::uint64_t deliver_here(const codec::PublishedMessage& message);
+  [[nodiscard]] std::uint64_t deliver_locally(const codec::PublishedMessage& message);
 
   std::array<Names, codec::kChannelKinds> names_;
-  std::map<model::NodeId, Elsewhere> elsewhere_;
-  std::size_t names_elsewhere_ = 0;
+  std::map<model::NodeId, RemoteSubscribers> remote_;
+  std::size_t remote_channels_ = 0;
   static constexpr std::uint64_t kKeyEventsMask = 0xffff;
   std::uint64_t key_events_ = 0;  // when it was set, in ms, and behind that the setting
   ChannelPeers* peers_ = nullptr;

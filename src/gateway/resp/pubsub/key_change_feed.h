@@ -16,7 +16,7 @@
 
 namespace ostraka::gateway::resp {
 
-class KeyNews final : public kv::KeyWatcher {
+class KeyspaceNotifier final : public kv::KeyWatcher {
  public:
   struct Parts {
     Channels& channels;
@@ -26,10 +26,10 @@ class KeyNews final : public kv::KeyWatcher {
     // The number that clients SELECT; none: it is not one of theirs.
     std::function<std::optional<std::uint32_t>(model::KeyspaceId)> database;
   };
-  explicit KeyNews(Parts parts) : parts_(std::move(parts)) {}
+  explicit KeyspaceNotifier(Parts parts) : parts_(std::move(parts)) {}
 
   // kv::KeyWatcher
-  Wishes wishes(model::ShardId shard) override;
+  Subscription wishes(model::ShardId shard) override;
   void on_change(model::ShardId shard, const kv::KeyChange& change) override;
   void on_event(model::ShardId shard, const kv::KeyEvent& event) override;
   void on_all_changed(model::ShardId shard) override;

@@ -35,16 +35,16 @@ constexpr Letter kOfAll[] = {
     {'n', bit(EventKind::created)},
 };
 constexpr Letter kOthers[] = {
-    {'K', kOnChannelOfKey}, {'E', kOnChannelOfEvent}, {'m', bit(EventKind::missed)}};
+    {'K', kKeyspaceChannel}, {'E', kKeyeventChannel}, {'m', bit(EventKind::missed)}};
 
 template <class Tell>
 void for_each_message(EventClasses classes, std::uint32_t database, const kv::KeyEvent& event,
                       const Tell& tell) {
-  if ((classes & kOnChannelOfKey) != 0) {
+  if ((classes & kKeyspaceChannel) != 0) {
     const std::string channel = fmt::format("__keyspace@{}__:{}", database, event.key);
     tell(codec::PublishedMessage{.channel = channel, .message = event.name});
   }
-  if ((classes & kOnChannelOfEvent) != 0) {
+  if ((classes & kKeyeventChannel) != 0) {
     const std::string channel = fmt::format("__keyevent@{}__:{}", database, event.name);
     tell(codec::PublishedMessage{.channel = channel, .message = event.key});
   }
@@ -70,7 +70,7 @@ std::optional<EventClasses> parse_event_classes(base::ByteView letters) {
   return classes;
 }
 
-std::string letters_of(EventClasses classes) {
+std::string format_event_classes(EventClasses classes) {
   std::string letters;
   if ((classes & kAll) == kAll) {
     letters = "A";
@@ -85,8 +85,8 @@ std::string letters_of(EventClasses classes) {
   return letters;
 }
 
-void tell_event(Channels& channels, Audience audience, std::uint32_t database,
-                const kv::KeyEvent& event) {
+void publish_event(Channels& channels, Audience audience, std::uint32_t database,
+                   const kv::KeyEvent& event) {
   const EventClasses classes = channels.key_events();
   for_each_message(classes, database, event, [&](const codec::PublishedMessage& message) {
     if (audience == Audience::here) {
@@ -103,14 +103,14 @@ void tell_event(Channels& channels, Audience audience, std::uint32_t database,
   }
 }
 
-void tell_missed(Channels& channels, std::uint32_t database, base::ByteView command) {
+void publish_missed_events(Channels& channels, std::uint32_t database, base::ByteView command) {
   if ((wanted_kinds(channels.key_events()) & bit(EventKind::missed)) == 0) {
     return;
   }
   codec::CommandReader reader(command);
   codec::Operation read;
   if (reader.next(read).value_or(false) && read.code == codec::OpCode::get) {
-    tell_event(
+    publish_event(
         channels, Audience::everywhere, database_of(read.keyspace).value_or(database),
         {.keyspace = read.keyspace, .key = read.key, .kind = EventKind::missed, .name = "keymiss"});
   }

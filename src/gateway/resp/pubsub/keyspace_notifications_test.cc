@@ -88,7 +88,7 @@ TEST_F(KeyEvents, TheSettingHasRedisLetters) {
   EXPECT_EQ(strings_of(writer->command("CONFIG GET notify-keyspace-events")).back(), "gnKEm");
   EXPECT_TRUE(set("Kq").starts_with("-ERR CONFIG SET failed"));
   EXPECT_EQ(strings_of(writer->command("CONFIG GET notify-keyspace-events")).back(), "gnKEm");
-  EXPECT_EQ(letters_of(*parse_event_classes("KEg$lshzxetd")), "AKE");
+  EXPECT_EQ(format_event_classes(*parse_event_classes("KEg$lshzxetd")), "AKE");
 }
 
 TEST(StoredOver, AKeyIsNotNewAgain) {

@@ -1,10 +1,10 @@
 // What connections and transactions need to know of publish and subscribe.
 #pragma once
 
-#include "codec/peer/pubsub.h"
 #include "codec/command/result_value.h"
-#include "gateway/resp/pubsub/channels.h"
+#include "codec/peer/pubsub.h"
 #include "gateway/resp/command/local.h"
+#include "gateway/resp/pubsub/channels.h"
 
 #include <string>
 
@@ -22,7 +22,7 @@ void unsubscribe_all(LocalContext& context);
 // SUBSCRIBE and its kind, whose confirmations are messages.
 [[nodiscard]] bool is_subscription(CommandId id);
 // Of PUBLISH or SPUBLISH.
-[[nodiscard]] codec::PublishedMessage message_of(Arguments words);
+[[nodiscard]] codec::PublishedMessage message_of(Arguments args);
 
 // What a script publishes travels with its answer, and goes out where its client is, once the
 // script has been carried out. `messages`: codec::append() of each; empty: the answer stays as it

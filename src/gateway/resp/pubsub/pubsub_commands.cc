@@ -73,12 +73,12 @@ ChannelKind kind_of_question(base::ByteView subcommand) {
 
 }  // namespace
 
-void answer_subscribe(LocalContext& context, Arguments words, RespWriter& reply) {
-  const Family& family = family_of(words[0]);
+void answer_subscribe(LocalContext& context, Arguments args, RespWriter& reply) {
+  const Family& family = family_of(args[0]);
   Subscriptions& subscriptions = context.client.subscriptions;
   subscriptions.listener->cluster = context.server.options.cluster;
   const ConnectionLimits& limits = context.server.options.connection;
-  for (const base::ByteView name : words.subspan(1)) {
+  for (const base::ByteView name : args.subspan(1)) {
     if (!subscriptions.of(family.kind).contains(name)) {
       if (name.size() > limits.key_bytes_max) {
         reply.error("ERR a channel's name is longer than " + std::to_string(limits.key_bytes_max) +
@@ -98,10 +98,10 @@ void answer_subscribe(LocalContext& context, Arguments words, RespWriter& reply)
   }
 }
 
-void answer_unsubscribe(LocalContext& context, Arguments words, RespWriter& reply) {
-  const Family& family = family_of(words[0]);
+void answer_unsubscribe(LocalContext& context, Arguments args, RespWriter& reply) {
+  const Family& family = family_of(args[0]);
   const auto& present = context.client.subscriptions.of(family.kind);
-  std::vector<std::string> names(words.begin() + 1, words.end());
+  std::vector<std::string> names(args.begin() + 1, args.end());
   if (names.empty()) {
     names.assign(present.begin(), present.end());
   }
@@ -131,16 +131,16 @@ bool is_subscription(CommandId id) {
   return std::ranges::find(kAll, id) != std::end(kAll);
 }
 
-codec::PublishedMessage message_of(Arguments words) {
-  const bool to_shard = equals_ignoring_case(words[0], "spublish");
+codec::PublishedMessage message_of(Arguments args) {
+  const bool to_shard = equals_ignoring_case(args[0], "spublish");
   return {.kind = to_shard ? ChannelKind::shard : ChannelKind::channel,
-          .channel = words[1],
-          .message = words[2]};
+          .channel = args[1],
+          .message = args[2]};
 }
 
-void answer_publish(LocalContext& context, Arguments words, RespWriter& reply) {
+void answer_publish(LocalContext& context, Arguments args, RespWriter& reply) {
   Channels& channels = context.server.channels;
-  const codec::PublishedMessage message = message_of(words);
+  const codec::PublishedMessage message = message_of(args);
   if (context.client.open == nullptr) {
     reply.integer(static_cast<std::int64_t>(channels.publish(message)));
     return;
@@ -154,14 +154,14 @@ void answer_publish(LocalContext& context, Arguments words, RespWriter& reply) {
   }
 }
 
-void answer_pubsub_channels(LocalContext& context, Arguments words, RespWriter& reply) {
-  if (words.size() > 3) {
+void answer_pubsub_channels(LocalContext& context, Arguments args, RespWriter& reply) {
+  if (args.size() > 3) {
     reply.error(wrong_arity("pubsub|channels"));
     return;
   }
   std::vector<base::ByteView> names;
-  context.server.channels.visit(kind_of_question(words[1]), [&](base::ByteView name) {
-    if (words.size() == 2 || base::glob_matches(words[2], name)) {
+  context.server.channels.visit(kind_of_question(args[1]), [&](base::ByteView name) {
+    if (args.size() == 2 || base::glob_matches(args[2], name)) {
       names.push_back(name);
     }
   });
@@ -175,13 +175,13 @@ void answer_pubsub_numpat(LocalContext& context, Arguments /*words*/, RespWriter
   reply.integer(static_cast<std::int64_t>(context.server.channels.names(ChannelKind::pattern)));
 }
 
-void answer_pubsub_numsub(LocalContext& context, Arguments words, RespWriter& reply) {
-  const Arguments names = words.subspan(2);
+void answer_pubsub_numsub(LocalContext& context, Arguments args, RespWriter& reply) {
+  const Arguments names = args.subspan(2);
   reply.array(2 * names.size());
   for (const base::ByteView name : names) {
     reply.bulk(name);
     reply.integer(static_cast<std::int64_t>(
-        context.server.channels.listeners(kind_of_question(words[1]), name)));
+        context.server.channels.listeners(kind_of_question(args[1]), name)));
   }
 }
 

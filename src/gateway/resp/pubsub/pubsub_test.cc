@@ -178,12 +178,13 @@ TEST(Channels, CountsWhatOtherNodesSay) {
   constexpr auto kChannel = codec::ChannelKind::channel;
   Channels channels;
   const model::NodeId other(2);
-  channels.note_elsewhere(other, {.kind = kChannel, .name = "news", .count = 3});
-  channels.note_elsewhere(other, {.kind = codec::ChannelKind::pattern, .name = "n*", .count = 1});
+  channels.note_remote_subscribers(other, {.kind = kChannel, .name = "news", .count = 3});
+  channels.note_remote_subscribers(other,
+                                   {.kind = codec::ChannelKind::pattern, .name = "n*", .count = 1});
   EXPECT_EQ(channels.publish({.kind = kChannel, .channel = "news", .message = "one"}), 4U);
-  channels.note_elsewhere(other, {.kind = kChannel, .name = "news", .count = 1});
+  channels.note_remote_subscribers(other, {.kind = kChannel, .name = "news", .count = 1});
   EXPECT_EQ(channels.listeners(kChannel, "news"), 1U);
-  channels.note_elsewhere(other, {.kind = kChannel, .name = "never", .count = 0});
+  channels.note_remote_subscribers(other, {.kind = kChannel, .name = "never", .count = 0});
   channels.forget(other);
   channels.forget(other);
   EXPECT_EQ(channels.names(kChannel) + channels.names(codec::ChannelKind::pattern), 0U);

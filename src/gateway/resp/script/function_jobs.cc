@@ -3,9 +3,9 @@
 #include "base/glob.h"
 #include "codec/command/result_value.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/job.h"
 #include "gateway/resp/script/function_dump.h"
 #include "gateway/resp/script/function_store.h"
-#include "gateway/resp/command/job.h"
 
 #include <algorithm>
 #include <utility>
@@ -23,14 +23,14 @@ constexpr std::int64_t kLibrariesPerCall = 16;
 
 class LibrariesJob : public Job {
  public:
-  JobNext start(JobContext& context, Arguments words) final {
+  JobNext start(JobContext& context, Arguments args) final {
     if (context.server.options.interpreter == nullptr) {
       return answer_error(context, "ERR this node runs no scripts");
     }
     if (!has_collections(context.server)) {
-      return answer_error(context, refusal_of_version(context.server, text::kNoScripts));
+      return answer_error(context, version_error(context.server, text::kNoScripts));
     }
-    if (const std::string error = read_words(context, words); !error.empty()) {
+    if (const std::string error = read_arguments(context, args); !error.empty()) {
       return answer_error(context, error);
     }
     return ask(context);
@@ -56,7 +56,7 @@ class LibrariesJob : public Job {
 
  protected:
   // The words behind FUNCTION and its subcommand; an error, or nothing.
-  virtual std::string read_words(JobContext& context, Arguments words) = 0;
+  virtual std::string read_arguments(JobContext& context, Arguments args) = 0;
   // What shall be stored instead; an error, or nothing. Not asked of those that only read.
   virtual std::string change(JobContext& /*context*/, Libraries& /*libraries*/) { return {}; }
   virtual bool only_reads() const { return false; }
@@ -146,12 +146,12 @@ class LibrariesJob : public Job {
 };
 
 class LoadJob final : public LibrariesJob {
-  std::string read_words(JobContext& context, Arguments words) override {
-    replaces_ = words.size() == 4 && equals_ignoring_case(words[2], "replace");
-    if (words.size() > 3 && !replaces_) {
-      return "ERR Unknown option given: " + std::string(words[2].substr(0, 64));
+  std::string read_arguments(JobContext& context, Arguments args) override {
+    replaces_ = args.size() == 4 && equals_ignoring_case(args[2], "replace");
+    if (args.size() > 3 && !replaces_) {
+      return "ERR Unknown option given: " + std::string(args[2].substr(0, 64));
     }
-    read_ = read_library(*context.server.options.interpreter, words.back());
+    read_ = read_library(*context.server.options.interpreter, args.back());
     return read_.error;
   }
   std::string change(JobContext& /*context*/, Libraries& libraries) override {
@@ -167,8 +167,8 @@ class LoadJob final : public LibrariesJob {
 };
 
 class DeleteJob final : public LibrariesJob {
-  std::string read_words(JobContext& /*context*/, Arguments words) override {
-    name_ = words[2];
+  std::string read_arguments(JobContext& /*context*/, Arguments args) override {
+    name_ = args[2];
     return {};
   }
   std::string change(JobContext& /*context*/, Libraries& libraries) override {
@@ -182,18 +182,18 @@ class DeleteJob final : public LibrariesJob {
 class RestoreJob final : public LibrariesJob {
   enum class Policy : std::uint8_t { append, replace, flush };
 
-  std::string read_words(JobContext& context, Arguments words) override {
-    if (words.size() > 4) {
-      return wrong_subcommand(words);
+  std::string read_arguments(JobContext& context, Arguments args) override {
+    if (args.size() > 4) {
+      return wrong_subcommand(args);
     }
-    if (words.size() == 4 && equals_ignoring_case(words[3], "replace")) {
+    if (args.size() == 4 && equals_ignoring_case(args[3], "replace")) {
       policy_ = Policy::replace;
-    } else if (words.size() == 4 && equals_ignoring_case(words[3], "flush")) {
+    } else if (args.size() == 4 && equals_ignoring_case(args[3], "flush")) {
       policy_ = Policy::flush;
-    } else if (words.size() == 4 && !equals_ignoring_case(words[3], "append")) {
+    } else if (args.size() == 4 && !equals_ignoring_case(args[3], "append")) {
       return "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.";
     }
-    const auto codes = read_function_dump(words[2]);
+    const auto codes = read_function_dump(args[2]);
     if (!codes) {
       return "ERR DUMP payload version or checksum are wrong";
     }
@@ -226,17 +226,17 @@ class RestoreJob final : public LibrariesJob {
 };
 
 class ListJob final : public LibrariesJob {
-  std::string read_words(JobContext& /*context*/, Arguments words) override {
-    for (std::size_t i = 2; i < words.size(); ++i) {
-      if (!with_code_ && equals_ignoring_case(words[i], "withcode")) {
+  std::string read_arguments(JobContext& /*context*/, Arguments args) override {
+    for (std::size_t i = 2; i < args.size(); ++i) {
+      if (!with_code_ && equals_ignoring_case(args[i], "withcode")) {
         with_code_ = true;
-      } else if (!pattern_ && equals_ignoring_case(words[i], "libraryname")) {
-        if (++i == words.size()) {
+      } else if (!pattern_ && equals_ignoring_case(args[i], "libraryname")) {
+        if (++i == args.size()) {
           return "ERR library name argument was not given";
         }
-        pattern_ = words[i];
+        pattern_ = args[i];
       } else {
-        return "ERR Unknown argument " + std::string(words[i].substr(0, 64));
+        return "ERR Unknown argument " + std::string(args[i].substr(0, 64));
       }
     }
     return {};
@@ -288,7 +288,7 @@ class ListJob final : public LibrariesJob {
 };
 
 class StatsJob final : public LibrariesJob {
-  std::string read_words(JobContext& /*context*/, Arguments /*words*/) override { return {}; }
+  std::string read_arguments(JobContext& /*context*/, Arguments /*words*/) override { return {}; }
   bool only_reads() const override { return true; }
   void answer(RespWriter& reply) override {
     std::size_t functions = 0;
@@ -310,7 +310,7 @@ class StatsJob final : public LibrariesJob {
 };
 
 class DumpJob final : public LibrariesJob {
-  std::string read_words(JobContext& /*context*/, Arguments /*words*/) override { return {}; }
+  std::string read_arguments(JobContext& /*context*/, Arguments /*words*/) override { return {}; }
   bool only_reads() const override { return true; }
   void answer(RespWriter& reply) override {
     std::vector<base::ByteView> codes;
@@ -322,12 +322,12 @@ class DumpJob final : public LibrariesJob {
 };
 
 class FlushJob final : public LibrariesJob {
-  std::string read_words(JobContext& /*context*/, Arguments words) override {
-    if (words.size() > 3) {
-      return wrong_subcommand(words);
+  std::string read_arguments(JobContext& /*context*/, Arguments args) override {
+    if (args.size() > 3) {
+      return wrong_subcommand(args);
     }
-    const bool fits = words.size() == 2 || equals_ignoring_case(words[2], "sync") ||
-                      equals_ignoring_case(words[2], "async");
+    const bool fits = args.size() == 2 || equals_ignoring_case(args[2], "sync") ||
+                      equals_ignoring_case(args[2], "async");
     return fits ? "" : "ERR FUNCTION FLUSH only supports SYNC|ASYNC option";
   }
   std::string change(JobContext& /*context*/, Libraries& libraries) override {

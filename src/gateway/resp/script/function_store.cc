@@ -2,8 +2,8 @@
 
 #include "base/digest/sha1.h"
 #include "gateway/resp/command_table.h"
-#include "gateway/resp/script/script_header.h"
 #include "gateway/resp/script/script_cache.h"
+#include "gateway/resp/script/script_header.h"
 #include "gateway/resp/server_info.h"
 #include "kv/key_count.h"
 
@@ -30,12 +30,12 @@ ReadLibrary read_name(base::ByteView code) {
   if (!code.starts_with("#!")) {
     return refuse("ERR Missing library metadata");
   }
-  const std::vector<std::string> words = words_of_header(code);
-  if (!equals_ignoring_case(words.front(), "#!lua")) {
-    return refuse("ERR Engine '" + words.front().substr(2, 64) + "' not found");
+  const std::vector<std::string> args = header_fields(code);
+  if (!equals_ignoring_case(args.front(), "#!lua")) {
+    return refuse("ERR Engine '" + args.front().substr(2, 64) + "' not found");
   }
   ReadLibrary read;
-  for (const base::ByteView option : std::span(words).subspan(1)) {
+  for (const base::ByteView option : std::span(args).subspan(1)) {
     if (equals_ignoring_case(option.substr(0, 5), "name=")) {
       if (!read.name.empty()) {
         return refuse("ERR Invalid metadata value, name argument was given multiple times");

@@ -4,7 +4,7 @@
 
 namespace ostraka::gateway::resp {
 
-const std::string* ScriptTexts::find(base::ByteView digest) const {
+const std::string* ScriptCache::find(base::ByteView digest) const {
   const auto found = by_digest_.find(digest);
   if (found == by_digest_.end()) {
     return nullptr;
@@ -13,7 +13,7 @@ const std::string* ScriptTexts::find(base::ByteView digest) const {
   return &found->second.text;
 }
 
-void ScriptTexts::put(base::ByteView digest, base::ByteView text) {
+void ScriptCache::put(base::ByteView digest, base::ByteView text) {
   if (by_digest_.contains(digest) || text.size() > bytes_max_) {
     return;
   }
@@ -32,7 +32,7 @@ void ScriptTexts::put(base::ByteView digest, base::ByteView text) {
   order_.emplace_back(digest);
 }
 
-void ScriptTexts::clear() {
+void ScriptCache::clear() {
   by_digest_.clear();
   order_.clear();
   bytes_ = 0;

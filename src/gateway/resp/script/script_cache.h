@@ -22,10 +22,10 @@ inline constexpr model::KeyspaceId kScriptKeyspace = model::KeyspaceId(0xffff'00
 inline constexpr std::int64_t kLoadedScriptsMax = 10'000;
 inline constexpr std::size_t kScriptBytesMax = std::size_t{1} << 20;
 
-class ScriptTexts {
+class ScriptCache {
  public:
-  ScriptTexts() = default;
-  explicit ScriptTexts(std::size_t bytes_max) : bytes_max_(bytes_max) {}
+  ScriptCache() = default;
+  explicit ScriptCache(std::size_t bytes_max) : bytes_max_(bytes_max) {}
 
   // Null: not known. The text lives until the next put() or clear().
   [[nodiscard]] const std::string* find(base::ByteView digest) const;

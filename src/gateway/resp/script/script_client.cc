@@ -2,11 +2,11 @@
 
 #include "codec/command/result_value.h"
 #include "gateway/resp/acl/command_catalog.h"
+#include "gateway/resp/acl/command_permissions.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/consistency/leaderless_commands.h"
-#include "gateway/resp/pubsub/publishing.h"
-#include "gateway/resp/acl/command_permissions.h"
 #include "gateway/resp/database/colocation.h"
+#include "gateway/resp/pubsub/publishing.h"
 #include "gateway/resp/txn/transaction_plan.h"
 
 #include <algorithm>
@@ -38,43 +38,44 @@ void ScriptClient::begin(const ScriptStep& step) {
   client_.database = step.database;
 }
 
-bool ScriptClient::knows(std::span<const base::ByteView> words) {
-  return find_called(words) != nullptr;
+bool ScriptClient::knows(std::span<const base::ByteView> args) {
+  return resolve_command(args) != nullptr;
 }
 
-bool ScriptClient::may_call(std::span<const base::ByteView> words) {
+bool ScriptClient::may_call(std::span<const base::ByteView> args) {
   if (user_ == nullptr) {
     return true;
   }
-  const CommandSpec& spec = *find_called(words);
-  return arity_matches(spec, words.size()) ? !missing_right(*user_, spec, words).any
-                                           : user_->may_run(catalog_index(spec.id));
+  const CommandSpec& spec = *resolve_command(args);
+  return arity_matches(spec, args.size()) ? !missing_permission(*user_, spec, args).any
+                                          : user_->may_run(catalog_index(spec.id));
 }
 
-void ScriptClient::call(std::span<const base::ByteView> words, port::ReplyForm form,
+void ScriptClient::call(std::span<const base::ByteView> args, port::ReplyForm form,
                         std::string& out) {
   client_.protocol =
       form == port::ReplyForm::resp3 ? codec::RespProtocol::resp3 : codec::RespProtocol::resp2;
   codec::RespWriter reply(out, client_.protocol);
-  const CommandSpec* const spec = find_called(words);
+  const CommandSpec* const spec = resolve_command(args);
   if (spec == nullptr) {
     reply.error(kUnknown);
-  } else if (!arity_matches(*spec, words.size())) {
+  } else if (!arity_matches(*spec, args.size())) {
     reply.error(kArity);
   } else if (has_flag(*spec, "noscript")) {
     reply.error(kNotAllowed);
   } else if (is_read_only_ && (is_write(spec->id) || publishes(spec->id))) {
     reply.error(kReadOnly);
   } else if (handler_of(spec->id).blocks_with != nullptr &&
-             handler_of(spec->id).blocks_with(words)) {
-    reply.error("ERR " + std::string(words[0]) +
+             handler_of(spec->id).blocks_with(args)) {
+    reply.error("ERR " + std::string(args[0]) +
                 " command is not allowed with BLOCK option from scripts");
-  } else if (const auth::MissingRight missing =
-                 user_ == nullptr ? auth::MissingRight() : missing_right(*user_, *spec, words);
+  } else if (const auth::MissingPermission missing = user_ == nullptr
+                                                         ? auth::MissingPermission()
+                                                         : missing_permission(*user_, *spec, args);
              missing.any) {
-    reply.error(refusal_to_script(missing));
+    reply.error(script_permission_error(missing));
   } else {
-    execute(*spec, words, reply);
+    execute(*spec, args, reply);
   }
 }
 
@@ -82,12 +83,12 @@ void ScriptClient::run(const ScriptStep& command, codec::RespProtocol protocol, 
   begin(command);
   client_.protocol = protocol;
   codec::RespWriter reply(out, protocol);
-  const CommandSpec* const spec = find_called(command.words);
-  if (spec == nullptr || !arity_matches(*spec, command.words.size())) {
+  const CommandSpec* const spec = resolve_command(command.args);
+  if (spec == nullptr || !arity_matches(*spec, command.args.size())) {
     reply.error(kUnknown);  // its own node knew it: of another release
     return;
   }
-  execute(*spec, command.words, reply);
+  execute(*spec, command.args, reply);
 }
 
 std::optional<std::string> ScriptClient::find_row(const std::string& key) {
@@ -139,7 +140,7 @@ std::string ScriptClient::find_function(const ScriptStep& step, Library& library
   begin_asking();
   registered = step.text;
   std::optional<std::string> name = find_row(function_key(registered));
-  if (!name && !state_.is_over_shards()) {
+  if (!name && !state_.is_cross_shard()) {
     name = find_in_any_case(registered);
   }
   const std::optional<std::string> row = name ? find_row(library_key(*name)) : std::nullopt;
@@ -180,14 +181,14 @@ bool ScriptClient::are_unchanged(std::span<const ScriptWatch> watched) {
 }
 
 // As Dispatcher::accepts() does.
-std::string ScriptClient::refusal(const CommandSpec& spec, Arguments words) const {
-  if (came_with_collections(spec.id) && !has_collections(server_)) {
-    return std::string(refusal_of_version(server_, text::kNoCollections));
+std::string ScriptClient::refusal(const CommandSpec& spec, Arguments args) const {
+  if (requires_collections_version(spec.id) && !has_collections(server_)) {
+    return std::string(version_error(server_, text::kNoCollections));
   }
-  const KeyPositions keys = key_positions(spec, words);
+  const KeyPositions keys = key_positions(spec, args);
   const std::size_t bytes_max = server_.options.connection.key_bytes_max;
   for (std::size_t i = keys.first; keys.first != 0 && i <= keys.last; i = keys.next(i)) {
-    if (words[i].size() > bytes_max) {
+    if (args[i].size() > bytes_max) {
       return "ERR a key is longer than " + std::to_string(bytes_max) + " bytes";
     }
   }
@@ -200,16 +201,16 @@ std::string ScriptClient::refusal(const CommandSpec& spec, Arguments words) cons
   if (client_.database.is_leaderless() && spec.scope != Scope::local) {
     return std::string(kNoLeaderlessTransaction);
   }
-  const bool is_at_home =
-      !client_.database.is_cut() && !step_->database.is_cut() && !state_.is_over_shards();
-  return is_at_home ? std::string() : refusal_of_keys(spec, words);
+  const bool is_on_meta_shard =
+      !client_.database.is_sharded() && !step_->database.is_sharded() && !state_.is_cross_shard();
+  return is_on_meta_shard ? std::string() : key_access_error(spec, args);
 }
 
-std::string ScriptClient::refusal_of_keys(const CommandSpec& spec, Arguments words) const {
+std::string ScriptClient::key_access_error(const CommandSpec& spec, Arguments args) const {
   if (spec.scope == Scope::local) {
     return {};
   }
-  const KeyPositions keys = key_positions(spec, words);
+  const KeyPositions keys = key_positions(spec, args);
   if (keys.first == 0 && has_keys(spec)) {
     return {};  // their count is wrong, which the command will tell
   }
@@ -226,42 +227,42 @@ std::string ScriptClient::refusal_of_keys(const CommandSpec& spec, Arguments wor
   if (step_->keys == 0) {
     return std::string(kNoKeyNamed);
   }
-  KeysTogether together;
-  together.add(step_->database, step_->words[0]);
+  SameShardCheck together;
+  together.add(step_->database, step_->args[0]);
   for (std::size_t i = keys.first; i <= keys.last; i = keys.next(i)) {
-    together.add(client_.database, words[i]);
+    together.add(client_.database, args[i]);
   }
   return std::string(together.refusal(true));
 }
 
-void ScriptClient::execute(const CommandSpec& spec, Arguments words, codec::RespWriter& reply) {
+void ScriptClient::execute(const CommandSpec& spec, Arguments args, codec::RespWriter& reply) {
   begin_asking();
-  if (const std::string reason = refusal(spec, words); !reason.empty()) {
+  if (const std::string reason = refusal(spec, args); !reason.empty()) {
     reply.error(reason);
     return;
   }
   const Handler& handler = handler_of(spec.id);
   if (publishes(spec.id)) {
-    const codec::PublishedMessage message = message_of(words);
+    const codec::PublishedMessage message = message_of(args);
     codec::append(message, published_);
     reply.integer(
         static_cast<std::int64_t>(server_.channels.receivers(message.kind, message.channel)));
   } else if (handler.local != nullptr) {
     LocalContext context{.server = server_, .client = client_};
-    handler.local(context, words, reply);
+    handler.local(context, args, reply);
   } else if (handler.job != nullptr && !has_flag(spec, "blocking")) {
-    execute_job(*handler.job(), words, reply);
+    execute_job(*handler.job(), args, reply);
   } else if (handler.encode != nullptr) {
-    execute_plan(spec, handler.encode, words, reply);
+    execute_plan(spec, handler.encode, args, reply);
   } else {
     reply.error(kNotAllowed);
   }
 }
 
-void ScriptClient::execute_plan(const CommandSpec& spec, EncodeFunction encode, Arguments words,
+void ScriptClient::execute_plan(const CommandSpec& spec, EncodeFunction encode, Arguments args,
                                 codec::RespWriter& reply) {
   Plan plan(builder_);
-  if (!encode(make_encode_context(server_, client_, spec.id), words, plan)) {
+  if (!encode(make_encode_context(server_, client_, spec.id), args, plan)) {
     reply.error(plan.error());
     return;
   }
@@ -276,9 +277,9 @@ void ScriptClient::execute_plan(const CommandSpec& spec, EncodeFunction encode, 
   }
 }
 
-void ScriptClient::execute_job(Job& job, Arguments words, codec::RespWriter& reply) {
+void ScriptClient::execute_job(Job& job, Arguments args, codec::RespWriter& reply) {
   JobContext context{.server = server_, .client = client_, .call = builder_, .reply = reply};
-  JobNext next = job.start(context, words);
+  JobNext next = job.start(context, args);
   while (next == JobNext::call) {
     if (!ask(results_, reply)) {
       return;
@@ -311,7 +312,7 @@ bool ScriptClient::ask(std::string& results, codec::RespWriter& reply) {
     return false;
   }
   is_waiting_ = state_.is_waiting();
-  if (!is_waiting_ && state_.is_over_shards()) {
+  if (!is_waiting_ && state_.is_cross_shard()) {
     earlier_results_.push_back(results);
     ++asked_;
   }

@@ -8,10 +8,10 @@
 #pragma once
 
 #include "base/result.h"
+#include "gateway/resp/command/handlers.h"
 #include "gateway/resp/command_table.h"
 #include "gateway/resp/connection/client_state.h"
 #include "gateway/resp/script/function_store.h"
-#include "gateway/resp/command/handlers.h"
 #include "gateway/resp/script/script_request.h"
 #include "gateway/resp/server/server_context.h"
 #include "port/interpreter.h"
@@ -36,11 +36,11 @@ class ScriptClient final : public port::ScriptHost {
   void begin(const ScriptStep& step);
 
   // port::ScriptHost
-  void call(std::span<const base::ByteView> words, port::ReplyForm form,
+  void call(std::span<const base::ByteView> args, port::ReplyForm form,
             std::string& reply) override;
   [[nodiscard]] bool is_waiting() const override { return is_waiting_; }
-  bool may_call(std::span<const base::ByteView> words) override;
-  bool knows(std::span<const base::ByteView> words) override;
+  bool may_call(std::span<const base::ByteView> args) override;
+  bool knows(std::span<const base::ByteView> args) override;
 
   // A command of a transaction: errors are those that a connection would give.
   void run(const ScriptStep& command, codec::RespProtocol protocol, std::string& reply);
@@ -56,12 +56,12 @@ class ScriptClient final : public port::ScriptHost {
   [[nodiscard]] const std::string& published() const { return published_; }
 
  private:
-  [[nodiscard]] std::string refusal(const CommandSpec& spec, Arguments words) const;
-  [[nodiscard]] std::string refusal_of_keys(const CommandSpec& spec, Arguments words) const;
-  void execute(const CommandSpec& spec, Arguments words, codec::RespWriter& reply);
-  void execute_plan(const CommandSpec& spec, EncodeFunction encode, Arguments words,
+  [[nodiscard]] std::string refusal(const CommandSpec& spec, Arguments args) const;
+  [[nodiscard]] std::string key_access_error(const CommandSpec& spec, Arguments args) const;
+  void execute(const CommandSpec& spec, Arguments args, codec::RespWriter& reply);
+  void execute_plan(const CommandSpec& spec, EncodeFunction encode, Arguments args,
                     codec::RespWriter& reply);
-  void execute_job(Job& job, Arguments words, codec::RespWriter& reply);
+  void execute_job(Job& job, Arguments args, codec::RespWriter& reply);
   // A row of the home shard; none: it is not there, or the state has failed.
   [[nodiscard]] std::optional<std::string> find_row(const std::string& key);
   // The name of its library; `function` becomes what it was registered as.

@@ -3,11 +3,11 @@
 
 namespace ostraka::gateway::resp {
 
-void answer_script_debug(LocalContext& context, Arguments words, codec::RespWriter& reply) {
-  if (equals_ignoring_case(words[2], "no")) {
+void answer_script_debug(LocalContext& context, Arguments args, codec::RespWriter& reply) {
+  if (equals_ignoring_case(args[2], "no")) {
     reply.simple("OK");
   } else {
-    refuse_by_summary(context, words, reply);
+    refuse_by_summary(context, args, reply);
   }
 }
 

@@ -41,8 +41,8 @@ void read_flags(base::ByteView flags, ScriptHeader& header) {
 
 }  // namespace
 
-std::vector<std::string> words_of_header(base::ByteView text) {
-  std::vector<std::string> words;
+std::vector<std::string> header_fields(base::ByteView text) {
+  std::vector<std::string> args;
   bool is_in_word = false;
   char quote = 0;
   for (const char c : text.substr(0, text.find('\n'))) {
@@ -51,18 +51,18 @@ std::vector<std::string> words_of_header(base::ByteView text) {
       continue;
     }
     if (!std::exchange(is_in_word, true)) {
-      words.emplace_back();
+      args.emplace_back();
     }
     if (quote == 0 ? c == '"' || c == '\'' : c == quote) {
       quote = quote == 0 ? c : '\0';
     } else {
-      words.back().push_back(c);
+      args.back().push_back(c);
     }
   }
   if (quote != 0) {
-    words.back().push_back(quote);  // no word with it is taken
+    args.back().push_back(quote);  // no word with it is taken
   }
-  return words;
+  return args;
 }
 
 ScriptHeader read_script_header(base::ByteView text) {
@@ -76,14 +76,14 @@ ScriptHeader read_script_header(base::ByteView text) {
     return header;
   }
   header.body = text.substr(end);
-  const std::vector<std::string> words = words_of_header(text);
-  const base::ByteView language = words.front();
+  const std::vector<std::string> args = header_fields(text);
+  const base::ByteView language = args.front();
   if (language != "#!lua") {
     header.error = with_word("ERR Unexpected engine in script shebang: ", language);
     return header;
   }
-  for (std::size_t i = 1; i < words.size() && header.error.empty(); ++i) {
-    const base::ByteView option = words[i];
+  for (std::size_t i = 1; i < args.size() && header.error.empty(); ++i) {
+    const base::ByteView option = args[i];
     if (option.starts_with("flags=")) {
       read_flags(option.substr(6), header);
     } else {

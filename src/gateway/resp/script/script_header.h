@@ -16,7 +16,7 @@ struct ScriptHeader {
 };
 
 // Of the first line, for libraries too: parted by any white space, without quotation marks.
-[[nodiscard]] std::vector<std::string> words_of_header(base::ByteView text);
+[[nodiscard]] std::vector<std::string> header_fields(base::ByteView text);
 
 // The view is one into `text`.
 [[nodiscard]] ScriptHeader read_script_header(base::ByteView text);

@@ -7,9 +7,9 @@
 #include "gateway/resp/command/handlers.h"
 #include "gateway/resp/command/job.h"
 #include "gateway/resp/pubsub/publishing.h"
+#include "gateway/resp/script/script_cache.h"
 #include "gateway/resp/script/script_header.h"
 #include "gateway/resp/script/script_plan.h"
-#include "gateway/resp/script/script_cache.h"
 #include "gateway/resp/txn/transaction_plan.h"
 
 #include <string>
@@ -34,19 +34,18 @@ std::string_view refusal_of_scripts(const ServerContext& server) {
   if (server.options.interpreter == nullptr) {
     return "ERR this node runs no scripts";
   }
-  return has_collections(server) ? std::string_view()
-                                 : refusal_of_version(server, text::kNoScripts);
+  return has_collections(server) ? std::string_view() : version_error(server, text::kNoScripts);
 }
 
 class EvalshaJob final : public Job {
  public:
-  JobNext start(JobContext& context, Arguments words) override {
+  JobNext start(JobContext& context, Arguments args) override {
     id_ = context.client.last_command;
-    words_.assign(words.begin(), words.end());
+    args_.assign(args.begin(), args.end());
     if (const std::string_view refusal = refusal_of_scripts(context.server); !refusal.empty()) {
       return answer_error(context, refusal);
     }
-    digest_ = digest_from(words[1]);
+    digest_ = digest_from(args[1]);
     context.call.add({.code = OpCode::get, .keyspace = kScriptKeyspace, .key = digest_});
     return JobNext::call;
   }
@@ -67,9 +66,9 @@ class EvalshaJob final : public Job {
     if (script.kind == ValueKind::bytes) {
       context.server.scripts.put(digest_, script.bytes);
     }
-    const std::vector<base::ByteView> words(words_.begin(), words_.end());
+    const std::vector<base::ByteView> args(args_.begin(), args_.end());
     Plan plan(context.call);
-    if (!handler_of(id_).encode(make_encode_context(context.server, context.client, id_), words,
+    if (!handler_of(id_).encode(make_encode_context(context.server, context.client, id_), args,
                                 plan)) {
       return answer_error(context, plan.error());
     }
@@ -86,19 +85,19 @@ class EvalshaJob final : public Job {
   }
 
   CommandId id_ = CommandId::evalsha;
-  std::vector<std::string> words_;
+  std::vector<std::string> args_;
   std::string digest_;
   bool running_ = false;
 };
 
 class ScriptLoadJob final : public Job {
  public:
-  JobNext start(JobContext& context, Arguments words) override {
+  JobNext start(JobContext& context, Arguments args) override {
     ServerContext& server = context.server;
     if (const std::string_view refusal = refusal_of_scripts(server); !refusal.empty()) {
       return answer_error(context, refusal);
     }
-    text_ = words[2];
+    text_ = args[2];
     if (text_.size() > kScriptBytesMax) {
       return answer_error(context, text::kScriptTooLong);
     }
@@ -148,11 +147,11 @@ class ScriptLoadJob final : public Job {
 
 class ScriptExistsJob final : public Job {
  public:
-  JobNext start(JobContext& context, Arguments words) override {
+  JobNext start(JobContext& context, Arguments args) override {
     if (const std::string_view refusal = refusal_of_scripts(context.server); !refusal.empty()) {
       return answer_error(context, refusal);
     }
-    for (const base::ByteView word : words.subspan(2)) {
+    for (const base::ByteView word : args.subspan(2)) {
       const std::string digest = digest_from(word);
       is_known_.push_back(context.server.scripts.find(digest) != nullptr);
       context.call.add({.code = OpCode::exists, .keyspace = kScriptKeyspace, .key = digest});
@@ -179,10 +178,10 @@ class ScriptExistsJob final : public Job {
 
 class ScriptFlushJob final : public Job {
  public:
-  JobNext start(JobContext& context, Arguments words) override {
+  JobNext start(JobContext& context, Arguments args) override {
     const bool fits =
-        words.size() == 2 || (words.size() == 3 && (equals_ignoring_case(words[2], "sync") ||
-                                                    equals_ignoring_case(words[2], "async")));
+        args.size() == 2 || (args.size() == 3 && (equals_ignoring_case(args[2], "sync") ||
+                                                  equals_ignoring_case(args[2], "async")));
     if (!fits) {
       return answer_error(context, "ERR SCRIPT FLUSH only support SYNC|ASYNC option");
     }

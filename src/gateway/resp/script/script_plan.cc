@@ -5,9 +5,9 @@
 #include "codec/txn/transaction.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/database/colocation.h"
 #include "gateway/resp/script/function_store.h"
 #include "gateway/resp/script/script_header.h"
-#include "gateway/resp/database/colocation.h"
 
 #include <algorithm>
 
@@ -16,7 +16,7 @@ namespace {
 
 // EVAL text numkeys key ... argument ...
 constexpr std::size_t kCountAt = 2;
-constexpr std::size_t kWordsAt = 3;
+constexpr std::size_t kArgumentsAt = 3;
 
 PlannedScript refuse(std::string_view error) { return {.step = {}, .error = std::string(error)}; }
 
@@ -24,14 +24,14 @@ bool calls_function(CommandId id) { return id == CommandId::fcall || id == Comma
 
 // Why the count of keys is wrong; empty: it is not.
 std::string_view refusal_of_count(CommandId id, std::optional<std::int64_t> count,
-                                  std::size_t words) {
+                                  std::size_t args) {
   if (!count) {
     return calls_function(id) ? "ERR Bad number of keys provided" : text::kNotInteger;
   }
   if (*count < 0) {
     return "ERR Number of keys can't be negative";
   }
-  return static_cast<std::uint64_t>(*count) > words
+  return static_cast<std::uint64_t>(*count) > args
              ? "ERR Number of keys can't be greater than number of args"
              : std::string_view();
 }
@@ -39,35 +39,35 @@ std::string_view refusal_of_count(CommandId id, std::optional<std::int64_t> coun
 void append_keys_of(const ScriptStep& step, std::string& names) {
   const model::KeyspaceId keyspace = step.database.keyspace;
   if (!step.is_script) {
-    const KeyPositions keys = key_positions(*find_called(step.words), step.words);
+    const KeyPositions keys = key_positions(*resolve_command(step.args), step.args);
     for (std::size_t i = keys.first; keys.first != 0 && i <= keys.last; i = keys.next(i)) {
-      codec::append_key_name(names, keyspace, step.words[i]);
+      codec::append_qualified_key(names, keyspace, step.args[i]);
     }
     return;
   }
-  for (const base::ByteView key : step.key_words()) {
-    codec::append_key_name(names, keyspace, key);
+  for (const base::ByteView key : step.key_arguments()) {
+    codec::append_qualified_key(names, keyspace, key);
   }
   if (step.keys == 0) {  // it says at least in which database it is
-    codec::append_key_name(names, keyspace, step.digest);
+    codec::append_qualified_key(names, keyspace, step.digest);
   }
   if (step.is_function) {  // its library lies in the home shard
-    codec::append_key_name(names, kFunctionKeyspace, kVersionKey);
+    codec::append_qualified_key(names, kFunctionKeyspace, kVersionKey);
   }
 }
 
 }  // namespace
 
 std::string keys_named_in(const ServerContext& server, const ScriptRequest& request) {
-  const bool has_cut =
-      std::ranges::any_of(request.steps, &ChosenDatabase::is_cut, &ScriptStep::database) ||
+  const bool has_sharded =
+      std::ranges::any_of(request.steps, &SelectedDatabase::is_sharded, &ScriptStep::database) ||
       std::ranges::any_of(request.watched, model::is_partitioned, &ScriptWatch::keyspace);
   std::string names;
-  if (!has_cut || !spans_shards(server)) {
+  if (!has_sharded || !spans_shards(server)) {
     return names;
   }
   for (const ScriptWatch& watched : request.watched) {
-    codec::append_key_name(names, watched.keyspace, watched.key);
+    codec::append_qualified_key(names, watched.keyspace, watched.key);
   }
   for (const ScriptStep& step : request.steps) {
     append_keys_of(step, names);
@@ -75,12 +75,10 @@ std::string keys_named_in(const ServerContext& server, const ScriptRequest& requ
   return names;
 }
 
-bool names_script_by_digest(CommandId id) {
-  return id == CommandId::evalsha || id == CommandId::evalsha_ro;
-}
+bool is_evalsha(CommandId id) { return id == CommandId::evalsha || id == CommandId::evalsha_ro; }
 
-std::string rights_of_scripts(const auth::User* user) {
-  return user == nullptr || user->may_do_all() ? std::string() : auth::rights_of(*user);
+std::string script_permissions(const auth::User* user) {
+  return user == nullptr || user->may_run_all() ? std::string() : auth::permissions_of(*user);
 }
 
 std::string digest_from(base::ByteView word) {
@@ -91,32 +89,32 @@ std::string digest_from(base::ByteView word) {
   return digest;
 }
 
-PlannedScript plan_script(const ServerContext& server, CommandId id, Arguments words,
+PlannedScript plan_script(const ServerContext& server, CommandId id, Arguments args,
                           std::string& digest) {
   if (server.options.interpreter == nullptr) {
     return refuse("ERR this node runs no scripts");
   }
   if (!has_collections(server)) {
-    return refuse(refusal_of_version(server, text::kNoScripts));
+    return refuse(version_error(server, text::kNoScripts));
   }
-  const auto count = codec::parse_resp_integer(words[kCountAt]);
-  const std::string_view wrong_count = refusal_of_count(id, count, words.size() - kWordsAt);
+  const auto count = codec::parse_resp_integer(args[kCountAt]);
+  const std::string_view wrong_count = refusal_of_count(id, count, args.size() - kArgumentsAt);
   if (!wrong_count.empty()) {
     return refuse(wrong_count);
   }
   PlannedScript planned;
   planned.step.is_script = true;
   planned.step.keys = static_cast<std::size_t>(*count);
-  planned.step.words.assign(words.begin() + kWordsAt, words.end());
+  planned.step.args.assign(args.begin() + kArgumentsAt, args.end());
   if (calls_function(id)) {
     planned.step.is_function = true;
     planned.step.is_read_only = id == CommandId::fcall_ro;
-    planned.step.text = words[1];
+    planned.step.text = args[1];
     return planned;
   }
-  base::ByteView script = words[1];
-  if (names_script_by_digest(id)) {
-    digest = digest_from(words[1]);
+  base::ByteView script = args[1];
+  if (is_evalsha(id)) {
+    digest = digest_from(args[1]);
     const std::string* const known = server.scripts.find(digest);
     if (known == nullptr) {
       return refuse(text::kNoScript);
@@ -141,13 +139,13 @@ PlannedScript plan_script(const ServerContext& server, CommandId id, Arguments w
   return planned;
 }
 
-bool encode_at_leader(const EncodeContext& context, Arguments words, Plan& plan) {
-  const KeyPositions keys = key_positions(spec_of(context.command), words);
+bool encode_at_leader(const EncodeContext& context, Arguments args, Plan& plan) {
+  const KeyPositions keys = key_positions(spec_of(context.command), args);
   ScriptStep step;
   step.database = {.number = context.database_number,
                    .keyspace = context.keyspace,
                    .partition = context.partition};
-  step.words.assign(words.begin(), words.end());
+  step.args.assign(args.begin(), args.end());
   ScriptRequest request{.protocol = context.protocol,
                         .has_one_database = context.server.options.cluster != nullptr};
   request.steps.push_back(std::move(step));
@@ -155,35 +153,35 @@ bool encode_at_leader(const EncodeContext& context, Arguments words, Plan& plan)
   plan.add({.code = codec::OpCode::run_script,
             .keyspace = context.keyspace,
             .number = context.writer,
-            .key = words[keys.first],
+            .key = args[keys.first],
             .key2 = keys_named_in(context.server, request),
             .value = encoded});
   plan.render_as(Render::reply);
   return true;
 }
 
-bool encode_script(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_script(const EncodeContext& context, Arguments args, Plan& plan) {
   std::string digest;
-  PlannedScript planned = plan_script(context.server, context.command, words, digest);
+  PlannedScript planned = plan_script(context.server, context.command, args, digest);
   if (!planned.error.empty()) {
     return plan.fail(planned.error);
   }
   if (planned.step.is_function) {
-    if (context.partition != model::Partition::whole && !spans_shards(context.server)) {
+    if (context.partition != model::Partition::unsharded && !spans_shards(context.server)) {
       return plan.fail("ERR functions work in databases 0 to 15 only: use EVAL");
     }
-  } else if (!names_script_by_digest(context.command)) {
-    context.scripts.put(digest, words[1]);
+  } else if (!is_evalsha(context.command)) {
+    context.scripts.put(digest, args[1]);
   }
   planned.step.database = {.number = context.database_number,
                            .keyspace = context.keyspace,
                            .partition = context.partition};
   // Without a key any shard will do to begin with.
-  const base::ByteView key = planned.step.keys == 0 ? digest : planned.step.words[0];
-  const std::string rights = rights_of_scripts(context.user);
+  const base::ByteView key = planned.step.keys == 0 ? digest : planned.step.args[0];
+  const std::string permissions = script_permissions(context.user);
   ScriptRequest request{.protocol = context.protocol,
                         .has_one_database = context.server.options.cluster != nullptr,
-                        .rights = rights};
+                        .permissions = permissions};
   request.steps.push_back(std::move(planned.step));
   const std::string encoded = encode_script_request(request);
   plan.add({.code = codec::OpCode::run_script,

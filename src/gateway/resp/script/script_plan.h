@@ -1,8 +1,8 @@
 // EVAL and its kin, from the words of a client to a step of a script request.
 #pragma once
 
-#include "gateway/resp/command_table.h"
 #include "gateway/resp/command/plan.h"
+#include "gateway/resp/command_table.h"
 #include "gateway/resp/script/script_request.h"
 #include "gateway/resp/server/server_context.h"
 
@@ -11,8 +11,8 @@
 namespace ostraka::gateway::resp {
 
 // What the scripts of a user may do, for ScriptRequest::rights.
-[[nodiscard]] std::string rights_of_scripts(const auth::User* user);
-[[nodiscard]] bool names_script_by_digest(CommandId id);
+[[nodiscard]] std::string script_permissions(const auth::User* user);
+[[nodiscard]] bool is_evalsha(CommandId id);
 
 // The digest as it is stored: in lower case.
 [[nodiscard]] std::string digest_from(base::ByteView word);
@@ -26,7 +26,7 @@ struct PlannedScript {
   std::string error;  // empty: the step is whole
 };
 // The text of an EVALSHA has to be known. `digest` outlives the step.
-[[nodiscard]] PlannedScript plan_script(const ServerContext& server, CommandId id, Arguments words,
+[[nodiscard]] PlannedScript plan_script(const ServerContext& server, CommandId id, Arguments args,
                                         std::string& digest);
 
 }  // namespace ostraka::gateway::resp

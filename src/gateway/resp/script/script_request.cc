@@ -10,8 +10,8 @@ constexpr std::uint8_t kVersion = 1;
 constexpr std::uint8_t kResp3 = 1;
 constexpr std::uint8_t kOneDatabase = 2;
 constexpr std::uint8_t kTransaction = 4;
-constexpr std::uint8_t kRights = 8;
-constexpr std::uint8_t kRequestFlags = kResp3 | kOneDatabase | kTransaction | kRights;
+constexpr std::uint8_t kPermissions = 8;
+constexpr std::uint8_t kRequestFlags = kResp3 | kOneDatabase | kTransaction | kPermissions;
 constexpr std::uint8_t kScript = 1;
 constexpr std::uint8_t kReadOnly = 2;
 constexpr std::uint8_t kFunction = 4;
@@ -35,8 +35,8 @@ void write_step(const ScriptStep& step, Texts& texts, base::Writer& out) {
     out.bytes(step.digest);
     out.varint(step.keys);
   }
-  out.varint(step.words.size());
-  for (const base::ByteView word : step.words) {
+  out.varint(step.args.size());
+  for (const base::ByteView word : step.args) {
     out.bytes(word);
   }
 }
@@ -89,11 +89,11 @@ ScriptStep read_step(base::Reader& in, Texts& texts) {
   if ((flags & kTextAsBefore) != 0 && !is_known) {
     in.mark_bad();
   }
-  step.words.resize(read_count(in));
-  for (base::ByteView& word : step.words) {
+  step.args.resize(read_count(in));
+  for (base::ByteView& word : step.args) {
     word = in.bytes();
   }
-  if (step.keys > step.words.size() || (!step.is_script && step.words.empty())) {
+  if (step.keys > step.args.size() || (!step.is_script && step.args.empty())) {
     in.mark_bad();
   }
   return step;
@@ -106,11 +106,12 @@ std::string encode_script_request(const ScriptRequest& request) {
   base::Writer out(encoded);
   out.u8(kVersion);
   const bool is_resp3 = request.protocol == codec::RespProtocol::resp3;
-  out.u8(static_cast<std::uint8_t>(
-      (is_resp3 ? kResp3 : 0) | (request.has_one_database ? kOneDatabase : 0) |
-      (request.is_transaction ? kTransaction : 0) | (request.rights.empty() ? 0 : kRights)));
-  if (!request.rights.empty()) {
-    out.bytes(request.rights);
+  out.u8(static_cast<std::uint8_t>((is_resp3 ? kResp3 : 0) |
+                                   (request.has_one_database ? kOneDatabase : 0) |
+                                   (request.is_transaction ? kTransaction : 0) |
+                                   (request.permissions.empty() ? 0 : kPermissions)));
+  if (!request.permissions.empty()) {
+    out.bytes(request.permissions);
   }
   out.varint(request.watched.size());
   for (const ScriptWatch& watched : request.watched) {
@@ -136,9 +137,9 @@ base::Result<ScriptRequest> decode_script_request(base::ByteView encoded) {
       (flags & kResp3) != 0 ? codec::RespProtocol::resp3 : codec::RespProtocol::resp2;
   request.has_one_database = (flags & kOneDatabase) != 0;
   request.is_transaction = (flags & kTransaction) != 0;
-  if ((flags & kRights) != 0) {
-    request.rights = in.bytes();
-    if (request.rights.empty()) {
+  if ((flags & kPermissions) != 0) {
+    request.permissions = in.bytes();
+    if (request.permissions.empty()) {
       in.mark_bad();  // that would be all of them
     }
   }

@@ -17,20 +17,20 @@
 namespace ostraka::gateway::resp {
 
 struct ScriptStep {
-  ChosenDatabase database;
+  SelectedDatabase database;
   bool is_script = false;
   bool is_read_only = false;  // a script that must not write
   bool is_function = false;   // a script that is called by its name, which is the text
   base::ByteView text = {};   // of a script, as the interpreter gets it
   base::ByteView digest = {};
-  std::size_t keys = 0;                    // of a script: how many of the words are keys
-  std::vector<base::ByteView> words = {};  // of a command, or keys and arguments
+  std::size_t keys = 0;                   // of a script: how many of the words are keys
+  std::vector<base::ByteView> args = {};  // of a command, or keys and arguments
 
-  [[nodiscard]] std::span<const base::ByteView> key_words() const {
-    return std::span(words).first(keys);
+  [[nodiscard]] std::span<const base::ByteView> key_arguments() const {
+    return std::span(args).first(keys);
   }
-  [[nodiscard]] std::span<const base::ByteView> argument_words() const {
-    return std::span(words).subspan(keys);
+  [[nodiscard]] std::span<const base::ByteView> script_arguments() const {
+    return std::span(args).subspan(keys);
   }
 };
 
@@ -45,8 +45,8 @@ struct ScriptRequest {
   bool has_one_database = false;  // the address speaks Redis Cluster: no SELECT
   // The answer of a transaction is that of write_transaction_answer(), else the reply itself.
   bool is_transaction = false;
-  // Of the client's user, for what scripts call: rights_of(). Empty: they may call everything.
-  base::ByteView rights = {};
+  // Of the client's user, for what scripts call: permissions_of(). Empty: they may call everything.
+  base::ByteView permissions = {};
   std::vector<ScriptWatch> watched = {};
   std::vector<ScriptStep> steps = {};
 };

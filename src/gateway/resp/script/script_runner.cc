@@ -22,7 +22,7 @@ namespace {
 // Commands of a transaction between two pauses.
 constexpr std::size_t kCommandsPerTurn = 256;
 // Users whose rights are kept as they were read last.
-constexpr std::size_t kKnownRightsMax = 64;
+constexpr std::size_t kKnownPermissionsMax = 64;
 
 bool leads_elsewhere(base::ByteView word) {
   constexpr std::array<std::string_view, 5> kNames{"select", "move", "copy", "swapdb", "flushall"};
@@ -100,21 +100,21 @@ class ScriptRunner::Shared {
   TimeOfState time;
 
   // Null: it may do everything.
-  std::shared_ptr<const auth::User> user_with(base::ByteView rights) {
-    if (rights.empty()) {
+  std::shared_ptr<const auth::User> user_with(base::ByteView permissions) {
+    if (permissions.empty()) {
       return nullptr;
     }
-    auto found = known_rights_.find(rights);
-    if (found == known_rights_.end()) {
-      if (known_rights_.size() == kKnownRightsMax) {
-        known_rights_.clear();
+    auto found = known_permissions_.find(permissions);
+    if (found == known_permissions_.end()) {
+      if (known_permissions_.size() == kKnownPermissionsMax) {
+        known_permissions_.clear();
       }
       auto user = std::make_shared<auth::User>();
       // A right that this release does not know is none.
-      for (const base::ByteView rule : auth::words_of_rights(rights)) {
+      for (const base::ByteView rule : auth::permission_rules(permissions)) {
         static_cast<void>(auth::apply_rule(command_catalog(), *user, rule));
       }
-      found = known_rights_.emplace(rights, std::move(user)).first;
+      found = known_permissions_.emplace(permissions, std::move(user)).first;
     }
     return found->second;
   }
@@ -123,7 +123,7 @@ class ScriptRunner::Shared {
   ClientMemory memory_;
   Channels no_channels_;
   Tracking no_tracking_;
-  std::map<std::string, std::shared_ptr<const auth::User>, std::less<>> known_rights_;
+  std::map<std::string, std::shared_ptr<const auth::User>, std::less<>> known_permissions_;
 
  public:
   ServerContext server;
@@ -137,7 +137,8 @@ class ScriptRunner::Run final : public port::ScriptRun {
         request_(decode_script_request(encoded_)),
         state_(state),
         client_(shared.server, state, request_.has_value() && request_->has_one_database,
-                shared.user_with(request_.has_value() ? request_->rights : base::ByteView())) {}
+                shared.user_with(request_.has_value() ? request_->permissions : base::ByteView())) {
+  }
 
   bool advance() override {
     shared_.time.now = state_.log_time();
@@ -231,8 +232,8 @@ class ScriptRunner::Run final : public port::ScriptRun {
     client_.begin(step);
     program_ = {.text = step.text,
                 .digest = step.digest,
-                .keys = step.key_words(),
-                .arguments = step.argument_words(),
+                .keys = step.key_arguments(),
+                .arguments = step.script_arguments(),
                 .form = request_->protocol == codec::RespProtocol::resp3 ? port::ReplyForm::resp3
                                                                          : port::ReplyForm::resp2};
     if (step.is_function) {
@@ -278,7 +279,7 @@ bool ScriptRunner::names_other_keyspaces(base::ByteView script) const {
   const base::Result<ScriptRequest> request = decode_script_request(script);
   return request.has_value() && std::ranges::any_of(request->steps, [](const ScriptStep& step) {
            return quotes_way_elsewhere(step.text) ||
-                  std::ranges::any_of(step.words, leads_elsewhere);
+                  std::ranges::any_of(step.args, leads_elsewhere);
          });
 }
 

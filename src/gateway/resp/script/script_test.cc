@@ -1,7 +1,7 @@
 // EVAL and what belongs to it: scripts call the commands of every client.
 #include "base/digest/sha1.h"
-#include "gateway/resp/script/script_request.h"
 #include "gateway/resp/script/script_cache.h"
+#include "gateway/resp/script/script_request.h"
 #include "gateway/resp/testing/test_world.h"
 
 #include <gtest/gtest.h>
@@ -25,9 +25,9 @@ class Scripting : public ::testing::Test {
   std::unique_ptr<Client> other = world.connect();
 
   std::string eval(const std::string& text, const Words& rest = {"0"}) {
-    Words words = {"EVAL", text};
-    words.insert(words.end(), rest.begin(), rest.end());
-    return client->command(words);
+    Words args = {"EVAL", text};
+    args.insert(args.end(), rest.begin(), rest.end());
+    return client->command(args);
   }
   static std::string place(const std::string& text) {
     return " script: " + base::sha1_hex(text) + ", on @user_script:1.\r\n";
@@ -113,7 +113,7 @@ TEST(ScriptRequests, CarryEachTextOnce) {
 }
 
 TEST(KnownScripts, OneThatIsUsedOutlivesThoseThatCameLater) {
-  ScriptTexts texts(100);
+  ScriptCache texts(100);
   texts.put("used", "return 1");
   for (int i = 0; i < 50; ++i) {
     ASSERT_NE(texts.find("used"), nullptr);
@@ -255,7 +255,7 @@ TEST_F(Scripting, InTransactionsThatWatch) {
   EXPECT_EQ(client->command("GET w"), "$1\r\n1\r\n");  // still in database 0
 }
 
-TEST_F(Scripting, InDatabasesThatAreCut) {
+TEST_F(Scripting, InShardedDatabases) {
   world.router.sharded.create(testing::kSlotsDatabase, model::Partition::slots);
   client->command("SELECT " + std::to_string(testing::kSlotsDatabase));
   const std::string two = "return redis.call('MSET', KEYS[1], 1, KEYS[2], 2)";

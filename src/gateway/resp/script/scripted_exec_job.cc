@@ -1,14 +1,14 @@
 // EXEC of a transaction with scripts: all of it goes to the leader as one script, except for what
 // this node answers by itself. Scripts that this node has not seen are looked up first.
 #include "codec/command/result_value.h"
-#include "gateway/resp/database/databases.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/handlers.h"
 #include "gateway/resp/command/job.h"
+#include "gateway/resp/database/databases.h"
 #include "gateway/resp/pubsub/publishing.h"
 #include "gateway/resp/script/script_answer.h"
-#include "gateway/resp/script/script_plan.h"
 #include "gateway/resp/script/script_cache.h"
+#include "gateway/resp/script/script_plan.h"
 #include "gateway/resp/txn/transaction_plan.h"
 
 #include <deque>
@@ -76,10 +76,10 @@ class ScriptedExecJob final : public Job {
       }
     }
     for (const QueuedCommand& queued : queue_) {
-      if (!names_script_by_digest(queued.id)) {
+      if (!is_evalsha(queued.id)) {
         continue;
       }
-      if (std::string digest = digest_from(queued.words[1]);
+      if (std::string digest = digest_from(queued.args[1]);
           context.server.scripts.find(digest) == nullptr) {
         unseen_.insert(std::move(digest));
       }
@@ -117,11 +117,11 @@ class ScriptedExecJob final : public Job {
 
   JobNext run(JobContext& context) {
     running_ = true;
-    const std::string rights = rights_of_scripts(context.client.user.get());
+    const std::string permissions = script_permissions(context.client.user.get());
     ScriptRequest request{.protocol = context.client.protocol,
                           .has_one_database = context.server.options.cluster != nullptr,
                           .is_transaction = true,
-                          .rights = rights};
+                          .permissions = permissions};
     for (const WatchedKey& watched : watched_) {
       request.watched.push_back(
           {.keyspace = watched.keyspace, .version = watched.version, .key = watched.key});
@@ -133,7 +133,7 @@ class ScriptedExecJob final : public Job {
       }
     }
     steps_ = request.steps.size();
-    const ChosenDatabase& first = steps_ == 0 ? database_ : request.steps.front().database;
+    const SelectedDatabase& first = steps_ == 0 ? database_ : request.steps.front().database;
     const std::string encoded = encode_script_request(request);
     context.call.add({.code = codec::OpCode::run_script,
                       .keyspace = place_ ? place_->first : first.keyspace,
@@ -147,34 +147,33 @@ class ScriptedExecJob final : public Job {
   KnownReply add_step(JobContext& context, const QueuedCommand& queued, ScriptRequest& request) {
     KnownReply known;
     codec::RespWriter reply(known, context.client.protocol);
-    words_.push_back(views_of(queued));
-    const std::vector<base::ByteView>& words = words_.back();
+    args_.push_back(views_of(queued));
+    const std::vector<base::ByteView>& args = args_.back();
     if (queued.id == CommandId::select) {
       LocalContext local{.server = context.server, .client = context.client};
-      handler_of(queued.id).local(local, words, reply);
+      handler_of(queued.id).local(local, args, reply);
       return known;
     }
     ScriptStep step;
-    step.words = words;
+    step.args = args;
     if (runs_script(queued.id)) {
-      PlannedScript planned =
-          plan_script(context.server, queued.id, words, digests_.emplace_back());
+      PlannedScript planned = plan_script(context.server, queued.id, args, digests_.emplace_back());
       if (!planned.error.empty()) {
         reply.error(planned.error);
         return known;
       }
       step = std::move(planned.step);
-      if (names_script_by_digest(queued.id)) {
+      if (is_evalsha(queued.id)) {
         // A later EVAL may push it out of what the node knows.
         step.text = texts_.try_emplace(digests_.back(), step.text).first->second;
       } else if (!step.is_function) {
-        context.server.scripts.put(digests_.back(), words[1]);
+        context.server.scripts.put(digests_.back(), args[1]);
       }
     }
     step.database = context.client.database;
-    const KeyPositions keys = key_positions(spec_of(queued.id), words);
+    const KeyPositions keys = key_positions(spec_of(queued.id), args);
     if (keys.first != 0) {
-      note_place(step.database.keyspace, words[keys.first]);
+      note_place(step.database.keyspace, args[keys.first]);
     }
     request.steps.push_back(std::move(step));
     return known;
@@ -240,12 +239,12 @@ class ScriptedExecJob final : public Job {
 
   std::vector<QueuedCommand> queue_;
   std::vector<WatchedKey> watched_;
-  ChosenDatabase database_;
+  SelectedDatabase database_;
   std::size_t prepared_ = 0;                  // of the queue
   std::unique_ptr<Job> loading_;              // the SCRIPT LOAD there
   std::set<std::string> unseen_;              // digests that are looked up
   std::map<std::string, std::string> texts_;  // of EVALSHA, by their digests
-  std::deque<std::vector<base::ByteView>> words_;
+  std::deque<std::vector<base::ByteView>> args_;
   std::deque<std::string> digests_;
   std::vector<KnownReply> known_;
   std::optional<std::pair<model::KeyspaceId, base::ByteView>> place_;

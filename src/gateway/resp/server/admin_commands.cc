@@ -9,8 +9,8 @@ namespace ostraka::gateway::resp {
 using codec::RespWriter;
 
 // The reason is the summary in the table, so clients, HELP and the manual are told the same.
-void refuse_by_summary(LocalContext& context, Arguments words, RespWriter& reply) {
-  const CommandSpec& spec = *find_called(words);
+void refuse_by_summary(LocalContext& context, Arguments args, RespWriter& reply) {
+  const CommandSpec& spec = *resolve_command(args);
   if (spec.group == "cluster" && context.server.options.cluster == nullptr) {
     reply.error(text::kNoCluster);
     return;
@@ -19,11 +19,11 @@ void refuse_by_summary(LocalContext& context, Arguments words, RespWriter& reply
       fmt::format("ERR '{}' is refused{}", spec.name, spec.summary.substr(spec.summary.find(':'))));
 }
 
-void answer_replicaof(LocalContext& context, Arguments words, RespWriter& reply) {
-  if (equals_ignoring_case(words[1], "no") && equals_ignoring_case(words[2], "one")) {
+void answer_replicaof(LocalContext& context, Arguments args, RespWriter& reply) {
+  if (equals_ignoring_case(args[1], "no") && equals_ignoring_case(args[2], "one")) {
     reply.simple("OK");
   } else {
-    refuse_by_summary(context, words, reply);
+    refuse_by_summary(context, args, reply);
   }
 }
 

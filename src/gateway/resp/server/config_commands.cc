@@ -104,13 +104,15 @@ void give_key_events(ServerContext& server, base::ByteView value) {
 
 // How Redis packs collections in its memory. Programs that tune it at their start would stop at a
 // refusal, so the numbers are kept and told again; nothing depends on them.
-template <std::int64_t Packing::* field>
-constexpr Setting packing(std::string_view name) {
-  return {name, [](const ServerContext& s) { return fmt::format("{}", s.options.packing.*field); },
-          [](Options& options, std::int64_t value) {
-            options.packing.*field = value;
-            return value >= 0 || field == &Packing::list_size;
-          }};
+template <std::int64_t EncodingLimits::* field>
+constexpr Setting encoding_limits(std::string_view name) {
+  return {
+      name,
+      [](const ServerContext& s) { return fmt::format("{}", s.options.encoding_limits.*field); },
+      [](Options& options, std::int64_t value) {
+        options.encoding_limits.*field = value;
+        return value >= 0 || field == &EncodingLimits::list_size;
+      }};
 }
 
 // Names that clients read, with the value that says how this server behaves. Sorted.
@@ -126,10 +128,10 @@ constexpr Setting kSettings[] = {
     {"cluster-require-full-coverage", [](const ServerContext&) { return std::string("no"); },
      nullptr},
     {"databases", [](const ServerContext&) { return number(kDatabases); }, nullptr},
-    packing<&Packing::hash_entries>("hash-max-listpack-entries"),
-    packing<&Packing::hash_value>("hash-max-listpack-value"),
-    packing<&Packing::hash_entries>("hash-max-ziplist-entries"),
-    packing<&Packing::hash_value>("hash-max-ziplist-value"),
+    encoding_limits<&EncodingLimits::hash_entries>("hash-max-listpack-entries"),
+    encoding_limits<&EncodingLimits::hash_value>("hash-max-listpack-value"),
+    encoding_limits<&EncodingLimits::hash_entries>("hash-max-ziplist-entries"),
+    encoding_limits<&EncodingLimits::hash_value>("hash-max-ziplist-value"),
     {"io-threads", [](const ServerContext&) { return std::string("1"); }, nullptr},
     {"latency-monitor-threshold",
      [](const ServerContext& s) {
@@ -137,9 +139,9 @@ constexpr Setting kSettings[] = {
        return fmt::format("{}", from == kNeverSlow ? kNoLatencyEvents : from.as_milliseconds());
      },
      write_latency_event_from},
-    packing<&Packing::list_depth>("list-compress-depth"),
-    packing<&Packing::list_size>("list-max-listpack-size"),
-    packing<&Packing::list_size>("list-max-ziplist-size"),
+    encoding_limits<&EncodingLimits::list_depth>("list-compress-depth"),
+    encoding_limits<&EncodingLimits::list_size>("list-max-listpack-size"),
+    encoding_limits<&EncodingLimits::list_size>("list-max-ziplist-size"),
     {"maxclients", [](const ServerContext& s) { return number(s.options.clients_max); },
      write_clients_max},
     {"maxmemory", [](const ServerContext&) { return std::string("0"); }, nullptr},
@@ -147,7 +149,7 @@ constexpr Setting kSettings[] = {
      nullptr},
     {"maxmemory-policy", [](const ServerContext&) { return std::string("noeviction"); }, nullptr},
     {"notify-keyspace-events",
-     [](const ServerContext& s) { return letters_of(s.channels.key_events()); }, nullptr,
+     [](const ServerContext& s) { return format_event_classes(s.channels.key_events()); }, nullptr,
      error_of_key_events, give_key_events},
     {"ostraka-readonly-staleness-ms",
      [](const ServerContext& s) {
@@ -160,7 +162,7 @@ constexpr Setting kSettings[] = {
      [](const ServerContext& s) { return number(s.options.connection.requests.bulk_bytes_max); },
      nullptr},
     {"save", [](const ServerContext&) { return std::string(); }, nullptr},
-    packing<&Packing::set_entries>("set-max-intset-entries"),
+    encoding_limits<&EncodingLimits::set_entries>("set-max-intset-entries"),
     {"slowlog-log-slower-than",
      [](const ServerContext& s) {
        const base::Duration from = s.options.slow_log_from;
@@ -170,8 +172,8 @@ constexpr Setting kSettings[] = {
     {"slowlog-max-len",
      [](const ServerContext& s) { return number(s.options.slow_log_entries_max); },
      write_slow_log_entries_max},
-    packing<&Packing::stream_bytes>("stream-node-max-bytes"),
-    packing<&Packing::stream_entries>("stream-node-max-entries"),
+    encoding_limits<&EncodingLimits::stream_bytes>("stream-node-max-bytes"),
+    encoding_limits<&EncodingLimits::stream_entries>("stream-node-max-entries"),
     {"timeout",
      [](const ServerContext& s) {
        return fmt::format("{}", s.options.idle_max.as_milliseconds() / 1000);
@@ -179,10 +181,10 @@ constexpr Setting kSettings[] = {
      write_idle_max},
     {"tracking-table-max-keys",
      [](const ServerContext& s) { return number(s.options.tracked_keys_max); }, write_tracked_keys},
-    packing<&Packing::zset_entries>("zset-max-listpack-entries"),
-    packing<&Packing::zset_value>("zset-max-listpack-value"),
-    packing<&Packing::zset_entries>("zset-max-ziplist-entries"),
-    packing<&Packing::zset_value>("zset-max-ziplist-value"),
+    encoding_limits<&EncodingLimits::zset_entries>("zset-max-listpack-entries"),
+    encoding_limits<&EncodingLimits::zset_value>("zset-max-listpack-value"),
+    encoding_limits<&EncodingLimits::zset_entries>("zset-max-ziplist-entries"),
+    encoding_limits<&EncodingLimits::zset_value>("zset-max-ziplist-value"),
 };
 
 const Setting* find_setting(base::ByteView name) {
@@ -219,14 +221,14 @@ std::string refusal_of_setting(base::ByteView name, std::string_view why) {
 
 }  // namespace
 
-void answer_config_get(LocalContext& context, Arguments words, RespWriter& reply) {
+void answer_config_get(LocalContext& context, Arguments args, RespWriter& reply) {
   struct Found {
     std::string_view name;  // without a pattern: as it was asked for
     const Setting* setting;
   };
   std::vector<Found> found;
   for (const Setting& setting : kSettings) {
-    for (const base::ByteView asked : words.subspan(2)) {
+    for (const base::ByteView asked : args.subspan(2)) {
       if (base::glob_matches(asked, setting.name, base::LetterCase::ignored)) {
         const bool is_pattern = asked.find_first_of("*?[") != base::ByteView::npos;
         found.push_back({.name = is_pattern ? setting.name : asked, .setting = &setting});
@@ -241,38 +243,38 @@ void answer_config_get(LocalContext& context, Arguments words, RespWriter& reply
   }
 }
 
-void answer_config_set(LocalContext& context, Arguments words, RespWriter& reply) {
-  if (words.size() % 2 != 0) {
+void answer_config_set(LocalContext& context, Arguments args, RespWriter& reply) {
+  if (args.size() % 2 != 0) {
     reply.error(text::kSyntax);
     return;
   }
-  for (std::size_t i = 2; i < words.size(); i += 2) {
-    if (find_setting(words[i]) == nullptr) {
+  for (std::size_t i = 2; i < args.size(); i += 2) {
+    if (find_setting(args[i]) == nullptr) {
       reply.error(
-          fmt::format("ERR Unknown option or number of arguments for CONFIG SET - '{}'", words[i]));
+          fmt::format("ERR Unknown option or number of arguments for CONFIG SET - '{}'", args[i]));
       return;
     }
     for (std::size_t earlier = 2; earlier < i; earlier += 2) {
-      if (equals_ignoring_case(words[earlier], words[i])) {
-        reply.error(refusal_of_setting(words[i], "duplicate parameter"));
+      if (equals_ignoring_case(args[earlier], args[i])) {
+        reply.error(refusal_of_setting(args[i], "duplicate parameter"));
         return;
       }
     }
   }
   // All or nothing.
   const Options before = context.server.options;
-  for (std::size_t i = 2; i < words.size(); i += 2) {
-    const std::string error = apply_setting(context.server, *find_setting(words[i]), words[i + 1]);
+  for (std::size_t i = 2; i < args.size(); i += 2) {
+    const std::string error = apply_setting(context.server, *find_setting(args[i]), args[i + 1]);
     if (!error.empty()) {
       context.server.options = before;
-      reply.error(refusal_of_setting(words[i], error));
+      reply.error(refusal_of_setting(args[i], error));
       return;
     }
   }
-  for (std::size_t i = 2; i < words.size(); i += 2) {
-    const Setting& setting = *find_setting(words[i]);
-    if (setting.give != nullptr && setting.read(context.server) != words[i + 1]) {
-      setting.give(context.server, words[i + 1]);
+  for (std::size_t i = 2; i < args.size(); i += 2) {
+    const Setting& setting = *find_setting(args[i]);
+    if (setting.give != nullptr && setting.read(context.server) != args[i + 1]) {
+      setting.give(context.server, args[i + 1]);
     }
   }
   context.server.has_new_settings = true;

@@ -1,5 +1,5 @@
-#include "gateway/resp/server/info_constants.h"
 #include "gateway/resp/command/local.h"
+#include "gateway/resp/server/info_constants.h"
 
 #include <fmt/format.h>
 
@@ -107,8 +107,8 @@ void write_stats(const InfoInput& in, Out out) {
   fmt::format_to(out,
                  "expired_keys:{}\r\nevicted_clients:{}\r\nkeyspace_hits:{}\r\n"
                  "keyspace_misses:{}\r\n{}",
-                 in.facts.expired_keys, in.server.memory.status().cut, s.keys_found, s.keys_missed,
-                 at_rest::kStats);
+                 in.facts.expired_keys, in.server.memory.status().cut, s.keyspace_hits,
+                 s.keyspace_misses, at_rest::kStats);
 }
 
 void write_replication(const InfoInput& in, Out out) {
@@ -219,11 +219,11 @@ bool is_wanted(const Section& section, Arguments names) {
 
 }  // namespace
 
-void answer_info(LocalContext& context, Arguments words, RespWriter& reply) {
+void answer_info(LocalContext& context, Arguments args, RespWriter& reply) {
   const InfoInput input{.server = context.server, .facts = context.server.info.facts()};
   std::string info;
   for (const Section& section : kSections) {
-    if (is_wanted(section, words.subspan(1))) {
+    if (is_wanted(section, args.subspan(1))) {
       fmt::format_to(std::back_inserter(info), "{}# {}\r\n", info.empty() ? "" : "\r\n",
                      section.title);
       section.write(input, std::back_inserter(info));

@@ -11,7 +11,7 @@ namespace {
 using codec::OpCode;
 using codec::ValueKind;
 
-constexpr std::int64_t kDeadlineOfAbsent = -2;
+constexpr std::int64_t kExpiryOfAbsentKey = -2;
 
 bool asks_for_key(OpCode code) {
   return code != OpCode::log_time && code != OpCode::note && code != OpCode::random_key;
@@ -22,7 +22,7 @@ bool is_nothing(OpCode code, const codec::ResultValue& value) {
     const bool is_size =
         code == OpCode::exists || code == OpCode::string_length || code == OpCode::element_count;
     return is_size ? value.integer == 0
-                   : code == OpCode::deadline && value.integer == kDeadlineOfAbsent;
+                   : code == OpCode::expiry_of && value.integer == kExpiryOfAbsentKey;
   }
   return value.kind == ValueKind::nil || (value.kind == ValueKind::array && value.integer == 0);
 }
@@ -37,9 +37,9 @@ void pass_children(const codec::ResultValue& value, codec::ResultReader& results
 
 }  // namespace
 
-void count_found_keys(base::ByteView command, base::ByteView results, Statistics& statistics) {
+void count_keyspace_hits(base::ByteView command, base::ByteView results, Statistics& statistics) {
   if (codec::is_only(command, OpCode::get)) [[likely]] {
-    ++(codec::begins_with_nil(results) ? statistics.keys_missed : statistics.keys_found);
+    ++(codec::begins_with_nil(results) ? statistics.keyspace_misses : statistics.keyspace_hits);
     return;
   }
   codec::CommandReader reads(command);
@@ -49,7 +49,7 @@ void count_found_keys(base::ByteView command, base::ByteView results, Statistics
   for (std::uint32_t left = reads.operation_count();
        reads.next(read).value_or(false) && values.take(value);) {
     if (asks_for_key(read.code)) {
-      ++(is_nothing(read.code, value) ? statistics.keys_missed : statistics.keys_found);
+      ++(is_nothing(read.code, value) ? statistics.keyspace_misses : statistics.keyspace_hits);
     }
     if (--left > 0) {
       pass_children(value, values);

@@ -8,6 +8,6 @@
 
 namespace ostraka::gateway::resp {
 
-void count_found_keys(base::ByteView command, base::ByteView results, Statistics& statistics);
+void count_keyspace_hits(base::ByteView command, base::ByteView results, Statistics& statistics);
 
 }  // namespace ostraka::gateway::resp

@@ -57,8 +57,8 @@ TEST_F(Monitor, ShowsWhatIsCarriedOut) {
 
 TEST_F(Monitor, TransactionsAreShownWhenTheyRun) {
   watcher->command("MONITOR");
-  for (const char* words : {"MULTI", "SET k v", "SELECT 2", "GET k"}) {
-    client->command(words);
+  for (const char* args : {"MULTI", "SET k v", "SELECT 2", "GET k"}) {
+    client->command(args);
   }
   EXPECT_EQ(seen(), "0 \"MULTI\"\n");
   client->command("EXEC");
@@ -67,9 +67,9 @@ TEST_F(Monitor, TransactionsAreShownWhenTheyRun) {
 
 TEST_F(Monitor, PasswordsAreNeverShown) {
   watcher->command("MONITOR");
-  for (const char* words : {"AUTH secret", "AUTH default secret", "HELLO 2 AUTH default secret",
-                            "CONFIG SET requirepass secret"}) {
-    client->command(words);
+  for (const char* args : {"AUTH secret", "AUTH default secret", "HELLO 2 AUTH default secret",
+                           "CONFIG SET requirepass secret"}) {
+    client->command(args);
   }
   EXPECT_EQ(seen(),
             "0 \"AUTH\" \"(redacted)\"\n0 \"AUTH\" \"(redacted)\" \"(redacted)\"\n"
@@ -101,7 +101,7 @@ TEST_F(Monitor, LongCommandsAreShortened) {
   EXPECT_TRUE(long_line.ends_with(" more arguments)\r\n"));
 }
 
-TEST(MonitorBounds, AWatcherThatDoesNotReadIsCut) {
+TEST(MonitorBounds, AMonitorThatDoesNotReadIsDisconnected) {
   Options options;
   options.connection.monitor_bytes_max = 100'000;
   World world(options);
@@ -116,11 +116,11 @@ TEST(MonitorBounds, AWatcherThatDoesNotReadIsCut) {
     pings += encode({"PING", std::string(1000, 'x')});
   }
   std::size_t shown = 0;
-  for (int i = 0; i < 200 && world.server().statistics().connections_cut == 0; ++i) {
+  for (int i = 0; i < 200 && world.server().statistics().connections_dropped == 0; ++i) {
     client->ask(pings);
     shown += good->take().size();
   }
-  EXPECT_EQ(world.server().statistics().connections_cut, 1U);
+  EXPECT_EQ(world.server().statistics().connections_dropped, 1U);
   EXPECT_EQ(world.server().statistics().connections_open, 2U);
   EXPECT_GE(shown, 100'000U);
   client->command("PING");

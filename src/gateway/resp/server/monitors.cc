@@ -10,7 +10,7 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-constexpr std::size_t kWordBytesMax = 4096;
+constexpr std::size_t kArgumentBytesMax = 4096;
 constexpr std::size_t kLineBytesMax = 64U << 10;  // and one word more
 
 // Quoted as Redis' clients read it.
@@ -34,21 +34,21 @@ void append_quoted(base::ByteView word, std::string& line) {
 }  // namespace
 
 std::string monitor_line(base::WallTime now, std::uint32_t database, base::ByteView address,
-                         Arguments words) {
+                         Arguments args) {
   const std::int64_t ms = now.as_milliseconds();
   std::string line =
       fmt::format("+{}.{:06} [{} {}]", ms / 1000, ms % 1000 * 1000, database, address);
-  const std::vector<base::ByteView> shown = without_passwords(words);
+  const std::vector<base::ByteView> shown = redact_passwords(args);
   for (std::size_t i = 0; i < shown.size(); ++i) {
     if (line.size() > kLineBytesMax) {
       fmt::format_to(std::back_inserter(line), " ... ({} more arguments)", shown.size() - i);
       break;
     }
     line.push_back(' ');
-    append_quoted(shown[i].substr(0, kWordBytesMax), line);
-    if (shown[i].size() > kWordBytesMax) {
+    append_quoted(shown[i].substr(0, kArgumentBytesMax), line);
+    if (shown[i].size() > kArgumentBytesMax) {
       fmt::format_to(std::back_inserter(line), "... ({} more bytes)",
-                     shown[i].size() - kWordBytesMax);
+                     shown[i].size() - kArgumentBytesMax);
     }
   }
   line.append("\r\n");
@@ -68,13 +68,13 @@ void Monitors::remove(ClientState& client) {
 }
 
 void Monitors::show(base::WallTime now, const ClientState& client, std::uint32_t database,
-                    Arguments words) {
-  const std::string line = monitor_line(now, database, client.address, words);
-  std::vector<Watcher*> late;
+                    Arguments args) {
+  const std::string line = monitor_line(now, database, client.address, args);
+  std::vector<MonitorClient*> late;
   std::ranges::copy_if(watchers_, std::back_inserter(late),
-                       [&line](Watcher* watcher) { return !watcher->on_line(line); });
-  for (Watcher* const watcher : late) {
-    watcher->on_late();
+                       [&line](MonitorClient* watcher) { return !watcher->on_monitor_line(line); });
+  for (MonitorClient* const watcher : late) {
+    watcher->on_monitor_overflow();
   }
 }
 

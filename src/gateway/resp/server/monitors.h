@@ -15,16 +15,16 @@
 
 namespace ostraka::gateway::resp {
 
-class Watcher {
+class MonitorClient {
  public:
-  Watcher() = default;
-  Watcher(const Watcher&) = delete;
-  Watcher& operator=(const Watcher&) = delete;
-  virtual ~Watcher() = default;
+  MonitorClient() = default;
+  MonitorClient(const MonitorClient&) = delete;
+  MonitorClient& operator=(const MonitorClient&) = delete;
+  virtual ~MonitorClient() = default;
   // False: too much waits already. It must not change who watches.
-  [[nodiscard]] virtual bool on_line(base::ByteView line) = 0;
+  [[nodiscard]] virtual bool on_monitor_line(base::ByteView line) = 0;
   // After that; it may end.
-  virtual void on_late() = 0;
+  virtual void on_monitor_overflow() = 0;
 };
 
 class Monitors {
@@ -35,14 +35,14 @@ class Monitors {
   // Nothing happens when it does not watch.
   void remove(ClientState& client);
   // A command of `client` in this database.
-  void show(base::WallTime now, const ClientState& client, std::uint32_t database, Arguments words);
+  void show(base::WallTime now, const ClientState& client, std::uint32_t database, Arguments args);
 
  private:
-  std::vector<Watcher*> watchers_;
+  std::vector<MonitorClient*> watchers_;
 };
 
 // "+seconds.microseconds [database address] "word" …", without passwords.
 [[nodiscard]] std::string monitor_line(base::WallTime now, std::uint32_t database,
-                                       base::ByteView address, Arguments words);
+                                       base::ByteView address, Arguments args);
 
 }  // namespace ostraka::gateway::resp

@@ -23,31 +23,31 @@ bool names_secret(base::ByteView setting) {
 
 }  // namespace
 
-std::vector<base::ByteView> without_passwords(Arguments words) {
-  std::vector<base::ByteView> shown(words.begin(), words.end());
+std::vector<base::ByteView> redact_passwords(Arguments args) {
+  std::vector<base::ByteView> shown(args.begin(), args.end());
   const auto hide = [&shown](std::size_t from, std::size_t count) {
     for (std::size_t i = from; i < std::min(from + count, shown.size()); ++i) {
       shown[i] = kHidden;
     }
   };
-  const CommandSpec* const spec = words.empty() ? nullptr : find_called(words);
+  const CommandSpec* const spec = args.empty() ? nullptr : resolve_command(args);
   if (spec == nullptr) {
     return shown;
   }
   if (spec->id == CommandId::auth) {
-    hide(1, words.size());
+    hide(1, args.size());
   } else if (spec->id == CommandId::acl_setuser) {
-    hide(2, words.size());  // refused, but people try it with passwords
+    hide(2, args.size());  // refused, but people try it with passwords
   } else if (spec->id == CommandId::hello) {
     // A name may be "auth", too: rather too much than too little.
-    for (std::size_t i = 1; i < words.size(); ++i) {
-      if (equals_ignoring_case(words[i], "auth")) {
+    for (std::size_t i = 1; i < args.size(); ++i) {
+      if (equals_ignoring_case(args[i], "auth")) {
         hide(i + 1, 2);
       }
     }
   } else if (spec->id == CommandId::config_set) {
-    for (std::size_t i = 2; i + 1 < words.size(); i += 2) {
-      if (names_secret(words[i])) {
+    for (std::size_t i = 2; i + 1 < args.size(); i += 2) {
+      if (names_secret(args[i])) {
         hide(i + 1, 1);
       }
     }

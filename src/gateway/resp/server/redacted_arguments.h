@@ -8,6 +8,6 @@
 namespace ostraka::gateway::resp {
 
 // Views into `words`, and constants.
-[[nodiscard]] std::vector<base::ByteView> without_passwords(Arguments words);
+[[nodiscard]] std::vector<base::ByteView> redact_passwords(Arguments args);
 
 }  // namespace ostraka::gateway::resp

@@ -12,46 +12,46 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-constexpr std::size_t kWordsMax = 32;
-constexpr std::size_t kWordBytesMax = 128;
+constexpr std::size_t kArgumentsMax = 32;
+constexpr std::size_t kArgumentBytesMax = 128;
 constexpr std::size_t kNameBytesMax = 256;
 
 std::size_t size_of(const SlowLog::Entry& entry) {
-  return sizeof(entry) + entry.words.size() + entry.address.size() + entry.name.size();
+  return sizeof(entry) + entry.args.size() + entry.address.size() + entry.name.size();
 }
 
 }  // namespace
 
-std::string slow_log_words(Arguments words) {
-  const std::vector<base::ByteView> shown = without_passwords(words);
-  const bool is_cut = shown.size() > kWordsMax;
-  const std::size_t whole = is_cut ? kWordsMax - 1 : shown.size();
+std::string slow_log_arguments(Arguments args) {
+  const std::vector<base::ByteView> shown = redact_passwords(args);
+  const bool is_truncated = shown.size() > kArgumentsMax;
+  const std::size_t whole = is_truncated ? kArgumentsMax - 1 : shown.size();
   std::string text;
   codec::RespWriter writer(text, codec::RespProtocol::resp2);
-  writer.array(std::min(shown.size(), kWordsMax));
+  writer.array(std::min(shown.size(), kArgumentsMax));
   for (const base::ByteView word : Arguments(shown).first(whole)) {
-    if (word.size() > kWordBytesMax) {
-      writer.bulk(fmt::format("{}... ({} more bytes)", word.substr(0, kWordBytesMax),
-                              word.size() - kWordBytesMax));
+    if (word.size() > kArgumentBytesMax) {
+      writer.bulk(fmt::format("{}... ({} more bytes)", word.substr(0, kArgumentBytesMax),
+                              word.size() - kArgumentBytesMax));
     } else {
       writer.bulk(word);
     }
   }
-  if (is_cut) {
+  if (is_truncated) {
     writer.bulk(fmt::format("... ({} more arguments)", shown.size() - whole));
   }
   return text;
 }
 
-std::string KeptRequest::words() const {
+std::string SlowLogRequest::args() const {
   if (!is_whole_) {
     return text_;
   }
   const codec::RespLimits limits;
   codec::RespRequestParser parser(limits);
   return parser.parse(text_) == codec::RespRequestParser::Status::request
-             ? slow_log_words(parser.arguments())
-             : slow_log_words({});
+             ? slow_log_arguments(parser.arguments())
+             : slow_log_arguments({});
 }
 
 void SlowLog::add(Entry entry, std::size_t entries_max) {

@@ -14,18 +14,18 @@ namespace ostraka::gateway::resp {
 
 // The words as SLOWLOG GET gives them: an array of 32 of up to 128 bytes at most, without
 // passwords, which says how much is missing. Encoded for either protocol.
-[[nodiscard]] std::string slow_log_words(Arguments words);
+[[nodiscard]] std::string slow_log_arguments(Arguments args);
 
 // A request, kept until its command has its answer: whether the log wants it is known only then.
-class KeptRequest {
+class SlowLogRequest {
  public:
   // `raw`: the request as it came, whose words are `words`.
-  void keep(base::ByteView raw, Arguments words) {
+  void keep(base::ByteView raw, Arguments args) {
     is_whole_ = raw.size() <= kWholeBytesMax;
     if (is_whole_) {
       text_.assign(raw);
     } else {
-      text_ = slow_log_words(words);
+      text_ = slow_log_arguments(args);
     }
   }
   void clear() {
@@ -38,9 +38,9 @@ class KeptRequest {
   }
   [[nodiscard]] bool empty() const { return text_.empty(); }
   // Empty when it was too long for that.
-  [[nodiscard]] base::ByteView as_it_came() const { return is_whole_ ? text_ : base::ByteView(); }
-  // As slow_log_words() gives them.
-  [[nodiscard]] std::string words() const;
+  [[nodiscard]] base::ByteView raw_request() const { return is_whole_ ? text_ : base::ByteView(); }
+  // As slow_log_arguments() gives them.
+  [[nodiscard]] std::string args() const;
 
  private:
   // Every command in flight holds so much.
@@ -55,7 +55,7 @@ class SlowLog {
   struct Entry {
     std::int64_t unix_seconds = 0;
     std::int64_t microseconds = 0;
-    std::string words = {};  // slow_log_words()
+    std::string args = {};  // slow_log_arguments()
     std::string address = {};
     std::string name = {};  // of the client
     std::uint64_t id = 0;   // given by add()

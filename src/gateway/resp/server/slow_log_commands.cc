@@ -23,7 +23,7 @@ void write_entry(const SlowLog::Entry& entry, RespWriter& reply) {
   reply.integer(static_cast<std::int64_t>(entry.id));
   reply.integer(entry.unix_seconds);
   reply.integer(entry.microseconds);
-  reply.out().append(entry.words);
+  reply.out().append(entry.args);
   reply.bulk(entry.address);
   reply.bulk(entry.name);
 }
@@ -70,14 +70,14 @@ std::vector<const CommandSpec*> called(const Statistics& statistics, Arguments n
 
 }  // namespace
 
-void answer_slowlog_get(LocalContext& context, Arguments words, RespWriter& reply) {
-  if (words.size() > 3) {
-    reply.error(wrong_subcommand(words));
+void answer_slowlog_get(LocalContext& context, Arguments args, RespWriter& reply) {
+  if (args.size() > 3) {
+    reply.error(wrong_subcommand(args));
     return;
   }
   std::int64_t wanted = kEntriesByDefault;
-  if (words.size() == 3) {
-    const auto count = codec::parse_resp_integer(words[2]);
+  if (args.size() == 3) {
+    const auto count = codec::parse_resp_integer(args[2]);
     if (!count || *count < -1) {
       reply.error("ERR count should be greater than or equal to -1");
       return;
@@ -114,8 +114,8 @@ void answer_latency_latest(LocalContext& context, Arguments /*words*/, RespWrite
   }
 }
 
-void answer_latency_history(LocalContext& context, Arguments words, RespWriter& reply) {
-  const LatencyEvents::Event* const event = context.server.latency_events.find(words[2]);
+void answer_latency_history(LocalContext& context, Arguments args, RespWriter& reply) {
+  const LatencyEvents::Event* const event = context.server.latency_events.find(args[2]);
   if (event == nullptr) {
     reply.array(0);
     return;
@@ -129,16 +129,16 @@ void answer_latency_history(LocalContext& context, Arguments words, RespWriter& 
 }
 
 // The first line is that of Redis; then a bar for each sample, the oldest first.
-void answer_latency_graph(LocalContext& context, Arguments words, RespWriter& reply) {
+void answer_latency_graph(LocalContext& context, Arguments args, RespWriter& reply) {
   constexpr std::int64_t kBarMax = 50;
-  const LatencyEvents::Event* const event = context.server.latency_events.find(words[2]);
+  const LatencyEvents::Event* const event = context.server.latency_events.find(args[2]);
   if (event == nullptr) {
-    reply.error(fmt::format("ERR No samples available for event '{}'", words[2]));
+    reply.error(fmt::format("ERR No samples available for event '{}'", args[2]));
     return;
   }
   const auto [low, high] =
       std::ranges::minmax(event->samples, {}, &LatencyEvents::Sample::milliseconds);
-  std::string graph = fmt::format("{} - high {} ms, low {} ms (all time high {} ms)\n", words[2],
+  std::string graph = fmt::format("{} - high {} ms, low {} ms (all time high {} ms)\n", args[2],
                                   high.milliseconds, low.milliseconds, event->milliseconds_max);
   const std::int64_t now = context.server.executor.wall_now().as_milliseconds() / 1000;
   for (const LatencyEvents::Sample& sample : event->samples) {
@@ -151,13 +151,13 @@ void answer_latency_graph(LocalContext& context, Arguments words, RespWriter& re
   reply.verbatim(graph);
 }
 
-void answer_latency_reset(LocalContext& context, Arguments words, RespWriter& reply) {
+void answer_latency_reset(LocalContext& context, Arguments args, RespWriter& reply) {
   LatencyEvents& events = context.server.latency_events;
   std::size_t count = 0;
-  if (words.size() == 2) {
+  if (args.size() == 2) {
     count = events.forget_all();
   }
-  for (const base::ByteView name : words.subspan(2)) {
+  for (const base::ByteView name : args.subspan(2)) {
     count += events.forget(name) ? 1 : 0;
   }
   reply.integer(static_cast<std::int64_t>(count));
@@ -189,9 +189,9 @@ void answer_latency_doctor(LocalContext& context, Arguments /*words*/, RespWrite
   reply.verbatim(report);
 }
 
-void answer_latency_histogram(LocalContext& context, Arguments words, RespWriter& reply) {
+void answer_latency_histogram(LocalContext& context, Arguments args, RespWriter& reply) {
   const Statistics& statistics = context.server.statistics;
-  const auto commands = called(statistics, words.subspan(2));
+  const auto commands = called(statistics, args.subspan(2));
   reply.map(commands.size());
   for (const CommandSpec* const spec : commands) {
     const auto steps = steps_of(*statistics.of(spec->id).latency_ns);

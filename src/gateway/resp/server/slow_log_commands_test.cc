@@ -23,9 +23,9 @@ using Texts = std::vector<std::string>;
 class Slow : public ::testing::Test {
  protected:
   // The answer takes about 50 ms.
-  std::string run_slowly(const Texts& words) {
+  std::string run_slowly(const Texts& args) {
     world.router.hold = true;
-    EXPECT_EQ(client->command(words), "");
+    EXPECT_EQ(client->command(args), "");
     world.router.release();
     world.settle();
     return client->take();
@@ -89,8 +89,8 @@ TEST_F(Slow, LongRequestsAreShortened) {
 
 TEST_F(Slow, ThresholdAndLengthAreSettings) {
   EXPECT_EQ(client->command("CONFIG SET slowlog-log-slower-than 0 slowlog-max-len 3"), "+OK\r\n");
-  for (const char* words : {"SET k v", "GET k", "KEYS *", "PING", "GET"}) {
-    client->command(words);
+  for (const char* args : {"SET k v", "GET k", "KEYS *", "PING", "GET"}) {
+    client->command(args);
   }
   EXPECT_EQ(client->command("SLOWLOG LEN"), ":3\r\n");
   EXPECT_EQ(client->command("CONFIG SET slowlog-log-slower-than -1"), "+OK\r\n");
@@ -104,12 +104,12 @@ TEST_F(Slow, ThresholdAndLengthAreSettings) {
 
 TEST_F(Slow, PasswordsAreNotInTheLog) {
   client->command("CONFIG SET slowlog-log-slower-than 0");
-  for (const char* words :
+  for (const char* args :
        {"AUTH secret", "AUTH default secret", "AUTH a b secret", "HELLO 2 AUTH default secret",
         "HELLO 2 SETNAME auth AUTH default secret", "CONFIG SET requirepass secret",
         "ACL SETUSER a on >secret"}) {
-    client->command(words);
-    EXPECT_EQ(newest().back(), "(redacted)") << words;
+    client->command(args);
+    EXPECT_EQ(newest().back(), "(redacted)") << args;
   }
   EXPECT_EQ(client->command("SLOWLOG GET -1").find("secret"), std::string::npos);
 }
@@ -186,7 +186,7 @@ TEST(SlowLog, IsBoundedInEntriesAndBytes) {
   EXPECT_EQ(log.entries().front().id, 9U);
   EXPECT_EQ(log.entries().back().unix_seconds, 6);
   for (int i = 0; i < 10; ++i) {
-    log.add({.words = std::string(SlowLog::kBytesMax / 3, 'x')}, 1000);
+    log.add({.args = std::string(SlowLog::kBytesMax / 3, 'x')}, 1000);
   }
   EXPECT_EQ(log.entries().size(), 2U);
   log.add({}, 0);

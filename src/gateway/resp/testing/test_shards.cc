@@ -113,8 +113,8 @@ void ShardState::on_result(model::SessionId /*session*/, model::Serial /*serial*
   }
 }
 
-ShardedKeyspaces::ShardedKeyspaces(port::Engine& engine, ShardState& home)
-    : engine_(engine), home_(home) {
+ShardedKeyspaces::ShardedKeyspaces(port::Engine& engine, ShardState& meta_shard)
+    : engine_(engine), meta_shard_(meta_shard) {
   create(kRangeDatabase, model::Partition::range);
   create(kSlotsDatabase, model::Partition::slots);
   ends(kRangeDatabase) = {"c", "some:long:prefix:3", "some:long:prefix:4", "t", "u"};
@@ -127,23 +127,23 @@ void ShardedKeyspaces::create(std::uint32_t database, model::Partition partition
   auto state = std::make_unique<ShardState>(model::ShardId(keyspace.value()), engine_,
                                             kv::StateMachineOptions{.learns_bounds = true});
   state->define({.keyspace = keyspace, .partition = partition, .lower = {}, .upper = {}});
-  cut_[database] = {.database = {.keyspace = keyspace, .partition = partition},
-                    .ends = {},
-                    .state = std::move(state)};
+  sharded_[database] = {.database = {.keyspace = keyspace, .partition = partition},
+                        .ends = {},
+                        .state = std::move(state)};
 }
 
 std::optional<router::Database> ShardedKeyspaces::database(std::uint32_t number) const {
-  const auto found = cut_.find(number);
-  return found == cut_.end() ? std::nullopt : std::optional(found->second.database);
+  const auto found = sharded_.find(number);
+  return found == sharded_.end() ? std::nullopt : std::optional(found->second.database);
 }
 
 ShardState* ShardedKeyspaces::state_of(model::KeyspaceId keyspace) {
-  Cut* const cut = find(keyspace);
+  ShardedKeyspace* const cut = find(keyspace);
   return cut == nullptr ? nullptr : cut->state.get();
 }
 
-ShardedKeyspaces::Cut* ShardedKeyspaces::find(model::KeyspaceId keyspace) {
-  for (auto& [number, cut] : cut_) {
+ShardedKeyspaces::ShardedKeyspace* ShardedKeyspaces::find(model::KeyspaceId keyspace) {
+  for (auto& [number, cut] : sharded_) {
     if (cut.database.keyspace == keyspace) {
       return &cut;
     }
@@ -159,7 +159,7 @@ bool ShardedKeyspaces::concerns(base::ByteView command) {
 }
 
 void ShardedKeyspaces::advance_time(std::int64_t now_ms) {
-  for (auto& [number, cut] : cut_) {
+  for (auto& [number, cut] : sharded_) {
     cut.state->advance_time(now_ms);
   }
 }
@@ -167,18 +167,19 @@ void ShardedKeyspaces::advance_time(std::int64_t now_ms) {
 base::Result<std::string> ShardedKeyspaces::read(base::ByteView command) {
   std::string results;
   for (const Operation& operation : operations_of(command)) {
-    const Cut* cut = find(operation.keyspace);
-    const bool walks = operation.code == OpCode::scan || operation.code == OpCode::count;
-    if (cut != nullptr && walks) {
+    const ShardedKeyspace* cut = find(operation.keyspace);
+    const bool scans = operation.code == OpCode::scan || operation.code == OpCode::count;
+    if (cut != nullptr && scans) {
       OSTRAKA_TRY(walk(*cut, operation, results));
     } else {
-      OSTRAKA_TRY(read_one(operation, cut == nullptr ? home_ : *cut->state, results));
+      OSTRAKA_TRY(read_one(operation, cut == nullptr ? meta_shard_ : *cut->state, results));
     }
   }
   return results;
 }
 
-base::Status ShardedKeyspaces::walk(const Cut& cut, Operation operation, std::string& results) {
+base::Status ShardedKeyspaces::walk(const ShardedKeyspace& cut, Operation operation,
+                                    std::string& results) {
   OSTRAKA_ASSERT(operation.number > 0, "a walk goes in steps");
   const std::size_t shard = shard_of(cut.ends, operation.key);
   const std::string end = shard == cut.ends.size() ? std::string() : cut.ends[shard];
@@ -194,12 +195,12 @@ base::Status ShardedKeyspaces::walk(const Cut& cut, Operation operation, std::st
 }
 
 base::Result<std::string> ShardedKeyspaces::write(base::ByteView command, std::int64_t now_ms) {
-  std::set<std::pair<Cut*, std::size_t>> shards;
+  std::set<std::pair<ShardedKeyspace*, std::size_t>> shards;
   for (const Operation& operation : operations_of(command)) {
     if (operation.code == OpCode::log_time) {
       continue;
     }
-    Cut* cut = find(operation.keyspace);
+    ShardedKeyspace* cut = find(operation.keyspace);
     OSTRAKA_ASSERT(cut != nullptr, "a write stays in its keyspace");
     if (operation.code == OpCode::flush_keyspace) {
       shards.emplace(cut, cut->ends.size() + 1);

@@ -4,14 +4,14 @@
 #pragma once
 
 #include "base/result.h"
-#include "codec/log/entry.h"
 #include "codec/command/operation.h"
+#include "codec/log/entry.h"
 #include "gateway/resp/cluster/cluster_view.h"
 #include "kv/state_machine.h"
 #include "model/shard.h"
 #include "port/engine.h"
-#include "router/router.h"
 #include "router/blocking/waiting_room.h"
+#include "router/router.h"
 
 #include <cstdint>
 #include <map>
@@ -37,7 +37,7 @@ class ShardState final : private kv::ApplyListener {
   base::Status write_out() { return machine_.write_out(); }
 
   // Who waits for its keys.
-  router::WaitingRoom& room() { return room_; }
+  router::BlockedClients& room() { return room_; }
 
  private:
   void on_awaited(const std::vector<std::uint64_t>& keys) override { room_.on_written(keys); }
@@ -47,7 +47,7 @@ class ShardState final : private kv::ApplyListener {
   void append(codec::EntryType type, base::ByteView command, std::int64_t now_ms);
 
   kv::StateMachine machine_;
-  router::WaitingRoom room_{[this] { return &machine_; }};
+  router::BlockedClients room_{[this] { return &machine_; }};
   model::LogIndex last_;
   base::Result<std::string> result_;
 };
@@ -59,11 +59,11 @@ inline constexpr std::uint32_t kSlotsDatabase = 18;
 class ShardedKeyspaces {
  public:
   // `home` has what is not cut. Both outlive it.
-  ShardedKeyspaces(port::Engine& engine, ShardState& home);
+  ShardedKeyspaces(port::Engine& engine, ShardState& meta_shard);
 
   // Where each shard but the last one ends: positions in order.
-  std::vector<std::string>& ends(std::uint32_t database) { return cut_.at(database).ends; }
-  void drop(std::uint32_t database) { cut_.erase(database); }
+  std::vector<std::string>& ends(std::uint32_t database) { return sharded_.at(database).ends; }
+  void drop(std::uint32_t database) { sharded_.erase(database); }
   // A new keyspace, in one shard.
   void create(std::uint32_t database, model::Partition partition);
 
@@ -77,17 +77,18 @@ class ShardedKeyspaces {
   ShardState* state_of(model::KeyspaceId keyspace);
 
  private:
-  struct Cut {
+  struct ShardedKeyspace {
     router::Database database;
     std::vector<std::string> ends;
     std::unique_ptr<ShardState> state;
   };
-  Cut* find(model::KeyspaceId keyspace);
-  static base::Status walk(const Cut& cut, codec::Operation operation, std::string& results);
+  ShardedKeyspace* find(model::KeyspaceId keyspace);
+  static base::Status walk(const ShardedKeyspace& cut, codec::Operation operation,
+                           std::string& results);
 
   port::Engine& engine_;
-  ShardState& home_;
-  std::map<std::uint32_t, Cut> cut_;
+  ShardState& meta_shard_;
+  std::map<std::uint32_t, ShardedKeyspace> sharded_;
   std::uint32_t next_keyspace_ = model::kPartitionedFirst.value();
 };
 

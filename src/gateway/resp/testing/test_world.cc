@@ -98,16 +98,16 @@ class StateRouter::StateSession final : public router::Session {
 StateRouter::StateRouter(port::Executor& executor, kv::KeyWatcher* watcher)
     : executor_(executor),
       engine_(open_engine(files_, executor)),
-      home_(model::kHomeShard, *engine_, {.watcher = watcher}),
-      sharded(*engine_, home_) {
+      meta_shard_(model::kMetaShard, *engine_, {.watcher = watcher}),
+      sharded(*engine_, meta_shard_) {
   advance(0);
 }
 
 StateRouter::~StateRouter() = default;
 
 base::Result<std::unique_ptr<kv::Dump>> StateRouter::dump() {
-  OSTRAKA_TRY(home_.write_out());
-  return kv::Dump::take(model::kHomeShard, *engine_);
+  OSTRAKA_TRY(meta_shard_.write_out());
+  return kv::Dump::take(model::kMetaShard, *engine_);
 }
 
 base::Result<std::unique_ptr<DumpRequest>> TestInfo::ask_for_dump() {
@@ -125,7 +125,7 @@ std::unique_ptr<router::Session> StateRouter::open_session() {
 
 ShardState& StateRouter::state_of(const router::Waiter& waiter) {
   ShardState* const state = sharded.state_of(waiter.wish.keyspace);
-  return state == nullptr ? home_ : *state;
+  return state == nullptr ? meta_shard_ : *state;
 }
 
 void StateRouter::wait(router::Waiter& waiter) {
@@ -151,10 +151,10 @@ void StateRouter::call_waiters(ShardState& state) {
     if (alive.expired()) {
       return;
     }
-    for (const router::Turn& turn : state.room().call_next(executor_.now())) {
-      if (const auto waiter = waiters_.find(turn.guest.number); waiter != waiters_.end()) {
+    for (const router::Wakeup& turn : state.room().wake_next(executor_.now())) {
+      if (const auto waiter = waiters_.find(turn.blocked_client.number); waiter != waiters_.end()) {
         waiter->second->link.met_other_type = turn.is_other_type;
-        waiter->second->on_turn(turn.key);
+        waiter->second->on_wakeup(turn.key);
       }
     }
   });
@@ -171,7 +171,7 @@ void StateRouter::release() {
 
 void StateRouter::advance(std::int64_t ms) {
   now_ms += ms;
-  home_.advance_time(now_ms);
+  meta_shard_.advance_time(now_ms);
   sharded.advance_time(now_ms);
 }
 
@@ -185,7 +185,7 @@ base::Result<std::string> StateRouter::run(const router::Call& call) {
   if (!call.read_only) {
     ++writes;
     ShardState* const state = sharded.state_of(codec::first_keyspace(command));
-    call_waiters(state == nullptr ? home_ : *state);
+    call_waiters(state == nullptr ? meta_shard_ : *state);
     return codec::is_only(command, codec::OpCode::run_script) ? run_script(command)
                                                               : write(command);
   }
@@ -195,7 +195,7 @@ base::Result<std::string> StateRouter::run(const router::Call& call) {
 
 base::Result<std::string> StateRouter::write(base::ByteView command) {
   return ShardedKeyspaces::concerns(command) ? sharded.write(command, now_ms)
-                                             : home_.write(command, now_ms);
+                                             : meta_shard_.write(command, now_ms);
 }
 
 base::Result<std::string> StateRouter::read(base::ByteView command) {
@@ -203,7 +203,7 @@ base::Result<std::string> StateRouter::read(base::ByteView command) {
     return sharded.read(command);
   }
   std::string results;
-  OSTRAKA_TRY(home_.read(command, results));
+  OSTRAKA_TRY(meta_shard_.read(command, results));
   return results;
 }
 
@@ -252,16 +252,16 @@ base::Result<std::string> StateRouter::run_script(base::ByteView command) {
   return results;
 }
 
-std::string encode(const std::vector<std::string>& words) {
-  std::string bytes = "*" + std::to_string(words.size()) + "\r\n";
-  for (const std::string& word : words) {
+std::string encode(const std::vector<std::string>& args) {
+  std::string bytes = "*" + std::to_string(args.size()) + "\r\n";
+  for (const std::string& word : args) {
     bytes += "$" + std::to_string(word.size()) + "\r\n" + word + "\r\n";
   }
   return bytes;
 }
 
-std::vector<std::string> split(const std::string& words) {
-  std::istringstream in(words);
+std::vector<std::string> split(const std::string& args) {
+  std::istringstream in(args);
   std::vector<std::string> out;
   std::string word;
   while (in >> word) {
@@ -292,9 +292,9 @@ std::string Client::ask(const std::string& bytes) {
   return take();
 }
 
-std::string Client::command(const std::string& words) { return command(split(words)); }
+std::string Client::command(const std::string& args) { return command(split(args)); }
 
-std::string Client::command(const std::vector<std::string>& words) { return ask(encode(words)); }
+std::string Client::command(const std::vector<std::string>& args) { return ask(encode(args)); }
 
 void Client::send(const std::string& bytes) { stream_->write(base::ByteView(bytes)); }
 

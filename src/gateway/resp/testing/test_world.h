@@ -57,7 +57,7 @@ class StateRouter final : public router::Router {
   bool refuse_write() override { return is_overloaded; }
   bool ready() const override { return true; }
   std::optional<router::Database> database(std::uint32_t number) const override {
-    return number < router::kWholeDatabases ? Router::database(number) : sharded.database(number);
+    return number < router::kDefaultDatabases ? Router::database(number) : sharded.database(number);
   }
 
   bool knows_databases() const override { return !is_new; }
@@ -95,7 +95,7 @@ class StateRouter final : public router::Router {
   port::Executor& executor_;
   NoFiles files_;
   std::unique_ptr<port::Engine> engine_;
-  ShardState home_;
+  ShardState meta_shard_;
   std::vector<StateSession*> sessions_;
   std::map<std::uint64_t, router::Waiter*> waiters_;  // by their numbers
   std::uint64_t last_waiter_ = 0;
@@ -137,8 +137,8 @@ class Client final : public port::StreamHandler {
   // Sends, runs the world for a while, and returns what has arrived since the last call.
   std::string ask(const std::string& bytes);
   // A command of words separated by blanks; '' is the empty word.
-  std::string command(const std::string& words);
-  std::string command(const std::vector<std::string>& words);
+  std::string command(const std::string& args);
+  std::string command(const std::vector<std::string>& args);
   void send(const std::string& bytes);
   std::string take();
   [[nodiscard]] bool is_closed() const { return closed_; }
@@ -174,9 +174,9 @@ class World {
   sim_ports::SimFabric fabric;
   sim_ports::SimExecutor executor;
   sim_ports::SimNetwork network;
-  Channels channels;  // of the first server
-  Tracking tracking;  // the same
-  KeyNews news;       // told to them
+  Channels channels;      // of the first server
+  Tracking tracking;      // the same
+  KeyspaceNotifier news;  // told to them
   StateRouter router;
   TestInfo info;
   std::unique_ptr<port::Interpreter> interpreter;
@@ -192,8 +192,8 @@ class World {
 };
 
 // The words as a RESP array of bulk strings.
-[[nodiscard]] std::string encode(const std::vector<std::string>& words);
-[[nodiscard]] std::vector<std::string> split(const std::string& words);
+[[nodiscard]] std::string encode(const std::vector<std::string>& args);
+[[nodiscard]] std::vector<std::string> split(const std::string& args);
 // The bulk strings of a reply, whatever arrays they are in.
 [[nodiscard]] std::vector<std::string> strings_of(const std::string& reply);
 

@@ -14,7 +14,7 @@
 namespace ostraka::gateway::resp {
 
 // Where clients without RESP3 listen.
-inline constexpr std::string_view kStaleChannel = "__redis__:invalidate";
+inline constexpr std::string_view kInvalidationChannel = "__redis__:invalidate";
 
 struct TrackedClient {
   std::uint64_t number = 0;    // in Tracking
@@ -23,7 +23,7 @@ struct TrackedClient {
   bool broadcasts = false;     // BCAST
   bool opts_in = false;
   bool opts_out = false;
-  bool spares_own = false;                      // NOLOOP
+  bool no_loop = false;                         // NOLOOP
   std::uint64_t caching_for = 0;                // CLIENT CACHING speaks of this command, by number
   bool caching_transaction = false;             // and of the transaction that it has begun
   std::set<std::string, std::less<>> prefixes;  // with BCAST
@@ -43,8 +43,8 @@ class TrackedReads {
   [[nodiscard]] bool is_empty() const { return keys_.empty(); }
   [[nodiscard]] const std::set<std::string, std::less<>>& stale() const { return stale_; }
   // None: any of them.
-  void note_stale(std::optional<base::ByteView> key);
-  void append_stale(std::string& out) const;
+  void note_invalidation(std::optional<base::ByteView> key);
+  void append_invalidations(std::string& out) const;
 
  private:
   std::set<std::string, std::less<>> keys_;
@@ -52,7 +52,7 @@ class TrackedReads {
 };
 
 // "invalidate" with one key, or with null for all of them. Without RESP3 it is a message on
-// kStaleChannel.
-void write_stale(codec::RespWriter& out, std::optional<base::ByteView> key);
+// kInvalidationChannel.
+void write_invalidation(codec::RespWriter& out, std::optional<base::ByteView> key);
 
 }  // namespace ostraka::gateway::resp

@@ -11,16 +11,16 @@ constexpr std::size_t kEntryBytes = 160;
 
 }  // namespace
 
-void Tracking::add(std::uint64_t number, CopyHolder& holder, bool spares_own) {
-  holders_.insert_or_assign(number, Holder{.holder = &holder, .spares_own = spares_own});
+void Tracking::add(std::uint64_t number, InvalidationListener& subscriber, bool no_loop) {
+  subscribers_.insert_or_assign(number, Subscriber{.subscriber = &subscriber, .no_loop = no_loop});
 }
 
 // What the table has of it is dropped with the next write of each key.
 void Tracking::remove(std::uint64_t number) {
-  holders_.erase(number);
-  if (holders_.empty()) {
-    wants_of_shards_ = false;
-    keeps_of_shards_ = false;
+  subscribers_.erase(number);
+  if (subscribers_.empty()) {
+    wants_sharded_writes_ = false;
+    caches_sharded_keys_ = false;
     table_.clear();
     entries_.clear();
     items_ = 0;
@@ -87,9 +87,9 @@ void Tracking::remove_prefix(std::uint64_t number, base::ByteView prefix) {
 }
 
 void Tracking::tell(std::uint64_t number, base::ByteView key, std::uint64_t writer) const {
-  const auto found = holders_.find(number);
-  if (found != holders_.end() && !(found->second.spares_own && writer == number)) {
-    found->second.holder->on_stale(key);
+  const auto found = subscribers_.find(number);
+  if (found != subscribers_.end() && !(found->second.no_loop && writer == number)) {
+    found->second.subscriber->on_invalidate(key);
   }
 }
 
@@ -109,7 +109,7 @@ void Tracking::drop(Entries::iterator entry, std::uint64_t writer) {
 void Tracking::on_written(base::ByteView key, std::uint64_t writer) {
   if (const auto found = table_.find(key); found != table_.end()) {
     const bool stays =
-        writer != 0 && holders_.contains(writer) &&
+        writer != 0 && subscribers_.contains(writer) &&
         std::ranges::find(found->second->readers, writer) != found->second->readers.end();
     drop(found->second, writer);
     if (stays) {
@@ -128,10 +128,10 @@ void Tracking::on_written(base::ByteView key, std::uint64_t writer) {
   }
 }
 
-bool Tracking::may_keep_of_shards() {
-  wants_of_shards_ = true;
-  const bool may = peers_ != nullptr && peers_->are_telling();
-  keeps_of_shards_ = keeps_of_shards_ || may;
+bool Tracking::may_cache_sharded_keys() {
+  wants_sharded_writes_ = true;
+  const bool may = peers_ != nullptr && peers_->are_all_reporting();
+  caches_sharded_keys_ = caches_sharded_keys_ || may;
   return may;
 }
 
@@ -139,27 +139,27 @@ void Tracking::on_written_in_shard(std::optional<base::ByteView> key, std::uint6
   if (key) {
     on_written(*key, writer);
   } else {
-    on_shards_unsure();
+    on_invalidations_missed();
   }
   if (peers_ != nullptr) {
     peers_->tell(key, writer);
   }
 }
 
-void Tracking::on_shards_unsure() {
-  if (keeps_of_shards_) {
+void Tracking::on_invalidations_missed() {
+  if (caches_sharded_keys_) {
     on_all_written();
   }
 }
 
 void Tracking::on_all_written() {
-  keeps_of_shards_ = false;
+  caches_sharded_keys_ = false;
   table_.clear();
   entries_.clear();
   items_ = 0;
   bytes_ = 0;
-  for (const auto& [number, holder] : holders_) {
-    holder.holder->on_stale(std::nullopt);
+  for (const auto& [number, subscriber] : subscribers_) {
+    subscriber.subscriber->on_invalidate(std::nullopt);
   }
 }
 

@@ -1,8 +1,8 @@
 // CLIENT TRACKING, CACHING, TRACKINGINFO, GETREDIR.
 #include "codec/resp/resp_number.h"
-#include "gateway/resp/database/databases.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
+#include "gateway/resp/database/databases.h"
 #include "gateway/resp/tracking/tracking.h"
 
 #include <fmt/format.h>
@@ -61,7 +61,7 @@ std::string read_tracking_options(const ServerContext& server, Arguments options
     } else if (equals_ignoring_case(options[i], "optout")) {
       wanted.client.opts_out = true;
     } else if (equals_ignoring_case(options[i], "noloop")) {
-      wanted.client.spares_own = true;
+      wanted.client.no_loop = true;
     } else {
       return std::string(text::kSyntax);
     }
@@ -138,9 +138,9 @@ void begin_tracking(LocalContext& context, Wanted& wanted) {
   for (const base::ByteView prefix : wanted.prefixes) {
     wanted.client.prefixes.emplace(prefix);
     tracking.add_prefix(wanted.client.number, prefix);
-    listen_to_cut_databases(context.server);
+    listen_to_sharded_databases(context.server);
   }
-  tracking.add(wanted.client.number, *context.client.holder, wanted.client.spares_own);
+  tracking.add(wanted.client.number, *context.client.subscriber, wanted.client.no_loop);
   present = std::make_unique<TrackedClient>(std::move(wanted.client));
 }
 
@@ -158,13 +158,13 @@ void end_tracking(LocalContext& context) {
   context.client.tracking.reset();
 }
 
-void answer_client_tracking(LocalContext& context, Arguments words, RespWriter& reply) {
+void answer_client_tracking(LocalContext& context, Arguments args, RespWriter& reply) {
   Wanted wanted;
-  std::string error = read_tracking_options(context.server, words.subspan(3), wanted);
-  const bool begins = equals_ignoring_case(words[2], "on");
+  std::string error = read_tracking_options(context.server, args.subspan(3), wanted);
+  const bool begins = equals_ignoring_case(args[2], "on");
   if (error.empty() && begins) {
     error = refusal_of(wanted, context.client.tracking.get());
-  } else if (error.empty() && !equals_ignoring_case(words[2], "off")) {
+  } else if (error.empty() && !equals_ignoring_case(args[2], "off")) {
     error = text::kSyntax;
   }
   if (!error.empty()) {
@@ -179,14 +179,14 @@ void answer_client_tracking(LocalContext& context, Arguments words, RespWriter& 
   reply.simple("OK");
 }
 
-void answer_client_caching(LocalContext& context, Arguments words, RespWriter& reply) {
+void answer_client_caching(LocalContext& context, Arguments args, RespWriter& reply) {
   TrackedClient* const client = context.client.tracking.get();
-  const bool yes = equals_ignoring_case(words[2], "yes");
+  const bool yes = equals_ignoring_case(args[2], "yes");
   if (client == nullptr) {
     reply.error(
         "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or "
         "OPTOUT mode enabled");
-  } else if (!yes && !equals_ignoring_case(words[2], "no")) {
+  } else if (!yes && !equals_ignoring_case(args[2], "no")) {
     reply.error(text::kSyntax);
   } else if (yes && !client->opts_in) {
     reply.error("ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.");
@@ -203,7 +203,7 @@ void answer_client_getredir(LocalContext& context, Arguments /*words*/, RespWrit
   reply.integer(client == nullptr ? -1 : static_cast<std::int64_t>(client->redirect));
 }
 
-void answer_client_trackinginfo(LocalContext& context, Arguments words, RespWriter& reply) {
+void answer_client_trackinginfo(LocalContext& context, Arguments args, RespWriter& reply) {
   const TrackedClient* const client = context.client.tracking.get();
   std::vector<std::string_view> flags;
   if (client == nullptr) {
@@ -217,7 +217,7 @@ void answer_client_trackinginfo(LocalContext& context, Arguments words, RespWrit
         {client->opts_in && is_named, "caching-yes"},
         {client->opts_out, "optout"},
         {client->opts_out && is_named, "caching-no"},
-        {client->spares_own, "noloop"},
+        {client->no_loop, "noloop"},
         {client->is_broken, "broken_redirect"}};
     for (const auto& [is_set, name] : states) {
       if (is_set) {
@@ -232,7 +232,7 @@ void answer_client_trackinginfo(LocalContext& context, Arguments words, RespWrit
     reply.bulk(flag);
   }
   reply.bulk("redirect");
-  answer_client_getredir(context, words, reply);
+  answer_client_getredir(context, args, reply);
   reply.bulk("prefixes");
   reply.array(client == nullptr ? 0 : client->prefixes.size());
   if (client != nullptr) {

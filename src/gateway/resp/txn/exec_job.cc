@@ -5,13 +5,13 @@
 // What cannot be computed here goes the way of a transaction with scripts.
 #include "base/assert.h"
 #include "codec/command/result_value.h"
-#include "gateway/resp/database/databases.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
-#include "gateway/resp/types/string/float_text.h"
 #include "gateway/resp/command/handlers.h"
 #include "gateway/resp/command/job.h"
+#include "gateway/resp/database/databases.h"
 #include "gateway/resp/txn/transaction_plan.h"
+#include "gateway/resp/types/string/float_text.h"
 
 #include <algorithm>
 #include <cmath>
@@ -27,7 +27,7 @@ using codec::ResultReader;
 using codec::ResultValue;
 using codec::ValueKind;
 
-using KeyName = std::pair<model::KeyspaceId, std::string>;
+using QualifiedKey = std::pair<model::KeyspaceId, std::string>;
 
 // What a key holds at a point of the transaction.
 struct KeyState {
@@ -80,19 +80,19 @@ class ComputedExecJob final : public Job {
   // The keys of computing commands, with the databases that SELECT chooses on the way: once, since
   // a keyspace that is made or dropped between the steps must not send writes elsewhere.
   void collect_keys(const ServerContext& server) {
-    ChosenDatabase database = database_;
+    SelectedDatabase database = database_;
     for (const QueuedCommand& queued : queue_) {
       if (queued.id == CommandId::select) {
-        choices_.push_back(choose_database(server, queued.words[1]));
+        choices_.push_back(choose_database(server, queued.args[1]));
         database = choices_.back().value_or(database);
       } else if (handler_of(queued.id).is_computed) {
-        const std::vector<base::ByteView> words = views_of(queued);
-        const KeyPositions keys = key_positions(spec_of(queued.id), words);
+        const std::vector<base::ByteView> args = views_of(queued);
+        const KeyPositions keys = key_positions(spec_of(queued.id), args);
         for (std::size_t i = keys.first; i <= keys.last; i = keys.next(i)) {
-          versions_.try_emplace({database.keyspace, queued.words[i]});
+          versions_.try_emplace({database.keyspace, queued.args[i]});
         }
         if (queued.id == CommandId::hincrbyfloat) {
-          fields_.try_emplace({{database.keyspace, queued.words[1]}, queued.words[2]});
+          fields_.try_emplace({{database.keyspace, queued.args[1]}, queued.args[2]});
         }
       }
     }
@@ -255,16 +255,16 @@ class ComputedExecJob final : public Job {
 
   bool add_float(JobContext& context, model::KeyspaceId keyspace, const QueuedCommand& queued) {
     const bool in_hash = queued.id == CommandId::hincrbyfloat;
-    const KeyName name{keyspace, queued.words[1]};
+    const QualifiedKey name{keyspace, queued.args[1]};
     KeyState& key = states_[name];
-    KeyState& state = in_hash ? fields_[{name, queued.words[2]}] : key;
+    KeyState& state = in_hash ? fields_[{name, queued.args[2]}] : key;
     if (everything_unknown_ || key.kind == KeyState::Kind::unknown ||
         (in_hash && key.is_replaced)) {
       return false;
     }
     TransactionPart& part = add_known_part(context, queued.id);
     codec::RespWriter reply(part.reply, part.protocol);
-    const auto increment = parse_float(queued.words.back());
+    const auto increment = parse_float(queued.args.back());
     if (in_hash && increment && std::isinf(*increment)) {
       reply.error(text::kInfinite);
       return true;
@@ -285,12 +285,12 @@ class ComputedExecJob final : public Job {
       return true;
     }
     if (in_hash) {
-      add_field_write(keyspace, name.second, queued.words[2], *sum, context.call);
+      add_field_write(keyspace, name.second, queued.args[2], *sum, context.call);
       key = {.kind = KeyState::Kind::other_type};
     } else {
       context.call.add({.code = codec::OpCode::set,
                         .keyspace = keyspace,
-                        .flags = codec::kSetKeepDeadline,
+                        .flags = codec::kSetKeepTtl,
                         .number2 = reason_of_sum(context.server),
                         .key = name.second,
                         .value = *sum});
@@ -303,8 +303,8 @@ class ComputedExecJob final : public Job {
 
   bool add_msetnx(JobContext& context, model::KeyspaceId keyspace, const QueuedCommand& queued) {
     bool any_present = false;
-    for (std::size_t i = 1; i < queued.words.size(); i += 2) {
-      const KeyState& state = states_[{keyspace, queued.words[i]}];
+    for (std::size_t i = 1; i < queued.args.size(); i += 2) {
+      const KeyState& state = states_[{keyspace, queued.args[i]}];
       if (everything_unknown_ || state.kind == KeyState::Kind::unknown) {
         return false;
       }
@@ -312,7 +312,7 @@ class ComputedExecJob final : public Job {
     }
     TransactionPart& part = add_known_part(context, queued.id);
     codec::RespWriter reply(part.reply, part.protocol);
-    const bool has_pairs = queued.words.size() % 2 == 1;
+    const bool has_pairs = queued.args.size() % 2 == 1;
     if (!has_pairs) {
       reply.error(wrong_arity("msetnx"));
     } else if (any_present) {
@@ -338,18 +338,18 @@ class ComputedExecJob final : public Job {
   // Keys at first, first + step … get the value `offset` behind them.
   void note_values(model::KeyspaceId keyspace, const QueuedCommand& queued, std::size_t offset,
                    std::size_t step) {
-    for (std::size_t i = 1; i + offset < queued.words.size(); i += step) {
-      states_[{keyspace, queued.words[i]}] = {
-          .kind = KeyState::Kind::present, .value = queued.words[i + offset], .is_replaced = true};
+    for (std::size_t i = 1; i + offset < queued.args.size(); i += step) {
+      states_[{keyspace, queued.args[i]}] = {
+          .kind = KeyState::Kind::present, .value = queued.args[i + offset], .is_replaced = true};
     }
   }
 
   void note_write(const ServerContext& server, model::KeyspaceId keyspace,
                   const QueuedCommand& queued) {
     const CommandId id = queued.id;
-    const std::size_t words = queued.words.size();
+    const std::size_t args = queued.args.size();
     if ((id == CommandId::getset || id == CommandId::getdel) && has_collections(server)) {
-      const KeyState::Kind before = states_[{keyspace, queued.words[1]}].kind;
+      const KeyState::Kind before = states_[{keyspace, queued.args[1]}].kind;
       if (before == KeyState::Kind::other_type || before == KeyState::Kind::unknown) {
         return;  // it fails, or may
       }
@@ -358,12 +358,12 @@ class ComputedExecJob final : public Job {
       note_values(keyspace, queued, 1, 2);
       return;
     }
-    if (id == CommandId::getset || (id == CommandId::set && words == 3)) {
-      note_values(keyspace, queued, 1, words);
+    if (id == CommandId::getset || (id == CommandId::set && args == 3)) {
+      note_values(keyspace, queued, 1, args);
       return;
     }
     if (id == CommandId::setex || id == CommandId::psetex) {
-      note_values(keyspace, queued, 2, words);
+      note_values(keyspace, queued, 2, args);
       return;
     }
     // COPY may write into another database.
@@ -375,18 +375,18 @@ class ComputedExecJob final : public Job {
                          .is_replaced = true};
     const KeyPositions keys = key_positions(spec_of(queued.id), views_of(queued));
     for (std::size_t i = keys.first; keys.first != 0 && i <= keys.last; i = keys.next(i)) {
-      states_[{keyspace, queued.words[i]}] = after;
+      states_[{keyspace, queued.args[i]}] = after;
     }
   }
 
   std::vector<QueuedCommand> queue_;
   std::vector<WatchedKey> watched_;
-  ChosenDatabase database_;
+  SelectedDatabase database_;
   std::vector<DatabaseChoice> choices_;  // of each SELECT
   std::size_t next_choice_ = 0;
-  std::map<KeyName, std::int64_t> versions_;
-  std::map<KeyName, KeyState> states_;
-  std::map<std::pair<KeyName, std::string>, KeyState> fields_;  // of HINCRBYFLOAT
+  std::map<QualifiedKey, std::int64_t> versions_;
+  std::map<QualifiedKey, KeyState> states_;
+  std::map<std::pair<QualifiedKey, std::string>, KeyState> fields_;  // of HINCRBYFLOAT
   bool everything_unknown_ = false;
   TransactionParts parts_;
   std::unique_ptr<Job> at_leader_;  // has the transaction from then on

@@ -32,21 +32,21 @@ std::string read_at(base::ByteView word, base::WallTime now, OpenTransaction::Te
 }
 
 // The same.
-std::string read_begin(Arguments words, base::WallTime now, OpenTransaction::Terms& terms) {
+std::string read_begin(Arguments args, base::WallTime now, OpenTransaction::Terms& terms) {
   bool is_serializable = false;
-  for (std::size_t i = 1; i < words.size(); ++i) {
-    if (equals_ignoring_case(words[i], "readonly")) {
+  for (std::size_t i = 1; i < args.size(); ++i) {
+    if (equals_ignoring_case(args[i], "readonly")) {
       terms.is_read_only = true;
-    } else if (equals_ignoring_case(words[i], "snapshot")) {
+    } else if (equals_ignoring_case(args[i], "snapshot")) {
       terms.is_snapshot = true;
-    } else if (equals_ignoring_case(words[i], "serializable")) {
+    } else if (equals_ignoring_case(args[i], "serializable")) {
       is_serializable = true;
-    } else if (equals_ignoring_case(words[i], "locking")) {
+    } else if (equals_ignoring_case(args[i], "locking")) {
       terms.is_locking = true;
-    } else if (!equals_ignoring_case(words[i], "at") || terms.at.has_value() ||
-               i + 1 == words.size()) {
+    } else if (!equals_ignoring_case(args[i], "at") || terms.at.has_value() ||
+               i + 1 == args.size()) {
       return std::string(text::kSyntax);
-    } else if (std::string refusal = read_at(words[++i], now, terms); !refusal.empty()) {
+    } else if (std::string refusal = read_at(args[++i], now, terms); !refusal.empty()) {
       return refusal;
     }
   }
@@ -65,10 +65,10 @@ std::unique_ptr<router::Transaction> begin_at(router::Router& router, ClientStat
   if (!terms.is_locking) {
     return router.begin_transaction();
   }
-  if (client.seniority == nullptr) {
-    client.seniority = std::make_shared<router::Seniority>();
+  if (client.txn_priority == nullptr) {
+    client.txn_priority = std::make_shared<router::TxnPriority>();
   }
-  return router.begin_locking(client.seniority);
+  return router.begin_locking(client.txn_priority);
 }
 
 // As after a MULTI that did not run: who tries again begins where the first try began.
@@ -97,10 +97,11 @@ bool fits_open(const CommandSpec& spec) {
     return false;
   }
   // What goes over keys that it does not name could not be checked at the commit.
-  return handler.local != nullptr || has_keys(spec) || runs_script(id) || is_beside_open(id);
+  return handler.local != nullptr || has_keys(spec) || runs_script(id) ||
+         is_outside_interactive_txn(id);
 }
 
-bool walks_keys(CommandId id) {
+bool scans_keys(CommandId id) {
   return id == CommandId::keys || id == CommandId::scan || id == CommandId::dbsize ||
          id == CommandId::randomkey;
 }
@@ -137,17 +138,17 @@ class CommitJob final : public Job {
 
 }  // namespace
 
-void answer_begin(LocalContext& context, Arguments words, codec::RespWriter& reply) {
+void answer_begin(LocalContext& context, Arguments args, codec::RespWriter& reply) {
   ServerContext& server = context.server;
   OpenTransaction::Terms terms{
       .began = server.executor.now(),
       .time_max = server.options.connection.open_transaction_max,
       .message_bytes_max = server.options.connection.transaction_bytes_max};
-  std::string refusal = read_begin(words, server.router.log_time_now(), terms);
+  std::string refusal = read_begin(args, server.router.log_time_now(), terms);
   if (refusal.empty() && server.options.cluster != nullptr) {
     refusal = kNotAtClusterAddress;
   } else if (refusal.empty() && !server.router.has_transactions()) {
-    refusal = refusal_of_version(server, kNoOpenTransactions);
+    refusal = version_error(server, kNoOpenTransactions);
   }
   if (!refusal.empty()) {
     note_refused(context.client, &spec_of(CommandId::ostraka_begin), refusal);
@@ -171,14 +172,14 @@ void answer_rollback(LocalContext& context, Arguments /*words*/, codec::RespWrit
 
 std::unique_ptr<Job> make_commit_job() { return std::make_unique<CommitJob>(); }
 
-std::string refusal_in_open(const ClientState& client, const CommandSpec& spec) {
+std::string interactive_txn_error(const ClientState& client, const CommandSpec& spec) {
   if (ends_open(spec.id)) {
     return {};
   }
   if (client.open->has_failed()) {
     return client.open->refusal() + "; OSTRAKA.ROLLBACK ends it";
   }
-  if (walks_keys(spec.id)) {
+  if (scans_keys(spec.id)) {
     return client.open->is_snapshot() && client.open->is_read_only()
                ? std::string()
                : "ERR '" + std::string(spec.name) +

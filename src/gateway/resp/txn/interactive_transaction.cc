@@ -39,7 +39,7 @@ void OpenTransaction::submit(router::Call& call) {
 void OpenTransaction::complete(const base::Result<base::ByteView>& results) {
   router::Call& call = *std::exchange(call_, nullptr);
   command = {};
-  if (has_seen_move_ && !results.has_value() &&
+  if (has_seen_migration_ && !results.has_value() &&
       results.error().code == base::ErrorCode::not_found) {
     const base::Error moved{base::ErrorCode::database_moves, {}};
     fail(error_reply(moved, Effect::read_only));

@@ -45,7 +45,7 @@ class OpenTransaction final : public router::Session, private router::Call {
   void fail(std::string_view error);
   void fail_if_overdue(base::Instant now);
   // A keyspace that it finds dropped may be a database that has gone back to the home shard.
-  void note_move() { has_seen_move_ = true; }
+  void note_move() { has_seen_migration_ = true; }
   [[nodiscard]] bool has_failed() const { return !refusal_.empty(); }
   // The reply to everything from then on. It begins with the same word as the first error.
   [[nodiscard]] const std::string& refusal() const { return refusal_; }
@@ -72,7 +72,7 @@ class OpenTransaction final : public router::Session, private router::Call {
   std::string messages_;
   bool commits_ = false;
   bool may_have_written_ = false;
-  bool has_seen_move_ = false;
+  bool has_seen_migration_ = false;
   router::Call* call_ = nullptr;                      // for which this one is under way
   std::unique_ptr<router::Transaction> transaction_;  // null: it has failed
 };

@@ -17,9 +17,9 @@ bool is_drawing(CommandId id) {
 void publish_all(TransactionParts& transaction, ServerContext& server) {
   for (TransactionPart& part : transaction.parts) {
     if (!part.published.empty()) {
-      const std::vector<base::ByteView> words(part.published.begin(), part.published.end());
+      const std::vector<base::ByteView> args(part.published.begin(), part.published.end());
       codec::RespWriter(part.reply, part.protocol)
-          .integer(static_cast<std::int64_t>(server.channels.publish(message_of(words))));
+          .integer(static_cast<std::int64_t>(server.channels.publish(message_of(args))));
     }
   }
 }
@@ -42,7 +42,7 @@ EncodeContext make_encode_context(ServerContext& server, const ClientState& clie
 }
 
 std::int64_t writer_of(const ClientState& client) {
-  const bool is_spared = client.tracking != nullptr && client.tracking->spares_own;
+  const bool is_spared = client.tracking != nullptr && client.tracking->no_loop;
   return is_spared ? static_cast<std::int64_t>(client.tracking->number) : 0;
 }
 
@@ -54,7 +54,7 @@ void sign_write(const ClientState& client, codec::CommandBuilder& command) {
 }
 
 std::vector<base::ByteView> views_of(const QueuedCommand& queued) {
-  return {queued.words.begin(), queued.words.end()};
+  return {queued.args.begin(), queued.args.end()};
 }
 
 std::uint32_t add_watch_guards(const std::vector<WatchedKey>& watched,
@@ -70,21 +70,21 @@ std::uint32_t add_watch_guards(const std::vector<WatchedKey>& watched,
 
 TransactionPart plan_part(ServerContext& server, ClientState& client, const QueuedCommand& queued,
                           codec::CommandBuilder& builder) {
-  const std::vector<base::ByteView> words = views_of(queued);
+  const std::vector<base::ByteView> args = views_of(queued);
   const Handler& handler = handler_of(queued.id);
   TransactionPart part{.id = queued.id, .protocol = client.protocol};
   codec::RespWriter reply(part.reply, part.protocol);
   if (publishes(queued.id)) {
-    part.published = queued.words;
+    part.published = queued.args;
     return part;
   }
   if (handler.local != nullptr) {
     LocalContext context{.server = server, .client = client};
-    handler.local(context, words, reply);
+    handler.local(context, args, reply);
     return part;
   }
   Plan plan(builder);
-  if (!handler.encode(make_encode_context(server, client, queued.id), words, plan)) {
+  if (!handler.encode(make_encode_context(server, client, queued.id), args, plan)) {
     reply.error(plan.error());
     return part;
   }

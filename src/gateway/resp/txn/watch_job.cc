@@ -12,13 +12,13 @@ namespace {
 
 class WatchJob final : public Job {
  public:
-  JobNext start(JobContext& context, Arguments words) override {
+  JobNext start(JobContext& context, Arguments args) override {
     if (context.client.transaction.active) {
       context.reply.error("ERR WATCH inside MULTI is not allowed");
       return JobNext::done;
     }
     database_ = context.client.database;
-    for (const base::ByteView key : words.subspan(1)) {
+    for (const base::ByteView key : args.subspan(1)) {
       if (!is_watched(context.client, key) && std::ranges::find(keys_, key) == keys_.end()) {
         keys_.emplace_back(key);
       }
@@ -67,7 +67,7 @@ class WatchJob final : public Job {
     });
   }
 
-  ChosenDatabase database_;
+  SelectedDatabase database_;
   std::vector<std::string> keys_;
 };
 

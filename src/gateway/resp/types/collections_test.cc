@@ -34,11 +34,11 @@ class CollectionCommands : public ::testing::Test {
   }
   // Members m0, m1, …
   void add_members(const std::string& key, int count) {
-    std::vector<std::string> words = {"SADD", key};
+    std::vector<std::string> args = {"SADD", key};
     for (int i = 0; i < count; ++i) {
-      words.push_back("m" + std::to_string(i));
+      args.push_back("m" + std::to_string(i));
     }
-    EXPECT_EQ(client->command(words), ":" + std::to_string(count) + "\r\n");
+    EXPECT_EQ(client->command(args), ":" + std::to_string(count) + "\r\n");
   }
   World world;
   std::unique_ptr<Client> client = world.connect();
@@ -105,10 +105,10 @@ TEST_F(CollectionCommands, APageOfALargeSetGoesOnAtAnyNode) {
   std::set<std::string> seen;
   std::string cursor = "0";
   do {
-    const auto words = strings_of(client->command("SSCAN s " + cursor + " COUNT 50"));
-    cursor = words.front();
-    EXPECT_LE(words.size(), 52U);
-    seen.insert(words.begin() + 1, words.end());
+    const auto args = strings_of(client->command("SSCAN s " + cursor + " COUNT 50"));
+    cursor = args.front();
+    EXPECT_LE(args.size(), 52U);
+    seen.insert(args.begin() + 1, args.end());
   } while (cursor != "0");
   EXPECT_EQ(seen.size(), 500U);
   play({{"SSCAN s 0 COUNT 0", "-ERR syntax error\r\n"},

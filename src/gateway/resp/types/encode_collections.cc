@@ -1,7 +1,7 @@
 // Commands that hashes, sets and sorted sets share: get, remove, count, list, sample and scan.
+#include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
 #include "codec/types/element_cursor.h"
-#include "codec/resp/resp_number.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/version_gates.h"
@@ -42,34 +42,34 @@ bool read_count(base::ByteView word, std::int64_t& count, Plan& plan) {
 
 }  // namespace
 
-bool add_element_operation(const EncodeContext& context, Arguments words, std::size_t step,
+bool add_element_operation(const EncodeContext& context, Arguments args, std::size_t step,
                            Operation operation, Plan& plan) {
   constexpr std::size_t kFirst = 2;
   std::string list;
-  for (std::size_t i = kFirst; i < words.size(); ++i) {
-    if ((i - kFirst) % step == 0 && words[i].size() > kElementNameMax) {
+  for (std::size_t i = kFirst; i < args.size(); ++i) {
+    if ((i - kFirst) % step == 0 && args[i].size() > kElementNameMax) {
       return plan.fail(text::kNameTooLong);
     }
-    codec::append_item(list, words[i]);
+    codec::append_item(list, args[i]);
   }
   operation.keyspace = context.keyspace;
   operation.flags |= flags_for(type_of(context.command));
-  operation.key = words[1];
+  operation.key = args[1];
   operation.value = list;
   plan.add(operation);
   return true;
 }
 
-bool encode_element_remove(const EncodeContext& context, Arguments words, Plan& plan) {
-  return add_element_operation(context, words, 1, {.code = OpCode::element_remove}, plan);
+bool encode_element_remove(const EncodeContext& context, Arguments args, Plan& plan) {
+  return add_element_operation(context, args, 1, {.code = OpCode::element_remove}, plan);
 }
 
-bool encode_element_get(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_element_get(const EncodeContext& context, Arguments args, Plan& plan) {
   const CommandId command = context.command;
   const bool has_scores = type_of(command) == DataType::sorted_set;
   const bool lists = command == CommandId::hmget || command == CommandId::smismember ||
                      command == CommandId::zmscore;
-  std::uint32_t flags = lists ? 0 : codec::kElementAlone;
+  std::uint32_t flags = lists ? 0 : codec::kElementSingle;
   if (command == CommandId::hstrlen) {
     flags |= codec::kElementLength;
   } else if (has_scores) {
@@ -77,19 +77,19 @@ bool encode_element_get(const EncodeContext& context, Arguments words, Plan& pla
   } else if (command != CommandId::hget && command != CommandId::hmget) {
     flags |= codec::kElementPresence;
   }
-  return add_element_operation(context, words, 1, {.code = OpCode::element_get, .flags = flags},
+  return add_element_operation(context, args, 1, {.code = OpCode::element_get, .flags = flags},
                                plan);
 }
 
-bool encode_element_count(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_element_count(const EncodeContext& context, Arguments args, Plan& plan) {
   plan.add({.code = OpCode::element_count,
             .keyspace = context.keyspace,
             .flags = flags_for(type_of(context.command)),
-            .key = words[1]});
+            .key = args[1]});
   return true;
 }
 
-bool encode_element_all(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_element_all(const EncodeContext& context, Arguments args, Plan& plan) {
   std::uint32_t flags = codec::kElementNames;
   if (context.command == CommandId::hgetall) {
     flags |= codec::kElementValues;
@@ -102,26 +102,26 @@ bool encode_element_all(const EncodeContext& context, Arguments words, Plan& pla
   plan.add({.code = OpCode::element_all,
             .keyspace = context.keyspace,
             .flags = flags_for(type_of(context.command), flags),
-            .key = words[1]});
+            .key = args[1]});
   return true;
 }
 
 // HRANDFIELD, SRANDMEMBER, ZRANDMEMBER
-bool encode_element_random(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_element_random(const EncodeContext& context, Arguments args, Plan& plan) {
   std::int64_t count = 0;
   std::uint32_t flags = codec::kElementNames;
-  if (context.command == CommandId::srandmember && words.size() > 3) {
+  if (context.command == CommandId::srandmember && args.size() > 3) {
     return plan.fail(text::kSyntax);
   }
-  if (words.size() == 2) {
-    flags |= codec::kElementAlone;
-  } else if (!read_count(words[2], count, plan)) {
+  if (args.size() == 2) {
+    flags |= codec::kElementSingle;
+  } else if (!read_count(args[2], count, plan)) {
     return false;
   }
-  if (words.size() > 3) {
+  if (args.size() > 3) {
     const bool has_scores = context.command == CommandId::zrandmember;
-    if (words.size() > 4 ||
-        !equals_ignoring_case(words[3], has_scores ? "withscores" : "withvalues")) {
+    if (args.size() > 4 ||
+        !equals_ignoring_case(args[3], has_scores ? "withscores" : "withvalues")) {
       return plan.fail(text::kSyntax);
     }
     constexpr std::int64_t kHalf = std::numeric_limits<std::int64_t>::max() / 2;
@@ -136,13 +136,13 @@ bool encode_element_random(const EncodeContext& context, Arguments words, Plan& 
             .flags = flags_for(type_of(context.command), flags),
             .number = count,
             .number2 = static_cast<std::int64_t>(context.random),
-            .key = words[1]});
+            .key = args[1]});
   return true;
 }
 
 // HSCAN, SSCAN, ZSCAN. Redis looks at the options only when there is such a key.
-bool encode_element_scan(const EncodeContext& context, Arguments words, Plan& plan) {
-  const auto cursor = codec::parse_resp_unsigned(words[2]);
+bool encode_element_scan(const EncodeContext& context, Arguments args, Plan& plan) {
+  const auto cursor = codec::parse_resp_unsigned(args[2]);
   if (!cursor) {
     return plan.fail("ERR invalid cursor");
   }
@@ -154,7 +154,7 @@ bool encode_element_scan(const EncodeContext& context, Arguments words, Plan& pl
                      codec::kElementNames | (type != DataType::set ? codec::kElementValues : 0)),
                  .number = static_cast<std::int64_t>(*cursor),
                  .number2 = 10,
-                 .key = words[1]};
+                 .key = args[1]};
   if (has_short_cursors(context.server)) {
     scan.flags |= codec::kElementShortCursor;
     scan.number = static_cast<std::int64_t>(codec::hash_of_cursor(*cursor));
@@ -163,23 +163,23 @@ bool encode_element_scan(const EncodeContext& context, Arguments words, Plan& pl
     plan.add({.code = OpCode::element_count,
               .keyspace = context.keyspace,
               .flags = flags_for(type_of(context.command)),
-              .key = words[1]});
+              .key = args[1]});
     plan.render_as(render);
     return true;
   };
-  for (std::size_t i = 3; i < words.size(); ++i) {
-    if (type == DataType::hash && equals_ignoring_case(words[i], "novalues")) {
+  for (std::size_t i = 3; i < args.size(); ++i) {
+    if (type == DataType::hash && equals_ignoring_case(args[i], "novalues")) {
       scan.flags &= ~codec::kElementValues;
       continue;
     }
-    if (i + 1 == words.size()) {
+    if (i + 1 == args.size()) {
       return refuse(Render::scan_syntax_error);
     }
-    if (equals_ignoring_case(words[i], "match")) {
-      scan.key2 = words[++i];
+    if (equals_ignoring_case(args[i], "match")) {
+      scan.key2 = args[++i];
       scan.flags |= codec::kElementMatching;
-    } else if (equals_ignoring_case(words[i], "count")) {
-      const auto count = codec::parse_resp_integer(words[++i]);
+    } else if (equals_ignoring_case(args[i], "count")) {
+      const auto count = codec::parse_resp_integer(args[++i]);
       if (!count || *count < 1) {
         return refuse(count ? Render::scan_syntax_error : Render::scan_not_integer);
       }

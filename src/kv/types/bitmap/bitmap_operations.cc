@@ -2,9 +2,9 @@
 
 #include "codec/types/bitmap.h"
 #include "codec/types/collection.h"
-#include "kv/types/bitmap/bitmap.h"
 #include "kv/apply/operation_flags.h"
 #include "kv/apply/operations.h"
+#include "kv/types/bitmap/bitmap.h"
 
 #include <algorithm>
 #include <optional>
@@ -133,7 +133,7 @@ base::Status BitOperations::perform(const Operation& operation, model::LogIndex 
 }
 
 base::Status BitOperations::read(const Operation& operation, Writer& out) {
-  Live live;
+  LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
   if (present && live.type != 0) {
     out.failure(Failure::wrong_type);
@@ -177,7 +177,7 @@ base::Result<Slot*> BitOperations::edit(const Operation& operation, std::uint64_
   if (!live) {
     keys_.begin_string(*slot);
     slot->value.clear();
-    slot->deadline_ms = 0;
+    slot->expiry_ms = 0;
   }
   grown = !live || slot->value.size() < size;
   slot->value.resize(size, '\0');
@@ -211,7 +211,7 @@ base::Status BitOperations::combine(const Operation& operation, Writer& out) {
   codec::ListReader sources(operation.value);
   bool is_first = true;
   for (base::ByteView key; sources.next(key); is_first = false) {
-    Live live;
+    LiveRecord live;
     OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, key, live));
     if (present && live.type != 0) {
       out.failure(Failure::wrong_type);

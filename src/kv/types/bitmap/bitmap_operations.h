@@ -1,5 +1,5 @@
-// What operations on the bits of strings do and answer (codec/command/operation.h, from get_bit and set_bit
-// on).
+// What operations on the bits of strings do and answer (codec/command/operation.h, from get_bit and
+// set_bit on).
 //
 // Errors are as in operations.h. Threads: the shard's reactor.
 #pragma once
@@ -37,7 +37,7 @@ class BitOperations {
   // another type, or it would become too long. `grown`: it is to be written in any case.
   [[nodiscard]] base::Result<Slot*> edit(const Operation& operation, std::uint64_t bytes,
                                          bool& grown, Writer& out);
-  void written(Slot& slot) { keys_.written(slot, index_, slot.deadline_ms); }
+  void written(Slot& slot) { keys_.written(slot, index_, slot.expiry_ms); }
 
   LiveKeys& keys_;
   model::LogIndex index_;

@@ -87,20 +87,20 @@ TEST_F(Bits, OneBitIsSetAndTheStringGrows) {
   EXPECT_EQ(get_bit("b", kMin), "0");
 }
 
-TEST_F(Bits, AChangeKeepsTheDeadlineAndWhatChangesNothingIsNoWrite) {
+TEST_F(Bits, AChangeKeepsTheExpiryAndWhatChangesNothingIsNoWrite) {
   Operation set = op(OpCode::set, "a", "\x01");
-  set.deadline_ms = replica.now_ms + 100;
+  set.expiry_ms = replica.now_ms + 100;
   replica.run(set);
   const std::string version = replica.read(op(OpCode::key_version, "a"));
   EXPECT_EQ(set_bit("a", 7), "1");
   EXPECT_EQ(replica.read(op(OpCode::key_version, "a")), version);
   EXPECT_EQ(set_bit("a", 20), "0");
   EXPECT_NE(replica.read(op(OpCode::key_version, "a")), version);
-  EXPECT_EQ(replica.read(op(OpCode::deadline, "a")), std::to_string(set.deadline_ms));
+  EXPECT_EQ(replica.read(op(OpCode::expiry_of, "a")), std::to_string(set.expiry_ms));
   replica.advance_time(100);
   EXPECT_EQ(set_bit("a", 1), "0");
   EXPECT_EQ(get("a"), "\"\x40\"");
-  EXPECT_EQ(replica.read(op(OpCode::deadline, "a")), "-1");
+  EXPECT_EQ(replica.read(op(OpCode::expiry_of, "a")), "-1");
 }
 
 // One bit after the other, over strings that are mostly zeros, ones, or neither.

@@ -11,19 +11,19 @@
 namespace ostraka::kv {
 namespace {
 
-constexpr std::size_t kPlaceBytes = 8;
+constexpr std::size_t kMemberHashBytes = 8;
 
 bool is_counted(Part part) { return part == Part::members || part == Part::items; }
 
-bool is_placed(Part part) { return part == Part::members || part == Part::beside; }
+bool is_hash_ordered(Part part) { return part == Part::members || part == Part::beside; }
 
 // Zero says "from the beginning" where a place is asked for.
 std::uint64_t place_of(base::ByteView name) {
   return std::max<std::uint64_t>(base::hash64(name), 1);
 }
 
-void append_place(std::string& out, std::uint64_t place) {
-  char raw[kPlaceBytes];
+void append_member_hash(std::string& out, std::uint64_t place) {
+  char raw[kMemberHashBytes];
   versioned::put_u64_be(raw, place);
   out.append(raw, sizeof raw);
 }
@@ -40,10 +40,10 @@ std::string behind(std::string rows, Part part) {
 
 }  // namespace
 
-base::Result<Root> decode_root(base::ByteView record) {
+base::Result<CollectionHeader> decode_collection_header(base::ByteView record) {
   base::Reader in(record);
   const std::uint8_t form = in.u8();
-  Root root;
+  CollectionHeader root;
   root.attributes = in.bytes();
   root.size = in.varint();
   const base::ByteView serial = in.raw(versioned::kVersionBytes);
@@ -58,7 +58,7 @@ base::Result<Root> decode_root(base::ByteView record) {
   return root;
 }
 
-void encode_root(const Root& root, std::string& record) {
+void encode_collection_header(const CollectionHeader& root, std::string& record) {
   record.clear();
   base::Writer writer(record);
   writer.u8(static_cast<std::uint8_t>(Form::spread));
@@ -68,7 +68,7 @@ void encode_root(const Root& root, std::string& record) {
   writer.raw(root.home);
 }
 
-void append_rows_of(std::string& out, base::ByteView stored_key, const Root& root) {
+void append_rows_of(std::string& out, base::ByteView stored_key, const CollectionHeader& root) {
   out.append(stored_key.substr(0, versioned::kKeyPrefixBytes));
   out.push_back(kElementRow);
   versioned::append_terminated(out, root.home);
@@ -76,7 +76,7 @@ void append_rows_of(std::string& out, base::ByteView stored_key, const Root& roo
 }
 
 base::Result<Collection::Found> Collection::open(model::KeyspaceId keyspace, base::ByteView key) {
-  Live live;
+  LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(keyspace, key, live));
   if (!present) {
     return Found::absent;
@@ -93,13 +93,13 @@ base::Result<Collection::Found> Collection::open(model::KeyspaceId keyspace, bas
 
 // Requires that the key was just selected.
 base::Result<Collection::Found> Collection::take(base::ByteView record) {
-  spread_ = kv::is_spread(record);
+  spread_ = kv::is_row_encoded(record);
   if (!spread_) {
     OSTRAKA_TRY(packed::check(record));
     had_attributes_ = has_attributes(record);
     return Found::present;
   }
-  OSTRAKA_ASSIGN(const Root root, decode_root(record));
+  OSTRAKA_ASSIGN(const CollectionHeader root, decode_collection_header(record));
   size_ = root.size;
   serial_ = root.serial;
   attributes_ = root.attributes;
@@ -119,7 +119,7 @@ base::Result<Collection::Found> Collection::edit(model::KeyspaceId keyspace, bas
   if (edited_->type != static_cast<std::uint8_t>(type_)) {
     return Found::other_type;
   }
-  deadline_ms_ = edited_->deadline_ms;
+  expiry_ms_ = edited_->expiry_ms;
   OSTRAKA_ASSIGN(const Found found, take(edited_->value));
   slot_ = spread_ ? nullptr : edited_;
   return found;
@@ -133,7 +133,7 @@ base::Status Collection::replace(model::KeyspaceId keyspace, base::ByteView key)
 }
 
 void Collection::begin() {
-  anew_ = true;
+  is_replaced_ = true;
   spread_ = false;
   packed::begin(own_);
 }
@@ -153,17 +153,18 @@ void Collection::commit(model::LogIndex index) {
     keys_.remove(*edited_);
     return;
   }
-  if (anew_) {
+  if (is_replaced_) {
     keys_.release(*edited_);
     edited_->type = static_cast<std::uint8_t>(type_);
   }
   if (spread_) {
-    encode_root({.attributes = attributes_, .size = size_, .serial = serial_, .home = home_},
-                edited_->value);
+    encode_collection_header(
+        {.attributes = attributes_, .size = size_, .serial = serial_, .home = home_},
+        edited_->value);
   } else if (slot_ == nullptr) {
     edited_->value.swap(own_);
   }
-  keys_.written(*edited_, index, deadline_ms_);
+  keys_.written(*edited_, index, expiry_ms_);
 }
 
 std::uint64_t Collection::size() const { return spread_ ? size_ : packed::members(body()); }
@@ -184,8 +185,8 @@ void Collection::set_attributes(base::ByteView attributes) {
 void Collection::make_row(Part part, base::ByteView key) {
   row_.assign(rows_);
   row_.push_back(static_cast<char>(part));
-  if (is_placed(part)) {
-    append_place(row_, place_of(key));
+  if (is_hash_ordered(part)) {
+    append_member_hash(row_, place_of(key));
   }
   row_.append(key);
 }
@@ -303,8 +304,8 @@ void Collection::spread() {
   }
 }
 
-ElementWalk::ElementWalk(const Collection& collection, Part part, Direction direction,
-                         base::ByteView lower, base::ByteView upper) {
+ElementIterator::ElementIterator(const Collection& collection, Part part, Direction direction,
+                                 base::ByteView lower, base::ByteView upper) {
   if (!collection.spread_) {
     skipped_ = 1;
     packed::list(collection.body(), packed_);
@@ -320,28 +321,28 @@ ElementWalk::ElementWalk(const Collection& collection, Part part, Direction dire
   }
   std::string first = collection.rows_;
   first.push_back(static_cast<char>(part));
-  skipped_ = first.size() + (is_placed(part) ? kPlaceBytes : 0);
+  skipped_ = first.size() + (is_hash_ordered(part) ? kMemberHashBytes : 0);
   std::string last = first;
   first.append(lower);
   last.append(upper);
-  rows_ = collection.keys_.state().buffer.elements.walk(
+  rows_ = collection.keys_.state().buffer.elements.iter(
       {.lower = std::move(first),
        .upper = upper.empty() ? behind(collection.rows_, part) : std::move(last),
        .forward = direction == Direction::forward});
 }
 
-ElementWalk ElementWalk::members_from(const Collection& collection, std::uint64_t place,
-                                      Part part) {
+ElementIterator ElementIterator::members_from(const Collection& collection, std::uint64_t place,
+                                              Part part) {
   std::string from;
   if (collection.spread_) {
-    append_place(from, place);
+    append_member_hash(from, place);
   }
   return {collection, part, Direction::forward, from};
 }
 
-bool ElementWalk::valid() const { return rows_ != nullptr ? rows_->valid() : !packed_.empty(); }
+bool ElementIterator::valid() const { return rows_ != nullptr ? rows_->valid() : !packed_.empty(); }
 
-void ElementWalk::next() {
+void ElementIterator::next() {
   if (rows_ != nullptr) {
     rows_->step();
   } else {
@@ -349,19 +350,20 @@ void ElementWalk::next() {
   }
 }
 
-base::ByteView ElementWalk::key() const {
+base::ByteView ElementIterator::key() const {
   return (rows_ != nullptr ? rows_->key() : packed_.back().key).substr(skipped_);
 }
 
-base::ByteView ElementWalk::value() const {
+base::ByteView ElementIterator::value() const {
   return rows_ != nullptr ? rows_->value() : packed_.back().value;
 }
 
-std::uint64_t ElementWalk::place() const {
-  return rows_ != nullptr ? versioned::get_u64_be(rows_->key().data() + skipped_ - kPlaceBytes) : 0;
+std::uint64_t ElementIterator::place() const {
+  return rows_ != nullptr ? versioned::get_u64_be(rows_->key().data() + skipped_ - kMemberHashBytes)
+                          : 0;
 }
 
-base::Status ElementWalk::status() const {
+base::Status ElementIterator::status() const {
   return rows_ != nullptr ? rows_->status() : base::Status();
 }
 

@@ -14,10 +14,10 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "codec/types/collection.h"
-#include "kv/types/collection/elements.h"
 #include "kv/state/live_keys.h"
-#include "kv/types/collection/packed.h"
 #include "kv/state/pending.h"
+#include "kv/types/collection/elements.h"
+#include "kv/types/collection/packed.h"
 #include "model/ids.h"
 #include "versioned/version.h"
 
@@ -43,24 +43,24 @@ enum class Part : std::uint8_t {
 };
 
 // The record of a spread collection.
-struct Root {
+struct CollectionHeader {
   base::ByteView attributes;
   std::uint64_t size = 0;
   versioned::Version serial;  // the collection's identity
   base::ByteView home;  // the position that its rows carry: that of the key under which it grew
 };
 // Errors: corruption, format_unknown.
-[[nodiscard]] base::Result<Root> decode_root(base::ByteView record);
-void encode_root(const Root& root, std::string& record);
-[[nodiscard]] inline bool is_spread(base::ByteView record) {
+[[nodiscard]] base::Result<CollectionHeader> decode_collection_header(base::ByteView record);
+void encode_collection_header(const CollectionHeader& root, std::string& record);
+[[nodiscard]] inline bool is_row_encoded(base::ByteView record) {
   return record.starts_with(static_cast<char>(Form::spread));
 }
 [[nodiscard]] inline bool has_attributes(base::ByteView record) {
-  const std::size_t length_at = is_spread(record) ? 1 : packed::kHeaderBytes;
+  const std::size_t length_at = is_row_encoded(record) ? 1 : packed::kHeaderBytes;
   return record.size() > length_at && record[length_at] != 0;
 }
 // What the rows of a collection begin with. `stored_key` is any key of its generation, as stored.
-void append_rows_of(std::string& out, base::ByteView stored_key, const Root& root);
+void append_rows_of(std::string& out, base::ByteView stored_key, const CollectionHeader& root);
 
 class Collection {
  public:
@@ -87,7 +87,7 @@ class Collection {
   [[nodiscard]] bool is_changed() const { return changed_; }
   [[nodiscard]] std::uint64_t size() const;
   // Whether its elements are rows of their own.
-  [[nodiscard]] bool is_spread() const { return spread_; }
+  [[nodiscard]] bool is_row_encoded() const { return spread_; }
   // Few bytes that a type keeps in the record itself; empty at first.
   [[nodiscard]] base::ByteView attributes() const;
   void set_attributes(base::ByteView attributes);
@@ -108,7 +108,7 @@ class Collection {
   void remove_known(Part part, base::ByteView key);
 
  private:
-  friend class ElementWalk;
+  friend class ElementIterator;
 
   [[nodiscard]] const std::string& body() const { return slot_ != nullptr ? slot_->value : own_; }
   [[nodiscard]] std::string& body() { return slot_ != nullptr ? slot_->value : own_; }
@@ -128,8 +128,8 @@ class Collection {
   bool spread_ = false;
   bool changed_ = false;
   bool had_attributes_ = false;
-  bool anew_ = false;  // what the key held before is not what is written
-  std::int64_t deadline_ms_ = 0;
+  bool is_replaced_ = false;  // what the key held before is not what is written
+  std::int64_t expiry_ms_ = 0;
   // Of a spread one:
   std::uint64_t size_ = 0;
   versioned::Version serial_;
@@ -143,16 +143,16 @@ class Collection {
 };
 
 // Elements of one part, in order, in either direction. Writing to the collection ends the walk.
-class ElementWalk {
+class ElementIterator {
  public:
   enum class Direction : bool { forward, reverse };
 
-  // Of [lower, upper); an empty upper is the end. Of `members` only all of them, or with walk_from.
-  ElementWalk(const Collection& collection, Part part, Direction direction = Direction::forward,
-              base::ByteView lower = {}, base::ByteView upper = {});
+  // Of [lower, upper); an empty upper is the end. Of `members` only all of them, or with scan_from.
+  ElementIterator(const Collection& collection, Part part, Direction direction = Direction::forward,
+                  base::ByteView lower = {}, base::ByteView upper = {});
   // Members from a place on; of a packed collection all of them.
-  [[nodiscard]] static ElementWalk members_from(const Collection& collection, std::uint64_t place,
-                                                Part part = Part::members);
+  [[nodiscard]] static ElementIterator members_from(const Collection& collection,
+                                                    std::uint64_t place, Part part = Part::members);
 
   [[nodiscard]] bool valid() const;
   void next();
@@ -164,9 +164,9 @@ class ElementWalk {
   [[nodiscard]] base::Status status() const;
 
  private:
-  std::vector<Element> packed_;    // those to come, the next one last
-  std::unique_ptr<RowWalk> rows_;  // null: it is packed
-  std::size_t skipped_ = 0;        // bytes of a row in front of the key
+  std::vector<Element> packed_;        // those to come, the next one last
+  std::unique_ptr<RowIterator> rows_;  // null: it is packed
+  std::size_t skipped_ = 0;            // bytes of a row in front of the key
 };
 
 }  // namespace ostraka::kv

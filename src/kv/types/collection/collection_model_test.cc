@@ -1,8 +1,8 @@
 // Random operations on hashes, sets, sorted sets and strings under few names against a model that
 // is a map, and that neither restarts nor batches nor collected garbage change anything.
 #include "base/prng.h"
-#include "codec/types/collection.h"
 #include "codec/command/result_value.h"
+#include "codec/types/collection.h"
 #include "codec/types/score.h"
 #include "kv/test_world.h"
 
@@ -105,9 +105,9 @@ class Model {
   std::map<std::string, Value> values_;
 };
 
-class Trial {
+class DryRun {
  public:
-  explicit Trial(std::uint64_t seed) : prng_(seed) {
+  explicit DryRun(std::uint64_t seed) : prng_(seed) {
     if (prng_.chance(1, 2)) {
       shaken_world_.hold_jobs();
     }
@@ -268,15 +268,15 @@ class Trial {
 TEST(CollectionModel, RandomOperationsGiveWhatTheModelGives) {
   for (std::uint64_t seed = 1; seed <= 15 && !::testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
-    Trial trial(seed);
+    DryRun dry_run(seed);
     for (int i = 0; i < 100; ++i) {
-      trial.step();
+      dry_run.step();
       if (i % 20 == 0) {
-        trial.compare();
+        dry_run.compare();
       }
     }
-    trial.compare();
-    trial.end();
+    dry_run.compare();
+    dry_run.end();
   }
 }
 

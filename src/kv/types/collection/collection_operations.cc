@@ -3,9 +3,9 @@
 #include "base/assert.h"
 #include "base/glob.h"
 #include "codec/types/element_cursor.h"
-#include "kv/types/string/number.h"
 #include "kv/apply/operation_flags.h"
 #include "kv/apply/operations.h"
+#include "kv/types/string/number.h"
 
 #include <algorithm>
 #include <iterator>
@@ -24,7 +24,7 @@ using codec::type_in;
 
 namespace {
 
-using Deadline = LiveMembers::Deadline;
+using ExpiryUpdate = LiveMembers::ExpiryUpdate;
 using Found = Collection::Found;
 
 constexpr std::int64_t kScannedMax = 10'000;
@@ -71,7 +71,7 @@ bool fits_type(const codec::Operation& operation) {
 
 }  // namespace
 
-bool refuses_names(const codec::Operation& operation, std::size_t step, codec::ResultWriter& out) {
+bool rejects_names(const codec::Operation& operation, std::size_t step, codec::ResultWriter& out) {
   ListReader items(operation.value);
   base::ByteView item;
   std::size_t count = 0;
@@ -125,8 +125,8 @@ base::Status CollectionOperations::perform(const Operation& operation, model::Lo
 
 base::Status CollectionOperations::delegate(const Operation& operation, Writer& out) {
   switch (operation.code) {
-    case OpCode::field_deadlines:
-      return fields_.field_deadlines(operation, out);
+    case OpCode::field_expiries:
+      return fields_.field_expiries(operation, out);
     case OpCode::field_expire:
       return fields_.field_expire(operation, index_, out);
     case OpCode::field_put:
@@ -142,7 +142,7 @@ base::Status CollectionOperations::delegate(const Operation& operation, Writer& 
 }
 
 base::Status CollectionOperations::type_of(const Operation& operation, Writer& out) {
-  Live live;
+  LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
   present ? out.integer(live.type) : out.nil();
   return {};
@@ -150,15 +150,15 @@ base::Status CollectionOperations::type_of(const Operation& operation, Writer& o
 
 // Of elements with rows of their own some stand for all.
 base::Status CollectionOperations::memory_of(const Operation& operation, Writer& out) {
-  Live live;
+  LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
   if (!present) {
     out.nil();
     return {};
   }
   std::uint64_t bytes = keys_.selected().size() + live.value.size();
-  if (live.type != 0 && is_spread(live.value)) {
-    OSTRAKA_ASSIGN(const Root root, decode_root(live.value));
+  if (live.type != 0 && is_row_encoded(live.value)) {
+    OSTRAKA_ASSIGN(const CollectionHeader root, decode_collection_header(live.value));
     std::string first;
     append_rows_of(first, keys_.selected(), root);
     std::string last = first;
@@ -168,12 +168,12 @@ base::Status CollectionOperations::memory_of(const Operation& operation, Writer&
         operation.number > 0 ? static_cast<std::uint64_t>(operation.number) : kElementsMax;
     std::uint64_t seen = 0;
     std::uint64_t seen_bytes = 0;
-    const auto walk =
-        keys_.state().buffer.elements.walk({.lower = first, .upper = last}, Elements::Kept::no);
-    for (; walk->valid() && seen < std::min(wanted, kElementsMax); walk->step(), ++seen) {
-      seen_bytes += walk->key().size() + walk->value().size();
+    const auto iter =
+        keys_.state().buffer.elements.iter({.lower = first, .upper = last}, Elements::Kept::no);
+    for (; iter->valid() && seen < std::min(wanted, kElementsMax); iter->step(), ++seen) {
+      seen_bytes += iter->key().size() + iter->value().size();
     }
-    OSTRAKA_TRY(walk->status());
+    OSTRAKA_TRY(iter->status());
     // Members of sorted sets have a second row, by which they are in order.
     const std::uint64_t rows = live.type == static_cast<std::uint8_t>(DataType::sorted_set) ? 2 : 1;
     bytes += seen == 0 ? 0 : seen_bytes * root.size / seen * rows;
@@ -184,7 +184,7 @@ base::Status CollectionOperations::memory_of(const Operation& operation, Writer&
 
 // From the elements alone, so it does not depend on how the collection came to be.
 base::Status CollectionOperations::encoding_of(const Operation& operation, Writer& out) {
-  Live live;
+  LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
   const auto type = static_cast<DataType>(live.type);
   if (!present || type == DataType::string) {
@@ -200,17 +200,17 @@ base::Status CollectionOperations::encoding_of(const Operation& operation, Write
   OSTRAKA_TRY(collection.open(operation.keyspace, operation.key));
   bool compact = collection.size() <= (is_set ? kIntsetElements : kListpackElements);
   if (compact) {
-    ElementWalk walk(collection, Part::members);
-    for (; compact && walk.valid(); walk.next()) {
+    ElementIterator iter(collection, Part::members);
+    for (; compact && iter.valid(); iter.next()) {
       compact = is_set
-                    ? parse_integer(walk.key()).has_value()
-                    : walk.key().size() <= kListpackBytes && walk.value().size() <= kListpackBytes;
+                    ? parse_integer(iter.key()).has_value()
+                    : iter.key().size() <= kListpackBytes && iter.value().size() <= kListpackBytes;
     }
-    OSTRAKA_TRY(walk.status());
+    OSTRAKA_TRY(iter.status());
   }
   const base::ByteView large = type == DataType::sorted_set ? "skiplist" : "hashtable";
-  const bool has_deadlines = type == DataType::hash && collection.had_attributes();
-  const base::ByteView small = has_deadlines ? "listpackex" : "listpack";
+  const bool has_expiries = type == DataType::hash && collection.had_attributes();
+  const base::ByteView small = has_expiries ? "listpackex" : "listpack";
   out.bytes(!compact ? large : is_set ? "intset" : small);
   return {};
 }
@@ -236,7 +236,7 @@ base::Status CollectionOperations::get(const Operation& operation, Writer& out) 
   std::uint32_t count = 0;
   ListReader names(operation.value);
   base::ByteView name;
-  for (; names.next(name) && items_.size() <= kAnswerBytesMax; ++count) {
+  for (; names.next(name) && items_.size() <= kResultBytesMax; ++count) {
     std::optional<base::ByteView> value;
     if (found == Found::present && name.size() <= kElementNameMax) {
       OSTRAKA_ASSIGN(value, collection.find(name));
@@ -249,11 +249,11 @@ base::Status CollectionOperations::get(const Operation& operation, Writer& out) 
       value.has_value() ? items.bytes(*value) : items.nil();
     }
   }
-  if (items_.size() > kAnswerBytesMax) {
+  if (items_.size() > kResultBytesMax) {
     out.failure(Failure::too_many_elements);
     return {};
   }
-  if (!has_flag(operation, codec::kElementAlone)) {
+  if (!has_flag(operation, codec::kElementSingle)) {
     out.array(count);
   } else if (count != 1) {
     out.failure(Failure::bad_arguments);
@@ -280,23 +280,23 @@ base::Status CollectionOperations::all(const Operation& operation, Writer& out) 
   items_.clear();
   Writer items(items_);
   std::uint32_t count = 0;
-  const bool tells_deadlines = has_flag(operation, codec::kElementDeadlines);
-  MemberWalk walk(
-      collection, 0,
-      tells_deadlines ? MemberWalk::Deadlines::to_tell : MemberWalk::Deadlines::to_hide);
-  for (; walk.valid() && items_.size() <= kAnswerBytesMax; walk.next()) {
-    if (walk.has_expired()) {
+  const bool reports_expiries = has_flag(operation, codec::kElementExpiries);
+  MemberIterator iter(collection, 0,
+                      reports_expiries ? MemberIterator::ExpiryMode::report_expiry
+                                       : MemberIterator::ExpiryMode::hide_expired);
+  for (; iter.valid() && items_.size() <= kResultBytesMax; iter.next()) {
+    if (iter.has_expired()) {
       continue;
     }
-    write_element(operation, walk.key(), walk.value(), items);
+    write_element(operation, iter.key(), iter.value(), items);
     count += items_per_element(operation);
-    if (tells_deadlines && walk.deadline_ms() != 0) {
-      items.integer(walk.deadline_ms());
+    if (reports_expiries && iter.expiry_ms() != 0) {
+      items.integer(iter.expiry_ms());
       ++count;
     }
   }
-  OSTRAKA_TRY(walk.status());
-  if (items_.size() > kAnswerBytesMax) {
+  OSTRAKA_TRY(iter.status());
+  if (items_.size() > kResultBytesMax) {
     out.failure(Failure::too_many_elements);
     return {};
   }
@@ -318,25 +318,25 @@ base::Status CollectionOperations::scan(const Operation& operation, Writer& out)
   std::uint64_t next = 0;
   if (found == Found::present) {
     const std::int64_t examined_max = std::clamp<std::int64_t>(operation.number2, 1, kScannedMax);
-    MemberWalk walk(collection, static_cast<std::uint64_t>(operation.number));
+    MemberIterator iter(collection, static_cast<std::uint64_t>(operation.number));
     const unsigned shift =
         has_flag(operation, codec::kElementShortCursor) ? codec::kShortCursorShift : 0;
     std::uint64_t last = 0;
-    for (std::int64_t i = 0; walk.valid(); ++i, walk.next()) {
-      const std::uint64_t cursor = walk.place() >> shift;
+    for (std::int64_t i = 0; iter.valid(); ++i, iter.next()) {
+      const std::uint64_t cursor = iter.place() >> shift;
       const bool is_full = i >= examined_max || items_.size() > kScanBytesMax;
       if (is_full && cursor != last) {
         next = cursor;
         break;
       }
       last = cursor;
-      if (!walk.has_expired() && (!has_flag(operation, codec::kElementMatching) ||
-                                  base::glob_matches(operation.key2, walk.key()))) {
-        write_element(operation, walk.key(), walk.value(), items);
+      if (!iter.has_expired() && (!has_flag(operation, codec::kElementMatching) ||
+                                  base::glob_matches(operation.key2, iter.key()))) {
+        write_element(operation, iter.key(), iter.value(), items);
         count += items_per_element(operation);
       }
     }
-    OSTRAKA_TRY(walk.status());
+    OSTRAKA_TRY(iter.status());
   }
   out.array(2);
   out.integer(static_cast<std::int64_t>(next));
@@ -351,15 +351,15 @@ base::Status CollectionOperations::random(const Operation& operation, Writer& ou
   if (!accepts_type(found, out)) {
     return {};
   }
-  const bool alone = has_flag(operation, codec::kElementAlone);
+  const bool alone = has_flag(operation, codec::kElementSingle);
   const std::int64_t number = alone ? 1 : operation.number;
   const std::uint64_t wanted =
       number < 0 ? -static_cast<std::uint64_t>(number) : static_cast<std::uint64_t>(number);
-  std::vector<Drawn> drawn;
+  std::vector<SampledMember> drawn;
   if (found == Found::present) {
     OSTRAKA_ASSIGN(const bool done,
-                   draw_members(collection, wanted, number < 0,
-                                static_cast<std::uint64_t>(operation.number2), drawn));
+                   sample_members(collection, wanted, number < 0,
+                                  static_cast<std::uint64_t>(operation.number2), drawn));
     if (!done) {
       out.failure(Failure::too_many_elements);
       return {};
@@ -370,7 +370,7 @@ base::Status CollectionOperations::random(const Operation& operation, Writer& ou
     return {};
   }
   out.array(static_cast<std::uint32_t>(drawn.size()) * items_per_element(operation));
-  for (const Drawn& element : drawn) {
+  for (const SampledMember& element : drawn) {
     write_element(operation, element.name, element.value, out);
   }
   return {};
@@ -378,7 +378,7 @@ base::Status CollectionOperations::random(const Operation& operation, Writer& ou
 
 base::Status CollectionOperations::put(const Operation& operation, Writer& out) {
   const bool is_hash = type_in(operation.flags) == DataType::hash;
-  if (refuses_names(operation, is_hash ? 2 : 1, out)) {
+  if (rejects_names(operation, is_hash ? 2 : 1, out)) {
     return {};
   }
   LiveMembers collection(keys_, type_in(operation.flags));
@@ -387,7 +387,7 @@ base::Status CollectionOperations::put(const Operation& operation, Writer& out) 
     return {};
   }
   const auto deadline =
-      has_flag(operation, codec::kElementDeadlines) ? Deadline::kept : Deadline::dropped;
+      has_flag(operation, codec::kElementExpiries) ? ExpiryUpdate::kept : ExpiryUpdate::dropped;
   std::int64_t added = 0;
   ListReader items(operation.value);
   base::ByteView name;
@@ -433,14 +433,14 @@ base::Status CollectionOperations::take(const Operation& operation, Writer& out)
   if (!accepts_type(found, out)) {
     return {};
   }
-  const bool alone = has_flag(operation, codec::kElementAlone);
+  const bool alone = has_flag(operation, codec::kElementSingle);
   const auto wanted =
       static_cast<std::uint64_t>(alone ? 1 : std::max<std::int64_t>(operation.number, 0));
-  std::vector<Drawn> drawn;
+  std::vector<SampledMember> drawn;
   if (found == Found::present) {
     OSTRAKA_ASSIGN(const bool done,
-                   draw_members(collection, wanted, false,
-                                static_cast<std::uint64_t>(operation.number2), drawn));
+                   sample_members(collection, wanted, false,
+                                  static_cast<std::uint64_t>(operation.number2), drawn));
     if (!done) {
       out.failure(Failure::too_many_elements);
       return {};
@@ -451,7 +451,7 @@ base::Status CollectionOperations::take(const Operation& operation, Writer& out)
   } else if (drawn.empty()) {
     out.nil();
   }
-  for (const Drawn& element : drawn) {
+  for (const SampledMember& element : drawn) {
     OSTRAKA_TRY(collection.remove(element.name));
     out.bytes(element.name);
   }
@@ -478,7 +478,7 @@ base::Status CollectionOperations::hash_increment(const Operation& operation, Wr
   }
   std::string text;
   write_integer(*sum, text);
-  OSTRAKA_TRY(hash.put(operation.key2, text, Deadline::kept));
+  OSTRAKA_TRY(hash.put(operation.key2, text, ExpiryUpdate::kept));
   OSTRAKA_TRY(hash.commit(index_));
   out.integer(*sum);
   return {};

@@ -6,11 +6,11 @@
 #pragma once
 
 #include "base/result.h"
-#include "codec/types/collection.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
-#include "kv/types/collection/collection.h"
+#include "codec/types/collection.h"
 #include "kv/state/live_keys.h"
+#include "kv/types/collection/collection.h"
 #include "kv/types/collection/live_members.h"
 #include "kv/types/hash/field_operations.h"
 #include "kv/types/set/set_operations.h"
@@ -29,15 +29,15 @@ inline constexpr std::size_t kElementNameMax = std::size_t{64} << 10;
 [[nodiscard]] bool accepts_type(Collection::Found found, codec::ResultWriter& out);
 // True if the list of names is malformed or empty, or a name is too long; the error reply is then
 // written. Every `step`-th item of the list is a name.
-[[nodiscard]] bool refuses_names(const codec::Operation& operation, std::size_t step,
+[[nodiscard]] bool rejects_names(const codec::Operation& operation, std::size_t step,
                                  codec::ResultWriter& out);
 
 class CollectionOperations {
  public:
   explicit CollectionOperations(LiveKeys& keys) : keys_(keys) {}
 
-  // An operation on a collection (codec/command/operation.h, from type_of on) in the entry at `index`, or a
-  // read.
+  // An operation on a collection (codec/command/operation.h, from type_of on) in the entry at
+  // `index`, or a read.
   [[nodiscard]] base::Status perform(const codec::Operation& operation, model::LogIndex index,
                                      codec::ResultWriter& out);
   // Of check_element.
@@ -74,12 +74,12 @@ class CollectionOperations {
 // Draws members by a random number: of the same collection the same ones. `count` different ones,
 // or all of them when it has no more; with `repeats` each draw is made anew. Appends name and value
 // of each. False: more would have to be looked at than one operation may. Errors: as Collection.
-struct Drawn {
+struct SampledMember {
   std::string name;
   std::string value;
 };
-[[nodiscard]] base::Result<bool> draw_members(LiveMembers& members, std::uint64_t count,
-                                              bool repeats, std::uint64_t seed,
-                                              std::vector<Drawn>& out);
+[[nodiscard]] base::Result<bool> sample_members(LiveMembers& members, std::uint64_t count,
+                                                bool repeats, std::uint64_t seed,
+                                                std::vector<SampledMember>& out);
 
 }  // namespace ostraka::kv

@@ -3,9 +3,9 @@
 #include "codec/types/collection.h"
 
 #include "codec/command/result_value.h"
+#include "kv/test_world.h"
 #include "kv/types/collection/elements.h"
 #include "kv/types/collection/packed.h"
-#include "kv/test_world.h"
 
 #include <gtest/gtest.h>
 
@@ -95,7 +95,7 @@ TEST_F(Collections, AHashHasFieldsWithValues) {
   EXPECT_EQ(hash(OpCode::element_put, "h", {"b", "3", "c", ""}), "1");
   EXPECT_EQ(hash(OpCode::element_put, "h", {"b", "4"}, codec::kElementAbsent), "0");
   EXPECT_EQ(hash(OpCode::element_get, "h", {"a", "b", "c", "d"}), "[\"2\", \"3\", \"\", nil]");
-  EXPECT_EQ(hash(OpCode::element_get, "h", {"b"}, codec::kElementAlone), "\"3\"");
+  EXPECT_EQ(hash(OpCode::element_get, "h", {"b"}, codec::kElementSingle), "\"3\"");
   EXPECT_EQ(hash(OpCode::element_get, "h", {"a", "d"}, codec::kElementPresence), "[1, 0]");
   EXPECT_EQ(hash(OpCode::element_get, "h", {"a", "c"}, codec::kElementLength), "[1, 0]");
   EXPECT_EQ(hash(OpCode::element_all, "h", {}, codec::kElementNames | codec::kElementValues),
@@ -162,7 +162,7 @@ TEST_F(Collections, WhatIsRemovedOverwrittenOrExpiredIsCollectedLater) {
   EXPECT_EQ(replica.run(op(OpCode::remove, "removed")), "1");
   replica.run(op(OpCode::set, "overwritten", "x"));
   Operation expire = op(OpCode::expire_in, "expired");
-  expire.deadline_ms = 5;
+  expire.expiry_ms = 5;
   replica.run(expire);
   replica.advance_time(10);
   replica.run(op(OpCode::remove_expired, "expired"));
@@ -248,7 +248,7 @@ TEST_F(Collections, ACopyIsOnesOwn) {
   EXPECT_EQ(rows(), 3U * kLarge);
 }
 
-TEST_F(Collections, AWalkInPagesSeesEveryElementOnce) {
+TEST_F(Collections, AScanInPagesSeesEveryElementOnce) {
   set(OpCode::element_put, "s", numbers(1, kLarge));
   std::vector<bool> seen(kLarge + 1);
   Operation scan = op(OpCode::element_scan, "s");
@@ -304,7 +304,7 @@ TEST_F(Collections, SetsAreCombined) {
   EXPECT_EQ(replica.read(op(OpCode::exists, "a")), "0");
 }
 
-TEST_F(Collections, ACutTakesTheElementsAlong) {
+TEST_F(Collections, ASplitTakesTheElementsAlong) {
   constexpr model::KeyspaceId kCut = model::kPartitionedFirst;
   const StateMachineOptions options{.learns_bounds = true, .write_behind_bytes = 1U << 20};
   Replica parent(world, model::ShardId(2), {}, options);

@@ -20,12 +20,12 @@ constexpr std::size_t kSingleRemovals = 256;
 constexpr std::uint64_t kPauseMin = 600;
 constexpr std::uint64_t kPausesPerStep = 16;
 
-constexpr char kBehindParts = '\xff';
+constexpr char kPartsEnd = '\xff';
 // In the place of a part: the moment by which the collection had no key any more.
 constexpr char kOrphanedBy = '\xfe';
 
 // Former rows, of whole keyspaces.
-bool is_behind_elements(base::ByteView row) {
+bool is_after_elements(base::ByteView row) {
   return row.size() > versioned::kKeyPrefixBytes && row[versioned::kKeyPrefixBytes] > kElementRow;
 }
 
@@ -40,14 +40,14 @@ base::Result<base::ByteView> rows_of(base::ByteView row, std::string& position) 
 
 }  // namespace
 
-void ElementGarbage::reset() {
+void ElementGarbageCollector::reset() {
   sweeping_ = false;
   pause_ = 0;
 }
 
 // Most shards have no large collection, and then nobody has to look again.
-base::Result<bool> ElementGarbage::has_rows() const {
-  for (auto& [lower, upper] : state_.meta.extent.stored_elements()) {
+base::Result<bool> ElementGarbageCollector::has_rows() const {
+  for (auto& [lower, upper] : state_.meta.extent.element_ranges()) {
     const auto it = state_.engine.iterate(
         {.family = kElementFamily, .lower = std::move(lower), .upper = std::move(upper)});
     it->seek_first();
@@ -59,11 +59,11 @@ base::Result<bool> ElementGarbage::has_rows() const {
   return false;
 }
 
-base::Result<bool> ElementGarbage::is_due() {
+base::Result<bool> ElementGarbageCollector::is_due() {
   if (has_known() || sweeping_) {
     return true;
   }
-  if (!state_.orphans.is_doubtful()) {
+  if (!state_.orphans.needs_sweep()) {
     return false;
   }
   if (pause_ > 0) {
@@ -72,18 +72,18 @@ base::Result<bool> ElementGarbage::is_due() {
   }
   OSTRAKA_ASSIGN(const bool any, has_rows());
   if (!any && state_.buffer.elements.is_idle()) {
-    state_.orphans.begin_look(state_.buffer.stored_index);
-    state_.orphans.end_look(false);
+    state_.orphans.begin_orphan_scan(state_.buffer.stored_index);
+    state_.orphans.end_orphan_scan(false);
   }
   return any;
 }
 
-bool ElementGarbage::has_known() const {
+bool ElementGarbageCollector::has_known() const {
   const auto& known = state_.orphans.known();
   return !known.empty() && known.front().left_at <= state_.buffer.stored_index;
 }
 
-base::Result<bool> ElementGarbage::collect(port::WriteBatch& batch) {
+base::Result<bool> ElementGarbageCollector::collect(port::WriteBatch& batch) {
   std::size_t budget = kCollectionsPerStep;
   for (; budget > 0 && has_known(); --budget) {
     const std::string rows = std::move(state_.orphans.known().front().rows);
@@ -93,11 +93,11 @@ base::Result<bool> ElementGarbage::collect(port::WriteBatch& batch) {
       OSTRAKA_TRY(dispose(rows, batch));
     }
   }
-  if (!sweeping_ && pause_ == 0 && state_.orphans.is_doubtful()) {
-    state_.orphans.begin_look(state_.buffer.stored_index);
+  if (!sweeping_ && pause_ == 0 && state_.orphans.needs_sweep()) {
+    state_.orphans.begin_orphan_scan(state_.buffer.stored_index);
     sweeping_ = true;
     from_.clear();
-    met_any_ = false;
+    found_any_ = false;
     steps_ = 0;
   }
   if (sweeping_ && budget > 0) {
@@ -107,8 +107,8 @@ base::Result<bool> ElementGarbage::collect(port::WriteBatch& batch) {
   return sweeping_ || has_known();
 }
 
-base::Status ElementGarbage::sweep(std::size_t budget, port::WriteBatch& batch) {
-  for (auto& [lower, upper] : state_.meta.extent.stored_elements()) {
+base::Status ElementGarbageCollector::sweep(std::size_t budget, port::WriteBatch& batch) {
+  for (auto& [lower, upper] : state_.meta.extent.element_ranges()) {
     if (!upper.empty() && from_ >= upper) {
       continue;
     }
@@ -119,20 +119,20 @@ base::Status ElementGarbage::sweep(std::size_t budget, port::WriteBatch& batch) 
         from_ = it->key();
         return {};
       }
-      if (const base::ByteView row = it->key(); is_behind_elements(row)) {
+      if (const base::ByteView row = it->key(); is_after_elements(row)) {
         std::string next;
         versioned::append_prefix_end(next, versioned::decode_key(row)->prefix);
         it->seek(next.empty() ? std::string(versioned::kKeyPrefixBytes + 1, '\xff') : next);
         continue;
       }
-      met_any_ = true;
+      found_any_ = true;
       OSTRAKA_ASSIGN(const base::ByteView found, rows_of(it->key(), position_));
       std::string rows(found);
       OSTRAKA_ASSIGN(const bool is_owned, has_owner(rows));
       if (!is_owned) {
         OSTRAKA_TRY(dispose(rows, batch));
       }
-      rows.push_back(kBehindParts);
+      rows.push_back(kPartsEnd);
       it->seek(rows);
     }
     OSTRAKA_TRY(it->status());
@@ -141,13 +141,13 @@ base::Status ElementGarbage::sweep(std::size_t budget, port::WriteBatch& batch) 
   return {};
 }
 
-void ElementGarbage::end_sweep() {
+void ElementGarbageCollector::end_sweep() {
   sweeping_ = false;
   pause_ = std::max(kPauseMin, steps_ * kPausesPerStep);
-  state_.orphans.end_look(met_any_);
+  state_.orphans.end_orphan_scan(found_any_);
 }
 
-base::Result<bool> ElementGarbage::has_owner(base::ByteView rows) {
+base::Result<bool> ElementGarbageCollector::has_owner(base::ByteView rows) {
   OSTRAKA_ASSIGN(const base::ByteView all, rows_of(rows, position_));
   const versioned::Version serial =
       versioned::read_version(all.data() + all.size() - versioned::kVersionBytes);
@@ -161,36 +161,36 @@ base::Result<bool> ElementGarbage::has_owner(base::ByteView rows) {
     return false;
   }
   OSTRAKA_ASSIGN(const versioned::Record record, versioned::decode_record(record_));
-  if (record.header.type == 0 || !is_spread(record.value)) {
+  if (record.header.type == 0 || !is_row_encoded(record.value)) {
     return false;
   }
-  OSTRAKA_ASSIGN(const Root root, decode_root(record.value));
+  OSTRAKA_ASSIGN(const CollectionHeader root, decode_collection_header(record.value));
   return root.serial == serial && root.home == position_;
 }
 
 // A former record may name it, until the past begins behind the moment at which that was noticed.
-base::Status ElementGarbage::dispose(base::ByteView rows, port::WriteBatch& batch) {
-  const Past& past = state_.past;
-  if (!past.is_kept()) {
+base::Status ElementGarbageCollector::dispose(base::ByteView rows, port::WriteBatch& batch) {
+  const MvccState& mvcc = state_.mvcc;
+  if (!mvcc.is_kept()) {
     return remove(rows, batch);
   }
   const std::string mark = std::string(rows) + kOrphanedBy;
   OSTRAKA_ASSIGN(const bool is_marked, state_.engine.get(kElementFamily, mark, record_));
-  if (is_marked && base::Reader(record_).i64() <= past.since()) {
+  if (is_marked && base::Reader(record_).i64() <= mvcc.since()) {
     return remove(rows, batch);
   }
   if (!is_marked) {
     record_.clear();
-    base::Writer(record_).i64(past.now());
+    base::Writer(record_).i64(mvcc.now());
     batch.put(kElementFamily, mark, record_);
   }
   state_.orphans.note_rows();
-  state_.orphans.doubt(state_.buffer.stored_index);
+  state_.orphans.request_sweep(state_.buffer.stored_index);
   return {};
 }
 
-base::Status ElementGarbage::remove(base::ByteView rows, port::WriteBatch& batch) {
-  const std::string end = std::string(rows) + kBehindParts;
+base::Status ElementGarbageCollector::remove(base::ByteView rows, port::WriteBatch& batch) {
+  const std::string end = std::string(rows) + kPartsEnd;
   const auto it =
       state_.engine.iterate({.family = kElementFamily, .lower = std::string(rows), .upper = end});
   std::vector<std::string> single;

@@ -16,9 +16,9 @@
 
 namespace ostraka::kv {
 
-class ElementGarbage {
+class ElementGarbageCollector {
  public:
-  explicit ElementGarbage(ShardState& state) : state_(state) {}
+  explicit ElementGarbageCollector(ShardState& state) : state_(state) {}
 
   void reset();
   // Whether there is something to do now; asked once for each step that could be taken.
@@ -42,7 +42,7 @@ class ElementGarbage {
   ShardState& state_;
   bool sweeping_ = false;
   std::string from_;  // the row where the sweep goes on
-  bool met_any_ = false;
+  bool found_any_ = false;
   std::uint64_t steps_ = 0;  // of this sweep
   std::uint64_t pause_ = 0;  // steps until the next one may begin
   std::string record_;

@@ -23,7 +23,7 @@ std::optional<bool> find_in(const RowWrites& writes, base::ByteView row, std::st
 }  // namespace
 
 base::Result<bool> Elements::get(base::ByteView row, std::string& value) const {
-  if (const auto present = trial_ != nullptr ? find_in(*trial_, row, value) : std::nullopt) {
+  if (const auto present = dry_run_ != nullptr ? find_in(*dry_run_, row, value) : std::nullopt) {
     return *present;
   }
   if (const RowCache::Known known = cache_.find(row, value); known != RowCache::Known::nothing) {
@@ -39,27 +39,27 @@ base::Result<bool> Elements::get_applied(base::ByteView row, std::string& value)
   if (const auto present = find_in(leaving_, row, value)) {
     return *present;
   }
-  if (engine_is_void_) {
+  if (is_engine_cleared_) {
     return false;
   }
   return engine_.get(kElementFamily, row, value);
 }
 
-std::unique_ptr<RowWalk> Elements::walk(RowRange range, Kept kept) const {
+std::unique_ptr<RowIterator> Elements::iter(RowRange range, Kept kept) const {
   OSTRAKA_ASSERT(!range.upper.empty(), "rows of one collection");
-  if (trial_ == nullptr) {
-    return kept == Kept::yes ? cache_.walk(std::move(range)) : walk_applied(range);
+  if (dry_run_ == nullptr) {
+    return kept == Kept::yes ? cache_.iter(std::move(range)) : scan_applied(range);
   }
-  return walk_layer(*trial_, range, kept == Kept::yes ? cache_.walk(range) : walk_applied(range),
-                    walks_in_layers_);
+  return scan_layer(*dry_run_, range, kept == Kept::yes ? cache_.iter(range) : scan_applied(range),
+                    scans_in_layers_);
 }
 
-std::unique_ptr<RowWalk> Elements::walk_applied(const RowRange& range) const {
-  auto rows =
-      walk_engine(engine_, kElementFamily,
-                  engine_is_void_ ? RowRange{.lower = range.upper, .upper = range.upper} : range);
-  rows = walk_layer(leaving_, range, std::move(rows), walks_in_layers_);
-  return walk_layer(pending_, range, std::move(rows), walks_in_layers_);
+std::unique_ptr<RowIterator> Elements::scan_applied(const RowRange& range) const {
+  auto rows = scan_engine(
+      engine_, kElementFamily,
+      is_engine_cleared_ ? RowRange{.lower = range.upper, .upper = range.upper} : range);
+  rows = scan_layer(leaving_, range, std::move(rows), scans_in_layers_);
+  return scan_layer(pending_, range, std::move(rows), scans_in_layers_);
 }
 
 RowWrite& Elements::change(RowWrites::iterator found, base::ByteView row, base::ByteView value) {
@@ -74,49 +74,49 @@ RowWrite& Elements::change(RowWrites::iterator found, base::ByteView row, base::
   return write;
 }
 
-void Elements::keep_former(base::ByteView row, bool is_new) {
-  if (!former_.wants_element(row)) {
+void Elements::save_old_version(base::ByteView row, bool is_new) {
+  if (!old_versions_.wants_element(row)) {
     return;
   }
   std::string value;
   const base::Result<bool> present = is_new ? false : get(row, value);
   if (present.has_value()) {
-    former_.note_element(row, *present ? std::optional<base::ByteView>(value) : std::nullopt);
+    old_versions_.note_element(row, *present ? std::optional<base::ByteView>(value) : std::nullopt);
   } else {
-    former_.fail(present.error());
+    old_versions_.fail(present.error());
   }
 }
 
 void Elements::put(base::ByteView row, base::ByteView value, bool is_new) {
-  if (former_.is_on()) [[unlikely]] {
-    keep_former(row, is_new);
+  if (old_versions_.is_on()) [[unlikely]] {
+    save_old_version(row, is_new);
   }
   if (on_write) [[unlikely]] {
     on_write(row);
   }
-  const bool was_absent = (trial_ == nullptr && cache_.written(row, value)) || is_new;
+  const bool was_absent = (dry_run_ == nullptr && cache_.written(row, value)) || is_new;
   const std::size_t before = top().size();
   RowWrite& write = change(top().lower_bound(row), row, value);
   write.present = true;
   if (was_absent && top().size() > before) {
-    write.may_lie_below = false;
+    write.may_exist_below = false;
   }
 }
 
 void Elements::remove(base::ByteView row) {
-  if (former_.is_on()) [[unlikely]] {
-    keep_former(row, false);
+  if (old_versions_.is_on()) [[unlikely]] {
+    save_old_version(row, false);
   }
   if (on_write) [[unlikely]] {
     on_write(row);
   }
-  if (trial_ == nullptr) {
+  if (dry_run_ == nullptr) {
     cache_.written(row, std::nullopt);
   }
   // What nothing below has needs no mark.
   const auto found = top().lower_bound(row);
-  if (found != top().end() && found->first == row && !found->second.may_lie_below &&
-      walks_in_layers_ == 0) {
+  if (found != top().end() && found->first == row && !found->second.may_exist_below &&
+      scans_in_layers_ == 0) {
     pending_bytes_ -= row.size() + kNodeBytes + found->second.value.size();
     top().erase(found);
     return;
@@ -127,8 +127,8 @@ void Elements::remove(base::ByteView row) {
 // In a shard that was emptied it lies among removed rows, and the engine goes through those beside
 // a walk until it meets something newer.
 void Elements::fence(const std::string& rows) {
-  if (former_.is_on()) [[unlikely]] {
-    former_.note_new_collection(rows);
+  if (old_versions_.is_on()) [[unlikely]] {
+    old_versions_.note_new_collection(rows);
   }
   remove(rows);
   remove(rows + '\xff');
@@ -145,7 +145,7 @@ void Elements::emit(port::WriteBatch& batch) {
       batch.remove(kElementFamily, row);
     }
     write.emitted = true;
-    write.may_lie_below = true;
+    write.may_exist_below = true;
   }
 }
 
@@ -167,13 +167,13 @@ void Elements::clear() {
   leaving_.clear();
 }
 
-void Elements::begin_trial(Tried& tried) {
-  trial_ = &tried.writes_;
+void Elements::begin_dry_run(DryRunWrites& tried) {
+  dry_run_ = &tried.writes_;
   std::swap(pending_bytes_, tried.bytes_);
 }
 
-void Elements::end_trial(Tried& tried) {
-  trial_ = nullptr;
+void Elements::end_dry_run(DryRunWrites& tried) {
+  dry_run_ = nullptr;
   std::swap(pending_bytes_, tried.bytes_);
 }
 

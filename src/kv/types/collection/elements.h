@@ -27,8 +27,9 @@ inline constexpr port::Family kElementFamily = port::Family::history;
 
 class Elements final : private RowSource {
  public:
-  Elements(port::Engine& engine, FormerRows& former, std::size_t cache_bytes, base::Budget* budget)
-      : engine_(engine), former_(former), cache_(*this, cache_bytes, budget) {}
+  Elements(port::Engine& engine, OldVersionWriter& old_versions, std::size_t cache_bytes,
+           base::Budget* budget)
+      : engine_(engine), old_versions_(old_versions), cache_(*this, cache_bytes, budget) {}
 
   // To be cleared when the engine gets rows of living collections from anybody else.
   [[nodiscard]] RowCache& cache() { return cache_; }
@@ -37,7 +38,7 @@ class Elements final : private RowSource {
   [[nodiscard]] base::Result<bool> get(base::ByteView row, std::string& value) const;
   enum class Kept : bool { no, yes };  // in the cache
   // Writing ends it.
-  [[nodiscard]] std::unique_ptr<RowWalk> walk(RowRange range, Kept kept = Kept::yes) const;
+  [[nodiscard]] std::unique_ptr<RowIterator> iter(RowRange range, Kept kept = Kept::yes) const;
   // `is_new`: the caller knows that there is no such row.
   void put(base::ByteView row, base::ByteView value, bool is_new = false);
   void remove(base::ByteView row);
@@ -52,43 +53,43 @@ class Elements final : private RowSource {
   [[nodiscard]] bool is_idle() const { return pending_.empty() && leaving_.empty(); }
   // Everything that waits and is not in the batch yet, in order.
   void emit(port::WriteBatch& batch);
-  // What waits is on its way to the engine, until has_left().
+  // What waits is on its way to the engine, until finish_write().
   void leave();
-  void has_left() { leaving_.clear(); }
+  void finish_write() { leaving_.clear(); }
   // The engine has what waited.
   void clear_pending();
-  // Forgets what waits. With `engine_is_void` nothing in the engine counts, until the same is said
-  // with false.
+  // Forgets what waits. With `is_engine_cleared` nothing in the engine counts, until the same is
+  // said with false.
   void clear();
-  void set_engine_is_void(bool is_void) { engine_is_void_ = is_void; }
+  void set_engine_cleared(bool is_void) { is_engine_cleared_ = is_void; }
 
-  // Writes of a trial. From begin_trial() to end_trial() they lie over all others.
-  class Tried;
-  void begin_trial(Tried& tried);
-  void end_trial(Tried& tried);
+  // Writes of a trial. From begin_dry_run() to end_dry_run() they lie over all others.
+  class DryRunWrites;
+  void begin_dry_run(DryRunWrites& tried);
+  void end_dry_run(DryRunWrites& tried);
 
  private:
-  [[nodiscard]] std::unique_ptr<RowWalk> walk_applied(const RowRange& range) const override;
+  [[nodiscard]] std::unique_ptr<RowIterator> scan_applied(const RowRange& range) const override;
   [[nodiscard]] base::Result<bool> get_applied(base::ByteView row,
                                                std::string& value) const override;
   // Where writes go now.
-  [[nodiscard]] RowWrites& top() { return trial_ != nullptr ? *trial_ : pending_; }
+  [[nodiscard]] RowWrites& top() { return dry_run_ != nullptr ? *dry_run_ : pending_; }
   // `found`: the first of top() that is not in front of the row.
   RowWrite& change(RowWrites::iterator found, base::ByteView row, base::ByteView value);
-  void keep_former(base::ByteView row, bool is_new);
+  void save_old_version(base::ByteView row, bool is_new);
 
   port::Engine& engine_;
-  FormerRows& former_;
+  OldVersionWriter& old_versions_;
   mutable RowCache cache_;
   RowWrites pending_;
   RowWrites leaving_;
-  mutable std::size_t walks_in_layers_ = 0;
-  RowWrites* trial_ = nullptr;  // not applied, and no business of the cache
+  mutable std::size_t scans_in_layers_ = 0;
+  RowWrites* dry_run_ = nullptr;  // not applied, and no business of the cache
   std::size_t pending_bytes_ = 0;
-  bool engine_is_void_ = false;
+  bool is_engine_cleared_ = false;
 };
 
-class Elements::Tried {
+class Elements::DryRunWrites {
  private:
   friend class Elements;
   RowWrites writes_;
@@ -109,14 +110,14 @@ class Orphans {
     if (known_.size() < kKnownMax) {
       known_.push_back({.rows = std::move(rows), .left_at = left_at});
     } else {
-      doubt(left_at);
+      request_sweep(left_at);
     }
   }
   // A key is overwritten unseen.
-  void doubt(model::LogIndex index) {
+  void request_sweep(model::LogIndex index) {
     if (has_rows_) {
-      doubtful_ = true;
-      doubted_at_ = index;
+      needs_sweep_ = true;
+      sweep_requested_at_ = index;
     }
   }
   // A collection is spread.
@@ -126,26 +127,26 @@ class Orphans {
   }
   [[nodiscard]] std::deque<Orphan>& known() { return known_; }
   // Whether a look through all rows is due.
-  [[nodiscard]] bool is_doubtful() const { return doubtful_; }
+  [[nodiscard]] bool needs_sweep() const { return needs_sweep_; }
   // It sees what the engine has, which is everything up to `stored`.
-  void begin_look(model::LogIndex stored) {
-    doubtful_ = doubted_at_ > stored;
+  void begin_orphan_scan(model::LogIndex stored) {
+    needs_sweep_ = sweep_requested_at_ > stored;
     has_new_rows_ = false;
   }
-  void end_look(bool met_any) { has_rows_ = has_new_rows_ || met_any; }
+  void end_orphan_scan(bool found_any) { has_rows_ = has_new_rows_ || found_any; }
   void swap(Orphans& other) noexcept {
     known_.swap(other.known_);
     std::swap(has_rows_, other.has_rows_);
     std::swap(has_new_rows_, other.has_new_rows_);
-    std::swap(doubtful_, other.doubtful_);
-    std::swap(doubted_at_, other.doubted_at_);
+    std::swap(needs_sweep_, other.needs_sweep_);
+    std::swap(sweep_requested_at_, other.sweep_requested_at_);
   }
   // Nothing is known of what the engine holds.
   void reset() {
     known_.clear();
     has_rows_ = true;
-    doubtful_ = true;
-    doubted_at_ = {};
+    needs_sweep_ = true;
+    sweep_requested_at_ = {};
   }
 
  private:
@@ -154,8 +155,8 @@ class Orphans {
   std::deque<Orphan> known_;
   bool has_rows_ = true;
   bool has_new_rows_ = false;  // since the last look began
-  bool doubtful_ = true;
-  model::LogIndex doubted_at_;
+  bool needs_sweep_ = true;
+  model::LogIndex sweep_requested_at_;
 };
 
 }  // namespace ostraka::kv

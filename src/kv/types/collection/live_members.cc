@@ -5,66 +5,66 @@
 
 namespace ostraka::kv {
 
-void LiveMembers::load_deadlines(base::Result<Found>& found) {
+void LiveMembers::load_expiries(base::Result<Found>& found) {
   const auto summary = decode_summary(stored_.attributes());
   if (!summary.has_value()) {
     found = std::unexpected(summary.error());
     return;
   }
-  deadlines_.emplace(stored_, *summary);
+  expiries_.emplace(stored_, *summary);
   // Not by expired(): a read would wait for the log because of fields that it does not ask for.
-  hides_some_ = summary->first_ms <= state_.log_time_of_read().as_milliseconds();
+  has_expired_fields_ = summary->first_ms <= state_.log_time_of_read().as_milliseconds();
 }
 
 base::Result<bool> LiveMembers::is_over(base::ByteView name) {
-  OSTRAKA_ASSIGN(const std::int64_t deadline, deadlines_->find(name));
+  OSTRAKA_ASSIGN(const std::int64_t deadline, expiries_->find(name));
   return state_.expired(deadline);
 }
 
 base::Result<std::uint64_t> LiveMembers::count_live() const {
   const std::int64_t now = state_.meta.applied.log_time.as_milliseconds();
   if (state_.is_reading()) {  // it has to hear of a field that is counted and over by its clock
-    OSTRAKA_ASSIGN(const std::int64_t next, deadlines_->first_behind(now));
+    OSTRAKA_ASSIGN(const std::int64_t next, expiries_->first_after(now));
     static_cast<void>(state_.expired(next));
   }
-  OSTRAKA_ASSIGN(const std::uint64_t expired, deadlines_->count_until(now));
+  OSTRAKA_ASSIGN(const std::uint64_t expired, expiries_->count_until(now));
   if (expired >= stored_.size()) {
     return base::fail(base::ErrorCode::corruption, "a hash that outlives its fields");
   }
   return stored_.size() - expired;
 }
 
-base::Status LiveMembers::settle_deadline(base::ByteView name, Deadline deadline) {
-  OSTRAKA_ASSIGN(const std::int64_t old, deadlines_->find(name));
+base::Status LiveMembers::update_expiry(base::ByteView name, ExpiryUpdate deadline) {
+  OSTRAKA_ASSIGN(const std::int64_t old, expiries_->find(name));
   if (state_.expired(old)) {
     stored_.remove_known(Part::members, name);
     state_.changes.note_expired_fields();
-  } else if (deadline == Deadline::kept) {
+  } else if (deadline == ExpiryUpdate::kept) {
     return {};
   }
-  return deadlines_->change(name, old, 0);
+  return expiries_->change(name, old, 0);
 }
 
-base::Status LiveMembers::set_deadline(base::ByteView name, std::int64_t old_ms,
-                                       std::int64_t new_ms) {
-  if (!has_deadlines()) {
-    deadlines_.emplace(stored_, DeadlineSummary());
+base::Status LiveMembers::set_expiry(base::ByteView name, std::int64_t old_ms,
+                                     std::int64_t new_ms) {
+  if (!has_expiries()) {
+    expiries_.emplace(stored_, FieldExpirySummary());
   }
   if (state_.expired(new_ms)) {
     stored_.remove_known(Part::members, name);
-    state_.changes.note_past_deadline();
-    return deadlines_->change(name, old_ms, 0);
+    state_.changes.note_elapsed_expiry();
+    return expiries_->change(name, old_ms, 0);
   }
   given_ += old_ms == 0 && new_ms != 0 ? 1 : 0;
-  return deadlines_->change(name, old_ms, new_ms);
+  return expiries_->change(name, old_ms, new_ms);
 }
 
 base::Status LiveMembers::remove_expired(std::uint64_t count) {
-  if (!hides_some_) {
+  if (!has_expired_fields_) {
     return {};
   }
   OSTRAKA_ASSIGN(const std::vector<std::string> names,
-                 deadlines_->take_until(state_.meta.applied.log_time.as_milliseconds(), count));
+                 expiries_->take_until(state_.meta.applied.log_time.as_milliseconds(), count));
   for (const std::string& name : names) {
     stored_.remove_known(Part::members, name);
     state_.changes.note_expired_fields();
@@ -74,38 +74,38 @@ base::Status LiveMembers::remove_expired(std::uint64_t count) {
 
 // Who gives deadlines removes more fields than will expire by them: so a hash does not grow for
 // ever when it is written faster than the leader's steps clear it.
-base::Status LiveMembers::finish_deadlines() {
+base::Status LiveMembers::finish_expiries() {
   OSTRAKA_TRY(remove_expired(2 * given_));
-  return deadlines_->finish();
+  return expiries_->finish();
 }
 
-MemberWalk::MemberWalk(const LiveMembers& members, std::uint64_t place, Deadlines use)
-    : ElementWalk(members_from(members.stored_, place)), state_(members.state_) {
-  if (use == Deadlines::to_tell ? members.has_deadlines() : members.hides_some_) {
+MemberIterator::MemberIterator(const LiveMembers& members, std::uint64_t place, ExpiryMode use)
+    : ElementIterator(members_from(members.stored_, place)), state_(members.state_) {
+  if (use == ExpiryMode::report_expiry ? members.has_expiries() : members.has_expired_fields_) {
     beside_.emplace(members_from(members.stored_, place, Part::beside));
-    take_deadline();
+    take_expiry();
   }
 }
 
-void MemberWalk::take_deadline() {
-  deadline_ms_ = 0;
+void MemberIterator::take_expiry() {
+  expiry_ms_ = 0;
   if (!valid() || !beside_->valid() || beside_->key() != key()) {
     return;
   }
-  if (const auto deadline = FieldDeadlines::at(*beside_); deadline.has_value()) {
-    deadline_ms_ = *deadline;
+  if (const auto deadline = FieldExpiryIndex::at(*beside_); deadline.has_value()) {
+    expiry_ms_ = *deadline;
   } else {
     damage_ = std::unexpected(deadline.error());
   }
   beside_->next();
 }
 
-base::Status MemberWalk::status() const {
+base::Status MemberIterator::status() const {
   if (beside_.has_value()) {
     OSTRAKA_TRY(damage_);
     OSTRAKA_TRY(beside_->status());
   }
-  return ElementWalk::status();
+  return ElementIterator::status();
 }
 
 }  // namespace ostraka::kv

@@ -1,6 +1,6 @@
 #include "base/prng.h"
-#include "kv/types/collection/collection_operations.h"
 #include "kv/apply/operations.h"
+#include "kv/types/collection/collection_operations.h"
 
 #include <algorithm>
 #include <utility>
@@ -9,40 +9,40 @@ namespace ostraka::kv {
 namespace {
 
 // Larger ones are not walked through for a few of their members.
-constexpr std::uint64_t kWalkedShare = 16;
+constexpr std::uint64_t kScannedShare = 16;
 constexpr std::uint64_t kListedMax = 4096;
 // Members behind a random place of which one is drawn: the gaps between places differ, and with
 // them the chances of the members right behind.
 constexpr std::size_t kNeighbours = 16;
 
-void add(const MemberWalk& walk, std::vector<Drawn>& out) {
-  out.push_back({.name = std::string(walk.key()), .value = std::string(walk.value())});
+void add(const MemberIterator& iter, std::vector<SampledMember>& out) {
+  out.push_back({.name = std::string(iter.key()), .value = std::string(iter.value())});
 }
 
 // Every choice of `count` out of the `left` members is equally likely.
 base::Status select_members(LiveMembers& members, std::uint64_t left, std::uint64_t count,
-                            base::Prng& prng, std::vector<Drawn>& out) {
-  MemberWalk walk(members);
-  for (; walk.valid() && count > 0 && left > 0; walk.next()) {
-    if (!walk.has_expired() && prng.below(left--) < count) {
-      add(walk, out);
+                            base::Prng& prng, std::vector<SampledMember>& out) {
+  MemberIterator iter(members);
+  for (; iter.valid() && count > 0 && left > 0; iter.next()) {
+    if (!iter.has_expired() && prng.below(left--) < count) {
+      add(iter, out);
       --count;
     }
   }
-  return walk.status();
+  return iter.status();
 }
 
 // Requires kNeighbours members.
-base::Status draw_one(LiveMembers& members, base::Prng& prng, Drawn& drawn) {
-  std::vector<Drawn> neighbours;
+base::Status sample_one(LiveMembers& members, base::Prng& prng, SampledMember& drawn) {
+  std::vector<SampledMember> neighbours;
   for (std::uint64_t place = prng.next(); neighbours.size() < kNeighbours; place = 0) {
-    MemberWalk walk(members, place);
-    for (; walk.valid() && neighbours.size() < kNeighbours; walk.next()) {
-      if (!walk.has_expired()) {
-        add(walk, neighbours);
+    MemberIterator iter(members, place);
+    for (; iter.valid() && neighbours.size() < kNeighbours; iter.next()) {
+      if (!iter.has_expired()) {
+        add(iter, neighbours);
       }
     }
-    OSTRAKA_TRY(walk.status());
+    OSTRAKA_TRY(iter.status());
     if (place == 0) {
       break;
     }
@@ -56,8 +56,8 @@ base::Status draw_one(LiveMembers& members, base::Prng& prng, Drawn& drawn) {
 
 }  // namespace
 
-base::Result<bool> draw_members(LiveMembers& members, std::uint64_t count, bool repeats,
-                                std::uint64_t seed, std::vector<Drawn>& out) {
+base::Result<bool> sample_members(LiveMembers& members, std::uint64_t count, bool repeats,
+                                  std::uint64_t seed, std::vector<SampledMember>& out) {
   base::Prng prng(seed);
   OSTRAKA_ASSIGN(const std::uint64_t size, members.size());
   count = repeats ? count : std::min(count, size);
@@ -72,21 +72,21 @@ base::Result<bool> draw_members(LiveMembers& members, std::uint64_t count, bool 
     return false;
   }
   if (lists) {
-    std::vector<Drawn> all;
+    std::vector<SampledMember> all;
     OSTRAKA_TRY(select_members(members, size, size, prng, all));
     for (std::uint64_t i = 0; i < count && !all.empty(); ++i) {
       out.push_back(all[prng.below(all.size())]);
     }
     return true;
   }
-  if (!repeats && size / kWalkedShare <= count) {
+  if (!repeats && size / kScannedShare <= count) {
     OSTRAKA_TRY(select_members(members, size, count, prng, out));
     return true;
   }
   std::set<std::string, std::less<>> names;
   while (out.size() < count) {
-    Drawn drawn;
-    OSTRAKA_TRY(draw_one(members, prng, drawn));
+    SampledMember drawn;
+    OSTRAKA_TRY(sample_one(members, prng, drawn));
     if (repeats || names.insert(drawn.name).second) {
       out.push_back(std::move(drawn));
     }

@@ -35,7 +35,7 @@ std::string behind(std::string key) {
 
 std::uint64_t count_in(base::ByteView value) { return base::Reader(value).varint(); }
 
-base::Status no_beginning() {
+base::Status missing_first_separator() {
   return base::fail(base::ErrorCode::corruption, "ranks of a collection");
 }
 
@@ -54,32 +54,32 @@ base::Result<unsigned> Ranks::top() const {
 base::Result<std::optional<Ranks::Separator>> Ranks::before(unsigned level, base::ByteView key,
                                                             bool strictly) const {
   const std::string end = strictly ? row(level, key) : behind(row(level, key));
-  const ElementWalk walk(collection_, Part::counts, ElementWalk::Direction::reverse, row(level, {}),
-                         end);
-  OSTRAKA_TRY(walk.status());
-  if (!walk.valid()) {
+  const ElementIterator iter(collection_, Part::counts, ElementIterator::Direction::reverse,
+                             row(level, {}), end);
+  OSTRAKA_TRY(iter.status());
+  if (!iter.valid()) {
     return std::optional<Separator>();
   }
-  return Separator{.key = std::string(walk.key().substr(1)), .count = count_in(walk.value())};
+  return Separator{.key = std::string(iter.key().substr(1)), .count = count_in(iter.value())};
 }
 
 base::Result<std::uint64_t> Ranks::count(unsigned level, base::ByteView from,
                                          base::ByteView to) const {
   std::uint64_t sum = 0;
   if (level == 0) {
-    ElementWalk walk(collection_, part_, ElementWalk::Direction::forward, from, to);
-    for (; walk.valid(); walk.next()) {
+    ElementIterator iter(collection_, part_, ElementIterator::Direction::forward, from, to);
+    for (; iter.valid(); iter.next()) {
       ++sum;
     }
-    OSTRAKA_TRY(walk.status());
+    OSTRAKA_TRY(iter.status());
     return sum;
   }
-  ElementWalk walk(collection_, Part::counts, ElementWalk::Direction::forward, row(level, from),
-                   row(level, to));
-  for (; walk.valid(); walk.next()) {
-    sum += count_in(walk.value());
+  ElementIterator iter(collection_, Part::counts, ElementIterator::Direction::forward,
+                       row(level, from), row(level, to));
+  for (; iter.valid(); iter.next()) {
+    sum += count_in(iter.value());
   }
-  OSTRAKA_TRY(walk.status());
+  OSTRAKA_TRY(iter.status());
   return sum;
 }
 
@@ -93,17 +93,18 @@ base::Status Ranks::set(unsigned level, const Separator& separator) {
 base::Status Ranks::build(unsigned level) {
   std::vector<Separator> separators(1);
   const bool of_elements = level == 1;
-  ElementWalk walk(collection_, of_elements ? part_ : Part::counts, ElementWalk::Direction::forward,
-                   of_elements ? std::string() : row(level - 1, {}),
-                   of_elements ? std::string() : row(level, {}));
-  for (; walk.valid(); walk.next()) {
-    const base::ByteView key = of_elements ? walk.key() : walk.key().substr(1);
+  ElementIterator iter(collection_, of_elements ? part_ : Part::counts,
+                       ElementIterator::Direction::forward,
+                       of_elements ? std::string() : row(level - 1, {}),
+                       of_elements ? std::string() : row(level, {}));
+  for (; iter.valid(); iter.next()) {
+    const base::ByteView key = of_elements ? iter.key() : iter.key().substr(1);
     if (!key.empty() && is_separator(level, key)) {
       separators.push_back({.key = std::string(key)});
     }
-    separators.back().count += of_elements ? 1 : count_in(walk.value());
+    separators.back().count += of_elements ? 1 : count_in(iter.value());
   }
-  OSTRAKA_TRY(walk.status());
+  OSTRAKA_TRY(iter.status());
   for (const Separator& separator : separators) {
     OSTRAKA_TRY(set(level, separator));
   }
@@ -119,7 +120,7 @@ base::Status Ranks::build_from(unsigned level) {
 
 void Ranks::note(std::string key, int elements) {
   OSTRAKA_ASSERT(!key.empty(), "the empty key stands for the beginning");
-  if (collection_.is_spread()) {
+  if (collection_.is_row_encoded()) {
     changes_.push_back({.key = std::move(key), .elements = elements});
   }
 }
@@ -152,10 +153,10 @@ base::Result<bool> Ranks::add_to_counts(unsigned level) {
   return true;
 }
 
-base::Status Ranks::part_at(unsigned level, base::ByteView key) {
+base::Status Ranks::split_at_level(unsigned level, base::ByteView key) {
   OSTRAKA_ASSIGN(auto around, before(level, key, true));
   if (!around.has_value()) {
-    return no_beginning();
+    return missing_first_separator();
   }
   OSTRAKA_ASSIGN(const std::uint64_t in_front, count(level - 1, around->key, key));
   OSTRAKA_TRY(set(level, {.key = std::string(key), .count = around->count - in_front}));
@@ -163,11 +164,11 @@ base::Status Ranks::part_at(unsigned level, base::ByteView key) {
   return set(level, *around);
 }
 
-base::Status Ranks::join_at(unsigned level, base::ByteView key) {
+base::Status Ranks::merge_at_level(unsigned level, base::ByteView key) {
   OSTRAKA_ASSIGN(const auto gone, before(level, key, false));
   OSTRAKA_ASSIGN(auto left, before(level, key, true));
   if (!gone.has_value() || !left.has_value()) {
-    return no_beginning();
+    return missing_first_separator();
   }
   left->count += gone->count;
   OSTRAKA_TRY(collection_.remove(Part::counts, row(level, key)));
@@ -193,7 +194,8 @@ base::Status Ranks::count_changes() {
     for (unsigned level = 1; level <= levels; ++level) {
       for (const Change& change : changes_) {
         if (change.elements == elements && is_separator(level, change.key)) {
-          OSTRAKA_TRY(elements > 0 ? part_at(level, change.key) : join_at(level, change.key));
+          OSTRAKA_TRY(elements > 0 ? split_at_level(level, change.key)
+                                   : merge_at_level(level, change.key));
         }
       }
     }
@@ -207,15 +209,15 @@ base::Result<std::uint64_t> Ranks::rank_of(base::ByteView key) const {
   std::string from;
   OSTRAKA_ASSIGN(unsigned level, top());
   for (; level > 0; --level) {
-    ElementWalk walk(collection_, Part::counts, ElementWalk::Direction::forward, row(level, from),
-                     behind(row(level, key)));
+    ElementIterator iter(collection_, Part::counts, ElementIterator::Direction::forward,
+                         row(level, from), behind(row(level, key)));
     std::uint64_t passed = 0;  // if there is another separator that is not behind the key
-    for (; walk.valid(); walk.next()) {
+    for (; iter.valid(); iter.next()) {
       rank += passed;
-      passed = count_in(walk.value());
-      from = walk.key().substr(1);
+      passed = count_in(iter.value());
+      from = iter.key().substr(1);
     }
-    OSTRAKA_TRY(walk.status());
+    OSTRAKA_TRY(iter.status());
   }
   if (key.empty()) {
     return rank;
@@ -228,27 +230,27 @@ base::Result<std::optional<std::string>> Ranks::key_at(std::uint64_t rank) const
   std::string from;
   OSTRAKA_ASSIGN(unsigned level, top());
   for (; level > 0; --level) {
-    ElementWalk walk(collection_, Part::counts, ElementWalk::Direction::forward, row(level, from),
-                     row(level + 1, {}));
-    for (; walk.valid(); walk.next()) {
-      from = walk.key().substr(1);
-      const std::uint64_t here = count_in(walk.value());
+    ElementIterator iter(collection_, Part::counts, ElementIterator::Direction::forward,
+                         row(level, from), row(level + 1, {}));
+    for (; iter.valid(); iter.next()) {
+      from = iter.key().substr(1);
+      const std::uint64_t here = count_in(iter.value());
       if (rank < here) {
         break;
       }
       rank -= here;
     }
-    OSTRAKA_TRY(walk.status());
-    if (!walk.valid()) {
+    OSTRAKA_TRY(iter.status());
+    if (!iter.valid()) {
       return std::optional<std::string>();
     }
   }
-  ElementWalk walk(collection_, part_, ElementWalk::Direction::forward, from);
-  for (; walk.valid() && rank > 0; --rank) {
-    walk.next();
+  ElementIterator iter(collection_, part_, ElementIterator::Direction::forward, from);
+  for (; iter.valid() && rank > 0; --rank) {
+    iter.next();
   }
-  OSTRAKA_TRY(walk.status());
-  return walk.valid() ? std::optional<std::string>(walk.key()) : std::nullopt;
+  OSTRAKA_TRY(iter.status());
+  return iter.valid() ? std::optional<std::string>(iter.key()) : std::nullopt;
 }
 
 }  // namespace ostraka::kv

@@ -54,8 +54,8 @@ class Ranks {
   void order_changes();
   // Between the separators that there were before. False: the level does not exist.
   [[nodiscard]] base::Result<bool> add_to_counts(unsigned level);
-  [[nodiscard]] base::Status part_at(unsigned level, base::ByteView key);
-  [[nodiscard]] base::Status join_at(unsigned level, base::ByteView key);
+  [[nodiscard]] base::Status split_at_level(unsigned level, base::ByteView key);
+  [[nodiscard]] base::Status merge_at_level(unsigned level, base::ByteView key);
   // The last separator of the level that is not behind `key`, or, `strictly`, before it. None: the
   // level does not exist.
   [[nodiscard]] base::Result<std::optional<Separator>> before(unsigned level, base::ByteView key,

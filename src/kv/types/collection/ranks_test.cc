@@ -2,8 +2,8 @@
 #include "kv/types/collection/ranks.h"
 
 #include "base/prng.h"
-#include "kv/types/collection/collection.h"
 #include "kv/test_world.h"
+#include "kv/types/collection/collection.h"
 
 #include <gtest/gtest.h>
 
@@ -42,8 +42,8 @@ class RanksTest : public ::testing::Test {
   // The rows of the counts, as they are.
   std::map<std::string, std::string> counts() {
     std::map<std::string, std::string> rows;
-    for (ElementWalk walk(list, Part::counts); walk.valid(); walk.next()) {
-      rows.emplace(walk.key(), walk.value());
+    for (ElementIterator iter(list, Part::counts); iter.valid(); iter.next()) {
+      rows.emplace(iter.key(), iter.value());
     }
     return rows;
   }
@@ -113,9 +113,9 @@ TEST_F(RanksTest, LevelsAreMadeOfFewRows) {
     count();
   }
   std::size_t rows[4] = {};
-  ElementWalk walk(list, Part::counts);
-  for (; walk.valid(); walk.next()) {
-    const auto level = static_cast<std::size_t>(walk.key().front());
+  ElementIterator iter(list, Part::counts);
+  for (; iter.valid(); iter.next()) {
+    const auto level = static_cast<std::size_t>(iter.key().front());
     ASSERT_LT(level, std::size(rows));
     ++rows[level];
   }

@@ -17,20 +17,20 @@ constexpr std::size_t kValueBytesMax = 4096;
 // Neighbours that fit into it become one; a page of twice as much becomes two.
 constexpr std::size_t kPageBytes = 2048;
 // Nodes of the map and of the page.
-constexpr std::size_t kStretchBytes = 224;
+constexpr std::size_t kCachedRangeBytes = 224;
 // A longer walk goes on without pages: it would push out what short ones come back to.
-constexpr std::size_t kLoadsOfWalk = 8;
-constexpr std::size_t kLooksAtOnce = 1024;
+constexpr std::size_t kLoadsPerScan = 8;
+constexpr std::size_t kEvictionScanMax = 1024;
 
-std::optional<base::ByteView> kept_of(base::ByteView value) {
+std::optional<base::ByteView> cached_value_of(base::ByteView value) {
   return value.size() <= kValueBytesMax ? std::optional(value) : std::nullopt;
 }
 
 }  // namespace
 
-class RowCache::Walk final : public RowWalk {
+class RowCache::Scan final : public RowIterator {
  public:
-  Walk(RowCache& cache, RowRange range) : cache_(cache), rest_(std::move(range)) { settle(); }
+  Scan(RowCache& cache, RowRange range) : cache_(cache), rest_(std::move(range)) { settle(); }
 
   [[nodiscard]] bool valid() const override { return source_ ? source_->valid() : begin_ < end_; }
   void step() override {
@@ -48,7 +48,7 @@ class RowCache::Walk final : public RowWalk {
     if (source_ != nullptr) {
       return source_->value();
     }
-    return page_->is_apart(at()) ? base::ByteView(apart_) : page_->value(at());
+    return page_->is_out_of_line(at()) ? base::ByteView(out_of_line_value_) : page_->value(at());
   }
   [[nodiscard]] base::Status status() const override {
     return source_ ? source_->status() : status_;
@@ -60,34 +60,35 @@ class RowCache::Walk final : public RowWalk {
   void settle() {
     while (status_.has_value() && source_ == nullptr && begin_ == end_ &&
            rest_.lower < rest_.upper) {
-      status_ = turn_page();
+      status_ = next_page();
     }
-    if (begin_ < end_ && page_->is_apart(at())) {
+    if (begin_ < end_ && page_->is_out_of_line(at())) {
       status_ = fetch_value();
       end_ = status_.has_value() ? end_ : begin_;
     }
   }
 
   [[nodiscard]] base::Status fetch_value() {
-    OSTRAKA_ASSIGN(const bool present, cache_.source_.get_applied(page_->key(at()), apart_));
+    OSTRAKA_ASSIGN(const bool present,
+                   cache_.source_.get_applied(page_->key(at()), out_of_line_value_));
     return present ? base::Status() : base::fail(base::ErrorCode::corruption, "a row is missing");
   }
 
-  [[nodiscard]] base::Status turn_page() {
+  [[nodiscard]] base::Status next_page() {
     auto place = rest_.forward ? cache_.holding(rest_.lower) : cache_.reaching(rest_.upper);
-    if (place != cache_.stretches_.end()) {
+    if (place != cache_.cached_ranges_.end()) {
       place->second.used = true;
-    } else if (++loads_ > kLoadsOfWalk || !cache_.has_room()) {
-      source_ = cache_.source_.walk_applied(rest_);
+    } else if (++loads_ > kLoadsPerScan || !cache_.has_room()) {
+      source_ = cache_.source_.scan_applied(rest_);
       return {};
     } else {
       OSTRAKA_ASSIGN(place, cache_.load(rest_));
     }
-    const auto& [lower, stretch] = *place;
-    page_ = stretch.page;
+    const auto& [lower, key_range] = *place;
+    page_ = key_range.page;
     begin_ = rest_.lower <= lower ? 0 : page_->count_before(rest_.lower);
-    end_ = rest_.upper >= stretch.upper ? page_->size() : page_->count_before(rest_.upper);
-    (rest_.forward ? rest_.lower : rest_.upper) = rest_.forward ? stretch.upper : lower;
+    end_ = rest_.upper >= key_range.upper ? page_->size() : page_->count_before(rest_.upper);
+    (rest_.forward ? rest_.lower : rest_.upper) = rest_.forward ? key_range.upper : lower;
     return {};
   }
 
@@ -97,28 +98,30 @@ class RowCache::Walk final : public RowWalk {
   std::shared_ptr<const RowPage> page_;
   std::size_t begin_ = 0;  // what is left of it
   std::size_t end_ = 0;
-  std::string apart_;
-  std::unique_ptr<RowWalk> source_;  // where it goes on without pages
+  std::string out_of_line_value_;
+  std::unique_ptr<RowIterator> source_;  // where it goes on without pages
   base::Status status_;
 };
 
-std::unique_ptr<RowWalk> RowCache::walk(RowRange range) {
-  return std::make_unique<Walk>(*this, std::move(range));
+std::unique_ptr<RowIterator> RowCache::iter(RowRange range) {
+  return std::make_unique<Scan>(*this, std::move(range));
 }
 
 RowCache::Place RowCache::holding(base::ByteView row) {
-  auto place = stretches_.upper_bound(row);
-  return place != stretches_.begin() && row < (--place)->second.upper ? place : stretches_.end();
+  auto place = cached_ranges_.upper_bound(row);
+  return place != cached_ranges_.begin() && row < (--place)->second.upper ? place
+                                                                          : cached_ranges_.end();
 }
 
 RowCache::Place RowCache::reaching(base::ByteView upper) {
-  auto place = stretches_.lower_bound(upper);
-  return place != stretches_.begin() && upper <= (--place)->second.upper ? place : stretches_.end();
+  auto place = cached_ranges_.lower_bound(upper);
+  return place != cached_ranges_.begin() && upper <= (--place)->second.upper ? place
+                                                                             : cached_ranges_.end();
 }
 
 RowCache::Known RowCache::find(base::ByteView row, std::string& value) {
   const auto place = holding(row);
-  if (place == stretches_.end()) {
+  if (place == cached_ranges_.end()) {
     return Known::nothing;
   }
   const RowPage& page = *place->second.page;
@@ -127,12 +130,12 @@ RowCache::Known RowCache::find(base::ByteView row, std::string& value) {
     return Known::absent;
   }
   value.assign(page.value(at));
-  return page.is_apart(at) ? Known::nothing : Known::present;
+  return page.is_out_of_line(at) ? Known::nothing : Known::present;
 }
 
 bool RowCache::written(base::ByteView row, std::optional<base::ByteView> value) {
   const auto place = holding(row);
-  if (place == stretches_.end()) {
+  if (place == cached_ranges_.end()) {
     return false;
   }
   // A walk stands on it, and `row` or `value` may be what that has given.
@@ -143,9 +146,9 @@ bool RowCache::written(base::ByteView row, std::optional<base::ByteView> value) 
   const std::size_t at = page.count_before(row);
   const bool was_there = page.has_at(at, row);
   if (was_there) {
-    value.has_value() ? page.set_value(at, kept_of(*value)) : page.erase(at);
+    value.has_value() ? page.set_value(at, cached_value_of(*value)) : page.erase(at);
   } else if (value.has_value()) {
-    page.insert(at, row, kept_of(*value));
+    page.insert(at, row, cached_value_of(*value));
   }
   count(place);
   if (page.bytes() > 2 * kPageBytes && page.size() > 1) {
@@ -159,18 +162,19 @@ bool RowCache::written(base::ByteView row, std::optional<base::ByteView> value) 
 
 base::Result<RowCache::Place> RowCache::load(RowRange range) {
   auto& [lower, upper, forward] = range;
-  const auto behind = stretches_.lower_bound(forward ? lower : upper);
-  if (forward && behind != stretches_.end() && behind->first < upper) {
+  const auto behind = cached_ranges_.lower_bound(forward ? lower : upper);
+  if (forward && behind != cached_ranges_.end() && behind->first < upper) {
     upper = behind->first;
-  } else if (!forward && behind != stretches_.begin() && std::prev(behind)->second.upper > lower) {
+  } else if (!forward && behind != cached_ranges_.begin() &&
+             std::prev(behind)->second.upper > lower) {
     lower = std::prev(behind)->second.upper;
   }
   auto page = std::make_shared<RowPage>();
-  const auto rows = source_.walk_applied(range);
+  const auto rows = source_.scan_applied(range);
   for (std::size_t bytes = 0;
        rows->valid() && bytes < (page->size() < kLoadedRowsMin ? kLoadedBytesMax : kLoadedBytes);
        rows->step()) {
-    page->insert(forward ? page->size() : 0, rows->key(), kept_of(rows->value()));
+    page->insert(forward ? page->size() : 0, rows->key(), cached_value_of(rows->value()));
     bytes += rows->key().size() + rows->value().size();
   }
   OSTRAKA_TRY(rows->status());
@@ -179,15 +183,15 @@ base::Result<RowCache::Place> RowCache::load(RowRange range) {
   } else if (rows->valid()) {
     lower = page->key(0);
   }
-  const auto place = stretches_.emplace_hint(
-      behind, std::move(lower), Stretch{.upper = std::move(upper), .page = std::move(page)});
+  const auto place = cached_ranges_.emplace_hint(
+      behind, std::move(lower), KeyRange{.upper = std::move(upper), .page = std::move(page)});
   count(place);
   return join_neighbours(place);
 }
 
 RowCache::Place RowCache::join_neighbours(Place place) {
   join_next(place);
-  if (place == stretches_.begin()) {
+  if (place == cached_ranges_.begin()) {
     return place;
   }
   const auto before = std::prev(place);
@@ -196,7 +200,7 @@ RowCache::Place RowCache::join_neighbours(Place place) {
 
 bool RowCache::join_next(Place place) {
   const auto next = std::next(place);
-  if (next == stretches_.end() || next->first != place->second.upper) {
+  if (next == cached_ranges_.end() || next->first != place->second.upper) {
     return false;
   }
   const RowPage& first = *place->second.page;
@@ -215,27 +219,27 @@ bool RowCache::join_next(Place place) {
 }
 
 void RowCache::halve(Place place) {
-  Stretch& first = place->second;
+  KeyRange& first = place->second;
   const auto whole = std::exchange(first.page, std::make_shared<RowPage>());
   const std::size_t middle = whole->size() / 2;
-  Stretch second{.upper = std::exchange(first.upper, std::string(whole->key(middle))),
-                 .page = std::make_shared<RowPage>()};
+  KeyRange second{.upper = std::exchange(first.upper, std::string(whole->key(middle))),
+                  .page = std::make_shared<RowPage>()};
   first.page->append(*whole, 0, middle);
   second.page->append(*whole, middle, whole->size());
   count(place);
-  count(stretches_.emplace(first.upper, std::move(second)).first);
+  count(cached_ranges_.emplace(first.upper, std::move(second)).first);
 }
 
 void RowCache::count(Place place) {
-  Stretch& stretch = place->second;
+  KeyRange& key_range = place->second;
   const std::size_t now =
-      kStretchBytes + place->first.size() + stretch.upper.size() + stretch.page->memory();
-  bytes_ += now - std::exchange(stretch.counted_bytes, now);
+      kCachedRangeBytes + place->first.size() + key_range.upper.size() + key_range.page->memory();
+  bytes_ += now - std::exchange(key_range.counted_bytes, now);
 }
 
 RowCache::Place RowCache::erase(Place place) {
   bytes_ -= place->second.counted_bytes;
-  return stretches_.erase(place);
+  return cached_ranges_.erase(place);
 }
 
 std::size_t RowCache::limit() const {
@@ -252,12 +256,12 @@ bool RowCache::has_room() {
 
 void RowCache::give_back() {
   if (const std::size_t most = limit(); bytes_ > most) {
-    auto place = stretches_.lower_bound(hand_);
-    for (std::size_t looks = 0; bytes_ > most && looks < kLooksAtOnce; ++looks) {
-      place = place == stretches_.end() ? stretches_.begin() : place;
+    auto place = cached_ranges_.lower_bound(clock_hand_);
+    for (std::size_t looks = 0; bytes_ > most && looks < kEvictionScanMax; ++looks) {
+      place = place == cached_ranges_.end() ? cached_ranges_.begin() : place;
       place = std::exchange(place->second.used, false) ? std::next(place) : erase(place);
     }
-    hand_ = place == stretches_.end() ? base::ByteView() : place->first;
+    clock_hand_ = place == cached_ranges_.end() ? base::ByteView() : place->first;
   }
   if (share_.has_value()) {
     share_->hold(bytes_);
@@ -265,7 +269,7 @@ void RowCache::give_back() {
 }
 
 void RowCache::clear() {
-  stretches_.clear();
+  cached_ranges_.clear();
   bytes_ = 0;
   share_.reset();
 }

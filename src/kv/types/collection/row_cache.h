@@ -12,8 +12,8 @@
 #include "base/budget.h"
 #include "base/bytes.h"
 #include "base/result.h"
-#include "kv/types/collection/row_page.h"
 #include "kv/types/collection/row_iterator.h"
+#include "kv/types/collection/row_page.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -32,7 +32,7 @@ class RowSource {
   RowSource(const RowSource&) = delete;
   RowSource& operator=(const RowSource&) = delete;
   virtual ~RowSource() = default;
-  [[nodiscard]] virtual std::unique_ptr<RowWalk> walk_applied(const RowRange& range) const = 0;
+  [[nodiscard]] virtual std::unique_ptr<RowIterator> scan_applied(const RowRange& range) const = 0;
   [[nodiscard]] virtual base::Result<bool> get_applied(base::ByteView row,
                                                        std::string& value) const = 0;
 };
@@ -46,7 +46,7 @@ class RowCache {
       : source_(source), bytes_max_(bytes_max), budget_(budget) {}
 
   // Several may be under way.
-  [[nodiscard]] std::unique_ptr<RowWalk> walk(RowRange range);
+  [[nodiscard]] std::unique_ptr<RowIterator> iter(RowRange range);
   // `value` is filled when it is present.
   [[nodiscard]] Known find(base::ByteView row, std::string& value);
   // No value: the row is removed. True when it was known to be absent before.
@@ -57,15 +57,15 @@ class RowCache {
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
  private:
-  class Walk;
-  struct Stretch {
+  class Scan;
+  struct KeyRange {
     std::string upper;
     std::shared_ptr<RowPage> page;  // a walk keeps its own, whatever becomes of the stretch
     std::size_t counted_bytes = 0;
     bool used = false;  // since the hand came by
   };
-  using Stretches = std::map<std::string, Stretch, std::less<>>;  // by where they begin
-  using Place = Stretches::iterator;
+  using CachedRanges = std::map<std::string, KeyRange, std::less<>>;  // by where they begin
+  using Place = CachedRanges::iterator;
 
   [[nodiscard]] Place holding(base::ByteView row);
   // The one that has what lies right in front of `upper`.
@@ -85,8 +85,8 @@ class RowCache {
   base::Budget* budget_;
   // Not before it is needed: a cache of records that is alone may have all of the budget.
   std::optional<base::BudgetShare> share_;
-  Stretches stretches_;
-  std::string hand_;  // where the search for an unused one goes on
+  CachedRanges cached_ranges_;
+  std::string clock_hand_;  // where the search for an unused one goes on
   std::size_t bytes_ = 0;
 };
 

@@ -1,7 +1,7 @@
 // Rows that wait, rows that are kept and the engine, against one map.
 #include "base/prng.h"
-#include "kv/types/collection/elements.h"
 #include "kv/test_world.h"
+#include "kv/types/collection/elements.h"
 
 #include <gtest/gtest.h>
 
@@ -24,15 +24,15 @@ class KeptRows {
   static std::string row(std::uint64_t number) {
     return std::to_string(10'000 + number) + std::string(number % 97 == 0 ? 5000 : 100, '.');
   }
-  std::unique_ptr<RowWalk> walk(std::uint64_t lower, std::uint64_t upper, bool forward) const {
-    return elements.walk({.lower = row(lower), .upper = row(upper), .forward = forward});
+  std::unique_ptr<RowIterator> iter(std::uint64_t lower, std::uint64_t upper, bool forward) const {
+    return elements.iter({.lower = row(lower), .upper = row(upper), .forward = forward});
   }
-  static Rows take(std::unique_ptr<RowWalk> walk, std::size_t most) {
+  static Rows take(std::unique_ptr<RowIterator> iter, std::size_t most) {
     Rows rows;
-    for (; walk->valid() && rows.size() < most; walk->step()) {
-      rows.emplace_back(walk->key(), walk->value());
+    for (; iter->valid() && rows.size() < most; iter->step()) {
+      rows.emplace_back(iter->key(), iter->value());
     }
-    EXPECT_TRUE(walk->status().has_value());
+    EXPECT_TRUE(iter->status().has_value());
     return rows;
   }
   void write_batch() {
@@ -48,8 +48,8 @@ class KeptRows {
   World world;
   base::Budget budget;
   std::unique_ptr<port::WriteBatch> no_batch;
-  FormerRows former{no_batch};
-  Elements elements{world.engine(), former, std::size_t{1} << 20, &budget};
+  OldVersionWriter old_versions{no_batch};
+  Elements elements{world.engine(), old_versions, std::size_t{1} << 20, &budget};
   std::unique_ptr<port::WriteBatch> batch = world.engine().new_batch();
 };
 
@@ -84,8 +84,8 @@ TEST(RowCache, ChangesNoResultWhateverItsSize) {
         std::ranges::reverse(wanted);
       }
       wanted.resize(std::min(wanted.size(), most));
-      auto begun = kept.walk(lower, upper, forward);
-      KeptRows::take(kept.walk(prng.below(kRows), kRows, true), 20);  // may take its page away
+      auto begun = kept.iter(lower, upper, forward);
+      KeptRows::take(kept.iter(prng.below(kRows), kRows, true), 20);  // may take its page away
       ASSERT_TRUE(KeptRows::take(std::move(begun), most) == wanted) << bytes;
     };
     for (int round = 0; round < 150 && !HasFailure(); ++round) {
@@ -98,12 +98,12 @@ TEST(RowCache, ChangesNoResultWhateverItsSize) {
       kept.write_batch();
       change_and_compare();
       const auto applied = model;
-      Elements::Tried tried;
-      kept.elements.begin_trial(tried);
+      Elements::DryRunWrites tried;
+      kept.elements.begin_dry_run(tried);
       change_and_compare();
-      kept.elements.end_trial(tried);
+      kept.elements.end_dry_run(tried);
       model = applied;
-      kept.elements.has_left();
+      kept.elements.finish_write();
       if (prng.below(2) == 0) {
         kept.store();
       }
@@ -115,33 +115,33 @@ TEST(RowCache, ChangesNoResultWhateverItsSize) {
 
 TEST(RowCache, TheEngineIsAskedOnceUntilAllIsForgotten) {
   KeptRows kept(100'000);
-  EXPECT_FALSE(kept.walk(1, 9, true)->valid());
+  EXPECT_FALSE(kept.iter(1, 9, true)->valid());
   kept.batch->put(kElementFamily, KeptRows::row(5), "behind its back");
   kept.write_batch();
-  EXPECT_FALSE(kept.walk(2, 8, false)->valid());
+  EXPECT_FALSE(kept.iter(2, 8, false)->valid());
   kept.elements.cache().clear();
-  EXPECT_TRUE(kept.walk(2, 8, false)->valid());
+  EXPECT_TRUE(kept.iter(2, 8, false)->valid());
 }
 
 TEST(RowCache, ARowThatComesAndGoesLeavesNothingToStepOver) {
   KeptRows kept(100'000);
-  EXPECT_FALSE(kept.walk(1, 9, true)->valid());
+  EXPECT_FALSE(kept.iter(1, 9, true)->valid());
   kept.elements.put(KeptRows::row(5), "v");
   kept.elements.remove(KeptRows::row(5));
   EXPECT_TRUE(kept.elements.is_idle());
   EXPECT_EQ(kept.elements.bytes(), 0U);
 }
 
-TEST(RowCache, AWalkOutlivesTheRemovalOfTheRowThatItStandsOn) {
+TEST(RowCache, AScanOutlivesTheRemovalOfTheRowThatItStandsOn) {
   for (const std::size_t bytes : {0U, 100'000U}) {
     KeptRows kept(bytes);
     for (std::uint64_t i = 1; i <= 3; ++i) {
       kept.elements.put(KeptRows::row(i), "v", true);
     }
     std::uint64_t seen = 0;
-    for (const auto walk = kept.walk(1, 9, true); walk->valid(); walk->step()) {
-      EXPECT_EQ(walk->key(), KeptRows::row(++seen));
-      kept.elements.remove(walk->key());
+    for (const auto iter = kept.iter(1, 9, true); iter->valid(); iter->step()) {
+      EXPECT_EQ(iter->key(), KeptRows::row(++seen));
+      kept.elements.remove(iter->key());
     }
     EXPECT_EQ(seen, 3U);
   }

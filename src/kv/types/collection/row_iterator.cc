@@ -6,7 +6,7 @@
 namespace ostraka::kv {
 namespace {
 
-class EngineRows final : public RowWalk {
+class EngineRows final : public RowIterator {
  public:
   EngineRows(std::unique_ptr<port::EngineIterator> rows, bool forward)
       : rows_(std::move(rows)), forward_(forward) {
@@ -24,17 +24,17 @@ class EngineRows final : public RowWalk {
   bool forward_;
 };
 
-class LayeredRows final : public RowWalk {
+class LayeredRows final : public RowIterator {
  public:
   LayeredRows(RowWrites::const_iterator begin, RowWrites::const_iterator end, const RowRange& range,
-              std::unique_ptr<RowWalk> below, std::size_t& walks)
-      : begin_(begin), end_(end), forward_(range.forward), below_(std::move(below)), walks_(walks) {
-    ++walks_;
+              std::unique_ptr<RowIterator> below, std::size_t& scans)
+      : begin_(begin), end_(end), forward_(range.forward), below_(std::move(below)), scans_(scans) {
+    ++scans_;
     settle();
   }
   LayeredRows(const LayeredRows&) = delete;
   LayeredRows& operator=(const LayeredRows&) = delete;
-  ~LayeredRows() override { --walks_; }
+  ~LayeredRows() override { --scans_; }
 
   [[nodiscard]] bool valid() const override { return on_ != nullptr || below_->valid(); }
   void step() override {
@@ -82,27 +82,27 @@ class LayeredRows final : public RowWalk {
   RowWrites::const_iterator end_;
   const RowWrites::value_type* on_ = nullptr;  // null: it stands on a row from below
   bool forward_;
-  std::unique_ptr<RowWalk> below_;
-  std::size_t& walks_;
+  std::unique_ptr<RowIterator> below_;
+  std::size_t& scans_;
 };
 
 }  // namespace
 
-std::unique_ptr<RowWalk> walk_engine(port::Engine& engine, port::Family family,
-                                     const RowRange& range) {
+std::unique_ptr<RowIterator> scan_engine(port::Engine& engine, port::Family family,
+                                         const RowRange& range) {
   return std::make_unique<EngineRows>(
       engine.iterate({.family = family, .lower = range.lower, .upper = range.upper}),
       range.forward);
 }
 
-std::unique_ptr<RowWalk> walk_layer(const RowWrites& writes, const RowRange& range,
-                                    std::unique_ptr<RowWalk> below, std::size_t& walks) {
+std::unique_ptr<RowIterator> scan_layer(const RowWrites& writes, const RowRange& range,
+                                        std::unique_ptr<RowIterator> below, std::size_t& scans) {
   const auto begin = writes.lower_bound(range.lower);
   if (begin == writes.end() || begin->first >= range.upper) {
     return below;
   }
   return std::make_unique<LayeredRows>(begin, writes.lower_bound(range.upper), range,
-                                       std::move(below), walks);
+                                       std::move(below), scans);
 }
 
 }  // namespace ostraka::kv

@@ -21,12 +21,12 @@ struct RowRange {
   bool forward = true;
 };
 
-class RowWalk {
+class RowIterator {
  public:
-  RowWalk() = default;
-  RowWalk(const RowWalk&) = delete;
-  RowWalk& operator=(const RowWalk&) = delete;
-  virtual ~RowWalk() = default;
+  RowIterator() = default;
+  RowIterator(const RowIterator&) = delete;
+  RowIterator& operator=(const RowIterator&) = delete;
+  virtual ~RowIterator() = default;
 
   [[nodiscard]] virtual bool valid() const = 0;
   virtual void step() = 0;
@@ -41,15 +41,16 @@ struct RowWrite {
   std::string value;
   bool present = false;
   bool emitted = false;
-  bool may_lie_below = true;  // in a layer or the engine, or in a batch for it
+  bool may_exist_below = true;  // in a layer or the engine, or in a batch for it
 };
 using RowWrites = std::map<std::string, RowWrite, std::less<>>;
 
-[[nodiscard]] std::unique_ptr<RowWalk> walk_engine(port::Engine& engine, port::Family family,
-                                                   const RowRange& range);
+[[nodiscard]] std::unique_ptr<RowIterator> scan_engine(port::Engine& engine, port::Family family,
+                                                       const RowRange& range);
 // `walks` counts those that stand in a layer; nothing may be erased from it meanwhile.
-[[nodiscard]] std::unique_ptr<RowWalk> walk_layer(const RowWrites& writes, const RowRange& range,
-                                                  std::unique_ptr<RowWalk> below,
-                                                  std::size_t& walks);
+[[nodiscard]] std::unique_ptr<RowIterator> scan_layer(const RowWrites& writes,
+                                                      const RowRange& range,
+                                                      std::unique_ptr<RowIterator> below,
+                                                      std::size_t& scans);
 
 }  // namespace ostraka::kv

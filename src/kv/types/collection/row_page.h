@@ -25,7 +25,7 @@ class RowPage {
     return base::ByteView(data_).substr(places_[i].value, offset(i + 1) - places_[i].value);
   }
   // Whether its value is not here.
-  [[nodiscard]] bool is_apart(std::size_t i) const { return places_[i].is_apart; }
+  [[nodiscard]] bool is_out_of_line(std::size_t i) const { return places_[i].is_out_of_line; }
   // How many have a smaller key.
   [[nodiscard]] std::size_t count_before(base::ByteView row) const {
     const auto key_of = [this](Place place) { return key_at(place); };
@@ -47,7 +47,7 @@ class RowPage {
   }
   void set_value(std::size_t i, std::optional<base::ByteView> kept) {
     const base::ByteView now = kept.value_or(base::ByteView());
-    places_[i].is_apart = !kept.has_value();
+    places_[i].is_out_of_line = !kept.has_value();
     const std::size_t before = value(i).size();
     data_.replace(places_[i].value, before, now);
     shift(i + 1, now.size() - before);
@@ -63,7 +63,7 @@ class RowPage {
     data_.reserve(data_.size() + other.offset(end) - other.offset(begin));
     for (; begin < end; ++begin) {
       insert(size(), other.key(begin), other.value(begin));
-      places_.back().is_apart = other.is_apart(begin);
+      places_.back().is_out_of_line = other.is_out_of_line(begin);
     }
   }
 
@@ -71,7 +71,7 @@ class RowPage {
   struct Place {
     std::uint32_t key = 0;
     std::uint32_t value = 0;
-    bool is_apart = false;
+    bool is_out_of_line = false;
   };
 
   [[nodiscard]] base::ByteView key_at(Place place) const {

@@ -1,12 +1,12 @@
 // A whole value in place of what a key holds, built as the commands of its type would build it.
 #include "codec/types/score.h"
-#include "kv/types/list/list.h"
-#include "kv/types/collection/live_members.h"
 #include "kv/apply/operations.h"
-#include "kv/types/zset/sorted_set.h"
-#include "kv/types/stream/stream_group.h"
+#include "kv/types/collection/live_members.h"
 #include "kv/types/dump/value_operations.h"
 #include "kv/types/dump/whole_value.h"
+#include "kv/types/list/list.h"
+#include "kv/types/stream/stream_group.h"
+#include "kv/types/zset/sorted_set.h"
 
 #include <optional>
 #include <utility>
@@ -48,10 +48,10 @@ class CollectionBuilder {
   [[nodiscard]] base::Status build_members() {
     LiveMembers members(keys_, whole_.type);
     OSTRAKA_TRY(members.edit(keyspace_, key_));
-    for (const auto& [name, value, deadline_ms] : whole_.elements) {
+    for (const auto& [name, value, expiry_ms] : whole_.elements) {
       OSTRAKA_ASSIGN(const bool is_new, members.add(name, value));
-      if (is_new && deadline_ms != 0) {
-        OSTRAKA_TRY(members.set_deadline(name, 0, deadline_ms));
+      if (is_new && expiry_ms != 0) {
+        OSTRAKA_TRY(members.set_expiry(name, 0, expiry_ms));
       }
     }
     return members.commit(index_);
@@ -79,9 +79,9 @@ class CollectionBuilder {
       OSTRAKA_TRY(stream.append(codec::decode_stream_id(entry.name), entry.value));
     }
     StreamHead& head = stream.change_head();
-    head.last = whole_.past.last;
-    head.max_removed = whole_.past.max_removed;
-    head.added = whole_.past.added;
+    head.last = whole_.stream_meta.last;
+    head.max_removed = whole_.stream_meta.max_removed;
+    head.added = whole_.stream_meta.added;
     for (const WholeValue::Group& group : whole_.groups) {
       OSTRAKA_TRY(build_group(stream, group));
     }
@@ -95,7 +95,7 @@ class CollectionBuilder {
     group.change_head().read = given.read;
     for (const WholeValue::Consumer& consumer : given.consumers) {
       OSTRAKA_ASSIGN(const std::uint64_t number,
-                     group.meet_consumer(consumer.name, consumer.seen_ms));
+                     group.touch_consumer(consumer.name, consumer.seen_ms));
       for (const auto& [id, delivered_ms, times] : consumer.pending) {
         OSTRAKA_ASSIGN(const auto old, group.find_pending(id));
         OSTRAKA_TRY(group.assign(
@@ -143,8 +143,8 @@ base::Status put_value(LiveKeys& keys, const codec::Operation& operation, model:
   } else {
     status = CollectionBuilder(keys, operation, index, *whole).build();
   }
-  if (whole->type == codec::DataType::string || (whole->deadline_ms != 0 && keys.is_live(*slot))) {
-    keys.written(*slot, index, whole->deadline_ms);
+  if (whole->type == codec::DataType::string || (whole->expiry_ms != 0 && keys.is_live(*slot))) {
+    keys.written(*slot, index, whole->expiry_ms);
   }
   log_time = present;
   return status;

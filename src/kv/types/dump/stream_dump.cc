@@ -1,8 +1,8 @@
 // A stream in Redis' file format. Its entries lie in pieces there, whose number comes first and
 // depends on their sizes: so they are gone through twice.
+#include "kv/types/dump/value_dump.h"
 #include "kv/types/stream/stream.h"
 #include "kv/types/stream/stream_group.h"
-#include "kv/types/dump/value_dump.h"
 #include "rdb/encoding.h"
 #include "rdb/stream.h"
 
@@ -19,7 +19,7 @@ class StreamDump final : public ValueDump {
   base::Status open(model::KeyspaceId keyspace, base::ByteView key, std::string& out) override {
     OSTRAKA_TRY(stream_.open(keyspace, key));
     rdb::append_stream_form(out);
-    walk_entries(&StreamDump::count_entry);
+    scan_entries(&StreamDump::count_entry);
     return {};
   }
 
@@ -32,8 +32,8 @@ class StreamDump final : public ValueDump {
  private:
   using Phase = base::Status (StreamDump::*)(std::string& out);
 
-  void walk_entries(Phase phase) {
-    entries_.emplace(stream_.walk({}, codec::kStreamIdMax));
+  void scan_entries(Phase phase) {
+    entries_.emplace(stream_.iter({}, codec::kStreamIdMax));
     left_ = stream_.size();
     next_ = phase;
   }
@@ -57,7 +57,7 @@ class StreamDump final : public ValueDump {
     }
     OSTRAKA_TRY(check_end(entries_->status(), left_));
     rdb::append_length(pieces_, out);
-    walk_entries(&StreamDump::write_entry);
+    scan_entries(&StreamDump::write_entry);
     return {};
   }
 
@@ -69,7 +69,7 @@ class StreamDump final : public ValueDump {
           {.last = head.last, .removed = head.max_removed, .added = head.added}, out);
       groups_left_ = head.groups;
       rdb::append_length(groups_left_, out);
-      groups_.emplace(StreamGroup::walk_groups(stream_));
+      groups_.emplace(StreamGroup::scan_groups(stream_));
       next_ = &StreamDump::write_group;
       return check_end(entries_->status(), left_);
     }
@@ -98,7 +98,7 @@ class StreamDump final : public ValueDump {
     left_ = head.pending;
     rdb::append_group_head({.name = group_->name(), .last = head.last, .read = head.read}, left_,
                            out);
-    pending_.emplace(group_->walk({}, std::nullopt));
+    pending_.emplace(group_->iter({}, std::nullopt));
     next_ = &StreamDump::write_pending;
     return {};
   }
@@ -107,7 +107,7 @@ class StreamDump final : public ValueDump {
     if (!pending_->valid()) {
       consumers_left_ = group_->head().consumers;
       rdb::append_length(consumers_left_, out);
-      consumers_.emplace(group_->walk_consumers());
+      consumers_.emplace(group_->scan_consumers());
       next_ = &StreamDump::write_consumer;
       return check_end(pending_->status(), left_);
     }
@@ -130,7 +130,7 @@ class StreamDump final : public ValueDump {
     OSTRAKA_ASSIGN(const GroupConsumer consumer, group_->read_consumer(number));
     left_ = consumer.pending;
     rdb::append_consumer({.name = consumer.name, .seen_ms = consumer.seen_ms}, left_, out);
-    pending_.emplace(group_->walk({}, number));
+    pending_.emplace(group_->iter({}, number));
     next_ = &StreamDump::write_owned;
     return {};
   }
@@ -150,16 +150,16 @@ class StreamDump final : public ValueDump {
   Phase next_ = nullptr;
   std::uint64_t left_ = 0;  // of what the present walk has to find
   std::size_t passed_ = 0;
-  std::optional<ElementWalk> entries_;
+  std::optional<ElementIterator> entries_;
   std::uint64_t pieces_ = 0;
   rdb::PieceSize size_;
   std::vector<rdb::StreamEntry> piece_;
-  std::optional<ElementWalk> groups_;
+  std::optional<ElementIterator> groups_;
   std::uint64_t groups_left_ = 0;
   std::optional<StreamGroup> group_;
-  std::optional<ElementWalk> consumers_;
+  std::optional<ElementIterator> consumers_;
   std::uint64_t consumers_left_ = 0;
-  std::optional<StreamGroup::Walk> pending_;
+  std::optional<StreamGroup::Scan> pending_;
 };
 
 }  // namespace

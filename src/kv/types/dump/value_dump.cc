@@ -1,8 +1,8 @@
 #include "kv/types/dump/value_dump.h"
 
 #include "kv/state/lifetime.h"
-#include "kv/types/list/list.h"
 #include "kv/types/collection/live_members.h"
+#include "kv/types/list/list.h"
 #include "rdb/value.h"
 
 #include <optional>
@@ -18,18 +18,18 @@ class ListDump final : public ValueDump {
     OSTRAKA_TRY(list_.open(keyspace, key));
     left_ = list_.size();
     kWriter.begin(left_, out);
-    walk_.emplace(list_.walk(List::Direction::forward));
+    iter_.emplace(list_.iter(List::Direction::forward));
     return {};
   }
 
   base::Result<Step> write_next(std::string& out) override {
-    if (!walk_->valid()) {
-      OSTRAKA_TRY(check_end(walk_->status(), left_));
+    if (!iter_->valid()) {
+      OSTRAKA_TRY(check_end(iter_->status(), left_));
       return Step{.is_last = true};
     }
-    kWriter.add(walk_->value(), {}, 0, out);
+    kWriter.add(iter_->value(), {}, 0, out);
     --left_;
-    walk_->next();
+    iter_->next();
     return Step();
   }
 
@@ -37,7 +37,7 @@ class ListDump final : public ValueDump {
   static constexpr rdb::ValueWriter kWriter{.type = codec::DataType::list};
 
   List list_;
-  std::optional<ElementWalk> walk_;
+  std::optional<ElementIterator> iter_;
   std::uint64_t left_ = 0;
 };
 
@@ -49,47 +49,48 @@ class MembersDump final : public ValueDump {
   base::Status open(model::KeyspaceId keyspace, base::ByteView key, std::string& out) override {
     OSTRAKA_TRY(members_.open(keyspace, key));
     OSTRAKA_ASSIGN(left_, members_.size());
-    if (members_.has_deadlines()) {
-      OSTRAKA_ASSIGN(const DeadlineSummary summary, decode_summary(members_.stored().attributes()));
+    if (members_.has_expiries()) {
+      OSTRAKA_ASSIGN(const FieldExpirySummary summary,
+                     decode_summary(members_.stored().attributes()));
       const std::uint64_t expired = members_.stored().size() - left_;
       writer_.earliest_ms = summary.count > expired ? summary.first_ms : 0;
     }
     writer_.begin(left_, out);
-    walk_.emplace(members_, 0, MemberWalk::Deadlines::to_tell);
+    iter_.emplace(members_, 0, MemberIterator::ExpiryMode::report_expiry);
     return {};
   }
 
   base::Result<Step> write_next(std::string& out) override {
-    if (!walk_->valid()) {
-      OSTRAKA_TRY(check_end(walk_->status(), left_));
+    if (!iter_->valid()) {
+      OSTRAKA_TRY(check_end(iter_->status(), left_));
       return Step{.is_last = true};
     }
     Step step;
-    if (walk_->has_expired()) {
-      step.bytes_passed = walk_->value().size();
+    if (iter_->has_expired()) {
+      step.bytes_passed = iter_->value().size();
     } else {
-      writer_.add(walk_->key(), walk_->value(), walk_->deadline_ms(), out);
+      writer_.add(iter_->key(), iter_->value(), iter_->expiry_ms(), out);
       --left_;
     }
-    walk_->next();
+    iter_->next();
     return step;
   }
 
  private:
   LiveMembers members_;
   rdb::ValueWriter writer_;
-  std::optional<MemberWalk> walk_;
+  std::optional<MemberIterator> iter_;
   std::uint64_t left_ = 0;
 };
 
 }  // namespace
 
-base::Status ValueDump::check_end(const base::Status& walked, std::uint64_t left) {
-  if (walked.has_value() && left != 0) {
+base::Status ValueDump::check_end(const base::Status& scanned, std::uint64_t left) {
+  if (scanned.has_value() && left != 0) {
     return base::fail(base::ErrorCode::corruption,
                       "a collection is not as long as its record says");
   }
-  return walked;
+  return scanned;
 }
 
 std::unique_ptr<ValueDump> make_value_dump(LiveKeys& keys, codec::DataType type) {

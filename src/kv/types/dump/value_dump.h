@@ -35,7 +35,7 @@ class ValueDump {
 
  protected:
   // At the end of a walk.
-  [[nodiscard]] static base::Status check_end(const base::Status& walked, std::uint64_t left);
+  [[nodiscard]] static base::Status check_end(const base::Status& scanned, std::uint64_t left);
 };
 
 [[nodiscard]] std::unique_ptr<ValueDump> make_value_dump(LiveKeys& keys, codec::DataType type);

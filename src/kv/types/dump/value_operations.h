@@ -11,8 +11,8 @@
 
 namespace ostraka::kv {
 
-[[nodiscard]] base::Status tell_value(LiveKeys& keys, const codec::Operation& value_of,
-                                      codec::ResultWriter& out);
+[[nodiscard]] base::Status answer_value_of(LiveKeys& keys, const codec::Operation& value_of,
+                                           codec::ResultWriter& out);
 [[nodiscard]] base::Status put_value(LiveKeys& keys, const codec::Operation& operation,
                                      model::LogIndex index, codec::ResultWriter& out);
 

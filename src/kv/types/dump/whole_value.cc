@@ -23,13 +23,12 @@ class WholeValueReader {
   [[nodiscard]] bool read(WholeValue& whole) {
     const std::uint8_t format = in_.u8();
     whole.type = static_cast<codec::DataType>(in_.u8());
-    whole.deadline_ms = number();
+    whole.expiry_ms = number();
     while (has_part()) {
-      whole.elements.push_back(
-          {.name = in_.bytes(), .value = in_.bytes(), .deadline_ms = number()});
+      whole.elements.push_back({.name = in_.bytes(), .value = in_.bytes(), .expiry_ms = number()});
     }
     if (whole.type == codec::DataType::stream) {
-      whole.past = {.last = id(), .max_removed = id(), .added = in_.varint()};
+      whole.stream_meta = {.last = id(), .max_removed = id(), .added = in_.varint()};
       while (has_part()) {
         whole.groups.push_back({.name = name(), .last = id(), .read = number()});
         read_consumers(whole.groups.back());
@@ -71,9 +70,9 @@ class WholeValueReader {
 };
 
 bool is_element_of(codec::DataType type, const WholeValue::Element& element) {
-  const auto& [name, value, deadline_ms] = element;
-  const std::int64_t latest = type == codec::DataType::hash ? codec::kFieldDeadlineMax : 0;
-  if (name.size() > kElementNameMax || deadline_ms < 0 || deadline_ms > latest) {
+  const auto& [name, value, expiry_ms] = element;
+  const std::int64_t latest = type == codec::DataType::hash ? codec::kFieldExpiryMax : 0;
+  if (name.size() > kElementNameMax || expiry_ms < 0 || expiry_ms > latest) {
     return false;
   }
   switch (type) {
@@ -102,7 +101,7 @@ bool is_stream_in_order(const WholeValue& stream) {
     }
     last = id;
   }
-  return last <= stream.past.last &&
+  return last <= stream.stream_meta.last &&
          std::ranges::adjacent_find(stream.groups, std::greater_equal(),
                                     &WholeValue::Group::name) == stream.groups.end();
 }
@@ -120,7 +119,7 @@ std::optional<WholeValue> decode_whole_value(base::ByteView encoded) {
     return is_element_of(whole.type, element);
   };
   if (encoded.size() > kWholeValueBytesMax || !WholeValueReader(encoded).read(whole) ||
-      whole.deadline_ms < 0 || !std::ranges::all_of(whole.elements, fits)) {
+      whole.expiry_ms < 0 || !std::ranges::all_of(whole.elements, fits)) {
     return std::nullopt;
   }
   const bool is_complete =
@@ -131,11 +130,11 @@ std::optional<WholeValue> decode_whole_value(base::ByteView encoded) {
   return whole;
 }
 
-WholeValueWriter::WholeValueWriter(codec::DataType type, std::int64_t deadline_ms) {
+WholeValueWriter::WholeValueWriter(codec::DataType type, std::int64_t expiry_ms) {
   base::Writer out(encoded_);
   out.u8(kWholeValueFormat);
   out.u8(static_cast<std::uint8_t>(type));
-  out.varint(static_cast<std::uint64_t>(deadline_ms));
+  out.varint(static_cast<std::uint64_t>(expiry_ms));
 }
 
 base::Writer WholeValueWriter::begin_part() {
@@ -148,14 +147,14 @@ void WholeValueWriter::add(const WholeValue::Element& element) {
   base::Writer out = begin_part();
   out.bytes(element.name);
   out.bytes(element.value);
-  out.varint(static_cast<std::uint64_t>(element.deadline_ms));
+  out.varint(static_cast<std::uint64_t>(element.expiry_ms));
 }
 
-void WholeValueWriter::add(const WholeValue::Past& past) {
+void WholeValueWriter::add(const WholeValue::StreamMeta& stream_meta) {
   base::Writer out(encoded_);
-  write_whole_id(out, past.last);
-  write_whole_id(out, past.max_removed);
-  out.varint(past.added);
+  write_whole_id(out, stream_meta.last);
+  write_whole_id(out, stream_meta.max_removed);
+  out.varint(stream_meta.added);
 }
 
 void WholeValueWriter::add(const WholeValue::Group& group) {

@@ -22,9 +22,9 @@ inline constexpr std::size_t kWholeValueBytesMax = std::size_t{96} << 20;
 // Views point into what was decoded.
 struct WholeValue {
   struct Element {
-    base::ByteView name = {};      // of an entry of a stream: its id
-    base::ByteView value = {};     // of a member of a sorted set: its score
-    std::int64_t deadline_ms = 0;  // of a field
+    base::ByteView name = {};    // of an entry of a stream: its id
+    base::ByteView value = {};   // of a member of a sorted set: its score
+    std::int64_t expiry_ms = 0;  // of a field
   };
   struct Pending {
     codec::StreamId id;
@@ -42,17 +42,17 @@ struct WholeValue {
     std::int64_t read = 0;
     std::vector<Consumer> consumers = {};
   };
-  struct Past {
+  struct StreamMeta {
     codec::StreamId last;
     codec::StreamId max_removed;
     std::uint64_t added = 0;
   };
 
   codec::DataType type = codec::DataType::string;
-  std::int64_t deadline_ms = 0;
+  std::int64_t expiry_ms = 0;
   std::vector<Element> elements;  // a string has one
   // Of a stream:
-  Past past;
+  StreamMeta stream_meta;
   std::vector<Group> groups;
 };
 
@@ -63,10 +63,10 @@ struct WholeValue {
 // has all its parts.
 class WholeValueWriter {
  public:
-  WholeValueWriter(codec::DataType type, std::int64_t deadline_ms);
+  WholeValueWriter(codec::DataType type, std::int64_t expiry_ms);
 
   void add(const WholeValue::Element& element);
-  void add(const WholeValue::Past& past);
+  void add(const WholeValue::StreamMeta& stream_meta);
   void add(const WholeValue::Group& group);
   void add(const WholeValue::Consumer& consumer);
   void add(const WholeValue::Pending& pending);

@@ -1,9 +1,9 @@
 // What value_of gives, put_value makes again; and it takes nothing that a key could not hold.
 #include "kv/types/dump/whole_value.h"
 
+#include "codec/command/result_value.h"
 #include "codec/types/collection.h"
 #include "codec/types/field_expiry.h"
-#include "codec/command/result_value.h"
 #include "codec/types/score.h"
 #include "codec/types/stream.h"
 #include "kv/test_world.h"
@@ -39,7 +39,7 @@ std::string made_of(DataType type, const std::vector<WholeValue::Element>& eleme
   }
   writer.end_list();
   if (type == DataType::stream) {
-    writer.add(WholeValue::Past{.last = {.ms = 5}, .max_removed = {}, .added = 5});
+    writer.add(WholeValue::StreamMeta{.last = {.ms = 5}, .max_removed = {}, .added = 5});
     writer.end_list();
   }
   return std::string(writer.encoded());
@@ -65,10 +65,10 @@ class WholeValues : public ::testing::TestWithParam<int> {
   void carry() {
     const std::vector<std::string> old(300, "old");
     replica_.run(op(OpCode::list_push, "to", list_of_texts(old)));
-    replica_.run(on("to", {.code = OpCode::expire_in, .deadline_ms = 5}));
+    replica_.run(on("to", {.code = OpCode::expire_in, .expiry_ms = 5}));
     EXPECT_EQ(replica_.run(op(OpCode::put_value, "to", fetch())), "ok");
     expect_alike({.code = OpCode::type_of});
-    expect_alike({.code = OpCode::deadline});
+    expect_alike({.code = OpCode::expiry_of});
   }
   void expect_alike(const Operation& operation) {
     const std::string expected = write(operation);
@@ -93,7 +93,7 @@ class WholeValues : public ::testing::TestWithParam<int> {
 
 TEST_P(WholeValues, String) {
   const std::string text(static_cast<std::size_t>(GetParam() - 4), '\0');
-  write({.code = OpCode::set_for, .deadline_ms = 1000, .value = text});
+  write({.code = OpCode::set_for, .expiry_ms = 1000, .value = text});
   carry();
   expect_alike({.code = OpCode::get});
 }
@@ -109,7 +109,7 @@ TEST_P(WholeValues, List) {
 TEST_P(WholeValues, Set) {
   const std::uint32_t set = codec::flags_for(DataType::set);
   write({.code = OpCode::element_put, .flags = set, .value = names(false)});
-  write({.code = OpCode::expire_in, .deadline_ms = 1000});
+  write({.code = OpCode::expire_in, .expiry_ms = 1000});
   carry();
   expect_alike({.code = OpCode::element_all, .flags = set | codec::kElementNames});
   replica_.advance_time(1000);
@@ -135,8 +135,8 @@ TEST_P(WholeValues, HashWhoseFieldsExpireBeforeOnTheWayAndAfterwards) {
   write({.code = OpCode::element_put, .flags = hash, .value = names(true)});
   for (const int field : {1, 2, 3}) {
     write({.code = OpCode::field_expire,
-           .flags = codec::kFieldTimed | codec::kFieldFromNow,
-           .deadline_ms = std::int64_t{field} * 100,
+           .flags = codec::kFieldSetsExpiry | codec::kFieldFromNow,
+           .expiry_ms = std::int64_t{field} * 100,
            .value = list_of_texts({"n" + std::to_string(field)})});
   }
   replica_.advance_time(100);
@@ -145,7 +145,7 @@ TEST_P(WholeValues, HashWhoseFieldsExpireBeforeOnTheWayAndAfterwards) {
   replica_.run(op(OpCode::put_value, "to", value));
   expect_alike(
       {.code = OpCode::element_all,
-       .flags = hash | codec::kElementNames | codec::kElementValues | codec::kElementDeadlines});
+       .flags = hash | codec::kElementNames | codec::kElementValues | codec::kElementExpiries});
   EXPECT_EQ(replica_.read(on("to", count)), std::to_string(GetParam() - 2));
   replica_.advance_time(100);
   EXPECT_EQ(replica_.read(on("to", count)), std::to_string(GetParam() - 3));
@@ -154,7 +154,7 @@ TEST_P(WholeValues, HashWhoseFieldsExpireBeforeOnTheWayAndAfterwards) {
 TEST_P(WholeValues, StreamWithGroups) {
   const std::string fields = list_of_texts({"f", "v"});
   const auto read = [](const std::string& consumer) {
-    return list_of_texts({"g", consumer, codec::make_mark(codec::StreamMark::group)});
+    return list_of_texts({"g", consumer, codec::make_stream_start(codec::StreamStart::group)});
   };
   for (int i = 1; i <= GetParam(); ++i) {
     write({.code = OpCode::stream_add, .key2 = id_at(i), .value = fields});
@@ -192,7 +192,7 @@ TEST_F(WholeValueEdges, NothingOrWhatHasExpiredRemovesTheKey) {
   WholeValueWriter expired(DataType::list, replica_.now_ms);
   expired.add(WholeValue::Element{.value = "item"});
   expired.end_list();
-  const std::string no_fields = made_of(DataType::hash, {{.name = "f", .deadline_ms = 1}});
+  const std::string no_fields = made_of(DataType::hash, {{.name = "f", .expiry_ms = 1}});
   for (const base::ByteView value :
        {base::ByteView(), expired.encoded(), base::ByteView(no_fields)}) {
     replica_.run(op(OpCode::set, "k", "old"));
@@ -225,9 +225,9 @@ TEST_F(WholeValueEdges, WhatNoKeyCouldHoldHasNoEffect) {
       made_of(static_cast<DataType>(6), {{}}), made_of(DataType::string, {}),
       made_of(DataType::string, {{}, {}}), made_of(DataType::list, {}),
       made_of(DataType::list, {{.name = "n"}}), made_of(DataType::set, {{.value = "v"}}),
-      made_of(DataType::set, {{.deadline_ms = 1}}),
+      made_of(DataType::set, {{.expiry_ms = 1}}),
       made_of(DataType::set, {{.name = std::string((64U << 10U) + 1, 'n')}}),
-      made_of(DataType::hash, {{.deadline_ms = codec::kFieldDeadlineMax + 1}}),
+      made_of(DataType::hash, {{.expiry_ms = codec::kFieldExpiryMax + 1}}),
       made_of(DataType::sorted_set, {{.value = "short"}}),
       made_of(DataType::sorted_set, {{.value = std::string(8, '\xff')}}),
       made_of(DataType::stream, {{.name = id_at(0), .value = fields}}),

@@ -13,7 +13,7 @@ namespace {
 // A row of counts is about 2 to the power of so many milliseconds; the widest first.
 constexpr unsigned kSpanBits[] = {16, 8, 0};
 constexpr std::size_t kTimeBytes = 8;
-constexpr std::size_t kInFrontOfName = 16;
+constexpr std::size_t kNamePrefixBytes = 16;
 constexpr std::size_t kTakenBytesMax = std::size_t{1} << 20;
 
 // In Part::order; the name follows.
@@ -35,38 +35,38 @@ std::string span_key(unsigned bits, std::int64_t ms) {
   return key;
 }
 
-std::unexpected<base::Error> damaged_deadlines() {
+std::unexpected<base::Error> corrupt_expiry_index() {
   return base::fail(base::ErrorCode::corruption, "deadlines of a hash");
 }
 
-base::Result<std::int64_t> leading_deadline(base::ByteView bytes) {
+base::Result<std::int64_t> leading_expiry(base::ByteView bytes) {
   const std::uint64_t ms = bytes.size() < kTimeBytes ? 0 : versioned::get_u64_be(bytes.data());
-  if (ms == 0 || ms > codec::kFieldDeadlineMax) {
-    return damaged_deadlines();
+  if (ms == 0 || ms > codec::kFieldExpiryMax) {
+    return corrupt_expiry_index();
   }
   return static_cast<std::int64_t>(ms);
 }
 
 }  // namespace
 
-base::Result<std::int64_t> FieldDeadlines::find(base::ByteView name) {
+base::Result<std::int64_t> FieldExpiryIndex::find(base::ByteView name) {
   OSTRAKA_ASSIGN(const auto value, hash_.find(Part::beside, name));
-  return value.has_value() ? leading_deadline(*value) : 0;
+  return value.has_value() ? leading_expiry(*value) : 0;
 }
 
-base::Result<std::int64_t> FieldDeadlines::at(const ElementWalk& beside) {
-  return leading_deadline(beside.value());
+base::Result<std::int64_t> FieldExpiryIndex::at(const ElementIterator& beside) {
+  return leading_expiry(beside.value());
 }
 
 // Whole spans of each width, from where the wider ones ended. No walk begins in front of the first
 // deadline: it would pass over every row that was ever removed there.
-base::Result<std::uint64_t> FieldDeadlines::count_until(std::int64_t ms) const {
-  constexpr auto kForward = ElementWalk::Direction::forward;
+base::Result<std::uint64_t> FieldExpiryIndex::count_until(std::int64_t ms) const {
+  constexpr auto kForward = ElementIterator::Direction::forward;
   const std::int64_t end = std::min(ms, summary_.last_ms) + 1;
   std::uint64_t count = 0;
   if (!has_counts_) {
-    for (ElementWalk walk(hash_, Part::order, kForward, {}, time_key(end)); walk.valid();
-         walk.next()) {
+    for (ElementIterator iter(hash_, Part::order, kForward, {}, time_key(end)); iter.valid();
+         iter.next()) {
       ++count;
     }
     return count;
@@ -76,34 +76,35 @@ base::Result<std::uint64_t> FieldDeadlines::count_until(std::int64_t ms) const {
     if (from >> bits >= end >> bits) {
       continue;
     }
-    ElementWalk walk(hash_, Part::counts, kForward, span_key(bits, from), span_key(bits, end));
-    for (; walk.valid(); walk.next()) {
-      count += base::Reader(walk.value()).varint();
+    ElementIterator iter(hash_, Part::counts, kForward, span_key(bits, from), span_key(bits, end));
+    for (; iter.valid(); iter.next()) {
+      count += base::Reader(iter.value()).varint();
     }
-    OSTRAKA_TRY(walk.status());
+    OSTRAKA_TRY(iter.status());
     from = end >> bits << bits;
   }
   return count;
 }
 
-base::Result<std::int64_t> FieldDeadlines::first_behind(std::int64_t ms) const {
+base::Result<std::int64_t> FieldExpiryIndex::first_after(std::int64_t ms) const {
   return ms < summary_.last_ms
-             ? outermost(ElementWalk::Direction::forward, ms + 1, summary_.last_ms)
+             ? outermost(ElementIterator::Direction::forward, ms + 1, summary_.last_ms)
              : 0;
 }
 
 // Counts have one row for a deadline, however many fields had it and are removed.
-base::Result<std::int64_t> FieldDeadlines::outermost(ElementWalk::Direction direction,
-                                                     std::int64_t from_ms,
-                                                     std::int64_t to_ms) const {
+base::Result<std::int64_t> FieldExpiryIndex::outermost(ElementIterator::Direction direction,
+                                                       std::int64_t from_ms,
+                                                       std::int64_t to_ms) const {
   const auto key = [&](std::int64_t ms) { return has_counts_ ? span_key(0, ms) : time_key(ms); };
-  const ElementWalk walk(hash_, has_counts_ ? Part::counts : Part::order, direction, key(from_ms),
-                         key(to_ms + 1));
-  OSTRAKA_TRY(walk.status());
-  return walk.valid() ? leading_deadline(walk.key().substr(has_counts_ ? 1 : 0)) : 0;
+  const ElementIterator iter(hash_, has_counts_ ? Part::counts : Part::order, direction,
+                             key(from_ms), key(to_ms + 1));
+  OSTRAKA_TRY(iter.status());
+  return iter.valid() ? leading_expiry(iter.key().substr(has_counts_ ? 1 : 0)) : 0;
 }
 
-base::Status FieldDeadlines::change(base::ByteView name, std::int64_t old_ms, std::int64_t new_ms) {
+base::Status FieldExpiryIndex::change(base::ByteView name, std::int64_t old_ms,
+                                      std::int64_t new_ms) {
   if (old_ms != 0) {
     OSTRAKA_TRY(hash_.remove(Part::order, time_key(old_ms, name)));
     OSTRAKA_TRY(hash_.remove(Part::beside, name));
@@ -125,33 +126,33 @@ base::Status FieldDeadlines::change(base::ByteView name, std::int64_t old_ms, st
   return {};
 }
 
-base::Result<std::vector<std::string>> FieldDeadlines::take_until(std::int64_t ms,
-                                                                  std::uint64_t count) {
+base::Result<std::vector<std::string>> FieldExpiryIndex::take_until(std::int64_t ms,
+                                                                    std::uint64_t count) {
   std::vector<std::string> names;
   if (count == 0 || summary_.count == 0 || ms < summary_.first_ms) {
     return names;
   }
   std::vector<std::string> keys;
-  ElementWalk walk(hash_, Part::order, ElementWalk::Direction::forward,
-                   time_key(summary_.first_ms, summary_.removed_below),
-                   time_key(std::min(ms, summary_.last_ms) + 1));
-  for (std::size_t bytes = 0; walk.valid() && keys.size() < count && bytes < kTakenBytesMax;
-       walk.next()) {
-    bytes += keys.emplace_back(walk.key()).size();
+  ElementIterator iter(hash_, Part::order, ElementIterator::Direction::forward,
+                       time_key(summary_.first_ms, summary_.removed_below),
+                       time_key(std::min(ms, summary_.last_ms) + 1));
+  for (std::size_t bytes = 0; iter.valid() && keys.size() < count && bytes < kTakenBytesMax;
+       iter.next()) {
+    bytes += keys.emplace_back(iter.key()).size();
   }
-  OSTRAKA_TRY(walk.status());
+  OSTRAKA_TRY(iter.status());
   for (const std::string& key : keys) {
-    if (key.size() < kInFrontOfName) {
-      return damaged_deadlines();
+    if (key.size() < kNamePrefixBytes) {
+      return corrupt_expiry_index();
     }
-    OSTRAKA_ASSIGN(summary_.first_ms, leading_deadline(key));
+    OSTRAKA_ASSIGN(summary_.first_ms, leading_expiry(key));
     summary_.removed_below = versioned::get_u64_be(key.data() + kTimeBytes);
-    OSTRAKA_TRY(change(names.emplace_back(key, kInFrontOfName), summary_.first_ms, 0));
+    OSTRAKA_TRY(change(names.emplace_back(key, kNamePrefixBytes), summary_.first_ms, 0));
   }
   return names;
 }
 
-void FieldDeadlines::note_count(std::int64_t ms, std::int64_t more) {
+void FieldExpiryIndex::note_count(std::int64_t ms, std::int64_t more) {
   if (has_counts_) {
     for (const unsigned bits : kSpanBits) {
       uncounted_[span_key(bits, ms)] += more;
@@ -159,15 +160,15 @@ void FieldDeadlines::note_count(std::int64_t ms, std::int64_t more) {
   }
 }
 
-base::Status FieldDeadlines::write_counts() {
-  if (!has_counts_ && hash_.is_spread()) {  // by this very change
+base::Status FieldExpiryIndex::write_counts() {
+  if (!has_counts_ && hash_.is_row_encoded()) {  // by this very change
     has_counts_ = true;
-    ElementWalk walk(hash_, Part::order);
-    for (; walk.valid(); walk.next()) {
-      OSTRAKA_ASSIGN(const std::int64_t ms, leading_deadline(walk.key()));
+    ElementIterator iter(hash_, Part::order);
+    for (; iter.valid(); iter.next()) {
+      OSTRAKA_ASSIGN(const std::int64_t ms, leading_expiry(iter.key()));
       note_count(ms, 1);
     }
-    OSTRAKA_TRY(walk.status());
+    OSTRAKA_TRY(iter.status());
   }
   for (const auto& [key, more] : std::exchange(uncounted_, {})) {
     if (more == 0) {
@@ -183,13 +184,13 @@ base::Status FieldDeadlines::write_counts() {
   return {};
 }
 
-base::Status FieldDeadlines::finish() {
+base::Status FieldExpiryIndex::finish() {
   OSTRAKA_TRY(write_counts());
   if (summary_.count != 0) {
-    OSTRAKA_ASSIGN(const std::int64_t first,
-                   outermost(ElementWalk::Direction::forward, summary_.first_ms, summary_.last_ms));
+    OSTRAKA_ASSIGN(const std::int64_t first, outermost(ElementIterator::Direction::forward,
+                                                       summary_.first_ms, summary_.last_ms));
     if (first == 0) {
-      return damaged_deadlines();
+      return corrupt_expiry_index();
     }
     if (std::exchange(summary_.first_ms, first) != first) {
       summary_.removed_below = 0;
@@ -198,7 +199,7 @@ base::Status FieldDeadlines::finish() {
     // again leads over all that the field has had.
     if (summary_.count == hash_.size()) {
       OSTRAKA_ASSIGN(summary_.last_ms,
-                     outermost(ElementWalk::Direction::reverse, first, summary_.last_ms));
+                     outermost(ElementIterator::Direction::reverse, first, summary_.last_ms));
     }
   }
   hash_.set_attributes(encode_summary(summary_));

@@ -3,14 +3,14 @@
 //
 // They lie in parts of the hash that are not counted, and so go wherever it goes. This class knows
 // neither the fields nor the time. docs/design/0012-collections.md; format: docs/formats/state.md.
-// Deadlines are ms since 1970 up to codec::kFieldDeadlineMax; 0 is none. Errors: io_error,
+// Deadlines are ms since 1970 up to codec::kFieldExpiryMax; 0 is none. Errors: io_error,
 // corruption. Threads: as Collection.
 #pragma once
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "kv/types/collection/collection.h"
 #include "kv/state/lifetime.h"
+#include "kv/types/collection/collection.h"
 
 #include <cstdint>
 #include <map>
@@ -19,19 +19,19 @@
 
 namespace ostraka::kv {
 
-class FieldDeadlines {
+class FieldExpiryIndex {
  public:
   // `summary` is what the attributes of `hash` say.
-  FieldDeadlines(Collection& hash, const DeadlineSummary& summary)
-      : hash_(hash), summary_(summary), has_counts_(hash.is_spread()) {}
+  FieldExpiryIndex(Collection& hash, const FieldExpirySummary& summary)
+      : hash_(hash), summary_(summary), has_counts_(hash.is_row_encoded()) {}
 
   [[nodiscard]] base::Result<std::int64_t> find(base::ByteView name);
   // The one on which a walk over Part::beside stands.
-  [[nodiscard]] static base::Result<std::int64_t> at(const ElementWalk& beside);
+  [[nodiscard]] static base::Result<std::int64_t> at(const ElementIterator& beside);
   // These two not between a change and finish(). How many are not later than `ms`; the first one
   // that is.
   [[nodiscard]] base::Result<std::uint64_t> count_until(std::int64_t ms) const;
-  [[nodiscard]] base::Result<std::int64_t> first_behind(std::int64_t ms) const;
+  [[nodiscard]] base::Result<std::int64_t> first_after(std::int64_t ms) const;
 
   // `old_ms` is what find() gives.
   [[nodiscard]] base::Status change(base::ByteView name, std::int64_t old_ms, std::int64_t new_ms);
@@ -44,14 +44,14 @@ class FieldDeadlines {
 
  private:
   // The first or the last deadline of [from_ms, to_ms].
-  [[nodiscard]] base::Result<std::int64_t> outermost(ElementWalk::Direction direction,
+  [[nodiscard]] base::Result<std::int64_t> outermost(ElementIterator::Direction direction,
                                                      std::int64_t from_ms,
                                                      std::int64_t to_ms) const;
   void note_count(std::int64_t ms, std::int64_t more);
   [[nodiscard]] base::Status write_counts();
 
   Collection& hash_;
-  DeadlineSummary summary_;
+  FieldExpirySummary summary_;
   bool has_counts_;  // a small hash has none: it is gone through
   // What is to be added to rows of counts: the fields of one command mostly share them.
   std::map<std::string, std::int64_t> uncounted_;

@@ -1,9 +1,9 @@
 // Random operations on hashes whose fields expire, against a model that forgets a field at its
 // millisecond; and that restarts, batches and the leader's removals change no answer.
 #include "base/prng.h"
+#include "codec/command/result_value.h"
 #include "codec/types/collection.h"
 #include "codec/types/field_expiry.h"
-#include "codec/command/result_value.h"
 #include "kv/test_world.h"
 
 #include <gtest/gtest.h>
@@ -104,7 +104,7 @@ class FieldTrial {
   }
   static Operation with(Operation operation, std::uint32_t flags, std::int64_t deadline = 0) {
     operation.flags = flags;
-    operation.deadline_ms = deadline;
+    operation.expiry_ms = deadline;
     return operation;
   }
 
@@ -143,7 +143,7 @@ class FieldTrial {
       fields[name] = {.value = value, .deadline = keeps ? fields[name].deadline : deadline};
     }
     run(with(op(OpCode::field_put, key, listed(names, std::to_string(value))),
-             condition | (keeps ? codec::kSetKeepDeadline : codec::kFieldTimed), deadline),
+             condition | (keeps ? codec::kSetKeepTtl : codec::kFieldSetsExpiry), deadline),
         holds ? "1" : "0");
   }
 
@@ -168,7 +168,8 @@ class FieldTrial {
       answers += is_over(deadline) ? ", 2" : old == 0 && deadline == 0 ? ", -1" : ", 1";
       old = deadline;
     }
-    const std::uint32_t flags = codec::kFieldTimed | codec::kFieldFromNow | (1U << condition) / 2;
+    const std::uint32_t flags =
+        codec::kFieldSetsExpiry | codec::kFieldFromNow | (1U << condition) / 2;
     run(with(op(OpCode::field_expire, key, listed(names)), deadline == 0 ? 0 : flags,
              deadline - now()),
         "[" + answers.substr(2) + "]");
@@ -269,7 +270,7 @@ class FieldTrial {
     Replica& replica = shaken_.machine().applied() == shaken_.last() ? shaken_ : steady_;
     const Hash hash = hashes_.contains(key) ? hashes_[key] : Hash();
     EXPECT_EQ(replica.read(op(OpCode::count)), std::to_string(hashes_.size()));
-    EXPECT_EQ(replica.read(op(OpCode::deadline, key)),
+    EXPECT_EQ(replica.read(op(OpCode::expiry_of, key)),
               hash.fields.empty() ? "-2" : std::to_string(hash.deadline == 0 ? -1 : hash.deadline));
     EXPECT_EQ(replica.read(with(op(OpCode::element_count, key), kHash)),
               std::to_string(hash.fields.size()));
@@ -277,30 +278,30 @@ class FieldTrial {
     for (const auto& [name, field] : hash.fields) {
       all.insert(name);
     }
-    Operation walk = with(op(OpCode::element_all, key), kHash | codec::kElementNames);
-    EXPECT_EQ(strings(replica, walk), all);
-    walk.code = OpCode::element_scan;
-    walk.number2 = prng_.between(1000, 2000);
-    EXPECT_EQ(strings(replica, walk), all);
-    walk.code = OpCode::element_random;
-    walk.number = 2;  // in a large hash by walks that begin anywhere
-    const auto drawn = strings(replica, walk);
+    Operation iter = with(op(OpCode::element_all, key), kHash | codec::kElementNames);
+    EXPECT_EQ(strings(replica, iter), all);
+    iter.code = OpCode::element_scan;
+    iter.number2 = prng_.between(1000, 2000);
+    EXPECT_EQ(strings(replica, iter), all);
+    iter.code = OpCode::element_random;
+    iter.number = 2;  // in a large hash by walks that begin anywhere
+    const auto drawn = strings(replica, iter);
     EXPECT_EQ(drawn.size(), std::min<std::size_t>(all.size(), 2));
     EXPECT_TRUE(std::ranges::includes(all, drawn));
 
     const Words names = any_names();
     std::string values;
-    std::string deadlines;
+    std::string expiries;
     for (const std::string& name : names) {
       const bool is_there = hash.fields.contains(name);
       const Field field = is_there ? hash.fields.at(name) : Field{.deadline = -2};
       values += is_there ? ", \"" + std::to_string(field.value) + "\"" : ", nil";
-      deadlines += ", " + std::to_string(field.deadline == 0 ? -1 : field.deadline);
+      expiries += ", " + std::to_string(field.deadline == 0 ? -1 : field.deadline);
     }
     EXPECT_EQ(replica.read(with(op(OpCode::element_get, key, listed(names)), kHash)),
               "[" + values.substr(2) + "]");
-    EXPECT_EQ(replica.read(op(OpCode::field_deadlines, key, listed(names))),
-              "[" + deadlines.substr(2) + "]");
+    EXPECT_EQ(replica.read(op(OpCode::field_expiries, key, listed(names))),
+              "[" + expiries.substr(2) + "]");
   }
 
   base::Prng prng_;
@@ -320,11 +321,11 @@ class FieldTrial {
 TEST(FieldExpiryModel, RandomOperationsGiveWhatTheModelGives) {
   for (std::uint64_t seed = 1; seed <= 30 && !::testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
-    FieldTrial trial(seed);
+    FieldTrial dry_run(seed);
     for (int i = 0; i < 150 && !::testing::Test::HasFailure(); ++i) {
-      trial.step();
+      dry_run.step();
     }
-    trial.end();
+    dry_run.end();
   }
 }
 

@@ -47,8 +47,8 @@ class FieldExpiry : public ::testing::Test, public ReadClock {
       list += field(i) + field(i);
     }
     Operation operation = on(OpCode::field_put, key, list);
-    operation.flags = for_ms == kForEver ? 0 : codec::kFieldTimed | codec::kFieldFromNow;
-    operation.deadline_ms = for_ms;
+    operation.flags = for_ms == kForEver ? 0 : codec::kFieldSetsExpiry | codec::kFieldFromNow;
+    operation.expiry_ms = for_ms;
     ASSERT_EQ(replica.run(operation), "1");
   }
   // One step of a leader, of up to 100 fields. False: there was nothing to do.
@@ -91,7 +91,7 @@ TEST_F(FieldExpiry, AReadWaitsForTheLogOnlyWhenItsAnswerIsOverByItsClock) {
     put("h", 1, 2, 20);
     put("h", 0, 1, 10);
     replica.advance_time(10);
-    for (const OpCode code : {OpCode::element_get, OpCode::field_deadlines, OpCode::element_count,
+    for (const OpCode code : {OpCode::element_get, OpCode::field_expiries, OpCode::element_count,
                               OpCode::element_all, OpCode::element_random, OpCode::key_version}) {
       EXPECT_NE(read_later(9, on(code, "h", field(1))), "waits") << static_cast<int>(code);
       EXPECT_EQ(read_later(10, on(code, "h", field(1))), "waits") << static_cast<int>(code);
@@ -140,7 +140,7 @@ TEST_F(FieldExpiry, AHashDoesNotGrowWhenTheLeaderFallsBehind) {
   EXPECT_EQ(rows(), at_first);
 }
 
-TEST_F(FieldExpiry, DeadlinesGoThroughASplitAndAMerge) {
+TEST_F(FieldExpiry, ExpiriesGoThroughASplitAndAMerge) {
   put("z", 0, 1, kForEver);
   put("z", 1, 51, 10);
   put("z", 51, 101, 20);
@@ -165,7 +165,7 @@ TEST_F(FieldExpiry, DeadlinesGoThroughASplitAndAMerge) {
   EXPECT_EQ(rows(), 1);
 }
 
-TEST_F(FieldExpiry, ASnapshotCarriesDeadlines) {
+TEST_F(FieldExpiry, ASnapshotCarriesExpiries) {
   put("h", 0, 1, kForEver);
   put("h", 1, 101, 10);
   const auto ranges = replica.machine().ranges();
@@ -185,13 +185,13 @@ TEST_F(FieldExpiry, WhatNoGatewaySendsDoesNoHarm) {
   put("h", 0, 1, std::numeric_limits<std::int64_t>::max());
   put("h", 1, 2, std::numeric_limits<std::int64_t>::min());
   const std::string both = field(0) + field(1);
-  EXPECT_EQ(replica.read(on(OpCode::field_deadlines, "h", both)),
-            "[" + std::to_string(codec::kFieldDeadlineMax) + ", -2]");
+  EXPECT_EQ(replica.read(on(OpCode::field_expiries, "h", both)),
+            "[" + std::to_string(codec::kFieldExpiryMax) + ", -2]");
   EXPECT_EQ(replica.run(on(OpCode::field_put, "h", field(0))), "!bad_arguments");
   EXPECT_EQ(replica.run(on(OpCode::field_expire, "h", "\x7f")), "!bad_arguments");
-  Operation short_deadline = on(OpCode::field_put, "h", both);
-  short_deadline.key2 = "1234567";
-  EXPECT_EQ(replica.run(short_deadline), "!bad_arguments");
+  Operation short_expiry = on(OpCode::field_put, "h", both);
+  short_expiry.key2 = "1234567";
+  EXPECT_EQ(replica.run(short_expiry), "!bad_arguments");
 }
 
 }  // namespace

@@ -3,9 +3,9 @@
 #include "base/hash.h"
 #include "codec/types/field_expiry.h"
 #include "kv/apply/limits.h"
-#include "kv/types/collection/collection_operations.h"
-#include "kv/state/stored_keys.h"
 #include "kv/keys/expiry.h"
+#include "kv/state/stored_keys.h"
+#include "kv/types/collection/collection_operations.h"
 
 #include <algorithm>
 
@@ -13,38 +13,38 @@ namespace ostraka::kv {
 namespace {
 
 // What the operation gives to its fields; 0: none. So 1 stands for all times up to it.
-std::int64_t deadline_given(const codec::Operation& operation, const ShardState& state) {
-  constexpr std::int64_t kMax = codec::kFieldDeadlineMax;
-  if ((operation.flags & codec::kFieldTimed) == 0) {
+std::int64_t requested_field_expiry(const codec::Operation& operation, const ShardState& state) {
+  constexpr std::int64_t kMax = codec::kFieldExpiryMax;
+  if ((operation.flags & codec::kFieldSetsExpiry) == 0) {
     return 0;
   }
   const bool from_now = (operation.flags & codec::kFieldFromNow) != 0;
   const std::int64_t from =
       from_now ? std::min(state.meta.applied.log_time.as_milliseconds(), kMax) : 0;
-  return std::clamp<std::int64_t>(from + std::clamp(operation.deadline_ms, -kMax, kMax), 1, kMax);
+  return std::clamp<std::int64_t>(from + std::clamp(operation.expiry_ms, -kMax, kMax), 1, kMax);
 }
 
 // What field_expire does with a field that is there.
-std::int64_t verdict_on_field(const codec::Operation& operation, std::int64_t old_ms,
-                              std::int64_t new_ms, const ShardState& state) {
+std::int64_t field_expire_status(const codec::Operation& operation, std::int64_t old_ms,
+                                 std::int64_t new_ms, const ShardState& state) {
   if (new_ms == 0) {
-    return old_ms == 0 ? codec::kFieldHasNoDeadline : codec::kFieldIsChanged;
+    return old_ms == 0 ? codec::kFieldHasNoExpiry : codec::kFieldIsChanged;
   }
-  if (!may_change_deadline(operation.flags, old_ms, new_ms)) {
+  if (!may_change_expiry(operation.flags, old_ms, new_ms)) {
     return codec::kFieldIsUnchanged;
   }
   return state.expired(new_ms) ? codec::kFieldIsRemoved : codec::kFieldIsChanged;
 }
 
 // Whether the values of the fields with these names are few enough bytes for an answer.
-base::Result<bool> fit_an_answer(LiveMembers& hash, base::ByteView list) {
+base::Result<bool> fits_in_reply(LiveMembers& hash, base::ByteView list) {
   std::size_t bytes = 0;
   codec::ListReader names(list);
-  for (base::ByteView name; bytes <= kAnswerBytesMax && names.next(name);) {
+  for (base::ByteView name; bytes <= kResultBytesMax && names.next(name);) {
     OSTRAKA_ASSIGN(const auto value, hash.find(name));
     bytes += value.has_value() ? value->size() : 0;
   }
-  return bytes <= kAnswerBytesMax;
+  return bytes <= kResultBytesMax;
 }
 
 // The conditions of field_put.
@@ -62,10 +62,10 @@ base::Result<bool> may_put_fields(LiveMembers& hash, const codec::Operation& ope
 
 }  // namespace
 
-base::Status FieldOperations::field_deadlines(const Operation& operation, Writer& out) {
+base::Status FieldOperations::field_expiries(const Operation& operation, Writer& out) {
   LiveMembers hash(keys_, codec::DataType::hash);
   OSTRAKA_ASSIGN(const auto found, hash.open(operation.keyspace, operation.key));
-  if (refuses_names(operation, 1, out) || !accepts_type(found, out)) {
+  if (rejects_names(operation, 1, out) || !accepts_type(found, out)) {
     return {};
   }
   const std::int64_t unit = (operation.flags & codec::kFieldSeconds) != 0 ? 1000 : 1;
@@ -75,14 +75,14 @@ base::Status FieldOperations::field_deadlines(const Operation& operation, Writer
   out.array(codec::count_items(operation.value));
   codec::ListReader names(operation.value);
   for (base::ByteView name; names.next(name);) {
-    OSTRAKA_ASSIGN(const std::int64_t deadline, hash.deadline_of(name));
+    OSTRAKA_ASSIGN(const std::int64_t deadline, hash.expiry_of(name));
     if (found == Collection::Found::absent || keys_.state().expired(deadline)) {
       out.integer(codec::kFieldIsAbsent);
     } else if (deadline != 0) {
       out.integer((deadline - from + unit - 1) / unit);
     } else {
       OSTRAKA_ASSIGN(const auto value, hash.find(name));
-      out.integer(value.has_value() ? codec::kFieldHasNoDeadline : codec::kFieldIsAbsent);
+      out.integer(value.has_value() ? codec::kFieldHasNoExpiry : codec::kFieldIsAbsent);
     }
   }
   return {};
@@ -92,31 +92,31 @@ base::Status FieldOperations::field_expire(const Operation& operation, model::Lo
                                            Writer& out) {
   LiveMembers hash(keys_, codec::DataType::hash);
   OSTRAKA_ASSIGN(const auto found, hash.edit(operation.keyspace, operation.key));
-  if (refuses_names(operation, 1, out) || !accepts_type(found, out)) {
+  if (rejects_names(operation, 1, out) || !accepts_type(found, out)) {
     return {};
   }
-  const bool tells_values = (operation.flags & codec::kFieldValues) != 0;
-  if (tells_values) {  // first, since what fails has no effect
-    OSTRAKA_ASSIGN(const bool fit, fit_an_answer(hash, operation.value));
+  const bool returns_values = (operation.flags & codec::kFieldValues) != 0;
+  if (returns_values) {  // first, since what fails has no effect
+    OSTRAKA_ASSIGN(const bool fit, fits_in_reply(hash, operation.value));
     if (!fit) {
       out.failure(codec::Failure::too_many_elements);
       return {};
     }
   }
-  const std::int64_t deadline = deadline_given(operation, keys_.state());
+  const std::int64_t deadline = requested_field_expiry(operation, keys_.state());
   out.array(codec::count_items(operation.value));
   codec::ListReader names(operation.value);
   for (base::ByteView name; names.next(name);) {
-    OSTRAKA_ASSIGN(const std::int64_t old, hash.deadline_of(name));
+    OSTRAKA_ASSIGN(const std::int64_t old, hash.expiry_of(name));
     OSTRAKA_ASSIGN(const auto value, hash.find(name));
     if (!value.has_value()) {
-      tells_values ? out.nil() : out.integer(codec::kFieldIsAbsent);
+      returns_values ? out.nil() : out.integer(codec::kFieldIsAbsent);
       continue;
     }
-    const std::int64_t verdict = verdict_on_field(operation, old, deadline, keys_.state());
-    tells_values ? out.bytes(*value) : out.integer(verdict);
+    const std::int64_t verdict = field_expire_status(operation, old, deadline, keys_.state());
+    returns_values ? out.bytes(*value) : out.integer(verdict);
     if (verdict == codec::kFieldIsChanged || verdict == codec::kFieldIsRemoved) {
-      OSTRAKA_TRY(hash.set_deadline(name, old, deadline));
+      OSTRAKA_TRY(hash.set_expiry(name, old, deadline));
     }
   }
   return hash.commit(index);
@@ -124,31 +124,32 @@ base::Status FieldOperations::field_expire(const Operation& operation, model::Lo
 
 base::Status FieldOperations::field_put(const Operation& operation, model::LogIndex index,
                                         Writer& out) {
-  constexpr std::size_t kDeadlineBytes = 8;
+  constexpr std::size_t kExpiryBytes = 8;
   const bool each_its_own = !operation.key2.empty();
   if (each_its_own &&
-      operation.key2.size() != codec::count_items(operation.value) / 2 * kDeadlineBytes) {
+      operation.key2.size() != codec::count_items(operation.value) / 2 * kExpiryBytes) {
     out.failure(codec::Failure::bad_arguments);
     return {};
   }
   LiveMembers hash(keys_, codec::DataType::hash);
   OSTRAKA_ASSIGN(const auto found, hash.edit(operation.keyspace, operation.key));
-  if (refuses_names(operation, 2, out) || !accepts_type(found, out)) {
+  if (rejects_names(operation, 2, out) || !accepts_type(found, out)) {
     return {};
   }
   OSTRAKA_ASSIGN(const bool may, may_put_fields(hash, operation));
-  const bool keeps = (operation.flags & codec::kSetKeepDeadline) != 0;
-  std::int64_t deadline = deadline_given(operation, keys_.state());
-  base::Reader deadlines(operation.key2);
+  const bool keeps = (operation.flags & codec::kSetKeepTtl) != 0;
+  std::int64_t deadline = requested_field_expiry(operation, keys_.state());
+  base::Reader expiries(operation.key2);
   codec::ListReader items(operation.value);
   for (base::ByteView name, value; may && items.next(name) && items.next(value);) {
     if (each_its_own) {
-      deadline = std::clamp<std::int64_t>(deadlines.i64(), 0, codec::kFieldDeadlineMax);
+      deadline = std::clamp<std::int64_t>(expiries.i64(), 0, codec::kFieldExpiryMax);
     }
-    using Deadline = LiveMembers::Deadline;
-    OSTRAKA_TRY(hash.put(name, value, keeps && deadline == 0 ? Deadline::kept : Deadline::dropped));
+    using ExpiryUpdate = LiveMembers::ExpiryUpdate;
+    OSTRAKA_TRY(
+        hash.put(name, value, keeps && deadline == 0 ? ExpiryUpdate::kept : ExpiryUpdate::dropped));
     if (deadline != 0) {
-      OSTRAKA_TRY(hash.set_deadline(name, 0, deadline));
+      OSTRAKA_TRY(hash.set_expiry(name, 0, deadline));
     }
   }
   out.integer(may ? 1 : 0);
@@ -170,7 +171,7 @@ base::Result<std::uint64_t> FieldOperations::version_of_hash(const Operation& op
   constexpr std::uint64_t kAboveAllIndices = std::uint64_t{1} << 62;
   LiveMembers hash(keys_, codec::DataType::hash);
   OSTRAKA_TRY(hash.open(operation.keyspace, operation.key));
-  if (!hash.has_deadlines()) {
+  if (!hash.has_expiries()) {
     return written;
   }
   OSTRAKA_ASSIGN(const std::uint64_t size, hash.size());

@@ -20,7 +20,7 @@ class FieldOperations {
 
   explicit FieldOperations(LiveKeys& keys) : keys_(keys) {}
 
-  [[nodiscard]] base::Status field_deadlines(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status field_expiries(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status field_expire(const Operation& operation, model::LogIndex index,
                                           Writer& out);
   [[nodiscard]] base::Status field_put(const Operation& operation, model::LogIndex index,

@@ -5,7 +5,7 @@
 namespace ostraka::kv {
 namespace {
 
-using codec::kRegisters;
+using codec::kHllRegisters;
 
 constexpr std::size_t kHeaderBytes = 16;
 constexpr base::ByteView kMagic = "HYLL";
@@ -62,7 +62,7 @@ void set_dense_rank(std::string& value, std::size_t index, unsigned rank) {
 }
 
 // False when the runs are not those of all registers.
-bool add_runs(base::ByteView runs, RegisterRanks& ranks) {
+bool add_runs(base::ByteView runs, HllRegisters& ranks) {
   std::size_t first = 0;
   for (std::size_t i = 0; i < runs.size(); ++i) {
     const unsigned byte = byte_at(runs, i);
@@ -76,14 +76,14 @@ bool add_runs(base::ByteView runs, RegisterRanks& ranks) {
     } else if (++i < runs.size()) {
       length = ((byte & ~kLong) << 8U | byte_at(runs, i)) + 1;
     }
-    if (length == 0 || length > kRegisters - first) {
+    if (length == 0 || length > kHllRegisters - first) {
       return false;
     }
     for (const std::size_t end = first + length; first < end; ++first) {
       ranks[first] = std::max(ranks[first], static_cast<std::uint8_t>(rank));
     }
   }
-  return first == kRegisters;
+  return first == kHllRegisters;
 }
 
 void append_run(std::size_t length, unsigned rank, std::string& value) {
@@ -104,7 +104,7 @@ void append_run(std::size_t length, unsigned rank, std::string& value) {
 }
 
 // False when it has to be dense.
-bool append_runs(const RegisterRanks& ranks, std::string& value) {
+bool append_runs(const HllRegisters& ranks, std::string& value) {
   for (auto first = ranks.begin(); first != ranks.end();) {
     const auto end = std::find_if(first, ranks.end(), [&](auto rank) { return rank != *first; });
     if (*first > kSparseRankMax) {
@@ -119,77 +119,76 @@ bool append_runs(const RegisterRanks& ranks, std::string& value) {
   return true;
 }
 
-void forget_estimate(std::string& value) {
+void invalidate_estimate(std::string& value) {
   value[kEstimateEnd] = static_cast<char>(byte_at(value, kEstimateEnd) | kOutOfDate);
 }
 
 }  // namespace
 
-bool is_registers(base::ByteView value) {
+bool is_hyperloglog(base::ByteView value) {
   return value.size() >= kHeaderBytes && value.starts_with(kMagic) &&
-         (value[kFormAt] == kSparse ||
-          (value[kFormAt] == kDense && value.size() == kRegisterBytesMax));
+         (value[kFormAt] == kSparse || (value[kFormAt] == kDense && value.size() == kHllBytesMax));
 }
 
 bool is_dense(base::ByteView value) { return value[kFormAt] == kDense; }
 
-bool add_ranks(base::ByteView value, RegisterRanks& ranks) {
+bool merge_hll_registers(base::ByteView value, HllRegisters& ranks) {
   if (!is_dense(value)) {
     return add_runs(value.substr(kHeaderBytes), ranks);
   }
-  for (std::size_t i = 0; i < kRegisters; ++i) {
+  for (std::size_t i = 0; i < kHllRegisters; ++i) {
     ranks[i] = std::max(ranks[i], static_cast<std::uint8_t>(dense_rank(value, i)));
   }
   return true;
 }
 
-void write_ranks(const RegisterRanks& ranks, bool dense, std::string& value) {
+void write_hll_registers(const HllRegisters& ranks, bool dense, std::string& value) {
   if (value.empty()) {
     value = kMagic;
   }
   value.resize(kHeaderBytes, '\0');
-  forget_estimate(value);
+  invalidate_estimate(value);
   value[kFormAt] = kSparse;
   if (!dense && append_runs(ranks, value)) {
     return;
   }
   value.resize(kHeaderBytes);
-  value.resize(kRegisterBytesMax, '\0');
+  value.resize(kHllBytesMax, '\0');
   value[kFormAt] = kDense;
-  for (std::size_t i = 0; i < kRegisters; ++i) {
+  for (std::size_t i = 0; i < kHllRegisters; ++i) {
     if (ranks[i] != 0) {
       set_dense_rank(value, i, ranks[i]);
     }
   }
 }
 
-std::optional<bool> raise_ranks(std::string& value, base::ByteView marks) {
-  codec::RegisterMarkReader reader(marks);
+std::optional<bool> apply_hll_updates(std::string& value, base::ByteView marks) {
+  codec::HllUpdateReader reader(marks);
   bool raised = false;
   if (is_dense(value)) {
-    for (codec::RegisterMark mark; reader.next(mark);) {
+    for (codec::HllUpdate mark; reader.next(mark);) {
       if (dense_rank(value, mark.index) < mark.rank) {
         set_dense_rank(value, mark.index, mark.rank);
         raised = true;
       }
     }
     if (raised) {
-      forget_estimate(value);
+      invalidate_estimate(value);
     }
     return raised;
   }
-  RegisterRanks ranks{};
-  if (!add_ranks(value, ranks)) {
+  HllRegisters ranks{};
+  if (!merge_hll_registers(value, ranks)) {
     return std::nullopt;
   }
-  for (codec::RegisterMark mark; reader.next(mark);) {
+  for (codec::HllUpdate mark; reader.next(mark);) {
     if (ranks[mark.index] < mark.rank) {
       ranks[mark.index] = mark.rank;
       raised = true;
     }
   }
   if (raised) {
-    write_ranks(ranks, false, value);
+    write_hll_registers(ranks, false, value);
   }
   return raised;
 }

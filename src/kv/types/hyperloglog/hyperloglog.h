@@ -17,19 +17,19 @@
 
 namespace ostraka::kv {
 
-using RegisterRanks = std::array<std::uint8_t, codec::kRegisters>;
+using HllRegisters = std::array<std::uint8_t, codec::kHllRegisters>;
 
-inline constexpr std::size_t kRegisterBytesMax = 16 + codec::kRegisters * 6 / 8;
+inline constexpr std::size_t kHllBytesMax = 16 + codec::kHllRegisters * 6 / 8;
 
 // Judged by the first bytes and the length.
-[[nodiscard]] bool is_registers(base::ByteView value);
+[[nodiscard]] bool is_hyperloglog(base::ByteView value);
 // All below require that.
 [[nodiscard]] bool is_dense(base::ByteView value);
 // Raises ranks to those of the value. False: it is damaged.
-[[nodiscard]] bool add_ranks(base::ByteView value, RegisterRanks& ranks);
+[[nodiscard]] bool merge_hll_registers(base::ByteView value, HllRegisters& ranks);
 // Writes them in place of those that the value has; an empty string becomes a value.
-void write_ranks(const RegisterRanks& ranks, bool dense, std::string& value);
+void write_hll_registers(const HllRegisters& ranks, bool dense, std::string& value);
 // Whether any register was raised; nothing: the value is damaged, and as it was.
-[[nodiscard]] std::optional<bool> raise_ranks(std::string& value, base::ByteView marks);
+[[nodiscard]] std::optional<bool> apply_hll_updates(std::string& value, base::ByteView marks);
 
 }  // namespace ostraka::kv

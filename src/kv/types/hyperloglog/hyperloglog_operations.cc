@@ -16,16 +16,16 @@ using codec::OpCode;
 namespace {
 
 // Why a key is no HyperLogLog; nothing: it is one.
-std::optional<Failure> refusal_of(std::uint8_t type, base::ByteView value) {
+std::optional<Failure> rejection_of(std::uint8_t type, base::ByteView value) {
   if (type != 0) {
     return Failure::wrong_type;
   }
-  return is_registers(value) ? std::nullopt : std::optional(Failure::no_registers);
+  return is_hyperloglog(value) ? std::nullopt : std::optional(Failure::not_hyperloglog);
 }
 
-bool are_marks(base::ByteView list) {
-  codec::RegisterMarkReader reader(list);
-  codec::RegisterMark mark;
+bool are_hll_updates(base::ByteView list) {
+  codec::HllUpdateReader reader(list);
+  codec::HllUpdate mark;
   while (reader.next(mark)) {
   }
   return reader.is_good();
@@ -33,36 +33,35 @@ bool are_marks(base::ByteView list) {
 
 }  // namespace
 
-bool RegisterOperations::has(OpCode code) {
-  return code == OpCode::register_ranks || code == OpCode::raise_registers ||
-         code == OpCode::merge_registers;
+bool HyperLogLogOperations::has(OpCode code) {
+  return code == OpCode::hll_histogram || code == OpCode::hll_add || code == OpCode::hll_merge;
 }
 
-base::Status RegisterOperations::perform(const Operation& operation, model::LogIndex index,
-                                         Writer& out) {
+base::Status HyperLogLogOperations::perform(const Operation& operation, model::LogIndex index,
+                                            Writer& out) {
   index_ = index;
-  if (operation.code == OpCode::register_ranks) {
-    return count_ranks(operation, out);
+  if (operation.code == OpCode::hll_histogram) {
+    return rank_histogram(operation, out);
   }
-  return operation.code == OpCode::raise_registers ? raise(operation, out) : merge(operation, out);
+  return operation.code == OpCode::hll_add ? raise(operation, out) : merge(operation, out);
 }
 
-base::Result<bool> RegisterOperations::unite(const Operation& operation, RegisterRanks& ranks,
-                                             bool& dense, Writer& out) {
+base::Result<bool> HyperLogLogOperations::unite(const Operation& operation, HllRegisters& ranks,
+                                                bool& dense, Writer& out) {
   codec::ListReader others(operation.value);
   base::ByteView key = operation.key;
   do {
-    Live live;
+    LiveRecord live;
     OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, key, live));
     if (!present) {
       continue;
     }
-    if (const auto refusal = refusal_of(live.type, live.value); refusal.has_value()) {
+    if (const auto refusal = rejection_of(live.type, live.value); refusal.has_value()) {
       out.failure(*refusal);
       return false;
     }
-    if (!add_ranks(live.value, ranks)) {
-      out.failure(Failure::damaged_registers);
+    if (!merge_hll_registers(live.value, ranks)) {
+      out.failure(Failure::corrupt_hyperloglog);
       return false;
     }
     dense = dense || is_dense(live.value);
@@ -70,66 +69,66 @@ base::Result<bool> RegisterOperations::unite(const Operation& operation, Registe
   return true;
 }
 
-base::Status RegisterOperations::count_ranks(const Operation& operation, Writer& out) {
-  RegisterRanks ranks{};
+base::Status HyperLogLogOperations::rank_histogram(const Operation& operation, Writer& out) {
+  HllRegisters ranks{};
   bool dense = false;
   OSTRAKA_ASSIGN(const bool united, unite(operation, ranks, dense, out));
   if (!united) {
     return {};
   }
-  std::array<std::int64_t, codec::kRegisterRanks> counts{};
+  std::array<std::int64_t, codec::kHllRanks> counts{};
   for (const std::uint8_t rank : ranks) {
     ++counts[rank];
   }
-  out.array(codec::kRegisterRanks);
+  out.array(codec::kHllRanks);
   for (const std::int64_t count : counts) {
     out.integer(count);
   }
   return {};
 }
 
-base::Status RegisterOperations::raise(const Operation& operation, Writer& out) {
-  if (!are_marks(operation.value)) {
+base::Status HyperLogLogOperations::raise(const Operation& operation, Writer& out) {
+  if (!are_hll_updates(operation.value)) {
     out.failure(Failure::bad_arguments);
     return {};
   }
-  if (!may_write(keys_.state(), kRegisterBytesMax)) {
+  if (!may_write(keys_.state(), kHllBytesMax)) {
     out.failure(Failure::too_long);
     return {};
   }
   OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
   const bool live = keys_.is_live(*slot);
   if (live) {
-    if (const auto refusal = refusal_of(slot->type, slot->value); refusal.has_value()) {
+    if (const auto refusal = rejection_of(slot->type, slot->value); refusal.has_value()) {
       out.failure(*refusal);
       return {};
     }
   } else {
     keys_.begin_string(*slot);
     slot->value.clear();
-    write_ranks({}, false, slot->value);
+    write_hll_registers({}, false, slot->value);
   }
-  const std::optional<bool> raised = raise_ranks(slot->value, operation.value);
+  const std::optional<bool> raised = apply_hll_updates(slot->value, operation.value);
   if (!raised.has_value()) {
-    out.failure(Failure::damaged_registers);
+    out.failure(Failure::corrupt_hyperloglog);
     return {};
   }
   const bool changes = *raised || !live;
   if (changes) {
-    keys_.written(*slot, index_, live ? slot->deadline_ms : 0);
+    keys_.written(*slot, index_, live ? slot->expiry_ms : 0);
   }
   out.integer(changes ? 1 : 0);
   return {};
 }
 
-base::Status RegisterOperations::merge(const Operation& operation, Writer& out) {
-  RegisterRanks ranks{};
+base::Status HyperLogLogOperations::merge(const Operation& operation, Writer& out) {
+  HllRegisters ranks{};
   bool dense = false;
   OSTRAKA_ASSIGN(const bool united, unite(operation, ranks, dense, out));
   if (!united) {
     return {};
   }
-  if (!may_write(keys_.state(), kRegisterBytesMax)) {
+  if (!may_write(keys_.state(), kHllBytesMax)) {
     out.failure(Failure::too_long);
     return {};
   }
@@ -139,8 +138,8 @@ base::Status RegisterOperations::merge(const Operation& operation, Writer& out) 
     keys_.begin_string(*slot);
     slot->value.clear();
   }
-  write_ranks(ranks, dense, slot->value);
-  keys_.written(*slot, index_, live ? slot->deadline_ms : 0);
+  write_hll_registers(ranks, dense, slot->value);
+  keys_.written(*slot, index_, live ? slot->expiry_ms : 0);
   out.ok();
   return {};
 }

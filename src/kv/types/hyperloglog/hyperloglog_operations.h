@@ -1,5 +1,5 @@
-// What operations on HyperLogLogs do and answer (codec/command/operation.h, register_ranks,
-// raise_registers and merge_registers). Estimates are made of the ranks by gateways: they need more
+// What operations on HyperLogLogs do and answer (codec/command/operation.h, hll_histogram,
+// hll_add and hll_merge). Estimates are made of the ranks by gateways: they need more
 // than sums of fractions.
 //
 // Errors are as in operations.h. Threads: the shard's reactor.
@@ -14,9 +14,9 @@
 
 namespace ostraka::kv {
 
-class RegisterOperations {
+class HyperLogLogOperations {
  public:
-  explicit RegisterOperations(LiveKeys& keys) : keys_(keys) {}
+  explicit HyperLogLogOperations(LiveKeys& keys) : keys_(keys) {}
 
   [[nodiscard]] static bool has(codec::OpCode code);
   // In the entry at `index`, or a read.
@@ -27,11 +27,11 @@ class RegisterOperations {
   using Operation = codec::Operation;
   using Writer = codec::ResultWriter;
 
-  [[nodiscard]] base::Status count_ranks(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status rank_histogram(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status raise(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status merge(const Operation& operation, Writer& out);
   // The highest ranks of all keys of the operation. False: the answer is written.
-  [[nodiscard]] base::Result<bool> unite(const Operation& operation, RegisterRanks& ranks,
+  [[nodiscard]] base::Result<bool> unite(const Operation& operation, HllRegisters& ranks,
                                          bool& dense, Writer& out);
 
   LiveKeys& keys_;

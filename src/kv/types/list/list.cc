@@ -44,7 +44,7 @@ base::Status List::commit(model::LogIndex index) {
   return {};
 }
 
-ElementWalk List::walk(base::ByteView place, Direction direction) const {
+ElementIterator List::iter(base::ByteView place, Direction direction) const {
   if (direction == Direction::forward) {
     return {items_, Part::items, direction, place};
   }
@@ -52,11 +52,11 @@ ElementWalk List::walk(base::ByteView place, Direction direction) const {
 }
 
 // The ends are named, so that the walk does not pass over what was removed beyond them.
-ElementWalk List::walk(Direction direction) const {
+ElementIterator List::iter(Direction direction) const {
   return {items_, Part::items, direction, places::at(first_), places::at(end_)};
 }
 
-base::Result<std::optional<std::string>> List::place_at(std::uint64_t index) const {
+base::Result<std::optional<std::string>> List::position_at(std::uint64_t index) const {
   OSTRAKA_ASSERT(index < size(), "an item that is there");
   if (is_dense()) {
     return places::at(first_ + index);
@@ -66,15 +66,15 @@ base::Result<std::optional<std::string>> List::place_at(std::uint64_t index) con
   if (steps > kElementsMax) {
     return std::optional<std::string>();
   }
-  ElementWalk walk = this->walk(from_left ? Direction::forward : Direction::reverse);
-  for (; walk.valid() && steps > 0; --steps) {
-    walk.next();
+  ElementIterator iter = this->iter(from_left ? Direction::forward : Direction::reverse);
+  for (; iter.valid() && steps > 0; --steps) {
+    iter.next();
   }
-  OSTRAKA_TRY(walk.status());
-  if (!walk.valid()) {
+  OSTRAKA_TRY(iter.status());
+  if (!iter.valid()) {
     return base::fail(base::ErrorCode::corruption, "a list is shorter than its record says");
   }
-  return std::string(walk.key());
+  return std::string(iter.key());
 }
 
 base::Result<base::ByteView> List::value_at(base::ByteView place) {
@@ -137,8 +137,8 @@ base::Status List::settle() {
     first_ = end_ = places::kMiddle;
     return {};
   }
-  const ElementWalk left = walk(Direction::forward);
-  const ElementWalk right = walk(Direction::reverse);
+  const ElementIterator left = iter(Direction::forward);
+  const ElementIterator right = iter(Direction::reverse);
   OSTRAKA_TRY(left.status());
   OSTRAKA_TRY(right.status());
   if (!left.valid() || !right.valid()) {

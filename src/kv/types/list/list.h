@@ -7,8 +7,8 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "kv/types/collection/collection.h"
 #include "kv/state/live_keys.h"
+#include "kv/types/collection/collection.h"
 #include "kv/types/list/list_positions.h"
 #include "model/ids.h"
 
@@ -22,7 +22,7 @@ namespace ostraka::kv {
 class List {
  public:
   using Found = Collection::Found;
-  using Direction = ElementWalk::Direction;
+  using Direction = ElementIterator::Direction;
   enum class Side : std::uint8_t { left, right };
 
   explicit List(LiveKeys& keys) : items_(keys, codec::DataType::list) {}
@@ -35,12 +35,12 @@ class List {
 
   [[nodiscard]] std::uint64_t size() const { return items_.size(); }
   // Requires index < size(). None: it would take too many steps to find it.
-  [[nodiscard]] base::Result<std::optional<std::string>> place_at(std::uint64_t index) const;
+  [[nodiscard]] base::Result<std::optional<std::string>> position_at(std::uint64_t index) const;
   // Of an item that is there; valid until the next call.
   [[nodiscard]] base::Result<base::ByteView> value_at(base::ByteView place);
   // From an item on, in either direction; writing ends it.
-  [[nodiscard]] ElementWalk walk(base::ByteView place, Direction direction) const;
-  [[nodiscard]] ElementWalk walk(Direction direction) const;
+  [[nodiscard]] ElementIterator iter(base::ByteView place, Direction direction) const;
+  [[nodiscard]] ElementIterator iter(Direction direction) const;
 
   [[nodiscard]] base::Status push(Side side, base::ByteView value);
   [[nodiscard]] base::Status set(base::ByteView place, base::ByteView value);

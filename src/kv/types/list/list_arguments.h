@@ -3,11 +3,11 @@
 // Threads: pure functions.
 #pragma once
 
-#include "codec/types/collection.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
-#include "kv/types/list/list.h"
+#include "codec/types/collection.h"
 #include "kv/apply/operation_flags.h"
+#include "kv/types/list/list.h"
 
 #include <algorithm>
 #include <cstdint>

@@ -2,9 +2,9 @@
 
 #include "base/assert.h"
 #include "codec/types/collection.h"
-#include "kv/types/list/list_arguments.h"
 #include "kv/apply/operation_flags.h"
 #include "kv/apply/operations.h"
+#include "kv/types/list/list_arguments.h"
 
 #include <algorithm>
 #include <iterator>
@@ -22,11 +22,11 @@ namespace {
 base::Result<std::vector<std::string>> outermost(const List& list, Direction direction,
                                                  std::uint64_t count) {
   std::vector<std::string> places;
-  ElementWalk walk = list.walk(direction);
-  for (; places.size() < count && walk.valid(); walk.next()) {
-    places.emplace_back(walk.key());
+  ElementIterator iter = list.iter(direction);
+  for (; places.size() < count && iter.valid(); iter.next()) {
+    places.emplace_back(iter.key());
   }
-  OSTRAKA_TRY(walk.status());
+  OSTRAKA_TRY(iter.status());
   return places;
 }
 
@@ -36,14 +36,14 @@ base::Result<std::optional<std::vector<std::string>>> values_from(const List& li
                                                                   std::uint64_t count) {
   std::vector<std::string> values;
   std::size_t bytes = 0;
-  ElementWalk walk = list.walk(place, Direction::forward);
-  for (; values.size() < count && walk.valid(); walk.next()) {
-    bytes += values.emplace_back(walk.value()).size();
-    if (bytes > kAnswerBytesMax || values.size() > kElementsMax) {
+  ElementIterator iter = list.iter(place, Direction::forward);
+  for (; values.size() < count && iter.valid(); iter.next()) {
+    bytes += values.emplace_back(iter.value()).size();
+    if (bytes > kResultBytesMax || values.size() > kElementsMax) {
       return std::optional<std::vector<std::string>>();
     }
   }
-  OSTRAKA_TRY(walk.status());
+  OSTRAKA_TRY(iter.status());
   return values;
 }
 
@@ -85,7 +85,7 @@ base::Status ListOperations::range(const Operation& operation, Writer& out) {
     out.array(0);
     return {};
   }
-  OSTRAKA_ASSIGN(const auto place, list.place_at(span.first));
+  OSTRAKA_ASSIGN(const auto place, list.position_at(span.first));
   if (!place.has_value() || span.count > kElementsMax) {
     out.failure(Failure::too_many_elements);
     return {};
@@ -93,13 +93,13 @@ base::Status ListOperations::range(const Operation& operation, Writer& out) {
   items_.clear();
   Writer items(items_);
   std::uint32_t count = 0;
-  ElementWalk walk = list.walk(*place, Direction::forward);
-  for (; count < span.count && walk.valid() && items_.size() <= kAnswerBytesMax; walk.next()) {
-    items.bytes(walk.value());
+  ElementIterator iter = list.iter(*place, Direction::forward);
+  for (; count < span.count && iter.valid() && items_.size() <= kResultBytesMax; iter.next()) {
+    items.bytes(iter.value());
     ++count;
   }
-  OSTRAKA_TRY(walk.status());
-  if (items_.size() > kAnswerBytesMax) {
+  OSTRAKA_TRY(iter.status());
+  if (items_.size() > kResultBytesMax) {
     out.failure(Failure::too_many_elements);
     return {};
   }
@@ -119,7 +119,7 @@ base::Status ListOperations::at_index(const Operation& operation, Writer& out) {
     out.nil();
     return {};
   }
-  OSTRAKA_ASSIGN(const auto place, list.place_at(*index));
+  OSTRAKA_ASSIGN(const auto place, list.position_at(*index));
   if (!place.has_value()) {
     out.failure(Failure::too_many_elements);
     return {};
@@ -158,21 +158,21 @@ base::Result<std::optional<std::uint32_t>> ListOperations::take(List& list, Side
   Writer items(items_);
   std::vector<std::string> places;
   if (count == 1) {  // without a walk, where the place is known
-    OSTRAKA_ASSIGN(auto place, list.place_at(side == Side::left ? 0 : list.size() - 1));
+    OSTRAKA_ASSIGN(auto place, list.position_at(side == Side::left ? 0 : list.size() - 1));
     OSTRAKA_ASSERT(place.has_value(), "an end is no steps away");
     OSTRAKA_ASSIGN(const base::ByteView value, list.value_at(*place));
     items.bytes(value);
     places.push_back(*std::move(place));
   } else {
-    ElementWalk walk = list.walk(side == Side::left ? Direction::forward : Direction::reverse);
-    for (; places.size() < count && walk.valid(); walk.next()) {
-      places.emplace_back(walk.key());
-      items.bytes(walk.value());
-      if (items_.size() > kAnswerBytesMax) {
+    ElementIterator iter = list.iter(side == Side::left ? Direction::forward : Direction::reverse);
+    for (; places.size() < count && iter.valid(); iter.next()) {
+      places.emplace_back(iter.key());
+      items.bytes(iter.value());
+      if (items_.size() > kResultBytesMax) {
         return std::optional<std::uint32_t>();
       }
     }
-    OSTRAKA_TRY(walk.status());
+    OSTRAKA_TRY(iter.status());
   }
   OSTRAKA_TRY(list.remove(places));
   return static_cast<std::uint32_t>(places.size());
@@ -184,7 +184,7 @@ base::Status ListOperations::pop(const Operation& operation, Writer& out) {
   if (!is_there(found, out, [&out] { out.nil(); })) {
     return {};
   }
-  const bool alone = has_flag(operation, codec::kElementAlone);
+  const bool alone = has_flag(operation, codec::kElementSingle);
   OSTRAKA_ASSIGN(const auto count,
                  take(list, side_of(operation), alone ? 1 : magnitude(operation.number)));
   if (!count.has_value()) {
@@ -273,7 +273,7 @@ base::Status ListOperations::trim(const Operation& operation, Writer& out) {
   if (kept.count < removed) {
     std::optional<std::vector<std::string>> values(std::in_place);
     if (kept.count > 0) {
-      OSTRAKA_ASSIGN(const auto place, list.place_at(kept.first));
+      OSTRAKA_ASSIGN(const auto place, list.position_at(kept.first));
       values.reset();
       if (place.has_value()) {
         OSTRAKA_ASSIGN(values, values_from(list, *place, kept.count));
@@ -311,7 +311,7 @@ base::Status ListOperations::set(const Operation& operation, Writer& out) {
     out.nil();
     return {};
   }
-  OSTRAKA_ASSIGN(const auto place, list.place_at(*index));
+  OSTRAKA_ASSIGN(const auto place, list.position_at(*index));
   if (!place.has_value()) {
     out.failure(Failure::too_many_elements);
     return {};

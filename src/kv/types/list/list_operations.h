@@ -6,8 +6,8 @@
 #include "base/result.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
-#include "kv/types/list/list.h"
 #include "kv/state/live_keys.h"
+#include "kv/types/list/list.h"
 #include "model/ids.h"
 
 #include <cstdint>
@@ -48,8 +48,8 @@ class ListOperations {
   [[nodiscard]] base::Result<std::optional<std::uint32_t>> take(List& list, Side side,
                                                                 std::uint64_t count);
   // Inserts where no place is left between the neighbours. False: as above.
-  [[nodiscard]] static base::Result<bool> insert_anew(List& list, base::ByteView behind,
-                                                      base::ByteView value);
+  [[nodiscard]] static base::Result<bool> insert_renumbering(List& list, base::ByteView behind,
+                                                             base::ByteView value);
 
   LiveKeys& keys_;
   model::LogIndex index_;

@@ -54,7 +54,7 @@ std::optional<std::string> between(base::ByteView a, base::ByteView b) {
   } else {
     place = std::string(a) + at(kMiddle);
   }
-  const bool fits = place.size() <= kPlaceBytesMax && a < place && place < b;
+  const bool fits = place.size() <= kListPositionBytesMax && a < place && place < b;
   return fits ? std::optional<std::string>(std::move(place)) : std::nullopt;
 }
 

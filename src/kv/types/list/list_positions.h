@@ -15,7 +15,7 @@ namespace ostraka::kv::places {
 
 inline constexpr std::size_t kNumberBytes = 8;
 // Longer ones are not given: they are parts of keys of the engine.
-inline constexpr std::size_t kPlaceBytesMax = 32 * kNumberBytes;
+inline constexpr std::size_t kListPositionBytesMax = 32 * kNumberBytes;
 // The first item of a list: both ends have the same room.
 inline constexpr std::uint64_t kMiddle = std::uint64_t{1} << 63;
 

@@ -1,10 +1,10 @@
 // Operations that look for an item by its value: LREM, LINSERT, LPOS.
 #include "codec/types/collection.h"
+#include "kv/apply/operation_flags.h"
+#include "kv/apply/operations.h"
 #include "kv/types/list/list_arguments.h"
 #include "kv/types/list/list_operations.h"
 #include "kv/types/string/number.h"
-#include "kv/apply/operation_flags.h"
-#include "kv/apply/operations.h"
 
 #include <limits>
 #include <string>
@@ -25,38 +25,38 @@ base::Status ListOperations::remove(const Operation& operation, Writer& out) {
                                                      : magnitude(operation.number);
   std::vector<std::string> places;
   std::uint64_t looks = 0;
-  ElementWalk walk = list.walk(direction_of(operation.number));
-  for (; walk.valid() && places.size() < wanted; walk.next()) {
+  ElementIterator iter = list.iter(direction_of(operation.number));
+  for (; iter.valid() && places.size() < wanted; iter.next()) {
     if (++looks > kElementsMax) {
       out.failure(Failure::too_many_elements);
       return {};
     }
-    if (walk.value() == operation.value) {
-      places.emplace_back(walk.key());
+    if (iter.value() == operation.value) {
+      places.emplace_back(iter.key());
     }
   }
-  OSTRAKA_TRY(walk.status());
+  OSTRAKA_TRY(iter.status());
   OSTRAKA_TRY(list.remove(places));
   OSTRAKA_TRY(list.commit(index_));
   out.integer(static_cast<std::int64_t>(places.size()));
   return {};
 }
 
-base::Result<bool> ListOperations::insert_anew(List& list, base::ByteView behind,
-                                               base::ByteView value) {
+base::Result<bool> ListOperations::insert_renumbering(List& list, base::ByteView behind,
+                                                      base::ByteView value) {
   std::vector<std::string> values;
   std::size_t bytes = 0;
-  ElementWalk walk = list.walk(Direction::forward);
-  for (; walk.valid(); walk.next()) {
-    if (walk.key() == behind) {
+  ElementIterator iter = list.iter(Direction::forward);
+  for (; iter.valid(); iter.next()) {
+    if (iter.key() == behind) {
       values.emplace_back(value);
     }
-    bytes += values.emplace_back(walk.value()).size();
-    if (bytes > kAnswerBytesMax || values.size() > kElementsMax) {
+    bytes += values.emplace_back(iter.value()).size();
+    if (bytes > kResultBytesMax || values.size() > kElementsMax) {
       return false;
     }
   }
-  OSTRAKA_TRY(walk.status());
+  OSTRAKA_TRY(iter.status());
   OSTRAKA_TRY(list.assign(values));
   return true;
 }
@@ -71,33 +71,33 @@ base::Status ListOperations::insert(const Operation& operation, Writer& out) {
   std::string before;  // the neighbours of the new item; empty: there is none
   std::string behind;
   std::uint64_t looks = 0;
-  ElementWalk walk = list.walk(Direction::forward);
-  for (; walk.valid() && walk.value() != operation.key2; walk.next()) {
+  ElementIterator iter = list.iter(Direction::forward);
+  for (; iter.valid() && iter.value() != operation.key2; iter.next()) {
     if (++looks > kElementsMax) {
       out.failure(Failure::too_many_elements);
       return {};
     }
-    before = walk.key();
+    before = iter.key();
   }
-  OSTRAKA_TRY(walk.status());
-  if (!walk.valid()) {
+  OSTRAKA_TRY(iter.status());
+  if (!iter.valid()) {
     out.integer(-1);
     return {};
   }
   if (in_front) {
-    behind = walk.key();
+    behind = iter.key();
   } else {
-    before = walk.key();
-    walk.next();
-    OSTRAKA_TRY(walk.status());
-    behind = walk.valid() ? std::string(walk.key()) : std::string();
+    before = iter.key();
+    iter.next();
+    OSTRAKA_TRY(iter.status());
+    behind = iter.valid() ? std::string(iter.key()) : std::string();
   }
   if (before.empty() || behind.empty()) {
     OSTRAKA_TRY(list.push(before.empty() ? Side::left : Side::right, operation.value));
   } else {
     OSTRAKA_ASSIGN(bool done, list.insert(before, behind, operation.value));
     if (!done) {
-      OSTRAKA_ASSIGN(done, insert_anew(list, behind, operation.value));
+      OSTRAKA_ASSIGN(done, insert_renumbering(list, behind, operation.value));
     }
     if (!done) {
       out.failure(Failure::too_many_elements);
@@ -109,7 +109,7 @@ base::Status ListOperations::insert(const Operation& operation, Writer& out) {
 }
 
 base::Status ListOperations::find(const Operation& operation, Writer& out) {
-  const bool alone = has_flag(operation, codec::kElementAlone);
+  const bool alone = has_flag(operation, codec::kElementSingle);
   List list(keys_);
   OSTRAKA_ASSIGN(const Found found, list.open(operation.keyspace, operation.key));
   if (!is_there(found, out, [&] { alone ? out.nil() : out.array(0); })) {
@@ -127,19 +127,19 @@ base::Status ListOperations::find(const Operation& operation, Writer& out) {
   std::uint64_t matches = 0;
   std::uint64_t looks = 0;
   std::uint32_t count = 0;
-  ElementWalk walk = list.walk(direction_of(operation.number));
-  for (; walk.valid() && count < wanted && looks < looks_max; walk.next(), ++looks) {
+  ElementIterator iter = list.iter(direction_of(operation.number));
+  for (; iter.valid() && count < wanted && looks < looks_max; iter.next(), ++looks) {
     if (looks == kElementsMax) {
       out.failure(Failure::too_many_elements);
       return {};
     }
-    if (walk.value() == operation.value && ++matches >= rank) {
+    if (iter.value() == operation.value && ++matches >= rank) {
       const std::uint64_t index = operation.number < 0 ? list.size() - 1 - looks : looks;
       items.integer(static_cast<std::int64_t>(index));
       ++count;
     }
   }
-  OSTRAKA_TRY(walk.status());
+  OSTRAKA_TRY(iter.status());
   if (!alone) {
     out.array(count);
   } else if (count == 0) {

@@ -83,7 +83,7 @@ class Lists : public ::testing::Test {
 };
 
 constexpr std::uint32_t kLeft = codec::kListLeft;
-constexpr std::uint32_t kOne = codec::kElementAlone;
+constexpr std::uint32_t kOne = codec::kElementSingle;
 
 TEST_F(Lists, BothEndsGiveAndTake) {
   EXPECT_EQ(push("l", {"b", "c"}), "2");
@@ -119,15 +119,15 @@ TEST_F(Lists, TheFirstListThatIsThereIsPopped) {
   EXPECT_EQ(run(OpCode::list_pop_any, "a", list({"c"}), kLeft, {.first = 2}), "nil");
 }
 
-TEST_F(Lists, ADeadlineStaysWhileThereAreItems) {
+TEST_F(Lists, AnExpiryStaysWhileThereAreItems) {
   push("l", numbers(1, 1000));
   Operation expire = op(OpCode::expire_at, "l");
-  expire.deadline_ms = replica.now_ms + 5000;
+  expire.expiry_ms = replica.now_ms + 5000;
   replica.run(expire);
-  const std::string deadline = replica.read(op(OpCode::deadline, "l"));
+  const std::string deadline = replica.read(op(OpCode::expiry_of, "l"));
   EXPECT_EQ(run(OpCode::list_trim, "l", {}, 0, {.first = 0, .second = 1}), "ok");
   EXPECT_EQ(range("l"), text({"1", "2"}));
-  EXPECT_EQ(replica.read(op(OpCode::deadline, "l")), deadline);
+  EXPECT_EQ(replica.read(op(OpCode::expiry_of, "l")), deadline);
   EXPECT_EQ(run(OpCode::list_trim, "l", {}, 0, {.first = 5, .second = 6}), "ok");
   EXPECT_EQ(replica.read(op(OpCode::exists, "l")), "0");
 }

@@ -29,8 +29,8 @@ base::Result<bool> filter(const Sets& sets, const Collection& from, const Wanted
                           std::vector<std::string>& members) {
   const bool in_others = (wanted.flags & codec::kCombineDifference) == 0;
   std::uint64_t looks = 0;
-  ElementWalk walk(from, Part::members);
-  for (; walk.valid() && members.size() < wanted.members_max; walk.next()) {
+  ElementIterator iter(from, Part::members);
+  for (; iter.valid() && members.size() < wanted.members_max; iter.next()) {
     bool fits = true;
     for (const auto& other : sets) {
       if (!fits || other == nullptr || other.get() == &from) {
@@ -39,14 +39,14 @@ base::Result<bool> filter(const Sets& sets, const Collection& from, const Wanted
       if (++looks > kElementsMax) {
         return false;
       }
-      OSTRAKA_ASSIGN(const auto present, other->find(Part::members, walk.key()));
+      OSTRAKA_ASSIGN(const auto present, other->find(Part::members, iter.key()));
       fits = present.has_value() == in_others;
     }
     if (fits) {
-      members.emplace_back(walk.key());
+      members.emplace_back(iter.key());
     }
   }
-  OSTRAKA_TRY(walk.status());
+  OSTRAKA_TRY(iter.status());
   return true;
 }
 
@@ -58,14 +58,14 @@ base::Result<bool> unite(const Sets& sets, const Wanted& wanted,
     if (set == nullptr) {
       continue;
     }
-    ElementWalk walk(*set, Part::members);
-    for (; walk.valid() && all.size() < wanted.members_max; walk.next()) {
+    ElementIterator iter(*set, Part::members);
+    for (; iter.valid() && all.size() < wanted.members_max; iter.next()) {
       if (++looks > kElementsMax) {
         return false;
       }
-      all.emplace(walk.key());
+      all.emplace(iter.key());
     }
-    OSTRAKA_TRY(walk.status());
+    OSTRAKA_TRY(iter.status());
   }
   members.assign(all.begin(), all.end());
   return true;

@@ -45,7 +45,7 @@ base::Result<Stream::Found> Stream::read_head(Found found) {
   head_.added = in.varint();
   head_.groups = in.varint();
   head_.last_group = in.varint();
-  head_.left_behind = in.varint();
+  head_.orphaned_groups = in.varint();
   if (!in.finished()) {
     return base::fail(base::ErrorCode::corruption, "head of a stream");
   }
@@ -65,7 +65,7 @@ base::Status Stream::commit(model::LogIndex index) {
     out.varint(head_.added);
     out.varint(head_.groups);
     out.varint(head_.last_group);
-    out.varint(head_.left_behind);
+    out.varint(head_.orphaned_groups);
     collection_.set_attributes(attributes);
     head_changed_ = false;
   }
@@ -77,7 +77,7 @@ base::Result<std::optional<base::ByteView>> Stream::find(StreamId id) {
   return collection_.find(Part::items, codec::encode_stream_id(id));
 }
 
-ElementWalk Stream::walk(StreamId first, StreamId last, Direction direction) const {
+ElementIterator Stream::iter(StreamId first, StreamId last, Direction direction) const {
   const std::string lower = codec::encode_stream_id(std::max(first, head_.first));
   const auto behind = codec::next_id(std::min(last, head_.last));
   std::string upper = behind.has_value() ? codec::encode_stream_id(*behind) : std::string();
@@ -114,11 +114,11 @@ base::Result<std::uint64_t> Stream::count_below(StreamId id, std::uint64_t enoug
   const auto last = codec::previous_id(id);
   std::uint64_t count = 0;
   if (last.has_value() && size() > 0) {
-    ElementWalk walk = this->walk({}, *last);
-    for (; walk.valid() && count < enough; walk.next()) {
+    ElementIterator iter = this->iter({}, *last);
+    for (; iter.valid() && count < enough; iter.next()) {
       ++count;
     }
-    OSTRAKA_TRY(walk.status());
+    OSTRAKA_TRY(iter.status());
   }
   return count;
 }
@@ -126,14 +126,14 @@ base::Result<std::uint64_t> Stream::count_below(StreamId id, std::uint64_t enoug
 base::Status Stream::remove_oldest(std::uint64_t count) {
   std::vector<StreamId> oldest;
   StreamId first;  // of those that stay
-  ElementWalk walk = this->walk({}, codec::kStreamIdMax);
-  for (; walk.valid() && oldest.size() < count; walk.next()) {
-    oldest.push_back(codec::decode_stream_id(walk.key()));
+  ElementIterator iter = this->iter({}, codec::kStreamIdMax);
+  for (; iter.valid() && oldest.size() < count; iter.next()) {
+    oldest.push_back(codec::decode_stream_id(iter.key()));
   }
-  if (walk.valid()) {
-    first = codec::decode_stream_id(walk.key());
+  if (iter.valid()) {
+    first = codec::decode_stream_id(iter.key());
   }
-  OSTRAKA_TRY(walk.status());
+  OSTRAKA_TRY(iter.status());
   if (oldest.size() < count) {
     return base::fail(base::ErrorCode::corruption, "a stream is shorter than its record says");
   }
@@ -150,12 +150,12 @@ base::Status Stream::find_first() {
   lost_first_ = false;
   StreamId first;
   if (size() > 0) {
-    const ElementWalk walk = this->walk({}, codec::kStreamIdMax);
-    OSTRAKA_TRY(walk.status());
-    if (!walk.valid()) {
+    const ElementIterator iter = this->iter({}, codec::kStreamIdMax);
+    OSTRAKA_TRY(iter.status());
+    if (!iter.valid()) {
       return base::fail(base::ErrorCode::corruption, "a stream is shorter than its record says");
     }
-    first = codec::decode_stream_id(walk.key());
+    first = codec::decode_stream_id(iter.key());
   }
   change_head().first = first;
   return {};

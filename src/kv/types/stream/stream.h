@@ -8,8 +8,8 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "codec/types/stream.h"
-#include "kv/types/collection/collection.h"
 #include "kv/state/live_keys.h"
+#include "kv/types/collection/collection.h"
 #include "model/ids.h"
 
 #include <cstdint>
@@ -24,14 +24,14 @@ struct StreamHead {
   codec::StreamId max_removed;  // the highest one that stream_remove has removed
   std::uint64_t added = 0;      // entries, ever
   std::uint64_t groups = 0;
-  std::uint64_t last_group = 0;   // the highest number that a group got
-  std::uint64_t left_behind = 0;  // groups that are gone and have rows yet
+  std::uint64_t last_group = 0;       // the highest number that a group got
+  std::uint64_t orphaned_groups = 0;  // groups that are gone and have rows yet
 };
 
 class Stream {
  public:
   using Found = Collection::Found;
-  using Direction = ElementWalk::Direction;
+  using Direction = ElementIterator::Direction;
 
   explicit Stream(LiveKeys& keys) : collection_(keys, codec::DataType::stream) {}
 
@@ -53,8 +53,8 @@ class Stream {
   // The fields; valid until the next call.
   [[nodiscard]] base::Result<std::optional<base::ByteView>> find(codec::StreamId id);
   // Entries of [first, last], from either side; writing ends it.
-  [[nodiscard]] ElementWalk walk(codec::StreamId first, codec::StreamId last,
-                                 Direction direction = Direction::forward) const;
+  [[nodiscard]] ElementIterator iter(codec::StreamId first, codec::StreamId last,
+                                     Direction direction = Direction::forward) const;
 
   // Requires an id above head().last.
   [[nodiscard]] base::Status append(codec::StreamId id, base::ByteView fields);

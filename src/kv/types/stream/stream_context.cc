@@ -34,7 +34,7 @@ void EntryList::add_removed(StreamId id) {
 }
 
 bool EntryList::is_full() const {
-  return encoded_.size() > kAnswerBytesMax || count_ >= kElementsMax;
+  return encoded_.size() > kResultBytesMax || count_ >= kElementsMax;
 }
 
 void EntryList::write(codec::ResultWriter& out) const {
@@ -78,7 +78,7 @@ base::Result<bool> require_group(Stream::Found found, StreamGroup& group,
 }
 
 base::Status StreamContext::commit(Stream& stream) const {
-  if (stream.head().left_behind > 0) {
+  if (stream.head().orphaned_groups > 0) {
     OSTRAKA_TRY(StreamGroup::sweep(stream));
   }
   return stream.commit(index);

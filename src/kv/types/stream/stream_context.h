@@ -62,6 +62,6 @@ class EntryList {
 // How many entries there ever were up to this one, if that can be told; else kReadUnknown.
 [[nodiscard]] std::int64_t entries_up_to(const Stream& stream, codec::StreamId id);
 // Whether entries behind an id may have been removed one by one: then counting on is wrong.
-[[nodiscard]] bool has_gap_behind(const Stream& stream, codec::StreamId id);
+[[nodiscard]] bool has_gap_after(const Stream& stream, codec::StreamId id);
 
 }  // namespace ostraka::kv

@@ -66,7 +66,7 @@ base::Result<std::uint64_t> excess_of(const Stream& stream, const codec::Operati
         operation.key2.substr(operation.key2.size() - codec::kStreamIdBytes);
     OSTRAKA_ASSIGN(count, stream.count_below(codec::decode_stream_id(lowest), kElementsMax));
   }
-  if (has_option(operation, codec::kStreamTrimNearly)) {
+  if (has_option(operation, codec::kStreamTrimApproximate)) {
     count -= count == stream.size() ? 0 : count % kEntriesPerPiece;
     const auto limit = static_cast<std::uint64_t>(std::max<std::int64_t>(operation.number2, 0));
     if (limit != 0 && count > limit) {
@@ -175,9 +175,9 @@ base::Status StreamEntryOperations::set_id(const Operation& operation, Writer& o
   const bool sets_added = has_option(operation, codec::kStreamSetAdded);
   const auto added = static_cast<std::uint64_t>(operation.number);
   if (stream.size() > 0) {
-    const ElementWalk walk = stream.walk({}, codec::kStreamIdMax, Stream::Direction::reverse);
-    OSTRAKA_TRY(walk.status());
-    if (walk.valid() && id < codec::decode_stream_id(walk.key())) {
+    const ElementIterator iter = stream.iter({}, codec::kStreamIdMax, Stream::Direction::reverse);
+    OSTRAKA_TRY(iter.status());
+    if (iter.valid() && id < codec::decode_stream_id(iter.key())) {
       out.failure(Failure::id_below_entries);
       return {};
     }
@@ -218,16 +218,16 @@ base::Status StreamEntryOperations::range(const Operation& operation, Writer& ou
     const std::uint64_t enough = operation.number == 0
                                      ? std::numeric_limits<std::uint64_t>::max()
                                      : static_cast<std::uint64_t>(operation.number);
-    ElementWalk walk =
-        stream.walk(codec::decode_stream_id(operation.key2),
+    ElementIterator iter =
+        stream.iter(codec::decode_stream_id(operation.key2),
                     codec::decode_stream_id(operation.key2.substr(codec::kStreamIdBytes)),
                     has_option(operation, codec::kStreamReverse) ? Stream::Direction::reverse
                                                                  : Stream::Direction::forward);
-    for (; walk.valid() && entries.count() < enough && !entries.is_full(); walk.next()) {
-      entries.add(codec::decode_stream_id(walk.key()), walk.value());
+    for (; iter.valid() && entries.count() < enough && !entries.is_full(); iter.next()) {
+      entries.add(codec::decode_stream_id(iter.key()), iter.value());
     }
-    OSTRAKA_TRY(walk.status());
-    if (walk.valid() && entries.count() < enough) {
+    OSTRAKA_TRY(iter.status());
+    if (iter.valid() && entries.count() < enough) {
       out.failure(Failure::too_many_elements);
       return {};
     }

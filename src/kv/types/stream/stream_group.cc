@@ -13,12 +13,12 @@ using codec::StreamId;
 
 // How a row's key begins. What follows are numbers, big-endian, then a name or an id.
 enum class Row : char {
-  group = 'g',        // name
-  name = 'n',         // group, name of a consumer -> its number
-  consumer = 'c',     // group, consumer
-  pending = 'p',      // group, id
-  owned = 'o',        // group, consumer, id
-  left_behind = 'x',  // group that is gone -> where its rows go on
+  group = 'g',            // name
+  name = 'n',             // group, name of a consumer -> its number
+  consumer = 'c',         // group, consumer
+  pending = 'p',          // group, id
+  owned = 'o',            // group, consumer, id
+  orphaned_groups = 'x',  // group that is gone -> where its rows go on
 };
 // Of a group by its number, in the order in which they are removed.
 constexpr Row kRowsOfGroup[] = {Row::consumer, Row::name, Row::owned, Row::pending};
@@ -112,8 +112,8 @@ std::string encode_pending(const PendingEntry& entry) {
 
 }  // namespace
 
-base::Result<PendingEntry> StreamGroup::Walk::entry() const {
-  return decode_pending(walk_.value());
+base::Result<PendingEntry> StreamGroup::Scan::entry() const {
+  return decode_pending(iter_.value());
 }
 
 base::Status StreamGroup::put(const std::string& key, base::ByteView value) {
@@ -186,8 +186,8 @@ base::Status StreamGroup::remove() {
   --stream.groups;
   OSTRAKA_TRY(erase(group_key(name_)));
   if (head_.consumers > 0) {
-    ++stream.left_behind;
-    OSTRAKA_TRY(put(row_key(Row::left_behind, head_.number), {}));
+    ++stream.orphaned_groups;
+    OSTRAKA_TRY(put(row_key(Row::orphaned_groups, head_.number), {}));
   }
   return {};
 }
@@ -198,15 +198,15 @@ base::Status StreamGroup::sweep(Stream& stream) {
   std::string row;
   std::string from;
   {
-    const std::string first(1, static_cast<char>(Row::left_behind));
-    const ElementWalk walk(rows, Part::others, ElementWalk::Direction::forward, first,
-                           behind(first));
-    OSTRAKA_TRY(walk.status());
-    if (!walk.valid()) {
+    const std::string first(1, static_cast<char>(Row::orphaned_groups));
+    const ElementIterator iter(rows, Part::others, ElementIterator::Direction::forward, first,
+                               behind(first));
+    OSTRAKA_TRY(iter.status());
+    if (!iter.valid()) {
       return base::fail(base::ErrorCode::corruption, "a group that was left behind is missing");
     }
-    row = walk.key();
-    from = walk.value();
+    row = iter.key();
+    from = iter.value();
   }
   std::vector<std::string> swept;
   for (const Row kind : kRowsOfGroup) {
@@ -215,12 +215,12 @@ base::Status StreamGroup::sweep(Stream& stream) {
     if (from >= end || swept.size() == kSweptRows) {
       continue;
     }
-    ElementWalk walk(rows, Part::others, ElementWalk::Direction::forward, std::max(from, prefix),
-                     end);
-    for (; walk.valid() && swept.size() < kSweptRows; walk.next()) {
-      swept.emplace_back(walk.key());
+    ElementIterator iter(rows, Part::others, ElementIterator::Direction::forward,
+                         std::max(from, prefix), end);
+    for (; iter.valid() && swept.size() < kSweptRows; iter.next()) {
+      swept.emplace_back(iter.key());
     }
-    OSTRAKA_TRY(walk.status());
+    OSTRAKA_TRY(iter.status());
   }
   for (const std::string& key : swept) {
     OSTRAKA_TRY(rows.remove(Part::others, key));
@@ -228,24 +228,25 @@ base::Status StreamGroup::sweep(Stream& stream) {
   if (swept.size() == kSweptRows) {
     OSTRAKA_TRY(rows.put(Part::others, row, swept.back()));
   } else {
-    --stream.change_head().left_behind;
+    --stream.change_head().orphaned_groups;
     OSTRAKA_TRY(rows.remove(Part::others, row));
   }
   return {};
 }
 
-ElementWalk StreamGroup::walk_groups(const Stream& stream) {
+ElementIterator StreamGroup::scan_groups(const Stream& stream) {
   const std::string first(1, static_cast<char>(Row::group));
-  return {stream.collection(), Part::others, ElementWalk::Direction::forward, first, behind(first)};
+  return {stream.collection(), Part::others, ElementIterator::Direction::forward, first,
+          behind(first)};
 }
 
 base::Result<std::vector<std::string>> StreamGroup::names(const Stream& stream) {
   std::vector<std::string> names;
-  ElementWalk walk = walk_groups(stream);
-  for (; walk.valid() && names.size() <= kElementsMax; walk.next()) {
-    names.emplace_back(name_at(walk));
+  ElementIterator iter = scan_groups(stream);
+  for (; iter.valid() && names.size() <= kElementsMax; iter.next()) {
+    names.emplace_back(name_at(iter));
   }
-  OSTRAKA_TRY(walk.status());
+  OSTRAKA_TRY(iter.status());
   return names;
 }
 
@@ -282,23 +283,23 @@ base::Result<const GroupConsumer*> StreamGroup::consumer(std::uint64_t number) {
   return &loaded->consumer;
 }
 
-ElementWalk StreamGroup::walk_consumers() const {
+ElementIterator StreamGroup::scan_consumers() const {
   const std::string first = row_key(Row::name, head_.number);
-  return {stream_.collection(), Part::others, ElementWalk::Direction::forward, first,
+  return {stream_.collection(), Part::others, ElementIterator::Direction::forward, first,
           behind(first)};
 }
 
 base::Result<std::vector<std::uint64_t>> StreamGroup::consumers() const {
   std::vector<std::uint64_t> numbers;
-  ElementWalk walk = walk_consumers();
-  for (; walk.valid() && numbers.size() <= kElementsMax; walk.next()) {
-    numbers.push_back(number_at(walk));
+  ElementIterator iter = scan_consumers();
+  for (; iter.valid() && numbers.size() <= kElementsMax; iter.next()) {
+    numbers.push_back(number_at(iter));
   }
-  OSTRAKA_TRY(walk.status());
+  OSTRAKA_TRY(iter.status());
   return numbers;
 }
 
-base::Result<std::uint64_t> StreamGroup::meet_consumer(base::ByteView name, std::int64_t now_ms) {
+base::Result<std::uint64_t> StreamGroup::touch_consumer(base::ByteView name, std::int64_t now_ms) {
   OSTRAKA_ASSIGN(const auto found, find_consumer(name));
   if (found.has_value()) {
     OSTRAKA_ASSIGN(Loaded* const loaded, load_consumer(*found));
@@ -323,11 +324,11 @@ base::Result<bool> StreamGroup::remove_consumer(std::uint64_t number) {
     return false;
   }
   std::vector<StreamId> ids;
-  Walk walk = this->walk({}, number);
-  for (; walk.valid(); walk.next()) {
-    ids.push_back(walk.id());
+  Scan iter = this->iter({}, number);
+  for (; iter.valid(); iter.next()) {
+    ids.push_back(iter.id());
   }
-  OSTRAKA_TRY(walk.status());
+  OSTRAKA_TRY(iter.status());
   for (const StreamId id : ids) {
     OSTRAKA_TRY(release(id, {.consumer = number, .delivered_ms = 0, .times = 0}));
   }
@@ -387,17 +388,17 @@ base::Status StreamGroup::release(StreamId id, const PendingEntry& entry) {
     return {};
   }
   head.acknowledged = 0;
-  const Walk walk = this->walk(head.oldest, std::nullopt);
-  OSTRAKA_TRY(walk.status());
-  if (!walk.valid()) {
+  const Scan iter = this->iter(head.oldest, std::nullopt);
+  OSTRAKA_TRY(iter.status());
+  if (!iter.valid()) {
     return base::fail(base::ErrorCode::corruption,
                       "a group has fewer pending entries than it says");
   }
-  head.oldest = walk.id();
+  head.oldest = iter.id();
   return {};
 }
 
-StreamGroup::Walk StreamGroup::walk(StreamId first, std::optional<std::uint64_t> consumer) const {
+StreamGroup::Scan StreamGroup::iter(StreamId first, std::optional<std::uint64_t> consumer) const {
   const std::string prefix = consumer.has_value() ? owned_prefix(head_.number, *consumer)
                                                   : row_key(Row::pending, head_.number);
   std::string lower = prefix;
@@ -411,14 +412,15 @@ StreamGroup::Walk StreamGroup::walk(StreamId first, std::optional<std::uint64_t>
 
 base::Result<StreamId> StreamGroup::last_pending() const {
   const std::string lower = pending_key(head_.number, head_.oldest);
-  const ElementWalk walk(stream_.collection(), Part::others, ElementWalk::Direction::reverse, lower,
-                         pending_key(head_.number, head_.newest) + '\0');
-  OSTRAKA_TRY(walk.status());
-  if (!walk.valid()) {
+  const ElementIterator iter(stream_.collection(), Part::others,
+                             ElementIterator::Direction::reverse, lower,
+                             pending_key(head_.number, head_.newest) + '\0');
+  OSTRAKA_TRY(iter.status());
+  if (!iter.valid()) {
     return base::fail(base::ErrorCode::corruption,
                       "a group has fewer pending entries than it says");
   }
-  const base::ByteView key = walk.key();
+  const base::ByteView key = iter.key();
   return codec::decode_stream_id(key.substr(key.size() - codec::kStreamIdBytes));
 }
 

@@ -68,8 +68,8 @@ class StreamGroup {
   // Names of all groups, in order; it ends with one more than kElementsMax.
   [[nodiscard]] static base::Result<std::vector<std::string>> names(const Stream& stream);
   // The same however many there are: name_at() of each row. Writing ends it.
-  [[nodiscard]] static ElementWalk walk_groups(const Stream& stream);
-  [[nodiscard]] static base::ByteView name_at(const ElementWalk& groups) {
+  [[nodiscard]] static ElementIterator scan_groups(const Stream& stream);
+  [[nodiscard]] static base::ByteView name_at(const ElementIterator& groups) {
     return groups.key().substr(1);
   }
 
@@ -88,12 +88,13 @@ class StreamGroup {
   // Numbers of all, in the order of their names; it ends with one more than kElementsMax.
   [[nodiscard]] base::Result<std::vector<std::uint64_t>> consumers() const;
   // The same however many there are: number_at() of each row. Writing ends it.
-  [[nodiscard]] ElementWalk walk_consumers() const;
-  [[nodiscard]] static std::uint64_t number_at(const ElementWalk& consumers) {
+  [[nodiscard]] ElementIterator scan_consumers() const;
+  [[nodiscard]] static std::uint64_t number_at(const ElementIterator& consumers) {
     return base::Reader(consumers.value()).varint();
   }
   // The one of this name, new if need be, seen now.
-  [[nodiscard]] base::Result<std::uint64_t> meet_consumer(base::ByteView name, std::int64_t now_ms);
+  [[nodiscard]] base::Result<std::uint64_t> touch_consumer(base::ByteView name,
+                                                           std::int64_t now_ms);
   // With all that it has. False: that is more than one operation may remove.
   [[nodiscard]] base::Result<bool> remove_consumer(std::uint64_t number);
 
@@ -103,8 +104,8 @@ class StreamGroup {
                                     const PendingEntry& entry);
   [[nodiscard]] base::Status release(codec::StreamId id, const PendingEntry& entry);
   // Ids from `first` on: of one consumer, or all. Writing ends it.
-  class Walk;
-  [[nodiscard]] Walk walk(codec::StreamId first, std::optional<std::uint64_t> consumer) const;
+  class Scan;
+  [[nodiscard]] Scan iter(codec::StreamId first, std::optional<std::uint64_t> consumer) const;
   // Requires that there is one.
   [[nodiscard]] base::Result<codec::StreamId> last_pending() const;
 
@@ -125,22 +126,22 @@ class StreamGroup {
   std::map<std::uint64_t, Loaded> consumers_;  // those that were spoken of
 };
 
-class StreamGroup::Walk {
+class StreamGroup::Scan {
  public:
-  Walk(const Collection& rows, const std::string& lower, const std::string& upper)
-      : walk_(rows, Part::others, ElementWalk::Direction::forward, lower, upper) {}
-  [[nodiscard]] bool valid() const { return walk_.valid(); }
-  void next() { walk_.next(); }
+  Scan(const Collection& rows, const std::string& lower, const std::string& upper)
+      : iter_(rows, Part::others, ElementIterator::Direction::forward, lower, upper) {}
+  [[nodiscard]] bool valid() const { return iter_.valid(); }
+  void next() { iter_.next(); }
   [[nodiscard]] codec::StreamId id() const {
-    const base::ByteView key = walk_.key();
+    const base::ByteView key = iter_.key();
     return codec::decode_stream_id(key.substr(key.size() - codec::kStreamIdBytes));
   }
   // Of a walk through those of all consumers. Errors: corruption.
   [[nodiscard]] base::Result<PendingEntry> entry() const;
-  [[nodiscard]] base::Status status() const { return walk_.status(); }
+  [[nodiscard]] base::Status status() const { return iter_.status(); }
 
  private:
-  ElementWalk walk_;
+  ElementIterator iter_;
 };
 
 }  // namespace ostraka::kv

@@ -16,7 +16,7 @@ StreamId id_of_group(const codec::Operation& operation, const Stream& stream) {
                                                          : stream.head().last;
 }
 
-bool refuses_name(base::ByteView name, codec::ResultWriter& out) {
+bool rejects_name(base::ByteView name, codec::ResultWriter& out) {
   if (name.size() > kElementNameMax) {
     out.failure(Failure::too_long);
   }
@@ -26,7 +26,7 @@ bool refuses_name(base::ByteView name, codec::ResultWriter& out) {
 }  // namespace
 
 base::Status StreamGroupOperations::create_group(const Operation& operation, Writer& out) {
-  if (refuses_name(operation.key2, out)) {
+  if (rejects_name(operation.key2, out)) {
     return {};
   }
   Stream stream(context_.keys);
@@ -83,7 +83,7 @@ base::Status StreamGroupOperations::remove_group(const Operation& operation, Wri
 }
 
 base::Status StreamGroupOperations::create_consumer(const Operation& operation, Writer& out) {
-  if (refuses_name(operation.value, out)) {
+  if (rejects_name(operation.value, out)) {
     return {};
   }
   Stream stream(context_.keys);
@@ -95,7 +95,7 @@ base::Status StreamGroupOperations::create_consumer(const Operation& operation, 
   }
   OSTRAKA_ASSIGN(const auto taken, group.find_consumer(operation.value));
   if (!taken.has_value()) {
-    OSTRAKA_TRY(group.meet_consumer(operation.value, context_.now_ms()));
+    OSTRAKA_TRY(group.touch_consumer(operation.value, context_.now_ms()));
     OSTRAKA_TRY(group.save());
     OSTRAKA_TRY(context_.commit(stream));
   }

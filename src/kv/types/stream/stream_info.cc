@@ -12,7 +12,7 @@ using codec::Failure;
 using codec::ResultWriter;
 using codec::StreamId;
 
-bool has_gap_behind(const Stream& stream, StreamId id) {
+bool has_gap_after(const Stream& stream, StreamId id) {
   const StreamHead& head = stream.head();
   return stream.size() > 0 && head.max_removed != StreamId() && head.first <= head.max_removed &&
          id <= head.max_removed;
@@ -41,7 +41,7 @@ void write_count(std::int64_t count, ResultWriter& out) {
 // Entries that the group has yet to read; nil when that can't be told.
 void write_lag(const Stream& stream, const StreamGroup::Head& group, ResultWriter& out) {
   const auto added = static_cast<std::int64_t>(stream.head().added);
-  const bool is_counted = group.read != kReadUnknown && !has_gap_behind(stream, group.last);
+  const bool is_counted = group.read != kReadUnknown && !has_gap_after(stream, group.last);
   const std::int64_t read =
       is_counted && added != 0 ? group.read : entries_up_to(stream, group.last);
   if (added == 0) {
@@ -57,11 +57,11 @@ void write_lag(const Stream& stream, const StreamGroup::Head& group, ResultWrite
 base::Result<EntryList> entries_of(const Stream& stream, Stream::Direction direction,
                                    std::uint64_t enough) {
   EntryList entries;
-  ElementWalk walk = stream.walk({}, codec::kStreamIdMax, direction);
-  for (; walk.valid() && entries.count() < enough && !entries.is_full(); walk.next()) {
-    entries.add(codec::decode_stream_id(walk.key()), walk.value());
+  ElementIterator iter = stream.iter({}, codec::kStreamIdMax, direction);
+  for (; iter.valid() && entries.count() < enough && !entries.is_full(); iter.next()) {
+    entries.add(codec::decode_stream_id(iter.key()), iter.value());
   }
-  OSTRAKA_TRY(walk.status());
+  OSTRAKA_TRY(iter.status());
   return entries;
 }
 
@@ -81,10 +81,10 @@ struct Items {
   std::string encoded;
   ResultWriter out{encoded};
   std::uint32_t count = 0;
-  bool is_cut = false;  // something in it is longer than an answer may be
+  bool is_truncated = false;  // something in it is longer than an answer may be
 
   [[nodiscard]] bool is_full() const {
-    return is_cut || encoded.size() > kAnswerBytesMax || count > kElementsMax;
+    return is_truncated || encoded.size() > kResultBytesMax || count > kElementsMax;
   }
   void write(ResultWriter& answer) const {
     if (is_full()) {
@@ -101,12 +101,12 @@ base::Status write_pending(StreamGroup& group, std::optional<std::uint64_t> cons
                            std::uint64_t enough, Items& items) {
   ResultWriter& out = items.out;
   std::vector<StreamId> ids;
-  StreamGroup::Walk walk = group.walk({}, consumer);
-  for (; walk.valid() && ids.size() < enough && ids.size() <= kElementsMax; walk.next()) {
-    ids.push_back(walk.id());
+  StreamGroup::Scan iter = group.iter({}, consumer);
+  for (; iter.valid() && ids.size() < enough && ids.size() <= kElementsMax; iter.next()) {
+    ids.push_back(iter.id());
   }
-  OSTRAKA_TRY(walk.status());
-  items.is_cut = items.is_cut || ids.size() > kElementsMax;
+  OSTRAKA_TRY(iter.status());
+  items.is_truncated = items.is_truncated || ids.size() > kElementsMax;
   out.array(static_cast<std::uint32_t>(ids.size()));
   for (const StreamId id : ids) {
     OSTRAKA_ASSIGN(const auto entry, group.find_pending(id));
@@ -162,7 +162,7 @@ base::Status write_groups(Stream& stream, std::uint64_t enough, Items& items) {
     Items consumers;
     OSTRAKA_TRY(write_consumers(group, enough, consumers));
     consumers.write(items.out);
-    items.is_cut = items.is_cut || consumers.is_full();
+    items.is_truncated = items.is_truncated || consumers.is_full();
     ++items.count;
   }
   return {};
@@ -197,7 +197,7 @@ base::Status StreamInfo::info(const Operation& operation, Writer& out) {
     Items groups;
     OSTRAKA_TRY(write_groups(stream, enough, groups));
     groups.write(answer.out);
-    answer.is_cut = entries.is_full() || groups.is_full();
+    answer.is_truncated = entries.is_full() || groups.is_full();
     answer.count = 7;
   }
   answer.write(out);

@@ -43,7 +43,7 @@ base::Status StreamOperations::perform(const codec::Operation& operation, model:
       {OpCode::stream_range, &run_on<StreamEntryOperations, &StreamEntryOperations::range>},
       {OpCode::stream_remove, &run_on<StreamEntryOperations, &StreamEntryOperations::remove>},
       {OpCode::stream_trim, &run_on<StreamEntryOperations, &StreamEntryOperations::trim>},
-      {OpCode::stream_claim, &run_on<StreamPendingOperations, &StreamPendingOperations::claim>},
+      {OpCode::stream_claim, &run_on<StreamPendingOperations, &StreamPendingOperations::xclaim>},
       {OpCode::stream_claim_idle,
        &run_on<StreamPendingOperations, &StreamPendingOperations::claim_idle>},
       {OpCode::stream_pending, &run_on<StreamPendingOperations, &StreamPendingOperations::pending>},

@@ -26,9 +26,9 @@ bool is_idle(const PendingEntry& entry, std::int64_t for_ms, std::int64_t now_ms
 std::int64_t delivery_time(const codec::Operation& operation, std::int64_t now_ms) {
   std::int64_t time = now_ms;
   if (has_option(operation, codec::kClaimTime)) {
-    time = operation.deadline_ms;
+    time = operation.expiry_ms;
   } else if (has_option(operation, codec::kClaimIdle) &&
-             __builtin_sub_overflow(now_ms, operation.deadline_ms, &time)) {
+             __builtin_sub_overflow(now_ms, operation.expiry_ms, &time)) {
     time = now_ms;
   }
   return time < 0 || time > now_ms ? now_ms : time;
@@ -42,20 +42,20 @@ struct Claim {
 };
 
 std::optional<Claim> decode_claim(base::ByteView list) {
-  Claim claim;
+  Claim xclaim;
   base::ByteView id;
   codec::ListReader items(list);
-  if (!codec::is_list(list) || !items.next(claim.group) || !items.next(claim.consumer) ||
-      claim.consumer.size() > kElementNameMax) {
+  if (!codec::is_list(list) || !items.next(xclaim.group) || !items.next(xclaim.consumer) ||
+      xclaim.consumer.size() > kElementNameMax) {
     return std::nullopt;
   }
   if (items.next(id)) {
     if (id.size() != codec::kStreamIdBytes) {
       return std::nullopt;
     }
-    claim.id = codec::decode_stream_id(id);
+    xclaim.id = codec::decode_stream_id(id);
   }
-  return claim;
+  return xclaim;
 }
 
 }  // namespace
@@ -88,22 +88,22 @@ base::Status StreamPendingOperations::pending(const Operation& operation, Writer
     }
   }
   std::vector<std::pair<StreamId, PendingEntry>> entries;
-  StreamGroup::Walk walk = group.walk(codec::decode_stream_id(ids), consumer);
+  StreamGroup::Scan iter = group.iter(codec::decode_stream_id(ids), consumer);
   std::uint64_t looked = 0;
-  for (; walk.valid() && walk.id() <= last && looked <= kElementsMax &&
+  for (; iter.valid() && iter.id() <= last && looked <= kElementsMax &&
          std::cmp_less(entries.size(), operation.number);
-       walk.next(), ++looked) {
+       iter.next(), ++looked) {
     std::optional<PendingEntry> entry;
     if (consumer.has_value()) {
-      OSTRAKA_ASSIGN(entry, group.find_pending(walk.id()));
+      OSTRAKA_ASSIGN(entry, group.find_pending(iter.id()));
     } else {
-      OSTRAKA_ASSIGN(entry, walk.entry());
+      OSTRAKA_ASSIGN(entry, iter.entry());
     }
     if (entry.has_value() && is_idle(*entry, operation.number2, context_.now_ms())) {
-      entries.emplace_back(walk.id(), *entry);
+      entries.emplace_back(iter.id(), *entry);
     }
   }
-  OSTRAKA_TRY(walk.status());
+  OSTRAKA_TRY(iter.status());
   if (looked > kElementsMax) {
     out.failure(Failure::too_many_elements);
     return {};
@@ -130,7 +130,7 @@ base::Status StreamPendingOperations::pending_summary(StreamGroup& group, Writer
     out.nil();
     return {};
   }
-  const StreamGroup::Walk first = group.walk({}, std::nullopt);
+  const StreamGroup::Scan first = group.iter({}, std::nullopt);
   OSTRAKA_TRY(first.status());
   if (!first.valid()) {
     return base::fail(base::ErrorCode::corruption, "a pending entry of a stream is missing");
@@ -148,7 +148,7 @@ base::Status StreamPendingOperations::pending_summary(StreamGroup& group, Writer
       consumers.bytes(std::to_string(consumer->pending));
       ++count;
     }
-    if (busy.size() > kAnswerBytesMax) {
+    if (busy.size() > kResultBytesMax) {
       out.failure(Failure::too_many_elements);
       return {};
     }
@@ -162,26 +162,26 @@ base::Status StreamPendingOperations::pending_summary(StreamGroup& group, Writer
   return {};
 }
 
-base::Status StreamPendingOperations::claim(const Operation& operation, Writer& out) {
-  const std::optional<Claim> claim = decode_claim(operation.key2);
-  if (!claim.has_value() || !are_stream_ids(operation.value)) {
+base::Status StreamPendingOperations::xclaim(const Operation& operation, Writer& out) {
+  const std::optional<Claim> xclaim = decode_claim(operation.key2);
+  if (!xclaim.has_value() || !are_stream_ids(operation.value)) {
     out.failure(Failure::bad_arguments);
     return {};
   }
   Stream stream(context_.keys);
   OSTRAKA_ASSIGN(const Found found, stream.edit(operation.keyspace, operation.key));
-  StreamGroup group(stream, claim->group);
+  StreamGroup group(stream, xclaim->group);
   OSTRAKA_ASSIGN(const bool present, require_group(found, group, operation, out));
   if (!present) {
     return {};
   }
-  if (claim->id.has_value() && *claim->id > group.head().last) {
-    group.change_head().last = *claim->id;
+  if (xclaim->id.has_value() && *xclaim->id > group.head().last) {
+    group.change_head().last = *xclaim->id;
   }
   const std::int64_t now = context_.now_ms();
   const bool ids_only = has_option(operation, codec::kClaimIdsOnly);
-  EntryList claimed;
-  for (base::ByteView ids = operation.value; !ids.empty() && !claimed.is_full();
+  EntryList claimed_entries;
+  for (base::ByteView ids = operation.value; !ids.empty() && !claimed_entries.is_full();
        ids.remove_prefix(codec::kStreamIdBytes)) {
     const StreamId id = codec::decode_stream_id(ids);
     OSTRAKA_ASSIGN(const auto old, group.find_pending(id));
@@ -196,8 +196,8 @@ base::Status StreamPendingOperations::claim(const Operation& operation, Writer& 
     if (!is_free && (!old.has_value() || !is_idle(*old, operation.number, now))) {
       continue;
     }
-    ids_only ? claimed.add_id(id) : claimed.add(id, *fields);
-    OSTRAKA_ASSIGN(const std::uint64_t consumer, group.meet_consumer(claim->consumer, now));
+    ids_only ? claimed_entries.add_id(id) : claimed_entries.add(id, *fields);
+    OSTRAKA_ASSIGN(const std::uint64_t consumer, group.touch_consumer(xclaim->consumer, now));
     const std::uint64_t times = (old.has_value() ? old->times : 1) + (ids_only ? 0 : 1);
     OSTRAKA_TRY(group.assign(id, old,
                              {.consumer = consumer,
@@ -208,19 +208,19 @@ base::Status StreamPendingOperations::claim(const Operation& operation, Writer& 
   }
   OSTRAKA_TRY(group.save());
   OSTRAKA_TRY(context_.commit(stream));
-  claimed.write(out);
+  claimed_entries.write(out);
   return {};
 }
 
 base::Status StreamPendingOperations::claim_idle(const Operation& operation, Writer& out) {
-  const std::optional<Claim> claim = decode_claim(operation.key2);
-  if (!claim.has_value() || !claim->id.has_value() || operation.number2 <= 0) {
+  const std::optional<Claim> xclaim = decode_claim(operation.key2);
+  if (!xclaim.has_value() || !xclaim->id.has_value() || operation.number2 <= 0) {
     out.failure(Failure::bad_arguments);
     return {};
   }
   Stream stream(context_.keys);
   OSTRAKA_ASSIGN(const Found found, stream.edit(operation.keyspace, operation.key));
-  StreamGroup group(stream, claim->group);
+  StreamGroup group(stream, xclaim->group);
   OSTRAKA_ASSIGN(const bool present, require_group(found, group, operation, out));
   if (!present) {
     return {};
@@ -231,30 +231,30 @@ base::Status StreamPendingOperations::claim_idle(const Operation& operation, Wri
   const bool ids_only = has_option(operation, codec::kClaimIdsOnly);
   std::vector<std::pair<StreamId, PendingEntry>> idle;
   std::vector<std::pair<StreamId, PendingEntry>> gone;
-  EntryList claimed;
+  EntryList claimed_entries;
   EntryList removed;
-  StreamGroup::Walk walk = group.walk(*claim->id, std::nullopt);
-  for (std::uint64_t looks = 0; walk.valid() && looks < looks_max && !claimed.is_full() &&
+  StreamGroup::Scan iter = group.iter(*xclaim->id, std::nullopt);
+  for (std::uint64_t looks = 0; iter.valid() && looks < looks_max && !claimed_entries.is_full() &&
                                 idle.size() + gone.size() < enough;
-       walk.next(), ++looks) {
-    const StreamId id = walk.id();
-    OSTRAKA_ASSIGN(const PendingEntry entry, walk.entry());
+       iter.next(), ++looks) {
+    const StreamId id = iter.id();
+    OSTRAKA_ASSIGN(const PendingEntry entry, iter.entry());
     OSTRAKA_ASSIGN(const auto fields, stream.find(id));
     if (!fields.has_value()) {
       gone.emplace_back(id, entry);
       removed.add_id(id);
     } else if (is_idle(entry, operation.number, now)) {
       idle.emplace_back(id, entry);
-      ids_only ? claimed.add_id(id) : claimed.add(id, *fields);
+      ids_only ? claimed_entries.add_id(id) : claimed_entries.add(id, *fields);
     }
   }
-  OSTRAKA_TRY(walk.status());
-  const StreamId next = walk.valid() ? walk.id() : StreamId();
+  OSTRAKA_TRY(iter.status());
+  const StreamId next = iter.valid() ? iter.id() : StreamId();
   for (const auto& [id, entry] : gone) {
     OSTRAKA_TRY(group.release(id, entry));
   }
   for (const auto& [id, entry] : idle) {
-    OSTRAKA_ASSIGN(const std::uint64_t consumer, group.meet_consumer(claim->consumer, now));
+    OSTRAKA_ASSIGN(const std::uint64_t consumer, group.touch_consumer(xclaim->consumer, now));
     OSTRAKA_TRY(group.assign(
         id, entry,
         {.consumer = consumer, .delivered_ms = now, .times = entry.times + (ids_only ? 0 : 1)}));
@@ -263,7 +263,7 @@ base::Status StreamPendingOperations::claim_idle(const Operation& operation, Wri
   OSTRAKA_TRY(context_.commit(stream));
   out.array(3);
   out.bytes(codec::text_of(next));
-  claimed.write(out);
+  claimed_entries.write(out);
   removed.write(out);
   return {};
 }

@@ -18,7 +18,7 @@ class StreamPendingOperations {
   explicit StreamPendingOperations(StreamContext context) : context_(context) {}
 
   [[nodiscard]] base::Status pending(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status claim(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status xclaim(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status claim_idle(const Operation& operation, Writer& out);
 
  private:

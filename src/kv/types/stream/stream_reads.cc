@@ -12,7 +12,7 @@ namespace ostraka::kv {
 
 using codec::Failure;
 using codec::StreamId;
-using codec::StreamMark;
+using codec::StreamStart;
 
 struct StreamReads::Reading {
   struct Place {
@@ -33,7 +33,7 @@ using Found = Stream::Found;
 // Of one stream at a time: each is several writes, and other commands wait. Whoever reads goes on.
 constexpr std::uint64_t kDeliveredMax = 10'000;
 
-StreamMark kind_of(base::ByteView mark) { return static_cast<StreamMark>(mark.front()); }
+StreamStart kind_of(base::ByteView mark) { return static_cast<StreamStart>(mark.front()); }
 
 StreamId id_in(base::ByteView mark) { return codec::decode_stream_id(mark.substr(1)); }
 
@@ -42,11 +42,11 @@ bool is_mark(base::ByteView mark) {
     return false;
   }
   switch (kind_of(mark)) {
-    case StreamMark::behind:
+    case StreamStart::behind:
       return mark.size() == 1 + codec::kStreamIdBytes;
-    case StreamMark::newest:
-    case StreamMark::group:
-    case StreamMark::refusal:
+    case StreamStart::newest:
+    case StreamStart::group:
+    case StreamStart::refusal:
       return true;
   }
   return false;
@@ -58,22 +58,22 @@ std::uint64_t enough_of(const codec::Operation& operation) {
 }
 
 // Entries behind `id`; without a look at them when there are none for certain.
-std::optional<ElementWalk> entries_behind(const Stream& stream, StreamId id) {
+std::optional<ElementIterator> entries_after(const Stream& stream, StreamId id) {
   const auto first = codec::next_id(id);
   if (stream.size() == 0 || stream.head().last <= id || !first.has_value()) {
     return std::nullopt;
   }
-  return stream.walk(*first, codec::kStreamIdMax);
+  return stream.iter(*first, codec::kStreamIdMax);
 }
 
-base::Result<std::uint64_t> count_behind(const Stream& stream, StreamId id, std::uint64_t enough) {
+base::Result<std::uint64_t> count_after(const Stream& stream, StreamId id, std::uint64_t enough) {
   std::uint64_t count = 0;
-  std::optional<ElementWalk> walk = entries_behind(stream, id);
-  if (walk.has_value()) {
-    for (; walk->valid() && count < enough; walk->next()) {
+  std::optional<ElementIterator> iter = entries_after(stream, id);
+  if (iter.has_value()) {
+    for (; iter->valid() && count < enough; iter->next()) {
       ++count;
     }
-    OSTRAKA_TRY(walk->status());
+    OSTRAKA_TRY(iter->status());
   }
   return count;
 }
@@ -120,7 +120,7 @@ base::Result<bool> admits(const Reading& reading, const typename Reading::Place&
       return false;
     }
   }
-  if (kind_of(place.mark) == StreamMark::refusal) {
+  if (kind_of(place.mark) == StreamStart::refusal) {
     out.failure(Failure::refused, place.mark.substr(1));
     return false;
   }
@@ -146,17 +146,17 @@ base::Status StreamReads::read(const Operation& operation, Writer& out) {
     if (!is_admitted) {
       return {};
     }
-    if (kind_of(place.mark) != StreamMark::behind || answer.size() > kAnswerBytesMax) {
+    if (kind_of(place.mark) != StreamStart::behind || answer.size() > kResultBytesMax) {
       continue;
     }
     EntryList entries;
-    std::optional<ElementWalk> walk = entries_behind(stream, id_in(place.mark));
-    if (walk.has_value()) {
-      for (; walk->valid() && entries.count() < enough_of(operation) && !entries.is_full();
-           walk->next()) {
-        entries.add(codec::decode_stream_id(walk->key()), walk->value());
+    std::optional<ElementIterator> iter = entries_after(stream, id_in(place.mark));
+    if (iter.has_value()) {
+      for (; iter->valid() && entries.count() < enough_of(operation) && !entries.is_full();
+           iter->next()) {
+        entries.add(codec::decode_stream_id(iter->key()), iter->value());
       }
-      OSTRAKA_TRY(walk->status());
+      OSTRAKA_TRY(iter->status());
     }
     if (entries.count() > 0) {
       items.bytes(place.key);
@@ -191,15 +191,15 @@ base::Status StreamReads::peek(const Operation& operation, Writer& out) {
     if (!is_admitted) {
       return {};
     }
-    const bool is_newest = kind_of(place.mark) == StreamMark::newest;
-    marks.bytes(is_newest ? codec::make_mark(StreamMark::behind,
-                                             codec::encode_stream_id(stream.head().last))
+    const bool is_newest = kind_of(place.mark) == StreamStart::newest;
+    marks.bytes(is_newest ? codec::make_stream_start(StreamStart::behind,
+                                                     codec::encode_stream_id(stream.head().last))
                           : place.mark);
-    if (of_group && kind_of(place.mark) == StreamMark::behind) {
+    if (of_group && kind_of(place.mark) == StreamStart::behind) {
       finds = true;  // what the consumer has, even if that is nothing
     } else if (!is_newest) {
       const StreamId id = of_group ? group.head().last : id_in(place.mark);
-      OSTRAKA_ASSIGN(const std::uint64_t count, count_behind(stream, id, 1));
+      OSTRAKA_ASSIGN(const std::uint64_t count, count_after(stream, id, 1));
       finds = finds || count > 0;
     }
   }
@@ -220,16 +220,16 @@ base::Status StreamReads::awaited(const Operation& operation, Writer& out) {
   Stream stream(context_.keys);
   OSTRAKA_ASSIGN(const Found found, stream.open(operation.keyspace, operation.key));
   const std::uint64_t enough = enough_of(operation);
-  const bool of_group = kind_of(mark) == StreamMark::group;
+  const bool of_group = kind_of(mark) == StreamStart::group;
   std::uint64_t readers = of_group ? enough : 0;
   if (found == Found::present && of_group) {
     StreamGroup group(stream, mark.substr(1));
     OSTRAKA_ASSIGN(const bool is_group, group.load());
     if (is_group) {
-      OSTRAKA_ASSIGN(readers, count_behind(stream, group.head().last, enough));
+      OSTRAKA_ASSIGN(readers, count_after(stream, group.head().last, enough));
     }
-  } else if (found == Found::present && kind_of(mark) == StreamMark::behind) {
-    OSTRAKA_ASSIGN(const std::uint64_t count, count_behind(stream, id_in(mark), 1));
+  } else if (found == Found::present && kind_of(mark) == StreamStart::behind) {
+    OSTRAKA_ASSIGN(const std::uint64_t count, count_after(stream, id_in(mark), 1));
     readers = count > 0 ? enough : 0;
   }
   out.integer(static_cast<std::int64_t>(readers));
@@ -256,7 +256,7 @@ base::Status StreamReads::read_group(const Operation& operation, Writer& out) {
   Writer items(answer);
   std::uint32_t served = 0;
   for (const Reading::Place& place : reading->places) {
-    if (answer.size() > kAnswerBytesMax) {
+    if (answer.size() > kResultBytesMax) {
       break;
     }
     Stream stream(context_.keys);
@@ -285,36 +285,36 @@ base::Status StreamReads::read_group(const Operation& operation, Writer& out) {
 
 base::Result<bool> StreamReads::deliver(const Reading& reading, base::ByteView mark,
                                         StreamGroup& group, Stream& stream, EntryList& entries) {
-  if (kind_of(mark) != StreamMark::behind) {
+  if (kind_of(mark) != StreamStart::behind) {
     return deliver_new(reading, group, stream, entries);
   }
-  OSTRAKA_TRY(deliver_again(reading, id_in(mark), group, stream, entries));
+  OSTRAKA_TRY(redeliver(reading, id_in(mark), group, stream, entries));
   return true;
 }
 
 base::Result<bool> StreamReads::deliver_new(const Reading& reading, StreamGroup& group,
                                             Stream& stream, EntryList& entries) {
   std::vector<StreamId> ids;
-  std::optional<ElementWalk> walk = entries_behind(stream, group.head().last);
-  if (walk.has_value()) {
+  std::optional<ElementIterator> iter = entries_after(stream, group.head().last);
+  if (iter.has_value()) {
     const std::uint64_t enough = std::min(enough_of(*reading.operation), kDeliveredMax);
-    for (; walk->valid() && ids.size() < enough && !entries.is_full(); walk->next()) {
-      ids.push_back(codec::decode_stream_id(walk->key()));
-      entries.add(ids.back(), walk->value());
+    for (; iter->valid() && ids.size() < enough && !entries.is_full(); iter->next()) {
+      ids.push_back(codec::decode_stream_id(iter->key()));
+      entries.add(ids.back(), iter->value());
     }
-    OSTRAKA_TRY(walk->status());
+    OSTRAKA_TRY(iter->status());
   }
   if (ids.empty()) {
     return false;
   }
   OSTRAKA_ASSIGN(const std::uint64_t consumer,
-                 group.meet_consumer(reading.consumer, context_.now_ms()));
+                 group.touch_consumer(reading.consumer, context_.now_ms()));
   StreamGroup::Head& head = group.change_head();
   for (const StreamId id : ids) {
-    const bool counts_on = head.read != kReadUnknown && !has_gap_behind(stream, id);
+    const bool counts_on = head.read != kReadUnknown && !has_gap_after(stream, id);
     head.read = counts_on ? head.read + 1 : entries_up_to(stream, id);
     head.last = id;
-    if (!has_option(*reading.operation, codec::kStreamNoPending) &&
+    if (!has_option(*reading.operation, codec::kStreamNoAck) &&
         !planted(base::PlantedBug::kv_given_not_pending)) {
       // Somebody has it already when the group was set back.
       OSTRAKA_ASSIGN(const auto old, group.find_pending(id));
@@ -325,18 +325,18 @@ base::Result<bool> StreamReads::deliver_new(const Reading& reading, StreamGroup&
   return true;
 }
 
-base::Status StreamReads::deliver_again(const Reading& reading, StreamId behind, StreamGroup& group,
-                                        Stream& stream, EntryList& entries) {
+base::Status StreamReads::redeliver(const Reading& reading, StreamId behind, StreamGroup& group,
+                                    Stream& stream, EntryList& entries) {
   OSTRAKA_ASSIGN(const std::uint64_t consumer,
-                 group.meet_consumer(reading.consumer, context_.now_ms()));
+                 group.touch_consumer(reading.consumer, context_.now_ms()));
   std::vector<StreamId> ids;
   if (const auto first = codec::next_id(behind); first.has_value()) {
-    StreamGroup::Walk walk = group.walk(*first, consumer);
-    for (; walk.valid() && ids.size() < std::min(enough_of(*reading.operation), kDeliveredMax);
-         walk.next()) {
-      ids.push_back(walk.id());
+    StreamGroup::Scan iter = group.iter(*first, consumer);
+    for (; iter.valid() && ids.size() < std::min(enough_of(*reading.operation), kDeliveredMax);
+         iter.next()) {
+      ids.push_back(iter.id());
     }
-    OSTRAKA_TRY(walk.status());
+    OSTRAKA_TRY(iter.status());
   }
   for (const StreamId id : ids) {
     if (entries.is_full()) {

@@ -31,8 +31,8 @@ class StreamReads {
                                            StreamGroup& group, Stream& stream, EntryList& entries);
   [[nodiscard]] base::Result<bool> deliver_new(const Reading& reading, StreamGroup& group,
                                                Stream& stream, EntryList& entries);
-  [[nodiscard]] base::Status deliver_again(const Reading& reading, codec::StreamId behind,
-                                           StreamGroup& group, Stream& stream, EntryList& entries);
+  [[nodiscard]] base::Status redeliver(const Reading& reading, codec::StreamId behind,
+                                       StreamGroup& group, Stream& stream, EntryList& entries);
 
   StreamContext context_;
 };

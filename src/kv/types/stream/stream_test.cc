@@ -16,7 +16,7 @@ namespace ostraka::kv::testing {
 namespace {
 
 using codec::StreamId;
-using codec::StreamMark;
+using codec::StreamStart;
 
 std::string list(const std::vector<std::string>& items) {
   std::string encoded;
@@ -30,9 +30,11 @@ std::string id(std::uint64_t ms, std::uint64_t number = 0) {
   return codec::encode_stream_id({.ms = ms, .number = number});
 }
 
-std::string behind(std::uint64_t ms) { return codec::make_mark(StreamMark::behind, id(ms)); }
+std::string behind(std::uint64_t ms) {
+  return codec::make_stream_start(StreamStart::behind, id(ms));
+}
 
-const std::string kNew = codec::make_mark(StreamMark::group);
+const std::string kNew = codec::make_stream_start(StreamStart::group);
 const std::string kFields = list({"f", "v"});
 
 struct Given {
@@ -86,7 +88,7 @@ TEST_F(Streams, AnIdIsMadeFromTheLogTimeAndNeverGoesBack) {
 }
 
 TEST_F(Streams, TrimmingLeavesTheNewestAndNearlyGoesByHundreds) {
-  constexpr std::uint32_t kNearly = codec::kStreamTrimLength | codec::kStreamTrimNearly;
+  constexpr std::uint32_t kNearly = codec::kStreamTrimLength | codec::kStreamTrimApproximate;
   for (std::uint64_t i = 1; i <= 350; ++i) {
     add("s", id(i));
   }

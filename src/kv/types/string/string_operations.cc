@@ -1,8 +1,8 @@
 #include "kv/types/string/string_operations.h"
 
 #include "kv/apply/limits.h"
-#include "kv/types/string/number.h"
 #include "kv/keys/expiry.h"
+#include "kv/types/string/number.h"
 
 #include <algorithm>
 #include <cstring>
@@ -16,7 +16,7 @@ using codec::OpCode;
 namespace {
 
 // An operation on strings met a key of another type.
-bool refuses_type(bool live, const Slot& slot, codec::ResultWriter& out) {
+bool rejects_type(bool live, const Slot& slot, codec::ResultWriter& out) {
   const bool refuses = live && slot.type != 0;
   if (refuses) {
     out.failure(Failure::wrong_type);
@@ -27,7 +27,7 @@ bool refuses_type(bool live, const Slot& slot, codec::ResultWriter& out) {
 }  // namespace
 
 base::Status StringOperations::look_up(const Operation& operation, Writer& out) {
-  Live live;
+  LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
   if (present && live.type != 0) {
     out.failure(Failure::wrong_type);
@@ -41,7 +41,7 @@ base::Status StringOperations::look_up(const Operation& operation, Writer& out) 
 
 // Indexes are inclusive, negative ones count from the end; what lies outside is cut.
 base::Status StringOperations::get_range(const Operation& operation, Writer& out) {
-  Live live;
+  LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
   if (present && live.type != 0) {
     out.failure(Failure::wrong_type);
@@ -75,7 +75,7 @@ base::Status StringOperations::set(const Operation& operation, model::LogIndex i
   Slot& slot = keys_.overwrite(operation.keyspace, operation.key);
   keys_.begin_string(slot);
   slot.value.assign(operation.value);
-  keys_.written(slot, index, operation.deadline_ms);
+  keys_.written(slot, index, operation.expiry_ms);
   out.ok();
   return {};
 }
@@ -84,7 +84,7 @@ base::Status StringOperations::set_conditional(const Operation& operation, model
                                                Writer& out) {
   OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
   const bool live = keys_.is_live(*slot);
-  if ((operation.flags & codec::kSetGet) != 0 && refuses_type(live, *slot, out)) {
+  if ((operation.flags & codec::kSetGet) != 0 && rejects_type(live, *slot, out)) {
     return {};
   }
   const bool stopped = ((operation.flags & codec::kSetIfAbsent) != 0 && live) ||
@@ -97,11 +97,11 @@ base::Status StringOperations::set_conditional(const Operation& operation, model
   if (stopped) {
     return {};
   }
-  const bool keep = (operation.flags & codec::kSetKeepDeadline) != 0;
-  const std::int64_t kept = live ? slot->deadline_ms : 0;
+  const bool keep = (operation.flags & codec::kSetKeepTtl) != 0;
+  const std::int64_t kept = live ? slot->expiry_ms : 0;
   keys_.begin_string(*slot);
   slot->value.assign(operation.value);
-  keys_.written(*slot, index, keep ? kept : operation.deadline_ms);
+  keys_.written(*slot, index, keep ? kept : operation.expiry_ms);
   return {};
 }
 
@@ -109,7 +109,7 @@ base::Status StringOperations::increment(const Operation& operation, model::LogI
                                          Writer& out) {
   OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
   const bool live = keys_.is_live(*slot);
-  if (refuses_type(live, *slot, out)) {
+  if (rejects_type(live, *slot, out)) {
     return {};
   }
   const auto old = live ? parse_integer(slot->value) : 0;
@@ -124,7 +124,7 @@ base::Status StringOperations::increment(const Operation& operation, model::LogI
   }
   keys_.begin_string(*slot);
   write_integer(*sum, slot->value);
-  keys_.written(*slot, index, live ? slot->deadline_ms : 0);
+  keys_.written(*slot, index, live ? slot->expiry_ms : 0);
   out.integer(*sum);
   return {};
 }
@@ -133,7 +133,7 @@ base::Status StringOperations::append(const Operation& operation, model::LogInde
                                       Writer& out) {
   OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
   const bool live = keys_.is_live(*slot);
-  if (refuses_type(live, *slot, out)) {
+  if (rejects_type(live, *slot, out)) {
     return {};
   }
   const std::size_t size = live ? slot->value.size() : 0;
@@ -148,7 +148,7 @@ base::Status StringOperations::append(const Operation& operation, model::LogInde
     slot->value.clear();
   }
   slot->value.append(operation.value);
-  keys_.written(*slot, index, live ? slot->deadline_ms : 0);
+  keys_.written(*slot, index, live ? slot->expiry_ms : 0);
   out.integer(static_cast<std::int64_t>(slot->value.size()));
   return {};
 }
@@ -161,7 +161,7 @@ base::Status StringOperations::set_range(const Operation& operation, model::LogI
   }
   OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
   const bool live = keys_.is_live(*slot);
-  if (refuses_type(live, *slot, out)) {
+  if (rejects_type(live, *slot, out)) {
     return {};
   }
   const std::size_t size = live ? slot->value.size() : 0;
@@ -183,7 +183,7 @@ base::Status StringOperations::set_range(const Operation& operation, model::LogI
     slot->value.resize(offset + length, '\0');
   }
   std::memcpy(slot->value.data() + offset, operation.value.data(), length);
-  keys_.written(*slot, index, live ? slot->deadline_ms : 0);
+  keys_.written(*slot, index, live ? slot->expiry_ms : 0);
   out.integer(static_cast<std::int64_t>(slot->value.size()));
   return {};
 }
@@ -191,7 +191,7 @@ base::Status StringOperations::set_range(const Operation& operation, model::LogI
 base::Status StringOperations::get_remove(const Operation& operation, Writer& out) {
   OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
   const bool live = keys_.is_live(*slot);
-  if (refuses_type(live, *slot, out)) {
+  if (rejects_type(live, *slot, out)) {
     return {};
   }
   if (!live) {
@@ -207,7 +207,7 @@ base::Status StringOperations::get_expire(const Operation& operation, model::Log
                                           Writer& out) {
   OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
   const bool live = keys_.is_live(*slot);
-  if (refuses_type(live, *slot, out)) {
+  if (rejects_type(live, *slot, out)) {
     return {};
   }
   if (!live) {
@@ -216,8 +216,8 @@ base::Status StringOperations::get_expire(const Operation& operation, model::Log
   }
   out.bytes(slot->value);
   if ((operation.flags & codec::kGetExpireSet) != 0) {
-    set_key_expiry(keys_, *slot, operation.deadline_ms, index);
-  } else if ((operation.flags & codec::kGetExpirePersist) != 0 && slot->deadline_ms != 0) {
+    set_key_expiry(keys_, *slot, operation.expiry_ms, index);
+  } else if ((operation.flags & codec::kGetExpirePersist) != 0 && slot->expiry_ms != 0) {
     keys_.written(*slot, index, 0);
   }
   return {};

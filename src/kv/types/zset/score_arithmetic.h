@@ -20,7 +20,7 @@ static_assert(std::numeric_limits<double>::is_iec559 && FLT_EVAL_METHOD == 0,
   const volatile double sum = a + b;
   return sum;
 }
-[[nodiscard]] inline double weigh(double score, double weight) {
+[[nodiscard]] inline double apply_weight(double score, double weight) {
   const volatile double product = score * weight;
   return product;
 }

@@ -58,7 +58,7 @@ class Combination {
   Combination(LiveKeys& keys, const Operation& operation) : keys_(keys), operation_(operation) {}
 
   [[nodiscard]] base::Result<Outcome> run(const std::vector<base::ByteView>& keys,
-                                          std::vector<Scored>& members) {
+                                          std::vector<ScoredMember>& members) {
     OSTRAKA_ASSIGN(Outcome outcome, open(keys));
     if (outcome != Outcome::done) {
       return outcome;
@@ -74,7 +74,7 @@ class Combination {
     } else {
       OSTRAKA_ASSIGN(outcome, filter(!subtracts, members));
     }
-    std::ranges::sort(members, [](const Scored& a, const Scored& b) {
+    std::ranges::sort(members, [](const ScoredMember& a, const ScoredMember& b) {
       return a.score != b.score ? a.score < b.score : a.name < b.name;
     });
     return outcome;
@@ -114,26 +114,26 @@ class Combination {
     return Outcome::done;
   }
 
-  base::Result<Outcome> unite(std::vector<Scored>& members) {
+  base::Result<Outcome> unite(std::vector<ScoredMember>& members) {
     std::map<std::string, double, std::less<>> all;
     std::uint64_t looks = 0;
     for (const Input& input : inputs_) {
       if (input.members == nullptr) {
         continue;
       }
-      ElementWalk walk(*input.members, Part::members);
-      for (; walk.valid(); walk.next()) {
+      ElementIterator iter(*input.members, Part::members);
+      for (; iter.valid(); iter.next()) {
         if (++looks > kElementsMax) {
           return Outcome::too_many;
         }
-        OSTRAKA_ASSIGN(const double own, score_in(input, walk.value()));
-        const double score = zero_if_nan(weigh(own, input.weight));
-        const auto [at, is_new] = all.emplace(walk.key(), score);
+        OSTRAKA_ASSIGN(const double own, score_in(input, iter.value()));
+        const double score = zero_if_nan(apply_weight(own, input.weight));
+        const auto [at, is_new] = all.emplace(iter.key(), score);
         if (!is_new) {
           at->second = aggregate(operation_.flags, at->second, score);
         }
       }
-      OSTRAKA_TRY(walk.status());
+      OSTRAKA_TRY(iter.status());
     }
     for (const auto& [name, score] : all) {
       members.push_back({.name = name, .score = score});
@@ -142,7 +142,7 @@ class Combination {
   }
 
   // Members of the first one that all others have, or none of them.
-  base::Result<Outcome> filter(bool in_others, std::vector<Scored>& members) {
+  base::Result<Outcome> filter(bool in_others, std::vector<ScoredMember>& members) {
     const Input& first = inputs_.front();
     if (first.members == nullptr) {
       return Outcome::done;
@@ -151,10 +151,10 @@ class Combination {
                                      ? static_cast<std::uint64_t>(operation_.number)
                                      : std::numeric_limits<std::uint64_t>::max();
     std::uint64_t looks = 0;
-    ElementWalk walk(*first.members, Part::members);
-    for (; walk.valid() && members.size() < wanted; walk.next()) {
-      OSTRAKA_ASSIGN(const double own, score_in(first, walk.value()));
-      double score = in_others ? zero_if_nan(weigh(own, first.weight)) : own;
+    ElementIterator iter(*first.members, Part::members);
+    for (; iter.valid() && members.size() < wanted; iter.next()) {
+      OSTRAKA_ASSIGN(const double own, score_in(first, iter.value()));
+      double score = in_others ? zero_if_nan(apply_weight(own, first.weight)) : own;
       bool fits = true;
       for (std::size_t i = 1; i < inputs_.size() && fits; ++i) {
         if (++looks > kElementsMax) {
@@ -163,22 +163,22 @@ class Combination {
         const Input& other = inputs_[i];
         std::optional<base::ByteView> value;
         if (other.members != nullptr) {
-          OSTRAKA_ASSIGN(value, other.members->find(Part::members, walk.key()));
+          OSTRAKA_ASSIGN(value, other.members->find(Part::members, iter.key()));
         }
         fits = value.has_value() == in_others;
         if (fits && in_others) {
           OSTRAKA_ASSIGN(const double its, score_in(other, *value));
-          score = aggregate(operation_.flags, score, weigh(its, other.weight));
+          score = aggregate(operation_.flags, score, apply_weight(its, other.weight));
         }
       }
       if (fits) {
-        members.push_back({.name = std::string(walk.key()), .score = score});
+        members.push_back({.name = std::string(iter.key()), .score = score});
       }
       if (members.size() > kElementsMax) {
         return Outcome::too_many;
       }
     }
-    OSTRAKA_TRY(walk.status());
+    OSTRAKA_TRY(iter.status());
     return Outcome::done;
   }
 
@@ -214,10 +214,10 @@ void append_keys(base::ByteView list, std::vector<base::ByteView>& keys) {
 
 }  // namespace
 
-base::Status SortedOperations::combine(const Operation& operation, Writer& out) {
+base::Status SortedSetOperations::combine(const Operation& operation, Writer& out) {
   std::vector<base::ByteView> keys = {operation.key};
   append_keys(operation.value, keys);
-  std::vector<Scored> members;
+  std::vector<ScoredMember> members;
   OSTRAKA_ASSIGN(const Outcome outcome, Combination(keys_, operation).run(keys, members));
   if (!went_well(outcome, out)) {
     return {};
@@ -232,10 +232,10 @@ base::Status SortedOperations::combine(const Operation& operation, Writer& out) 
   return {};
 }
 
-base::Status SortedOperations::store_combined(const Operation& operation, Writer& out) {
+base::Status SortedSetOperations::store_combined(const Operation& operation, Writer& out) {
   std::vector<base::ByteView> keys;
   append_keys(operation.value, keys);
-  std::vector<Scored> members;
+  std::vector<ScoredMember> members;
   OSTRAKA_ASSIGN(const Outcome outcome, Combination(keys_, operation).run(keys, members));
   if (!went_well(outcome, out)) {
     return {};

@@ -2,9 +2,9 @@
 
 #include "codec/types/collection.h"
 #include "codec/types/score.h"
-#include "kv/types/collection/collection_operations.h"
 #include "kv/apply/operation_flags.h"
 #include "kv/apply/operations.h"
+#include "kv/types/collection/collection_operations.h"
 #include "kv/types/zset/score_arithmetic.h"
 
 #include <algorithm>
@@ -50,12 +50,12 @@ std::uint64_t count_of(base::ByteView list) {
 
 // Where names do not rise with the scores, any may lie between the places of the two bounds.
 // ZREMRANGEBYLEX would remove members that nobody has named.
-void drop_other_names(base::ByteView range, std::vector<Scored>& members) {
+void drop_other_names(base::ByteView range, std::vector<ScoredMember>& members) {
   codec::ListReader bounds(range);
   base::ByteView lower;
   base::ByteView upper;
   const bool has_upper = bounds.next(lower) && bounds.next(upper);
-  std::erase_if(members, [&](const Scored& member) {
+  std::erase_if(members, [&](const ScoredMember& member) {
     return member.name < lower || (has_upper && member.name >= upper);
   });
 }
@@ -73,9 +73,9 @@ std::optional<double> judge(std::uint32_t flags, std::optional<double> old, doub
 
 }  // namespace
 
-void write_scored(std::uint32_t flags, const std::vector<Scored>& members,
+void write_scored(std::uint32_t flags, const std::vector<ScoredMember>& members,
                   codec::ResultWriter& out) {
-  for (const Scored& member : members) {
+  for (const ScoredMember& member : members) {
     if ((flags & codec::kElementNames) != 0) {
       out.bytes(member.name);
     }
@@ -85,7 +85,7 @@ void write_scored(std::uint32_t flags, const std::vector<Scored>& members,
   }
 }
 
-bool SortedOperations::has(const Operation& operation) {
+bool SortedSetOperations::has(const Operation& operation) {
   const OpCode code = operation.code;
   const bool changes =
       code == OpCode::element_put || code == OpCode::element_remove || code == OpCode::element_take;
@@ -94,22 +94,22 @@ bool SortedOperations::has(const Operation& operation) {
          (code >= OpCode::sorted_put && code <= OpCode::sorted_combine_store);
 }
 
-base::Status SortedOperations::perform(const Operation& operation, model::LogIndex index,
-                                       Writer& out) {
+base::Status SortedSetOperations::perform(const Operation& operation, model::LogIndex index,
+                                          Writer& out) {
   struct Row {
     OpCode code;
-    base::Status (SortedOperations::*perform)(const Operation&, Writer&);
+    base::Status (SortedSetOperations::*perform)(const Operation&, Writer&);
   };
   static constexpr Row kRows[] = {
-      {OpCode::sorted_put, &SortedOperations::put},
-      {OpCode::element_remove, &SortedOperations::remove_members},
-      {OpCode::sorted_range, &SortedOperations::range},
-      {OpCode::sorted_rank, &SortedOperations::rank},
-      {OpCode::sorted_remove, &SortedOperations::remove_range},
-      {OpCode::sorted_take, &SortedOperations::take},
-      {OpCode::sorted_combine, &SortedOperations::combine},
-      {OpCode::sorted_range_store, &SortedOperations::store_range},
-      {OpCode::sorted_combine_store, &SortedOperations::store_combined},
+      {OpCode::sorted_put, &SortedSetOperations::put},
+      {OpCode::element_remove, &SortedSetOperations::remove_members},
+      {OpCode::sorted_range, &SortedSetOperations::range},
+      {OpCode::sorted_rank, &SortedSetOperations::rank},
+      {OpCode::sorted_remove, &SortedSetOperations::remove_range},
+      {OpCode::sorted_take, &SortedSetOperations::take},
+      {OpCode::sorted_combine, &SortedSetOperations::combine},
+      {OpCode::sorted_range_store, &SortedSetOperations::store_range},
+      {OpCode::sorted_combine_store, &SortedSetOperations::store_combined},
   };
   index_ = index;
   const auto* const row = std::ranges::find(kRows, operation.code, &Row::code);
@@ -120,17 +120,17 @@ base::Status SortedOperations::perform(const Operation& operation, model::LogInd
   return (this->*row->perform)(operation, out);
 }
 
-base::Result<bool> SortedOperations::read(const SortedSet& set, const Operation& operation,
-                                          std::vector<Scored>& members, Writer& out) {
-  OSTRAKA_ASSIGN(Stretch stretch, set.find(operation));
-  stretch.count = std::min(stretch.count, kElementsMax + 1);
-  OSTRAKA_TRY(set.read(stretch, kAnswerBytesMax, members));
+base::Result<bool> SortedSetOperations::read(const SortedSet& set, const Operation& operation,
+                                             std::vector<ScoredMember>& members, Writer& out) {
+  OSTRAKA_ASSIGN(KeyRange key_range, set.find(operation));
+  key_range.count = std::min(key_range.count, kElementsMax + 1);
+  OSTRAKA_TRY(set.read(key_range, kResultBytesMax, members));
   // Ended by their bytes: there are more.
   std::size_t bytes = 0;
-  for (const Scored& member : members) {
-    bytes += sizeof(Scored) + codec::kScoreBytes + member.name.size();
+  for (const ScoredMember& member : members) {
+    bytes += sizeof(ScoredMember) + codec::kScoreBytes + member.name.size();
   }
-  if (members.size() <= kElementsMax && bytes <= kAnswerBytesMax) {
+  if (members.size() <= kElementsMax && bytes <= kResultBytesMax) {
     if (has_flag(operation, codec::kSortedByName)) {
       drop_other_names(operation.value, members);
     }
@@ -140,7 +140,7 @@ base::Result<bool> SortedOperations::read(const SortedSet& set, const Operation&
   return false;
 }
 
-base::Status SortedOperations::range(const Operation& operation, Writer& out) {
+base::Status SortedSetOperations::range(const Operation& operation, Writer& out) {
   SortedSet set(keys_);
   OSTRAKA_ASSIGN(const Found found, set.collection().open(operation.keyspace, operation.key));
   if (found == Found::other_type) {
@@ -156,7 +156,7 @@ base::Status SortedOperations::range(const Operation& operation, Writer& out) {
     out.integer(static_cast<std::int64_t>(count));
     return {};
   }
-  std::vector<Scored> members;
+  std::vector<ScoredMember> members;
   if (found == Found::present) {
     OSTRAKA_ASSIGN(const bool fits, read(set, operation, members, out));
     if (!fits) {
@@ -174,7 +174,7 @@ base::Status SortedOperations::range(const Operation& operation, Writer& out) {
   return {};
 }
 
-base::Status SortedOperations::rank(const Operation& operation, Writer& out) {
+base::Status SortedSetOperations::rank(const Operation& operation, Writer& out) {
   SortedSet set(keys_);
   OSTRAKA_ASSIGN(const Found found, set.collection().open(operation.keyspace, operation.key));
   if (found == Found::other_type) {
@@ -195,7 +195,7 @@ base::Status SortedOperations::rank(const Operation& operation, Writer& out) {
   return {};
 }
 
-base::Status SortedOperations::put(const Operation& operation, Writer& out) {
+base::Status SortedSetOperations::put(const Operation& operation, Writer& out) {
   const std::uint64_t count = count_of(operation.value) / 2;
   const bool increments = has_flag(operation, codec::kScoreIncrement);
   if (!are_pairs(operation.value) || (increments && count != 1)) {
@@ -244,7 +244,7 @@ base::Status SortedOperations::put(const Operation& operation, Writer& out) {
   return {};
 }
 
-base::Status SortedOperations::remove_members(const Operation& operation, Writer& out) {
+base::Status SortedSetOperations::remove_members(const Operation& operation, Writer& out) {
   SortedSet set(keys_);
   OSTRAKA_ASSIGN(const Found found, set.collection().edit(operation.keyspace, operation.key));
   if (found == Found::other_type) {
@@ -272,13 +272,13 @@ base::Status SortedOperations::remove_members(const Operation& operation, Writer
   return {};
 }
 
-base::Status SortedOperations::remove(const Operation& operation, SortedSet& set,
-                                      const std::vector<Scored>& members) {
+base::Status SortedSetOperations::remove(const Operation& operation, SortedSet& set,
+                                         const std::vector<ScoredMember>& members) {
   if (members.size() == set.size()) {  // the key alone: its rows are garbage
     return replace(operation.keyspace, operation.key, {});
   }
   set.begin_changes(members.size());
-  for (const Scored& member : members) {
+  for (const ScoredMember& member : members) {
     OSTRAKA_TRY(set.remove(member.name, member.score));
   }
   OSTRAKA_TRY(set.end_changes());
@@ -286,14 +286,14 @@ base::Status SortedOperations::remove(const Operation& operation, SortedSet& set
   return {};
 }
 
-base::Status SortedOperations::remove_range(const Operation& operation, Writer& out) {
+base::Status SortedSetOperations::remove_range(const Operation& operation, Writer& out) {
   SortedSet set(keys_);
   OSTRAKA_ASSIGN(const Found found, set.collection().edit(operation.keyspace, operation.key));
   if (found == Found::other_type) {
     out.failure(Failure::wrong_type);
     return {};
   }
-  std::vector<Scored> members;
+  std::vector<ScoredMember> members;
   if (found == Found::present) {
     OSTRAKA_ASSIGN(const bool fits, read(set, operation, members, out));
     if (!fits) {
@@ -310,7 +310,7 @@ base::Status SortedOperations::remove_range(const Operation& operation, Writer& 
   return {};
 }
 
-base::Status SortedOperations::take(const Operation& operation, Writer& out) {
+base::Status SortedSetOperations::take(const Operation& operation, Writer& out) {
   codec::ListReader others(operation.value);
   base::ByteView key = operation.key;
   do {
@@ -328,7 +328,7 @@ base::Status SortedOperations::take(const Operation& operation, Writer& out) {
     first.number = 0;
     first.number2 = std::max<std::int64_t>(operation.number, 1) - 1;
     first.flags = operation.flags & codec::kSortedReverse;
-    std::vector<Scored> members;
+    std::vector<ScoredMember> members;
     OSTRAKA_ASSIGN(const bool fits, read(set, first, members, out));
     if (fits) {
       OSTRAKA_TRY(remove(first, set, members));
@@ -342,12 +342,12 @@ base::Status SortedOperations::take(const Operation& operation, Writer& out) {
   return {};
 }
 
-base::Status SortedOperations::replace(model::KeyspaceId keyspace, base::ByteView key,
-                                       const std::vector<Scored>& members) {
+base::Status SortedSetOperations::replace(model::KeyspaceId keyspace, base::ByteView key,
+                                          const std::vector<ScoredMember>& members) {
   SortedSet set(keys_);
   OSTRAKA_TRY(set.collection().replace(keyspace, key));
   set.begin_changes(members.size());
-  for (const Scored& member : members) {
+  for (const ScoredMember& member : members) {
     OSTRAKA_TRY(set.put(member.name, std::nullopt, member.score));
   }
   OSTRAKA_TRY(set.end_changes());
@@ -355,8 +355,8 @@ base::Status SortedOperations::replace(model::KeyspaceId keyspace, base::ByteVie
   return {};
 }
 
-base::Status SortedOperations::store_range(const Operation& operation, Writer& out) {
-  std::vector<Scored> members;
+base::Status SortedSetOperations::store_range(const Operation& operation, Writer& out) {
+  std::vector<ScoredMember> members;
   {
     SortedSet set(keys_);
     OSTRAKA_ASSIGN(const Found found, set.collection().open(operation.keyspace, operation.key));

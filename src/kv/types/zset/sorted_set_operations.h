@@ -17,9 +17,9 @@
 
 namespace ostraka::kv {
 
-class SortedOperations {
+class SortedSetOperations {
  public:
-  explicit SortedOperations(LiveKeys& keys) : keys_(keys) {}
+  explicit SortedSetOperations(LiveKeys& keys) : keys_(keys) {}
 
   // Whether an operation is one of these: sorted_*, and changes by element_* of a sorted set.
   [[nodiscard]] static bool has(const codec::Operation& operation);
@@ -44,18 +44,18 @@ class SortedOperations {
   // Members that the operation's range names. False, with the answer written, when they are too
   // many.
   [[nodiscard]] base::Result<bool> read(const SortedSet& set, const Operation& operation,
-                                        std::vector<Scored>& members, Writer& out);
+                                        std::vector<ScoredMember>& members, Writer& out);
   [[nodiscard]] base::Status remove(const Operation& operation, SortedSet& set,
-                                    const std::vector<Scored>& members);
+                                    const std::vector<ScoredMember>& members);
   [[nodiscard]] base::Status replace(model::KeyspaceId keyspace, base::ByteView key,
-                                     const std::vector<Scored>& members);
+                                     const std::vector<ScoredMember>& members);
 
   LiveKeys& keys_;
   model::LogIndex index_;
 };
 
 // With names, with scores, as the flags say.
-void write_scored(std::uint32_t flags, const std::vector<Scored>& members,
+void write_scored(std::uint32_t flags, const std::vector<ScoredMember>& members,
                   codec::ResultWriter& out);
 
 }  // namespace ostraka::kv

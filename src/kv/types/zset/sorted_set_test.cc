@@ -1,8 +1,8 @@
 // Sorted sets as operations give them: against a model, small and large, with ranks, ranges and
 // combinations.
 #include "base/prng.h"
-#include "codec/types/collection.h"
 #include "codec/command/result_value.h"
+#include "codec/types/collection.h"
 #include "codec/types/score.h"
 #include "kv/test_world.h"
 
@@ -173,7 +173,7 @@ TEST_F(SortedSets, AreCombinedWithSets) {
 }
 
 // Small and large, growing and shrinking, by few members and by many.
-class SortedSetTrial : public SortedSets {
+class SortedSetDryRun : public SortedSets {
  protected:
   void change() {
     const std::uint64_t kind = prng.below(8);
@@ -264,7 +264,7 @@ class SortedSetTrial : public SortedSets {
   std::map<std::string, double> model_;
 };
 
-TEST_F(SortedSetTrial, IsLikeItsModel) {
+TEST_F(SortedSetDryRun, IsLikeItsModel) {
   for (int i = 0; i < 120; ++i) {
     change();
     compare();

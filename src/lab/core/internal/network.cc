@@ -67,7 +67,7 @@ NetworkModel::Fate NetworkModel::decide(const std::string& id, ProcessId from, P
       fate.copy_after = named->second.copy_after;
     }
   }
-  if (is_cut(from, to)) {
+  if (is_partitioned(from, to)) {
     fate.lost_why = "partition";
   } else if (named != acts_.end() && named->second.drop.has_value()) {
     fate.lost_why = "intervention";
@@ -82,8 +82,8 @@ NetworkModel::Fate NetworkModel::decide(const std::string& id, ProcessId from, P
   return fate;
 }
 
-bool NetworkModel::is_cut(ProcessId a, ProcessId b) const {
-  return std::ranges::any_of(cuts_, [a, b](const auto& cut) {
+bool NetworkModel::is_partitioned(ProcessId a, ProcessId b) const {
+  return std::ranges::any_of(partitions_, [a, b](const auto& cut) {
     const auto group_of = [&groups = cut.second](ProcessId process) {
       return std::ranges::find_if(groups, [process](const std::vector<ProcessId>& group) {
         return std::ranges::find(group, process) != group.end();

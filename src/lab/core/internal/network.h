@@ -39,10 +39,10 @@ class NetworkModel {
   [[nodiscard]] Fate decide(const std::string& id, ProcessId from, ProcessId to, base::Instant now);
   // Takes effect for messages that are sent or arrive from now on.
   void cut(std::size_t partition, std::vector<std::vector<ProcessId>> groups) {
-    cuts_[partition] = std::move(groups);
+    partitions_[partition] = std::move(groups);
   }
-  void heal(std::size_t partition) { cuts_.erase(partition); }
-  [[nodiscard]] bool is_cut(ProcessId a, ProcessId b) const;
+  void heal(std::size_t partition) { partitions_.erase(partition); }
+  [[nodiscard]] bool is_partitioned(ProcessId a, ProcessId b) const;
 
  private:
   struct Acts {
@@ -62,7 +62,7 @@ class NetworkModel {
   std::map<std::string, Acts> acts_;
   std::map<std::tuple<std::string, std::string, std::string>, std::uint64_t> numbers_;
   std::map<std::pair<ProcessId, ProcessId>, base::Instant> last_arrival_;
-  std::map<std::size_t, std::vector<std::vector<ProcessId>>> cuts_;
+  std::map<std::size_t, std::vector<std::vector<ProcessId>>> partitions_;
 };
 
 }  // namespace ostraka::lab

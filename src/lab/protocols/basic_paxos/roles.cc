@@ -17,7 +17,7 @@ Proposer::Proposer(const Birth& birth, const Parameters& parameters)
     : self_(birth.self),
       cast_(parameters),
       prng_(birth.seed),
-      patience_(parameters.milliseconds("patience")),
+      wait_timeout_(parameters.milliseconds("patience")),
       back_off_(parameters.text("back_off") == "random" ? parameters.milliseconds("back_off_max")
                                                         : base::Duration()) {
   if (const auto value = birth.storage->find("value"); value != birth.storage->end()) {
@@ -75,7 +75,7 @@ void Proposer::begin_ballot(base::Instant now, Effects& effects) {
   }
   const auto extra = base::Duration::microseconds(
       prng_.between(0, std::max<std::int64_t>(0, back_off_.as_microseconds())));
-  effects.arm("retry", now + patience_ + extra);
+  effects.arm("retry", now + wait_timeout_ + extra);
 }
 
 void Proposer::on_promise(ProcessId from, const Fields& fields, Effects& effects) {

@@ -54,7 +54,7 @@ class Proposer final : public Process {
   ProcessId self_;
   Cast cast_;
   base::Prng prng_;
-  base::Duration patience_;
+  base::Duration wait_timeout_;
   base::Duration back_off_;  // zero: none
   std::string own_value_;    // empty: nothing to propose yet
   std::int64_t number_ = 0;  // of the ballot under way

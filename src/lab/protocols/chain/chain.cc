@@ -1,7 +1,7 @@
 #include "lab/protocols/chain/chain.h"
 
-#include "lab/protocols/primary_backup_common/shard.h"
 #include "lab/protocols/engine/cluster.h"
+#include "lab/protocols/primary_backup_common/shard.h"
 
 namespace ostraka::lab {
 namespace {
@@ -12,8 +12,8 @@ using engine::write;
 Setup make_chain(const RunContext& context) {
   using base::PlantedBug;
   static const engine::Spec kSpec =
-      appointed::spec_with({PlantedBug::none, PlantedBug::appointed_counts_at_once});
-  return appointed::make_shard(context, kSpec, {.kind = model::ReplicationKind::chain});
+      primary_backup_common::spec_with({PlantedBug::none, PlantedBug::appointed_counts_at_once});
+  return primary_backup_common::make_shard(context, kSpec, {.kind = model::ReplicationKind::chain});
 }
 
 // y is at the head at 435 ms, at the middle at 450 ms and at the tail at 465 ms.
@@ -77,7 +77,7 @@ std::vector<Scenario> chain_scenarios() {
 const Declaration& chain() {
   constexpr std::string_view kPaper = "van Renesse and Schneider, section 3";
   constexpr std::string_view kDesign = "docs/design/0021-appointed.md";
-  static const Declaration kDeclaration = appointed::declare(
+  static const Declaration kDeclaration = primary_backup_common::declare(
       {.name = "chain",
        .title = "Chain replication",
        .summary = "Writes enter at the head and are acknowledged at the tail; a production engine.",
@@ -100,7 +100,7 @@ const Declaration& chain() {
             {"A node that stops hearing from the head requests the next epoch, in chain order. It "
              "becomes head when that is recorded and the lease it granted has expired.",
              kDesign}},
-       .parameters = appointed::shard_parameters(3, {}, {"counts_at_once"}),
+       .parameters = primary_backup_common::shard_parameters(3, {}, {"counts_at_once"}),
        .scenarios = chain_scenarios(),
        .make = make_chain});
   return kDeclaration;

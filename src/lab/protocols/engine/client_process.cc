@@ -29,32 +29,33 @@ void ClientProcess::step(const Event& event, Effects& effects) {
   } else if (const auto* received = std::get_if<Received>(&event.body)) {
     on_message(*received->message, event.now, effects);
   } else if (std::holds_alternative<TimerFired>(event.body)) {
-    node_ = appointment_.has_value() ? appointment_->primary.value() : node_ % nodes_ + 1;
+    node_ = primary_config_.has_value() ? primary_config_->primary.value() : node_ % nodes_ + 1;
     ask(event.now, effects);
   }
 }
 
-std::uint32_t ClientProcess::node_by(const model::Appointment& appointment) const {
-  const bool is_for_tail = !wanted_.front().has_value() && !appointment.tail().is_none();
-  return (is_for_tail ? appointment.tail() : appointment.primary).value();
+std::uint32_t ClientProcess::node_by(const model::PrimaryConfig& primary_config) const {
+  const bool is_for_tail = !wanted_.front().has_value() && !primary_config.tail().is_none();
+  return (is_for_tail ? primary_config.tail() : primary_config.primary).value();
 }
 
 // A write that its primary has is not sent again: only the backups that it waits for have changed.
-void ClientProcess::on_appointment(model::Appointment told, base::Instant now, Effects& effects) {
-  if (!appointment_.has_value() || told.serial <= appointment_->serial) {
+void ClientProcess::on_primary_config(model::PrimaryConfig told, base::Instant now,
+                                      Effects& effects) {
+  if (!primary_config_.has_value() || told.serial <= primary_config_->serial) {
     return;
   }
-  const bool is_takeover = told.epoch != appointment_->epoch;
-  appointment_ = std::move(told);
-  if (!wanted_.empty() && (is_takeover || node_by(*appointment_) != node_)) {
-    node_ = node_by(*appointment_);
+  const bool is_failover = told.epoch != primary_config_->epoch;
+  primary_config_ = std::move(told);
+  if (!wanted_.empty() && (is_failover || node_by(*primary_config_) != node_)) {
+    node_ = node_by(*primary_config_);
     ask(now, effects);
   }
 }
 
 void ClientProcess::on_message(const Message& message, base::Instant now, Effects& effects) {
-  if (appointment_.has_value() && tells_appointment(message)) {
-    on_appointment(appointment_in(message, *appointment_), now, effects);
+  if (primary_config_.has_value() && carries_primary_config(message)) {
+    on_primary_config(parse_primary_config(message, *primary_config_), now, effects);
     return;
   }
   if (wanted_.empty() || message.fields.integer("number") != number_) {
@@ -65,7 +66,7 @@ void ClientProcess::on_message(const Message& message, base::Instant now, Effect
     if (leader != 0) {
       node_ = static_cast<std::uint32_t>(leader);
       ask(now, effects);
-    } else if (appointment_.has_value()) {
+    } else if (primary_config_.has_value()) {
       effects.arm("again", now + kPauseAfterRefusal);
     }
     return;  // nobody leads: the timer asks again
@@ -92,8 +93,8 @@ void ClientProcess::begin(base::Instant now, Effects& effects) {
   if (!wanted_.front().has_value()) {
     effects.output("asks", {{"number", number_}}, "wants to read");
   }
-  if (appointment_.has_value()) {
-    node_ = node_by(*appointment_);
+  if (primary_config_.has_value()) {
+    node_ = node_by(*primary_config_);
   }
   ask(now, effects);
 }
@@ -106,7 +107,7 @@ void ClientProcess::ask(base::Instant now, Effects& effects) {
   } else {
     effects.send(ProcessId{node_}, "read", {{"number", number_}});
   }
-  effects.arm("again", now + patience_);
+  effects.arm("again", now + wait_timeout_);
 }
 
 }  // namespace ostraka::lab::engine

@@ -22,11 +22,11 @@ namespace ostraka::lab::engine {
 
 class ClientProcess final : public Process {
  public:
-  ClientProcess(const Birth& birth, std::uint32_t nodes, base::Duration patience,
-                std::optional<model::Appointment> first = {})
+  ClientProcess(const Birth& birth, std::uint32_t nodes, base::Duration wait_timeout,
+                std::optional<model::PrimaryConfig> first = {})
       : nodes_(nodes),
-        patience_(patience),
-        appointment_(std::move(first)),
+        wait_timeout_(wait_timeout),
+        primary_config_(std::move(first)),
         number_(numbers_spent(birth) + 1) {}
   void step(const Event& event, Effects& effects) override;
 
@@ -34,14 +34,14 @@ class ClientProcess final : public Process {
   using Wanted = std::optional<std::string>;  // a value to write; none: a read
 
   void on_message(const Message& message, base::Instant now, Effects& effects);
-  void on_appointment(model::Appointment told, base::Instant now, Effects& effects);
-  [[nodiscard]] std::uint32_t node_by(const model::Appointment& appointment) const;
+  void on_primary_config(model::PrimaryConfig told, base::Instant now, Effects& effects);
+  [[nodiscard]] std::uint32_t node_by(const model::PrimaryConfig& primary_config) const;
   void begin(base::Instant now, Effects& effects);
   void ask(base::Instant now, Effects& effects);
 
   std::uint32_t nodes_;
-  base::Duration patience_;
-  std::optional<model::Appointment> appointment_;
+  base::Duration wait_timeout_;
+  std::optional<model::PrimaryConfig> primary_config_;
   std::uint32_t node_ = 1;     // whom it asks
   std::int64_t number_;        // of the first of `wanted_`
   std::deque<Wanted> wanted_;  // in order

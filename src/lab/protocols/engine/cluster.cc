@@ -208,11 +208,11 @@ Setup make_cluster(const RunContext& context, const Spec& spec) {
       setup.processes.back().clock.rate_ppm = parameters[fmt::format("clock_n{}", i)] * 10'000;
     }
   }
-  const base::Duration patience = parameters.milliseconds("patience");
+  const base::Duration wait_timeout = parameters.milliseconds("patience");
   for (std::int64_t i = 1; i <= parameters["clients"]; ++i) {
     setup.processes.push_back(
-        {fmt::format("c{}", i), "client", [nodes, patience](const Birth& birth) {
-           return std::make_unique<ClientProcess>(birth, nodes, patience);
+        {fmt::format("c{}", i), "client", [nodes, wait_timeout](const Birth& birth) {
+           return std::make_unique<ClientProcess>(birth, nodes, wait_timeout);
          }});
   }
   return setup;

@@ -108,10 +108,10 @@ void NodeProcess::on(const Started&, base::Instant now, Effects& out) {
   }
 }
 
-void NodeProcess::reconfigure(std::shared_ptr<const model::Appointment> config, base::Instant now,
+void NodeProcess::reconfigure(std::shared_ptr<const model::PrimaryConfig> config, base::Instant now,
                               Effects& out) {
   if (config != nullptr) {
-    drive(protocol::AppointmentKnown{std::move(config)}, now, out);
+    drive(protocol::PrimaryConfigKnown{std::move(config)}, now, out);
   }
 }
 
@@ -140,7 +140,7 @@ void NodeProcess::on(const Received& received, base::Instant now, Effects& out) 
     on_snapshot(received.from, *received.message, now, out);
     return;
   }
-  if (primary_backup_ && tells_appointment(*received.message)) {
+  if (primary_backup_ && carries_primary_config(*received.message)) {
     reconfigure(primary_backup_->receive(*received.message), now, out);
     return;
   }
@@ -296,8 +296,8 @@ void NodeProcess::settle(base::Instant now, Effects& out) {
   take_rest(out);
   take_reads();
   take_changes(out);
-  if (primary_backup_ && effects_.appointment != nullptr) {
-    primary_backup_->propose(*effects_.appointment, out);
+  if (primary_backup_ && effects_.primary_config != nullptr) {
+    primary_backup_->propose(*effects_.primary_config, out);
   }
   take_snapshots(now, out);
   options_.watch->invariants->observe_state(node_, engine_->status(), engine_->configuration());
@@ -338,7 +338,7 @@ void NodeProcess::take_append(Effects& out) {
     payloads.push_back(payload_for(entry));
   }
   if (append.truncate_from) {
-    cut_from_ = *append.truncate_from;
+    truncated_from_ = *append.truncate_from;
     for (auto it = log_.lower_bound(*append.truncate_from); it != log_.end(); it = log_.erase(it)) {
       out.erase(key_of(it->first));
       payloads_.erase({it->first, it->second.term});
@@ -420,11 +420,11 @@ void NodeProcess::take_rest(Effects& out) {
     }
   }
   if (effects_.role_change) {
-    tell_role(*effects_.role_change, out);
+    report_role(*effects_.role_change, out);
   }
 }
 
-void NodeProcess::tell_role(const protocol::RoleChange& change, Effects& out) {
+void NodeProcess::report_role(const protocol::RoleChange& change, Effects& out) {
   const Spec& spec = *options_.spec;
   const bool leads = change.role == protocol::Role::leader;
   out.at(spec.role_step);
@@ -498,8 +498,8 @@ void NodeProcess::answer_write(ProcessId client, std::int64_t number, Effects& o
   out.send(client, "done", std::move(fields));
 }
 
-bool NodeProcess::give_up_if_parted(Effects& out) {
-  const std::optional<model::LogIndex> kept = engine_->status().parted_behind;
+bool NodeProcess::discard_if_diverged(Effects& out) {
+  const std::optional<model::LogIndex> kept = engine_->status().diverged_after;
   if (!kept.has_value()) {
     return false;
   }
@@ -511,7 +511,7 @@ bool NodeProcess::give_up_if_parted(Effects& out) {
     out.erase(key_of(index));
   }
   out.erase("hard_state");
-  out.at(options_.spec->parted_step);
+  out.at(options_.spec->diverged_step);
   const std::string text =
       fmt::format("reports {} as lost, and deletes its replica", Value(lost).render());
   out.output("lost", {{"values", std::move(lost)}}, text);
@@ -541,7 +541,7 @@ void NodeProcess::show(Effects& out) {
               .cells = {},
               .durable = status.durable_index.value(),
               .committed = status.commit.value(),
-              .cut_from = std::exchange(cut_from_, {}).value()};
+              .truncated_from = std::exchange(truncated_from_, {}).value()};
   for (auto it = log_.upper_bound(compacted_); it != log_.end(); ++it) {
     const auto payload = payloads_.find({it->first, it->second.term});
     log.cells.resize(it->first.value() - log.first);  // gaps

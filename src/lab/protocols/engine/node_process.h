@@ -46,7 +46,7 @@ class NodeProcess final : public Process {
   ~NodeProcess() override;
   void step(const Event& event, Effects& effects) override;
   // True: the copy held writes that a takeover has lost, and is erased. It takes no further step.
-  [[nodiscard]] bool give_up_if_parted(Effects& out);
+  [[nodiscard]] bool discard_if_diverged(Effects& out);
 
  private:
   struct PendingWrite {
@@ -90,12 +90,12 @@ class NodeProcess final : public Process {
   void take_append(Effects& out);
   void take_messages(Effects& out);
   void take_rest(Effects& out);
-  void tell_role(const protocol::RoleChange& change, Effects& out);
+  void report_role(const protocol::RoleChange& change, Effects& out);
   void apply(base::Instant now, Effects& out);
   void apply_one(model::LogIndex index, Effects& out);
   void send(const protocol::Message& message, const Payloads& payloads, Effects& out);
   void answer_write(ProcessId client, std::int64_t number, Effects& out);
-  void reconfigure(std::shared_ptr<const model::Appointment> config, base::Instant now,
+  void reconfigure(std::shared_ptr<const model::PrimaryConfig> config, base::Instant now,
                    Effects& out);
   // node_snapshot.cc
   void recover_snapshot(const Storage& storage, protocol::Recovered& recovered);
@@ -120,7 +120,7 @@ class NodeProcess final : public Process {
   Payloads incoming_;      // of the message being stepped
   std::string proposing_;  // of the request being stepped
   std::map<model::LogIndex, protocol::EntryMeta> log_;
-  model::LogIndex cut_from_;  // by the step under way
+  model::LogIndex truncated_from_;  // by the step under way
   std::deque<PendingWrite> writes_;
   protocol::AppendToken durable_;
   std::deque<std::pair<protocol::AppendToken, protocol::Message>> waiting_;

@@ -11,7 +11,7 @@ namespace ostraka::lab::engine {
 namespace {
 
 constexpr const char* kStored = "snapshot";
-const base::Duration kPatience = base::Duration::milliseconds(500);  // until it counts as lost
+const base::Duration kTimeout = base::Duration::milliseconds(500);  // until it counts as lost
 
 std::uint64_t number_of(const Value& value) { return static_cast<std::uint64_t>(value.integer()); }
 
@@ -134,7 +134,7 @@ void NodeProcess::take_snapshots(base::Instant now, Effects& out) {
                      .fields = {{"index", applied_.value()}, {"state", state_}},
                      .hidden = std::move(fields)});
     sending_[wanted.to] = applied_;
-    out.arm(kSnapshotTimer, now + kPatience);
+    out.arm(kSnapshotTimer, now + kTimeout);
   }
   if (effects_.discard_snapshot) {
     out.send(staged_from_, "snapshot_done", {{"index", 0}, {"ok", 0}});

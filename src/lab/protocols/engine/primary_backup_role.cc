@@ -16,7 +16,7 @@ PrimaryBackupRole::PrimaryBackupRole(const Birth& birth, const Spec& spec, Optio
       is_restart_(birth.is_restart) {}
 
 // After a restart the first configuration may be obsolete, and must not make this node the primary.
-std::shared_ptr<const model::Appointment> PrimaryBackupRole::start(Effects& out) {
+std::shared_ptr<const model::PrimaryConfig> PrimaryBackupRole::start(Effects& out) {
   if (!is_restart_) {
     return learn(*options_.first);
   }
@@ -25,25 +25,25 @@ std::shared_ptr<const model::Appointment> PrimaryBackupRole::start(Effects& out)
   return nullptr;
 }
 
-std::shared_ptr<const model::Appointment> PrimaryBackupRole::receive(const Message& message) {
-  return learn(appointment_in(message, *options_.first));
+std::shared_ptr<const model::PrimaryConfig> PrimaryBackupRole::receive(const Message& message) {
+  return learn(parse_primary_config(message, *options_.first));
 }
 
-std::shared_ptr<const model::Appointment> PrimaryBackupRole::learn(model::Appointment config) {
+std::shared_ptr<const model::PrimaryConfig> PrimaryBackupRole::learn(model::PrimaryConfig config) {
   if (known_ != nullptr && config.serial <= known_->serial) {
     return nullptr;
   }
-  known_ = std::make_shared<const model::Appointment>(std::move(config));
+  known_ = std::make_shared<const model::PrimaryConfig>(std::move(config));
   return known_;
 }
 
-void PrimaryBackupRole::propose(const model::Appointment& wanted, Effects& out) const {
+void PrimaryBackupRole::propose(const model::PrimaryConfig& wanted, Effects& out) const {
   out.at(wanted.epoch == known_->epoch ? spec_->change_step : spec_->role_step);
   out.send(options_.directory, message_of(kAsk, wanted));
 }
 
 void PrimaryBackupRole::observe(const protocol::Message& message) {
-  namespace product = protocol::appointed;
+  namespace product = protocol::primary_backup;
   const bool is_tail = known_ != nullptr && known_->tail() == node_;
   if (is_tail && static_cast<product::MessageKind>(message.kind) == product::MessageKind::append &&
       (message.flags & product::kFlagChain) != 0) {

@@ -21,7 +21,7 @@ class PrimaryBackupRole {
   struct Options {
     ProcessId directory = {};
     // The configuration with which the shard is created. Null for an engine that holds elections.
-    std::shared_ptr<const model::Appointment> first = {};
+    std::shared_ptr<const model::PrimaryConfig> first = {};
   };
 
   // Requires `options.first`.
@@ -29,10 +29,10 @@ class PrimaryBackupRole {
 
   // These two return the configuration that the caller must pass to the engine, or null if there is
   // no newer configuration. receive() requires a configuration message from the directory.
-  [[nodiscard]] std::shared_ptr<const model::Appointment> start(Effects& out);
-  [[nodiscard]] std::shared_ptr<const model::Appointment> receive(const Message& message);
+  [[nodiscard]] std::shared_ptr<const model::PrimaryConfig> start(Effects& out);
+  [[nodiscard]] std::shared_ptr<const model::PrimaryConfig> receive(const Message& message);
   // Asks the directory to record a configuration that the engine wants.
-  void propose(const model::Appointment& wanted, Effects& out) const;
+  void propose(const model::PrimaryConfig& wanted, Effects& out) const;
 
   // Remembers the entries that reached this node, as the tail, through the whole chain.
   void observe(const protocol::Message& message);
@@ -46,13 +46,13 @@ class PrimaryBackupRole {
                          model::Term epoch, Effects& out) const;
 
  private:
-  [[nodiscard]] std::shared_ptr<const model::Appointment> learn(model::Appointment config);
+  [[nodiscard]] std::shared_ptr<const model::PrimaryConfig> learn(model::PrimaryConfig config);
 
   model::NodeId node_;
   const Spec* spec_;
   Options options_;
   bool is_restart_;
-  std::shared_ptr<const model::Appointment> known_;
+  std::shared_ptr<const model::PrimaryConfig> known_;
   std::set<std::pair<model::LogIndex, model::Term>> tail_replies_;
 };
 

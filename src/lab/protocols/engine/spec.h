@@ -58,7 +58,7 @@ struct Spec {
   int read_step = 0;
   int change_step = 0;    // of membership, or of the backups that count
   int snapshot_step = 0;  // in place of entries
-  int parted_step = 0;    // a copy holds writes that a takeover has lost
+  int diverged_step = 0;  // a copy holds writes that a takeover has lost
   // In the order of the choices of the parameter `bug`, none first.
   std::vector<base::PlantedBug> bugs = {base::PlantedBug::none};
 };

@@ -10,7 +10,7 @@ Coordinator::Coordinator(const Birth& birth, const Parameters& parameters)
     : self_(birth.self),
       cast_(parameters),
       prng_(birth.seed),
-      patience_(parameters.milliseconds("patience")),
+      wait_timeout_(parameters.milliseconds("patience")),
       is_restart_(birth.is_restart),
       tally_(cast_) {
   if (const auto it = birth.storage->find("round"); it != birth.storage->end()) {
@@ -63,9 +63,9 @@ void Coordinator::on_message(ProcessId from, const Message& message, base::Insta
 void Coordinator::wait_for_decision(base::Instant now, Effects& effects) {
   is_waiting_ = true;
   const std::int64_t place = self_.value() - cast_.coordinator(0).value();
-  const base::Duration extra =
-      base::Duration::microseconds(place == 0 ? 0 : prng_.between(0, patience_.as_microseconds()));
-  effects.arm("patience", now + patience_ * (2 * place + 1) + extra);
+  const base::Duration extra = base::Duration::microseconds(
+      place == 0 ? 0 : prng_.between(0, wait_timeout_.as_microseconds()));
+  effects.arm("patience", now + wait_timeout_ * (2 * place + 1) + extra);
 }
 
 void Coordinator::begin_next(Effects& effects) {

@@ -5,7 +5,7 @@
 namespace ostraka::lab::fast {
 
 Proposer::Proposer(const Birth& birth, const Parameters& parameters)
-    : cast_(parameters), patience_(parameters.milliseconds("patience")), tally_(cast_) {
+    : cast_(parameters), wait_timeout_(parameters.milliseconds("patience")), tally_(cast_) {
   if (const auto it = birth.storage->find("value"); it != birth.storage->end()) {
     value_ = it->second.text();
   }
@@ -37,7 +37,7 @@ void Proposer::propose(bool is_again, base::Instant now, Effects& effects) const
   for (std::uint32_t i = 0; i < cast_.coordinators; ++i) {
     effects.send_after_durable(cast_.coordinator(i), "propose", fields);
   }
-  effects.arm("again", now + patience_ * 2);
+  effects.arm("again", now + wait_timeout_ * 2);
 }
 
 void Proposer::on_message(ProcessId from, const Message& message, Effects& effects) {

@@ -39,7 +39,7 @@ class Proposer final : public Process {
   void on_message(ProcessId from, const Message& message, Effects& effects);
 
   Cast cast_;
-  base::Duration patience_;
+  base::Duration wait_timeout_;
   std::string value_;  // empty: nothing to propose
   Tally tally_;
   bool is_done_ = false;
@@ -70,7 +70,7 @@ class Coordinator final : public Process {
   ProcessId self_;
   Cast cast_;
   base::Prng prng_;
-  base::Duration patience_;
+  base::Duration wait_timeout_;
   bool is_restart_;
   Phase phase_ = Phase::idle;
   std::int64_t round_ = 0;  // its latest

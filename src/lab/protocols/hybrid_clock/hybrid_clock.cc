@@ -15,7 +15,7 @@ namespace ostraka::lab {
 namespace {
 
 using protocol::clock::HybridClock;
-using protocol::clock::HybridStamp;
+using protocol::clock::HybridTimestamp;
 
 enum Step : int { local = 1, receive, refuse, restart };
 
@@ -23,11 +23,11 @@ enum Step : int { local = 1, receive, refuse, restart };
 constexpr std::int64_t kEpochMs = 1'000'000;
 constexpr base::Duration kNoBound = base::Duration::seconds(1'000'000);
 
-std::string text_of(HybridStamp stamp) {
+std::string text_of(HybridTimestamp stamp) {
   return fmt::format("{}.{}", stamp.physical_ms, stamp.logical);
 }
 
-HybridStamp kept_by(const Birth& birth) {
+HybridTimestamp kept_by(const Birth& birth) {
   const auto kept = birth.storage->find("last");
   if (kept == birth.storage->end()) {
     return {};
@@ -50,14 +50,14 @@ class Participant final : public Process {
         kEpochMs + (event.now - base::Instant()).as_milliseconds());
     if (const auto* input = std::get_if<Input>(&event.body)) {
       effects.at(Step::local);
-      const HybridStamp stamp = is_hybrid_ ? clock_.tick(wall) : read(wall);
+      const HybridTimestamp stamp = is_hybrid_ ? clock_.tick(wall) : read(wall);
       say(stamp, effects);
       if (input->kind == "send") {
         effects.send_after_durable(
             ProcessId{static_cast<std::uint32_t>(input->fields.integer("to"))}, "message",
             {{"physical", stamp.physical_ms}, {"logical", stamp.logical}});
       }
-    } else if (std::holds_alternative<Started>(event.body) && clock_.last() != HybridStamp{}) {
+    } else if (std::holds_alternative<Started>(event.body) && clock_.last() != HybridTimestamp{}) {
       effects.at(Step::restart);
       effects.note("restart", "resumes above " + text_of(clock_.last()));
     } else if (const auto* received = std::get_if<Received>(&event.body)) {
@@ -66,13 +66,13 @@ class Participant final : public Process {
   }
 
  private:
-  static HybridStamp read(base::WallTime wall) {
+  static HybridTimestamp read(base::WallTime wall) {
     return {.physical_ms = wall.as_milliseconds(), .logical = 0};
   }
 
   void on_message(const Fields& fields, base::WallTime wall, Effects& effects) {
-    const HybridStamp sent{.physical_ms = fields.integer("physical"),
-                           .logical = static_cast<std::uint32_t>(fields.integer("logical"))};
+    const HybridTimestamp sent{.physical_ms = fields.integer("physical"),
+                               .logical = static_cast<std::uint32_t>(fields.integer("logical"))};
     const auto stamp = is_hybrid_ ? clock_.receive(sent, wall) : read(wall);
     if (stamp.has_value()) {
       effects.at(Step::receive);
@@ -83,7 +83,7 @@ class Participant final : public Process {
     }
   }
 
-  void say(HybridStamp stamp, Effects& effects) const {
+  void say(HybridTimestamp stamp, Effects& effects) const {
     if (keeps_) {
       effects.write("last", List{stamp.physical_ms, stamp.logical});
     }
@@ -138,7 +138,7 @@ Setup make_hybrid_clock(const RunContext& context) {
   return setup;
 }
 
-HybridStamp stamp_of(const RecordEvent& event) {
+HybridTimestamp stamp_of(const RecordEvent& event) {
   return {.physical_ms = event.fields.integer("physical"),
           .logical = static_cast<std::uint32_t>(event.fields.integer("logical"))};
 }

@@ -13,7 +13,7 @@ namespace ostraka::lab {
 namespace {
 
 using protocol::clock::LamportClock;
-using protocol::clock::LamportStamp;
+using protocol::clock::LamportTimestamp;
 
 enum Step : int { local = 1, send, receive, order };
 
@@ -106,7 +106,7 @@ Setup make_lamport_clock(const RunContext& context) {
   return setup;
 }
 
-LamportStamp stamp_of(const RecordEvent& event) {
+LamportTimestamp stamp_of(const RecordEvent& event) {
   // Wall clocks may read below zero; a shift keeps their order.
   constexpr std::int64_t kShift = std::int64_t{1} << 40;
   return {.time = static_cast<std::uint64_t>(event.fields.integer("time") + kShift),

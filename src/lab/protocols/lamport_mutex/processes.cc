@@ -12,7 +12,7 @@ base::Duration hold_of(const Fields& fields) {
 }
 
 // The example of the source documents counts processes from 0, as [time:process].
-std::string text_of(const LamportStamp& stamp) {
+std::string text_of(const LamportTimestamp& stamp) {
   return fmt::format("[{}:{}]", stamp.time, stamp.process);
 }
 
@@ -71,7 +71,7 @@ void Peer::step(const Event& event, Effects& effects) {
 void Peer::ask(const Fields& asked, Effects& effects) {
   if (!mine_.has_value()) {
     hold_ = hold_of(asked);
-    mine_ = LamportStamp{clock_.tick(), place_of(self_)};
+    mine_ = LamportTimestamp{clock_.tick(), place_of(self_)};
     acknowledged_.clear();
     queue_.insert(*mine_);
     effects.at(Step::request);
@@ -94,7 +94,7 @@ void Peer::on_message(ProcessId from, const Message& message, base::Instant now,
     effects.at(Step::acknowledge);
     effects.send(from, "ack", {{"time", tick()}});
   } else if (message.kind == "ack") {
-    if (mine_.has_value() && LamportStamp{sent, place_of(from)} > *mine_) {
+    if (mine_.has_value() && LamportTimestamp{sent, place_of(from)} > *mine_) {
       acknowledged_.insert(from);
     }
   } else if (message.kind == "release") {
@@ -135,7 +135,7 @@ void Peer::leave(Effects& effects) {
 
 void Peer::show(Effects& effects) const {
   std::string queue;
-  for (const LamportStamp& stamp : queue_) {
+  for (const LamportTimestamp& stamp : queue_) {
     queue += (queue.empty() ? "" : " ") + text_of(stamp);
   }
   effects.show("clock", static_cast<std::int64_t>(clock_.now()));

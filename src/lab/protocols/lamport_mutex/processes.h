@@ -21,7 +21,7 @@ namespace ostraka::lab::mutex {
 enum Step : int { request = 1, acknowledge, enter, release, forget };
 
 using protocol::clock::LamportClock;
-using protocol::clock::LamportStamp;
+using protocol::clock::LamportTimestamp;
 
 // A participant of the distributed queue.
 class Peer final : public Process {
@@ -42,8 +42,8 @@ class Peer final : public Process {
   ProcessId self_;
   std::uint32_t peers_;
   LamportClock clock_;
-  std::set<LamportStamp> queue_;
-  std::optional<LamportStamp> mine_;
+  std::set<LamportTimestamp> queue_;
+  std::optional<LamportTimestamp> mine_;
   std::set<ProcessId> acknowledged_;  // by a message that is later than mine_
   base::Duration hold_;
   bool is_inside_ = false;

@@ -22,7 +22,7 @@ inline constexpr std::string_view kKey = "cart";
 inline constexpr model::KeyspaceId kKeyspace = model::kPartitionedFirst;
 
 // The steps on the page.
-enum Step : int { coordinates = 1, reads, writes, merges, repairs, stands_in, compares };
+enum Step : int { coordinates = 1, reads, writes, merges, repairs, is_fallback, compares };
 
 // A value is a set of items: "eggs+milk".
 using Items = std::set<std::string>;

@@ -11,9 +11,9 @@
 namespace ostraka::lab::quorums {
 namespace {
 
-constexpr const char* kPatienceTimer = "patience";
+constexpr const char* kTimeoutTimer = "patience";
 // Longer than a node works on a request.
-constexpr base::Duration kClientPatience = base::Duration::milliseconds(1500);
+constexpr base::Duration kClientTimeout = base::Duration::milliseconds(1500);
 
 Operation operation_of(std::int64_t ms, std::string client, const char* kind, Fields fields) {
   return {.at = base::Instant() + base::Duration::milliseconds(ms),
@@ -49,7 +49,7 @@ Operation of_all(Operation operation) {
 Parameter level_parameter() {
   return {
       .name = "level",
-      .max = static_cast<std::int64_t>(router::Copies::all),
+      .max = static_cast<std::int64_t>(router::ConsistencyLevel::all),
       .doc = "consistency level of the clients; with default and one, fallback replicas may reply",
       .choices = {"default", "one", "quorum", "all"}};
 }
@@ -57,7 +57,7 @@ Parameter level_parameter() {
 CartClient::CartClient(const Birth& birth, const Parameters& parameters)
     : nodes_(parameters["nodes"]),
       uses_context_(parameters.is_set("context")),
-      level_(static_cast<router::Copies>(parameters["level"])),
+      level_(static_cast<router::ConsistencyLevel>(parameters["level"])),
       number_(engine::numbers_spent(birth)) {}
 
 void CartClient::step(const Event& event, Effects& effects) {
@@ -93,9 +93,10 @@ void CartClient::ask(Message request, base::Instant now, Effects& effects) {
   const Fields& wish = wanted_.front().fields;
   const std::int64_t node = std::min<std::int64_t>(std::stoll(wish.text("via").substr(1)), nodes_);
   request.fields.set("number", ++number_);
-  request.hidden.set("copies", static_cast<int>(wish.has("level") ? router::Copies::all : level_));
+  request.hidden.set("copies",
+                     static_cast<int>(wish.has("level") ? router::ConsistencyLevel::all : level_));
   effects.send(ProcessId{static_cast<std::uint32_t>(node)}, std::move(request));
-  effects.arm(kPatienceTimer, now + kClientPatience);
+  effects.arm(kTimeoutTimer, now + kClientTimeout);
 }
 
 void CartClient::on_answer(const Message& answer, base::Instant now, Effects& effects) {
@@ -124,7 +125,7 @@ void CartClient::on_answer(const Message& answer, base::Instant now, Effects& ef
 
 void CartClient::end(base::Instant now, Effects& effects) {
   wanted_.pop_front();
-  effects.disarm(kPatienceTimer);
+  effects.disarm(kTimeoutTimer);
   effects.show("wants", "");
   if (!wanted_.empty()) {
     begin(now, effects);

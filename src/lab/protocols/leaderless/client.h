@@ -45,7 +45,7 @@ class CartClient final : public Process {
 
   std::int64_t nodes_;
   bool uses_context_;
-  router::Copies level_;
+  router::ConsistencyLevel level_;
   std::deque<Input> wanted_;  // the first is under way
   std::int64_t number_;       // of the request that is
 };

@@ -59,7 +59,7 @@ Scenario missed_write(Scenario scenario) {
 
 // c2 asks one of two nodes that own nothing. They are cut off from the start, when nodes greet
 // each other: so they have found the owners silent before the write, whomever they probe.
-Scenario owners_cut_off(Scenario scenario) {
+Scenario owners_unreachable(Scenario scenario) {
   scenario.set.insert(scenario.set.end(), {{"nodes", "5"}, {"time_limit", "2800"}});
   scenario.inputs = {set(1220, "c2", 4, "milk"), get(1620, "c1", 1), get(2620, "c1", 1)};
   scenario.interventions = {"partition n1,n2,n3|n4,n5 at 0ms until 1990ms"};
@@ -109,16 +109,18 @@ std::vector<Scenario> conflict_scenarios() {
        .inputs = {add(320, "c1", 1, "milk"), add(330, "c2", 3, "eggs"),
                   of_all(add(720, "c1", 1, "bread")), get(920, "c2", 3)},
        .interventions = {"partition n1|n2,n3 at 280ms until 480ms"}},
-      owners_cut_off({.name = "sloppy_quorum",
-                      .kind = ScenarioKind::famous_failure,
-                      .title = "Sloppy quorum: fallback replicas take the write, and reads miss it "
-                               "until the hinted handoff",
-                      .expect = {{"fresh_reads", Verdict::violated}}}),
-      owners_cut_off({.name = "strict_quorum",
-                      .kind = ScenarioKind::famous_failure,
-                      .title = "The same with a strict quorum: no stale read, but the write fails",
-                      .set = {{"level", "quorum"}},
-                      .expect = {{"available", Verdict::violated}}})};
+      owners_unreachable({.name = "sloppy_quorum",
+                          .kind = ScenarioKind::famous_failure,
+                          .title =
+                              "Sloppy quorum: fallback replicas take the write, and reads miss it "
+                              "until the hinted handoff",
+                          .expect = {{"fresh_reads", Verdict::violated}}}),
+      owners_unreachable(
+          {.name = "strict_quorum",
+           .kind = ScenarioKind::famous_failure,
+           .title = "The same with a strict quorum: no stale read, but the write fails",
+           .set = {{"level", "quorum"}},
+           .expect = {{"available", Verdict::violated}}})};
 }
 
 std::vector<Scenario> leaderless_scenarios() {

@@ -71,7 +71,7 @@ class ClientCall final : public router::Call {
     codec::CommandBuilder builder;
     builder.add(operation);
     command = base::Buffer::take(builder.take());
-    consistency.copies = static_cast<router::Copies>(request.hidden.integer("copies"));
+    consistency.replicas = static_cast<router::ConsistencyLevel>(request.hidden.integer("copies"));
     deadline = now + kRequestTime;
   }
 
@@ -107,8 +107,8 @@ class ClientCall final : public router::Call {
     if (read_only) {
       done.fields.set("values", std::move(values));
     }
-    if (reached.stand_ins > 0) {
-      done.fields.set("stand_ins", reached.stand_ins);
+    if (reached.fallback_replicas > 0) {
+      done.fields.set("stand_ins", reached.fallback_replicas);
     }
     return done;
   }
@@ -209,7 +209,7 @@ void ServiceProcess::on(const Received& received, Effects& /*effects*/) {
 
 void ServiceProcess::on(const Durable& durable, Effects& effects) {
   hold(held_after(log_.take_durable(durable.token)), effects);
-  log_.tell_durable();
+  log_.notify_durable();
 }
 
 List ServiceProcess::held_after(const std::vector<port::LogEntry>& entries) const {
@@ -227,7 +227,7 @@ void ServiceProcess::hold(List values, Effects& effects) {
   if (values != held_) {
     held_ = std::move(values);
     const bool is_owner = cluster_->is_owner(self_);
-    effects.at(is_owner ? merges : stands_in);
+    effects.at(is_owner ? merges : is_fallback);
     effects.output("holds", {{"values", held_}},
                    is_owner        ? "has " + words_of(held_)
                    : held_.empty() ? "deletes the hint after the handoff"

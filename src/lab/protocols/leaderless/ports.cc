@@ -101,7 +101,7 @@ std::vector<port::LogEntry> StoredLog::take_durable(WriteToken token) {
   return entries;
 }
 
-void StoredLog::tell_durable() { listener_->on_durable(durable_); }
+void StoredLog::notify_durable() { listener_->on_durable(durable_); }
 
 void StoredLog::unused() { OSTRAKA_UNREACHABLE("the leaderless service only appends to its log"); }
 

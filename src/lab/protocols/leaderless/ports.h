@@ -59,9 +59,9 @@ class StoredLog final : public port::LogStore {
   [[nodiscard]] const std::vector<port::LogEntry>& found() const { return found_.entries; }
   // What was appended in this step becomes its writes.
   void write(Effects& effects);
-  // The entries that are durable by this token; tell_durable() lets the service know.
+  // The entries that are durable by this token; notify_durable() lets the service know.
   [[nodiscard]] std::vector<port::LogEntry> take_durable(WriteToken token);
-  void tell_durable();
+  void notify_durable();
 
   [[nodiscard]] base::Result<port::RecoveredLog> take_recovered(model::ShardId) override {
     return std::exchange(found_, {});
@@ -81,7 +81,7 @@ class StoredLog final : public port::LogStore {
              const protocol::HardState&) override {
     unused();
   }
-  void start_behind(model::ShardId, std::uint64_t, model::LogIndex, model::Term) override {
+  void start_after(model::ShardId, std::uint64_t, model::LogIndex, model::Term) override {
     unused();
   }
   [[nodiscard]] std::uint64_t pinned_bytes(model::ShardId) const override { unused(); }

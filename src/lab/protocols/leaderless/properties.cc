@@ -109,7 +109,7 @@ void check_answers(const Record& record, const std::vector<Attempt>& all, Judge&
                    fmt::format("{} of {} operations are done", done, all.size()));
 }
 
-void check_copies(const RunContext& context, const Record& record, Judge& judge) {
+void check_replicas(const RunContext& context, const Record& record, Judge& judge) {
   std::map<ProcessId, List> held;
   for (const RecordEvent* change : outputs_of(record, "holds")) {
     held[change->process] = change->fields.list("values");
@@ -147,7 +147,7 @@ void check_cart(const RunContext& context, const Record& record, Judge& judge) {
   check_reads(record, all, judge);
   check_writes(record, all, judge);
   check_answers(record, all, judge);
-  check_copies(context, record, judge);
+  check_replicas(context, record, judge);
 }
 
 }  // namespace ostraka::lab::quorums

@@ -3,8 +3,8 @@
 #include "base/result.h"
 #include "codec/command/operation.h"
 #include "lab/protocols/leaderless/cart.h"
-#include "leaderless/repair/merkle_tree.h"
 #include "leaderless/record.h"
+#include "leaderless/repair/merkle_tree.h"
 
 #include <algorithm>
 #include <array>
@@ -28,7 +28,7 @@ constexpr std::array kExchanges{Exchange{Kind::forward, "forward", "result", coo
                                 Exchange{Kind::read, "read", "copy", reads},
                                 Exchange{Kind::peek, "read", "copy", reads},
                                 Exchange{Kind::put, "store", "stored", writes},
-                                Exchange{Kind::offer, "hand_off", "taken", stands_in},
+                                Exchange{Kind::offer, "hand_off", "taken", is_fallback},
                                 Exchange{Kind::roots, "tree_check", "tree_differs", compares},
                                 Exchange{Kind::children, "tree_descend", "tree_hashes", compares},
                                 Exchange{Kind::records, "tree_fetch", "tree_records", compares}};
@@ -45,7 +45,7 @@ Fields values_in(base::ByteView record) {
 // There is only one key.
 Fields values_in_pairs(base::ByteView body) {
   const std::vector<product::Pair> pairs =
-      product::pairs_in(body).value_or(std::vector<product::Pair>());
+      product::parse_pairs(body).value_or(std::vector<product::Pair>());
   return values_in(pairs.empty() ? base::ByteView() : pairs.front().value);
 }
 
@@ -69,7 +69,7 @@ Fields fields_of_question(const product::Message& question) {
   return {};
 }
 
-std::optional<Wire::Told> tell_question(const product::Message& question) {
+std::optional<Wire::Told> describe_request(const product::Message& question) {
   const Exchange* const exchange = exchange_of(question.kind);
   if (exchange == nullptr) {
     return std::nullopt;
@@ -82,7 +82,7 @@ std::optional<Wire::Told> tell_question(const product::Message& question) {
 
 }  // namespace
 
-std::optional<Wire::Told> Wire::tell_answer(ProcessId to, const Said& answer) const {
+std::optional<Wire::Told> Wire::describe_answer(ProcessId to, const Said& answer) const {
   const auto asked = asked_.find({to, answer.id});
   if (asked == asked_.end()) {
     return std::nullopt;
@@ -117,8 +117,8 @@ std::vector<Wire::Told> Wire::to_lab(ProcessId to, base::ByteView frame) const {
     frame.remove_prefix(bytes.size());
     const bool is_answer = said.kind == Kind::done || said.kind == Kind::refused;
     std::optional<Told> told = !is_known   ? std::nullopt
-                               : is_answer ? tell_answer(to, said)
-                                           : tell_question(said);
+                               : is_answer ? describe_answer(to, said)
+                                           : describe_request(said);
     if (told.has_value()) {
       told->message.hidden.set(kFrame, bytes);
       all.push_back(*std::move(told));

@@ -32,7 +32,7 @@ class Wire {
  private:
   using Said = ostraka::leaderless::Message;
 
-  [[nodiscard]] std::optional<Told> tell_answer(ProcessId to, const Said& answer) const;
+  [[nodiscard]] std::optional<Told> describe_answer(ProcessId to, const Said& answer) const;
 
   std::map<std::pair<ProcessId, std::uint64_t>, ostraka::leaderless::Kind> asked_;
 };

@@ -49,7 +49,7 @@ void Issuer::step(const Event& event, Effects& effects) {
 
 Holder::Holder(const Parameters& parameters)
     : retry_(parameters.milliseconds("retry")),
-      patience_(parameters.milliseconds("length") * 3),
+      wait_timeout_(parameters.milliseconds("length") * 3),
       write_every_(parameters.milliseconds("write_every")),
       bound_percent_(parameters["bound"]),
       counts_from_send_(parameters.text("count_from") == "send") {}
@@ -71,7 +71,7 @@ void Holder::send_request(Instant now, Effects& effects) {
   sent_ = now;
   effects.at(Step::ask);
   effects.send(kIssuer, "request", {{"number", ++request_}});
-  effects.arm("ask", now + patience_);
+  effects.arm("ask", now + wait_timeout_);
 }
 
 void Holder::on_message(const Message& message, Instant now, Effects& effects) {

@@ -43,7 +43,7 @@ class Holder final : public Process {
   void lapse(Effects& effects);
 
   base::Duration retry_;
-  base::Duration patience_;
+  base::Duration wait_timeout_;
   base::Duration write_every_;
   std::int64_t bound_percent_;
   bool counts_from_send_;

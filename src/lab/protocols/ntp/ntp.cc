@@ -44,7 +44,7 @@ double as_ms(Duration duration) { return static_cast<double>(duration.as_microse
 
 // While it was measured the clock drifted and was slewed: that much is not the estimate's fault.
 Duration tolerance(const Parameters& parameters) {
-  const Duration round = ntp_roles::kBurstGap * parameters["burst"] + ntp_roles::kPatience;
+  const Duration round = ntp_roles::kBurstGap * parameters["burst"] + ntp_roles::kTimeout;
   const std::int64_t ppm = std::abs(parameters["drift"]) + parameters["slew_rate"];
   return Duration::microseconds(round.as_microseconds() * ppm / 1'000'000 + 2);
 }

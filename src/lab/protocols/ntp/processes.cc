@@ -47,7 +47,7 @@ void TimeClient::step(const Event& event, Effects& effects) {
     if (timer->name == "round") {
       begin_round(event.now, effects);
     } else if (timer->name == "last") {
-      tell_reading(event.now, effects);
+      report_reading(event.now, effects);
     } else if (burst_left_ > 0) {
       send_burst(event.now, effects);
     } else {
@@ -57,7 +57,7 @@ void TimeClient::step(const Event& event, Effects& effects) {
 }
 
 void TimeClient::begin_round(Instant now, Effects& effects) {
-  tell_reading(now, effects);
+  report_reading(now, effects);
   burst_left_ = burst_;
   send_burst(now, effects);
 }
@@ -68,7 +68,7 @@ void TimeClient::send_burst(Instant now, Effects& effects) {
   for (std::uint32_t i = 0; i < servers_.size(); ++i) {
     effects.send(ProcessId{i + 2}, "request", {{"t1", us(clock_.read(now))}});
   }
-  effects.arm("burst", now + (burst_left_ > 0 ? kBurstGap : kPatience));
+  effects.arm("burst", now + (burst_left_ > 0 ? kBurstGap : kTimeout));
 }
 
 void TimeClient::on_answer(ProcessId from, const Fields& fields, Instant now, Effects& effects) {
@@ -102,7 +102,7 @@ std::optional<OffsetSample> TimeClient::select(Effects& effects) const {
 }
 
 void TimeClient::end_round(Instant now, Effects& effects) {
-  tell_reading(now, effects);
+  report_reading(now, effects);
   const auto chosen = select(effects);
   if (chosen.has_value()) {
     effects.output("estimate",
@@ -118,7 +118,7 @@ void TimeClient::end_round(Instant now, Effects& effects) {
   for (auto& server : servers_) {
     server.clear();
   }
-  tell_reading(now, effects);
+  report_reading(now, effects);
   const bool is_last = --rounds_left_ <= 0 || has_panicked_;
   effects.arm(is_last ? "last" : "round", now + interval_);
 }
@@ -145,7 +145,7 @@ void TimeClient::correct(Duration offset, Instant now, Effects& effects) {
   }
 }
 
-void TimeClient::tell_reading(Instant now, Effects& effects) const {
+void TimeClient::report_reading(Instant now, Effects& effects) const {
   effects.output("reading", {{"reading", us(clock_.read(now))}},
                  fmt::format("reads {}", ms_text(clock_.read(now) - Instant())));
   effects.show("to slew", ms_text(clock_.left(now)));

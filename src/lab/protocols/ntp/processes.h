@@ -21,7 +21,7 @@ enum Step : int { ask = 1, answer, measure, filter, agree, slew, step_clock, pan
 
 // Between the requests of a burst, and from the last one to the verdict.
 constexpr base::Duration kBurstGap = base::Duration::milliseconds(250);
-constexpr base::Duration kPatience = base::Duration::milliseconds(1000);
+constexpr base::Duration kTimeout = base::Duration::milliseconds(1000);
 
 class TimeServer final : public Process {
  public:
@@ -40,7 +40,7 @@ class TimeClient final : public Process {
   void end_round(base::Instant now, Effects& effects);
   [[nodiscard]] std::optional<protocol::clock::OffsetSample> select(Effects& effects) const;
   void correct(base::Duration offset, base::Instant now, Effects& effects);
-  void tell_reading(base::Instant now, Effects& effects) const;
+  void report_reading(base::Instant now, Effects& effects) const;
 
   std::int64_t rounds_left_;
   std::int64_t burst_;

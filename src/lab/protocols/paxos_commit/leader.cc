@@ -12,7 +12,7 @@ Leader::Leader(const Birth& birth, const Parameters& parameters)
     : self_(birth.self),
       cast_(parameters),
       prng_(birth.seed),
-      patience_(parameters.milliseconds("patience")) {
+      wait_timeout_(parameters.milliseconds("patience")) {
   if (const auto it = birth.storage->find("ballot"); it != birth.storage->end()) {
     ballot_ = it->second.integer();
   }
@@ -40,7 +40,7 @@ void Leader::begin(base::Instant now, Effects& effects) {
   for (const ProcessId each : commit::all_participants(cast_.participants)) {
     effects.send(each, "prepare");
   }
-  effects.arm("patience", now + patience_ * 2);
+  effects.arm("patience", now + wait_timeout_ * 2);
 }
 
 void Leader::on_message(ProcessId from, const Message& message, base::Instant now,
@@ -119,8 +119,8 @@ void Leader::begin_ballot(base::Instant now, Effects& effects) {
     effects.send_after_durable(each, "new_ballot", {{"ballot", ballot_}});
   }
   const auto extra =
-      base::Duration::microseconds(prng_.between(0, patience_.as_microseconds() * 2));
-  effects.arm("patience", now + patience_ * 2 + extra);
+      base::Duration::microseconds(prng_.between(0, wait_timeout_.as_microseconds() * 2));
+  effects.arm("patience", now + wait_timeout_ * 2 + extra);
 }
 
 // For each participant what was accepted at the highest ballot; where nothing was, it is free to

@@ -107,7 +107,7 @@ class Leader final : public Process {
   ProcessId self_;
   Cast cast_;
   base::Prng prng_;
-  base::Duration patience_;
+  base::Duration wait_timeout_;
   Phase phase_ = Phase::idle;
   std::int64_t ballot_ = 0;  // its latest
   std::int64_t seen_ = 0;    // the highest that it heard of

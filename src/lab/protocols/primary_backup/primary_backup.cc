@@ -1,7 +1,7 @@
 #include "lab/protocols/primary_backup/primary_backup.h"
 
-#include "lab/protocols/primary_backup_common/shard.h"
 #include "lab/protocols/engine/cluster.h"
+#include "lab/protocols/primary_backup_common/shard.h"
 #include "model/replication_names.h"
 
 #include <fmt/format.h>
@@ -37,9 +37,9 @@ base::Status validate_backups(const Parameters& parameters) {
 
 Setup make_primary_backup(const RunContext& context) {
   using base::PlantedBug;
-  static const engine::Spec kSpec =
-      appointed::spec_with({PlantedBug::none, PlantedBug::appointed_anybody_takes_over});
-  return appointed::make_shard(context, kSpec, backup_rules(context.parameters));
+  static const engine::Spec kSpec = primary_backup_common::spec_with(
+      {PlantedBug::none, PlantedBug::appointed_anybody_takes_over});
+  return primary_backup_common::make_shard(context, kSpec, backup_rules(context.parameters));
 }
 
 // One story in each of the modes: y is written while the only backup is down.
@@ -108,7 +108,7 @@ std::vector<Scenario> backup_scenarios() {
 }
 
 std::vector<Parameter> backup_parameters() {
-  return appointed::shard_parameters(
+  return primary_backup_common::shard_parameters(
       2,
       {{"mode",
         0,
@@ -127,7 +127,7 @@ std::vector<Parameter> backup_parameters() {
 
 const Declaration& primary_backup() {
   constexpr std::string_view kDesign = "docs/design/0021-appointed.md";
-  static const Declaration kDeclaration = appointed::declare(
+  static const Declaration kDeclaration = primary_backup_common::declare(
       {.name = "primary_backup",
        .title = "Primary–backup",
        .summary =

@@ -1,5 +1,5 @@
-// Primary–backup: the product's own state machine (protocol/primary_backup) in the laboratory. Page:
-// docs/lab/primary_backup.md.
+// Primary–backup: the product's own state machine (protocol/primary_backup) in the laboratory.
+// Page: docs/lab/primary_backup.md.
 //
 // Source: Lamport, Malkhi and Zhou, "Vertical Paxos and primary-backup replication", 2009; the
 // modes are called as those of Oracle Data Guard. Threads: none.

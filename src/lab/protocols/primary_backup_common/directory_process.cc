@@ -6,7 +6,7 @@
 
 #include <utility>
 
-namespace ostraka::lab::appointed {
+namespace ostraka::lab::primary_backup_common {
 namespace {
 
 constexpr const char* kRecorded = "appointment";
@@ -18,8 +18,8 @@ constexpr base::Duration kRemindEvery = base::Duration::milliseconds(500);
 DirectoryProcess::DirectoryProcess(const Birth& birth, Options options)
     : self_(birth.self), options_(std::move(options)), recorded_(*options_.first) {
   if (const auto stored = birth.storage->find(kRecorded); stored != birth.storage->end()) {
-    recorded_ = engine::appointment_in(stored->second, *options_.first);
-    options_.watch->invariants->observe_appointment(recorded_);
+    recorded_ = engine::parse_primary_config(stored->second, *options_.first);
+    options_.watch->invariants->observe_primary_config(recorded_);
   }
 }
 
@@ -44,7 +44,7 @@ void DirectoryProcess::on_message(ProcessId from, const Message& message, Effect
     return;  // everybody is about to get news
   }
   if (message.kind == engine::kAsk) {
-    model::Appointment asked = engine::appointment_in(message, *options_.first);
+    model::PrimaryConfig asked = engine::parse_primary_config(message, *options_.first);
     if (asked.serial == recorded_.serial + 1) {
       effects.write(kRecorded, engine::value_of(asked));
       writing_ = std::move(asked);
@@ -54,15 +54,15 @@ void DirectoryProcess::on_message(ProcessId from, const Message& message, Effect
       effects.note("refusal", "rejects the change: the configuration has changed since");
     }
   }
-  effects.send(from, engine::message_of(engine::kNews, recorded_));
+  effects.send(from, engine::message_of(engine::kUpdate, recorded_));
 }
 
-void DirectoryProcess::record(model::Appointment next, Effects& effects) {
+void DirectoryProcess::record(model::PrimaryConfig next, Effects& effects) {
   const std::string named = engine::words_of(next);
   // In the mode performance a new primary says how much of earlier epochs it has.
   const bool names_the_same = next.epoch == recorded_.epoch && next.backups == recorded_.backups;
   recorded_ = std::move(next);
-  options_.watch->invariants->observe_appointment(recorded_);
+  options_.watch->invariants->observe_primary_config(recorded_);
   const std::uint64_t epoch = recorded_.epoch.value();
   if (names_the_same) {
     effects.note("ends", fmt::format("records where epoch {} begins in the log", epoch));
@@ -70,7 +70,7 @@ void DirectoryProcess::record(model::Appointment next, Effects& effects) {
     effects.output("appoints", {{"epoch", epoch}, {"named", named}},
                    fmt::format("records {} in epoch {}", named, epoch));
   }
-  tell_all(engine::kNews, effects);
+  tell_all(engine::kUpdate, effects);
 }
 
 void DirectoryProcess::tell_all(const char* kind, Effects& effects) const {
@@ -82,4 +82,4 @@ void DirectoryProcess::tell_all(const char* kind, Effects& effects) const {
   }
 }
 
-}  // namespace ostraka::lab::appointed
+}  // namespace ostraka::lab::primary_backup_common

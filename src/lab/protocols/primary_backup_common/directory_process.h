@@ -12,12 +12,12 @@
 #include <memory>
 #include <optional>
 
-namespace ostraka::lab::appointed {
+namespace ostraka::lab::primary_backup_common {
 
 class DirectoryProcess final : public Process {
  public:
   struct Options {
-    std::shared_ptr<const model::Appointment> first;
+    std::shared_ptr<const model::PrimaryConfig> first;
     std::uint32_t processes = 0;  // of the run: all others are told
     int step = 0;                 // of the algorithm on the page
     std::shared_ptr<engine::Watch> watch;
@@ -28,13 +28,13 @@ class DirectoryProcess final : public Process {
 
  private:
   void on_message(ProcessId from, const Message& message, Effects& effects);
-  void record(model::Appointment next, Effects& effects);
+  void record(model::PrimaryConfig next, Effects& effects);
   void tell_all(const char* kind, Effects& effects) const;
 
   ProcessId self_;
   Options options_;
-  model::Appointment recorded_;
-  std::optional<model::Appointment> writing_;
+  model::PrimaryConfig recorded_;
+  std::optional<model::PrimaryConfig> writing_;
 };
 
-}  // namespace ostraka::lab::appointed
+}  // namespace ostraka::lab::primary_backup_common

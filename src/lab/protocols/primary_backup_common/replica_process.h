@@ -9,11 +9,11 @@
 
 #include <memory>
 
-namespace ostraka::lab::appointed {
+namespace ostraka::lab::primary_backup_common {
 
-class CopyProcess final : public Process {
+class ReplicaProcess final : public Process {
  public:
-  CopyProcess(const Birth& birth, engine::NodeProcess::Options options);
+  ReplicaProcess(const Birth& birth, engine::NodeProcess::Options options);
   void step(const Event& event, Effects& effects) override;
 
  private:
@@ -21,7 +21,7 @@ class CopyProcess final : public Process {
 
   ProcessId self_;
   engine::NodeProcess::Options options_;
-  std::unique_ptr<engine::NodeProcess> copy_;
+  std::unique_ptr<engine::NodeProcess> replica_;
 };
 
-}  // namespace ostraka::lab::appointed
+}  // namespace ostraka::lab::primary_backup_common

@@ -1,12 +1,12 @@
 #include "lab/protocols/primary_backup_common/shard.h"
 
-#include "lab/protocols/primary_backup_common/replica_process.h"
-#include "lab/protocols/primary_backup_common/directory_process.h"
 #include "lab/protocols/engine/client_process.h"
 #include "lab/protocols/engine/cluster.h"
 #include "lab/protocols/engine/wire.h"
-#include "protocol/primary_backup/primary_backup.h"
+#include "lab/protocols/primary_backup_common/directory_process.h"
+#include "lab/protocols/primary_backup_common/replica_process.h"
 #include "protocol/primary_backup/invariants.h"
+#include "protocol/primary_backup/primary_backup.h"
 
 #include <fmt/format.h>
 
@@ -15,13 +15,13 @@
 #include <memory>
 #include <utility>
 
-namespace ostraka::lab::appointed {
+namespace ostraka::lab::primary_backup_common {
 namespace {
 
-namespace product = protocol::appointed;
+namespace product = protocol::primary_backup;
 
-std::unique_ptr<protocol::Protocol> make_copy(const engine::Start& start) {
-  return std::make_unique<product::Appointed>(
+std::unique_ptr<protocol::Protocol> make_replica(const engine::Start& start) {
+  return std::make_unique<product::PrimaryBackup>(
       protocol::ProtocolParts{.shard = {},
                               .self = start.self,
                               .settings = start.settings,
@@ -65,24 +65,24 @@ protocol::Settings settings_of(const Parameters& parameters) {
   return settings;
 }
 
-std::shared_ptr<const model::Appointment> founding(const model::Replication& rules,
-                                                   std::uint32_t nodes) {
-  std::vector<model::Member> founders;
+std::shared_ptr<const model::PrimaryConfig> founding(const model::Replication& rules,
+                                                     std::uint32_t nodes) {
+  std::vector<model::Member> initial_members;
   for (std::uint32_t id = 1; id <= nodes; ++id) {
-    founders.push_back(engine::member(id));
+    initial_members.push_back(engine::member(id));
   }
-  model::Appointment first = model::first_appointment(rules, founders);
+  model::PrimaryConfig first = model::initial_primary_config(rules, initial_members);
   first.epoch = model::Term{1};  // here no entries come before it
-  return std::make_shared<const model::Appointment>(std::move(first));
+  return std::make_shared<const model::PrimaryConfig>(std::move(first));
 }
 
 // Whoever leads a later epoch has the write, be it answered before or after the takeover.
-void check_takeovers(const Record& record, Judge& judge) {
-  const std::vector<const RecordEvent*> takeovers = outputs_of(record, "leads");
+void check_failovers(const Record& record, Judge& judge) {
+  const std::vector<const RecordEvent*> failovers = outputs_of(record, "leads");
   for (const RecordEvent* write : outputs_of(record, "acknowledged")) {
     const std::int64_t epoch = write->fields.integer("epoch");
     const Value request = engine::payload_of(write->process, write->fields);
-    for (const RecordEvent* leads : takeovers) {
+    for (const RecordEvent* leads : failovers) {
       const List& log = leads->fields.list("log");
       if (leads->fields.integer("term") > epoch && std::ranges::find(log, request) == log.end()) {
         judge.violated(
@@ -98,13 +98,13 @@ void check_takeovers(const Record& record, Judge& judge) {
 
 void check_shard(const RunContext&, const Record& record, Judge& judge) {
   engine::check_service(record, judge);
-  check_takeovers(record, judge);
+  check_failovers(record, judge);
 }
 
 }  // namespace
 
 engine::Spec spec_with(std::vector<base::PlantedBug> bugs) {
-  return {.make = make_copy,
+  return {.make = make_replica,
           .invariants = engine::make_invariants<product::Invariants>,
           .messages = {{"none", 0},
                        {.name = "append", .step = replicates, .explain = explain_append},
@@ -119,7 +119,7 @@ engine::Spec spec_with(std::vector<base::PlantedBug> bugs) {
           .role_step = takes_over,
           .read_step = reads,
           .change_step = counts,
-          .parted_step = reports,
+          .diverged_step = reports,
           .bugs = std::move(bugs)};
 }
 
@@ -144,10 +144,10 @@ Setup make_shard(const RunContext& context, const engine::Spec& spec,
   const Parameters& parameters = context.parameters;
   const auto nodes = static_cast<std::uint32_t>(parameters["nodes"]);
   const auto clients = static_cast<std::uint32_t>(parameters["clients"]);
-  const std::shared_ptr<const model::Appointment> first = founding(rules, nodes);
+  const std::shared_ptr<const model::PrimaryConfig> first = founding(rules, nodes);
   const auto watch = std::make_shared<engine::Watch>();
   watch->invariants = spec.invariants();
-  watch->invariants->observe_appointment(*first);
+  watch->invariants->observe_primary_config(*first);
   const engine::NodeProcess::Options copy{
       .spec = &spec,
       .settings = settings_of(parameters),
@@ -158,7 +158,7 @@ Setup make_shard(const RunContext& context, const engine::Spec& spec,
   Setup setup;
   for (std::uint32_t i = 1; i <= nodes; ++i) {
     setup.processes.push_back({engine::name_of_node(i), "node", [copy](const Birth& birth) {
-                                 return std::make_unique<CopyProcess>(birth, copy);
+                                 return std::make_unique<ReplicaProcess>(birth, copy);
                                }});
   }
   const DirectoryProcess::Options directory{
@@ -166,11 +166,11 @@ Setup make_shard(const RunContext& context, const engine::Spec& spec,
   setup.processes.push_back({"directory", "register", [directory](const Birth& birth) {
                                return std::make_unique<DirectoryProcess>(birth, directory);
                              }});
-  const base::Duration patience = parameters.milliseconds("patience");
+  const base::Duration wait_timeout = parameters.milliseconds("patience");
   for (std::uint32_t i = 1; i <= clients; ++i) {
     setup.processes.push_back(
-        {fmt::format("c{}", i), "client", [nodes, patience, first](const Birth& birth) {
-           return std::make_unique<engine::ClientProcess>(birth, nodes, patience, *first);
+        {fmt::format("c{}", i), "client", [nodes, wait_timeout, first](const Birth& birth) {
+           return std::make_unique<engine::ClientProcess>(birth, nodes, wait_timeout, *first);
          }});
   }
   return setup;
@@ -192,4 +192,4 @@ Declaration declare(Declaration shard) {
   return shard;
 }
 
-}  // namespace ostraka::lab::appointed
+}  // namespace ostraka::lab::primary_backup_common

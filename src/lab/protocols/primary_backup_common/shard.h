@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-namespace ostraka::lab::appointed {
+namespace ostraka::lab::primary_backup_common {
 
 // The steps on both pages.
 enum Step : int { records = 1, replicates, answers, reads, counts, takes_over, reports };
@@ -33,4 +33,4 @@ enum Step : int { records = 1, replicates, answers, reads, counts, takes_over, r
 // fresh_reads, no_lost_write, progress.
 [[nodiscard]] Declaration declare(Declaration shard);
 
-}  // namespace ostraka::lab::appointed
+}  // namespace ostraka::lab::primary_backup_common

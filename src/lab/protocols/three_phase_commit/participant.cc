@@ -166,7 +166,7 @@ void Participant::on_decision(bool is_commit, Effects& effects) {
 void Participant::arm_silence(base::Instant now, Effects& effects) const {
   const std::int64_t turns = termination_ == Termination::time_outs ? 1 : self_.value() - 1;
   if (!is_restart_ || termination_ == Termination::quorum) {
-    effects.arm("silence", now + patience_ * (3 * turns));
+    effects.arm("silence", now + wait_timeout_ * (3 * turns));
   }
 }
 
@@ -193,7 +193,7 @@ void Participant::take_over(base::Instant now, Effects& effects) {
       effects.send(other, "state_request");
     }
   }
-  effects.arm("states", now + patience_);
+  effects.arm("states", now + wait_timeout_);
   if (participants_ == 1) {
     choose(now, effects);
   }
@@ -238,7 +238,7 @@ void Participant::prepare(State goal, base::Instant now, Effects& effects) {
       effects.send_after_durable(other, goal == State::pre_committed ? "pre_commit" : "pre_abort");
     }
   }
-  effects.arm("acks", now + patience_);
+  effects.arm("acks", now + wait_timeout_);
   on_prepared(self_, state_, effects);  // nobody to wait for?
 }
 

@@ -6,7 +6,7 @@ namespace ostraka::lab::three_phase {
 Party::Party(const Birth& birth, const Parameters& parameters)
     : self_(birth.self),
       participants_(static_cast<std::uint32_t>(parameters["participants"])),
-      patience_(parameters.milliseconds("patience")),
+      wait_timeout_(parameters.milliseconds("patience")),
       termination_(static_cast<Termination>(parameters["termination"])),
       is_restart_(birth.is_restart) {
   if (const auto it = birth.storage->find("outcome"); it != birth.storage->end()) {
@@ -43,7 +43,7 @@ void Party::ask_all(base::Instant now, Effects& effects) {
       effects.send(ProcessId{id}, "ask");
     }
   }
-  effects.arm("ask", now + patience_ * 3);
+  effects.arm("ask", now + wait_timeout_ * 3);
 }
 
 Coordinator::Coordinator(const Birth& birth, const Parameters& parameters)
@@ -84,7 +84,7 @@ void Coordinator::begin(base::Instant now, Effects& effects) {
   for (std::uint32_t i = 0; i < participants_; ++i) {
     effects.send_after_durable(ProcessId{self_.value() + 1 + i}, "can_commit");
   }
-  effects.arm("votes", now + patience_);
+  effects.arm("votes", now + wait_timeout_);
 }
 
 void Coordinator::on_message(ProcessId from, const Message& message, base::Instant now,
@@ -125,7 +125,7 @@ void Coordinator::on_vote(ProcessId from, bool is_yes, base::Instant now, Effect
     for (std::uint32_t i = 0; i < participants_; ++i) {
       effects.send(ProcessId{self_.value() + 1 + i}, "pre_commit");
     }
-    effects.arm("acks", now + patience_);
+    effects.arm("acks", now + wait_timeout_);
   }
 }
 

@@ -49,7 +49,7 @@ class Party : public Process {
 
   ProcessId self_;
   std::uint32_t participants_;
-  base::Duration patience_;
+  base::Duration wait_timeout_;
   Termination termination_;
   bool is_restart_;
 

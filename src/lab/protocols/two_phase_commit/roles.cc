@@ -12,7 +12,8 @@ using commit::kCoordinator;
 // -- coordinator
 
 Coordinator::Coordinator(const Birth& birth, const Parameters& parameters)
-    : participants_(parameters["participants"]), patience_(parameters.milliseconds("patience")) {
+    : participants_(parameters["participants"]),
+      wait_timeout_(parameters.milliseconds("patience")) {
   if (birth.storage->contains("outcome")) {
     phase_ = Phase::committed;  // nothing else is ever written down
     open_ = all_participants(participants_);
@@ -57,7 +58,7 @@ void Coordinator::begin(base::Instant now, Effects& effects) {
   for (const ProcessId each : open_) {
     effects.send(each, "prepare");
   }
-  effects.arm("votes", now + patience_);
+  effects.arm("votes", now + wait_timeout_);
 }
 
 void Coordinator::on_message(ProcessId from, const Message& message, Effects& effects) {
@@ -106,7 +107,7 @@ void Coordinator::send_commits(base::Instant now, Effects& effects) {
   for (const ProcessId each : open_) {
     effects.send(each, "commit");
   }
-  effects.arm("resend", now + patience_);
+  effects.arm("resend", now + wait_timeout_);
 }
 
 void Coordinator::on_ask(ProcessId from, Effects& effects) {

@@ -41,7 +41,7 @@ class Coordinator final : public Process {
   void send_commits(base::Instant now, Effects& effects);
 
   std::int64_t participants_;
-  base::Duration patience_;
+  base::Duration wait_timeout_;
   Phase phase_ = Phase::idle;
   bool is_asked_ = false;
   std::set<ProcessId> open_;  // those whose vote, later whose acknowledgement, is missing

@@ -12,7 +12,7 @@ bool says(const std::string& answer, const std::string& part) {
   return answer.find(part) != std::string::npos;
 }
 
-TEST_F(KeyspacesTest, CopiesAreAddedAndRemovedWhenOthersAreWanted) {
+TEST_F(KeyspacesTest, ReplicasFollowTheReplicationFactor) {
   start_cluster();
   create(R"("name":"orders","database":17,"partition":"range","split_at":["key2"])");
   fill(17, 20);
@@ -22,14 +22,14 @@ TEST_F(KeyspacesTest, CopiesAreAddedAndRemovedWhenOthersAreWanted) {
     start(i, std::move(joining));
     ASSERT_TRUE(run_until([&] { return machines_[i]->ready; }));
   }
-  const auto copies = [this] {
+  const auto replicas = [this] {
     std::size_t count = 0;
     for (std::size_t i = 0; i < 5; ++i) {
       count += pieces(i).size();
     }
     return count;
   };
-  ASSERT_TRUE(run_until([&] { return copies() == 6; }));
+  ASSERT_TRUE(run_until([&] { return replicas() == 6; }));
   const auto alter = [this](const std::string& fields) {
     return post(0, "keyspace/alter", R"({"name":"orders",)" + fields + "}");
   };
@@ -38,10 +38,10 @@ TEST_F(KeyspacesTest, CopiesAreAddedAndRemovedWhenOthersAreWanted) {
   EXPECT_TRUE(says(post(0, "keyspace/alter", R"({"name":"other","replicas":3})"), "'other'"));
 
   EXPECT_TRUE(says(alter(R"("replicas":5)"), R"("replicas":5)"));
-  EXPECT_TRUE(run_until([&] { return copies() == 10; }, Duration::seconds(60))) << copies();
+  EXPECT_TRUE(run_until([&] { return replicas() == 10; }, Duration::seconds(60))) << replicas();
   expect_filled(4, 17, 20);
   EXPECT_TRUE(says(alter(R"("replicas":1)"), R"("replicas":1)"));
-  EXPECT_TRUE(run_until([&] { return copies() == 2; }, Duration::seconds(60))) << copies();
+  EXPECT_TRUE(run_until([&] { return replicas() == 2; }, Duration::seconds(60))) << replicas();
   expect_filled(3, 17, 20);
 }
 

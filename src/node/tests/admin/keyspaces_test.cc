@@ -14,13 +14,13 @@ namespace {
 
 // What a later version brings may stand in the log of a shard only behind the entry that raises it.
 TEST_F(KeyspacesTest, PiecesFollowTheVersionOfTheCluster) {
-  const auto all_are_at = [this](model::ClusterVersion version, std::size_t copies) {
+  const auto all_are_at = [this](model::ClusterVersion version, std::size_t replicas) {
     for (std::size_t i = 0; i < 3; ++i) {
       for (const model::ShardId shard : pieces(i)) {
-        copies -= machines_[i]->node->store()->find(shard)->cluster_version() == version ? 1 : 0;
+        replicas -= machines_[i]->node->store()->find(shard)->cluster_version() == version ? 1 : 0;
       }
     }
-    return copies == 0;
+    return replicas == 0;
   };
   start_cluster();
   create(std::string(kSessions) + R"(,"shards":3)");
@@ -58,43 +58,43 @@ TEST_F(KeyspacesTest, ShardsAreSpreadAndServedThroughEveryNode) {
   EXPECT_NE(ask(0, "GET", "shards").find("slots 0-2729"), std::string::npos);
 }
 
-TEST_F(KeyspacesTest, ShardsThatSleepWakeWhenTheyAreUsedOrTheirLeaderIsLost) {
+TEST_F(KeyspacesTest, ShardsThatQuiesceWakeWhenTheyAreUsedOrTheirLeaderIsLost) {
   start_cluster();
   create(kSessions);
   fill(18, 12);
-  const auto asleep = [this](std::size_t index) {
+  const auto quiesced = [this](std::size_t index) {
     const std::vector<model::ShardId> shards = pieces(index);
     return std::ranges::all_of(shards, [&](model::ShardId shard) {
-      return machines_[index]->node->store()->find(shard)->asleep();
+      return machines_[index]->node->store()->find(shard)->quiesced();
     });
   };
   ASSERT_TRUE(
-      run_until([&] { return asleep(0) && asleep(1) && asleep(2); }, Duration::seconds(60)));
+      run_until([&] { return quiesced(0) && quiesced(1) && quiesced(2); }, Duration::seconds(60)));
   expect_filled(1, 18, 12);
   ASSERT_TRUE(
-      run_until([&] { return asleep(0) && asleep(1) && asleep(2); }, Duration::seconds(60)));
+      run_until([&] { return quiesced(0) && quiesced(1) && quiesced(2); }, Duration::seconds(60)));
   machines_[2]->crash();
   EXPECT_TRUE(run_until([this] { return led(0) + led(1) == 6; }, Duration::seconds(10)));
   expect_filled(0, 18, 12);
 }
 
 // Thousands that have just been made would keep the nodes busy for nothing.
-TEST_F(KeyspacesTest, ShardsThatNobodyHasUsedYetSleepAtOnce) {
+TEST_F(KeyspacesTest, ShardsThatNobodyHasUsedYetQuiesceAtOnce) {
   start_cluster();
   create(std::string(kSessions) + R"(,"shards":70)");  // more than are begun in one step
-  const auto all_sleep = [this] {
+  const auto all_quiesced = [this] {
     for (std::size_t i = 0; i < 3; ++i) {
       const std::vector<model::ShardId> shards = pieces(i);
-      const auto sleeps = [&](model::ShardId shard) {
-        return machines_[i]->node->store()->find(shard)->asleep();
+      const auto quiesce_count = [&](model::ShardId shard) {
+        return machines_[i]->node->store()->find(shard)->quiesced();
       };
-      if (shards.size() != 70 || !std::ranges::all_of(shards, sleeps)) {
+      if (shards.size() != 70 || !std::ranges::all_of(shards, quiesce_count)) {
         return false;
       }
     }
     return true;
   };
-  EXPECT_TRUE(run_until(all_sleep, Duration::seconds(3)));
+  EXPECT_TRUE(run_until(all_quiesced, Duration::seconds(3)));
   fill(18, 30);
 }
 
@@ -173,9 +173,9 @@ TEST_F(KeyspacesTest, AfterARestartWhatWasSplitOffComesWithItsParent) {
   start_cluster();
   create(R"("name":"orders","database":17,"partition":"range")");
   fill(17, 5);
-  const std::size_t home = *leader();
-  const std::size_t leads = (home + 1) % 3;
-  const std::size_t restarted = (home + 2) % 3;
+  const std::size_t meta_shard = *leader();
+  const std::size_t leads = (meta_shard + 1) % 3;
+  const std::size_t restarted = (meta_shard + 2) % 3;
   const auto parent = [this](std::size_t i) {
     return machines_[i]->node->store()->find(model::ShardId(2));
   };
@@ -189,7 +189,7 @@ TEST_F(KeyspacesTest, AfterARestartWhatWasSplitOffComesWithItsParent) {
   }));
   EXPECT_NE(post(0, "shard/split", R"({"shard":2,"at":"key2"})").find(" 200 "), std::string::npos);
   ASSERT_TRUE(run_until([&] { return pieces(restarted).size() == 2; }));
-  ASSERT_EQ(add(home, 17, "key4", 10), 15);
+  ASSERT_EQ(add(meta_shard, 17, "key4", 10), 15);
   machines_[restarted]->crash();
   fabric_.cut(machines_[restarted]->name, machines_[leads]->name);
   start(restarted, member());
@@ -209,7 +209,7 @@ TEST_F(KeyspacesTest, ADroppedKeyspaceLeavesNothing) {
   EXPECT_NE(post(0, "keyspace/drop", R"({"name":"sessions"})").find(" 200 "), std::string::npos);
   EXPECT_TRUE(run_until([this] {
     return pieces(0).empty() && pieces(1).empty() && pieces(2).empty() &&
-           machines_[0]->node->store()->stored_pieces().empty();
+           machines_[0]->node->store()->stored_keyspace_shards().empty();
   }));
   EXPECT_FALSE(machines_[0]->node->router()->database(18).has_value());
   // The number is free again, and nothing of the old one comes back.
@@ -217,7 +217,7 @@ TEST_F(KeyspacesTest, ADroppedKeyspaceLeavesNothing) {
   EXPECT_EQ(add(0, 18, "key0", 0), 0);
 }
 
-TEST_F(KeyspacesTest, TheDataIsReadOverThoughCopiesAreDeletedMeanwhile) {
+TEST_F(KeyspacesTest, TheDataIsScannedThoughReplicasAreDeletedMeanwhile) {
   start_cluster();
   create(kSessions);
   fill(18, 20);

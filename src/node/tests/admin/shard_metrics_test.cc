@@ -42,7 +42,7 @@ class ShardMetricsTest : public KeyspacesTest {
   void pass(Duration time) { scheduler_.run_until(scheduler_.now() + time); }
 };
 
-TEST_F(ShardMetricsTest, CountersAreOfAllCopiesAndDoNotFallWhenOneIsDeleted) {
+TEST_F(ShardMetricsTest, CountersCoverAllReplicasAndDoNotFallWhenOneIsDeleted) {
   start_cluster();
   create(std::string(kSessions) + R"(,"shards":1)");
   fill(18, 3);
@@ -66,7 +66,7 @@ TEST_F(ShardMetricsTest, CountersAreOfAllCopiesAndDoNotFallWhenOneIsDeleted) {
   }
 }
 
-TEST_F(ShardMetricsTest, EveryNodeTellsOfShardsWithTooFewCopiesOrWithoutLeader) {
+TEST_F(ShardMetricsTest, EveryNodeReportsUnderReplicatedAndLeaderlessShards) {
   start_cluster();
   create(std::string(kSessions) + R"(,"shards":2)");
   pass(Duration::seconds(2));
@@ -82,14 +82,14 @@ TEST_F(ShardMetricsTest, EveryNodeTellsOfShardsWithTooFewCopiesOrWithoutLeader) 
   expect_troubles(0, 2, 2);
 }
 
-TEST_F(ShardMetricsTest, WritesThatATakeoverHasLostAreCountedWhereTheyAreKept) {
+TEST_F(ShardMetricsTest, WritesLostInAFailoverAreCountedWhereTheyAreKept) {
   start_cluster();
   create(R"("name":"fast","database":21,"partition":"range","replication":"primary-backup",)"
          R"("mode":"performance")");
   ASSERT_TRUE(run_until([this] { return add(0, 21, "k", 0).has_value(); }));
   scheduler_.run_until(scheduler_.now() + Duration::seconds(1));
-  const model::Appointment named =
-      *machines_[0]->node->router()->map().directory().shards.back().appointment;
+  const model::PrimaryConfig named =
+      *machines_[0]->node->router()->map().directory().shards.back().primary_config;
   const std::size_t primary = named.primary.value() - 1;
   const std::size_t backup = named.backups.front().value() - 1;
   machines_[backup]->crash();

@@ -1,9 +1,9 @@
 // What a backup is told of a leaderless keyspace. The tool:
 // tests/process/leaderless_backup_test.py.
-#include "codec/leaderless/backup_rows.h"
 #include "codec/cluster/position.h"
-#include "leaderless/repair/merkle_tree.h"
+#include "codec/leaderless/backup_rows.h"
 #include "leaderless/messages.h"
+#include "leaderless/repair/merkle_tree.h"
 #include "node/tests/fixtures/leaderless_world_test.h"
 #include "router/caller.h"
 
@@ -30,9 +30,9 @@ class LeaderlessBackup : public LeaderlessWorldTest {
 
   // Of the first node.
   void gather_page(Gathered& all, std::uint32_t flags = 0) {
-    router::Caller caller(*machines_[0]->executor, *machines_[0]->node->router());
+    router::CallbackClient caller(*machines_[0]->executor, *machines_[0]->node->router());
     codec::CommandBuilder command;
-    command.add({.code = codec::OpCode::past_rows,
+    command.add({.code = codec::OpCode::mvcc_rows,
                  .keyspace = keyspace_,
                  .flags = flags,
                  .key = all.position,
@@ -45,7 +45,7 @@ class LeaderlessBackup : public LeaderlessWorldTest {
     const std::string results = answer.value_or("");
     const auto page = codec::read_gathered_rows(results).value_or(codec::GatheredRows());
     for (const auto& row :
-         leaderless::pairs_in(page.rows.rows).value_or(std::vector<leaderless::Pair>())) {
+         leaderless::parse_pairs(page.rows.rows).value_or(std::vector<leaderless::Pair>())) {
       const auto key = codec::decode_gathered_key(row.value).value_or(codec::GatheredKey());
       EXPECT_TRUE(
           all.keys.emplace(codec::key_at(model::Partition::ring, row.key), key.values).second);

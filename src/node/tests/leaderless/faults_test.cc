@@ -40,7 +40,7 @@ class LeaderlessFaults : public LeaderlessWorldTest {
   }
   void fill_disk(std::size_t index) {
     machines_[index]->disk->set_capacity(machines_[index]->disk->used_bytes());
-    ASSERT_TRUE(run_until([&] { return machines_[index]->node->store()->lacks_room(); }));
+    ASSERT_TRUE(run_until([&] { return machines_[index]->node->store()->is_out_of_space(); }));
   }
 
  private:

@@ -43,7 +43,7 @@ TEST_F(LeaderlessGossip, ALostNodeIsSuspectThenDeadAndAliveWhenItIsBack) {
 
 TEST_F(LeaderlessGossip, ANodeThatOnlyOthersReachIsAliveButNotAsked) {
   begin(3);
-  fabric_.cut_one_way("n1", "n3");
+  fabric_.partition_one_way("n1", "n3");
   ASSERT_EQ(say(0, "SET key v"), "OK");
   EXPECT_TRUE(run_until([&] { return !service(0).is_live(id_of(2)); }, Duration::seconds(1)));
   EXPECT_FALSE(
@@ -51,7 +51,7 @@ TEST_F(LeaderlessGossip, ANodeThatOnlyOthersReachIsAliveButNotAsked) {
   EXPECT_TRUE(service(1).is_live(id_of(2)));
 }
 
-TEST_F(LeaderlessGossip, OneSilentCopyCostsNoTimeAndIsSoonPassedOverByAll) {
+TEST_F(LeaderlessGossip, OneSilentReplicaCostsNoTimeAndIsSoonSkippedByAll) {
   begin(5, R"(,"replicas":5,"read_quorum":2,"write_quorum":2)");
   isolate(4);
   const base::Instant cut = scheduler_.now();

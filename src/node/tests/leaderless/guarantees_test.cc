@@ -21,7 +21,7 @@ using ::testing::StartsWith;
 
 class LeaderlessGuarantees : public LeaderlessWorldTest {
  protected:
-  static constexpr const char* kOneCopy = R"(,"read_quorum":1,"write_quorum":1)";
+  static constexpr const char* kQuorumOfOne = R"(,"read_quorum":1,"write_quorum":1)";
 
   // On each client's connection.
   void begin_sessions() {
@@ -37,7 +37,7 @@ class LeaderlessGuarantees : public LeaderlessWorldTest {
 };
 
 TEST_F(LeaderlessGuarantees, ASessionGetsItsWriteOrAnErrorAtEveryLevel) {
-  begin(3, kOneCopy);
+  begin(3, kQuorumOfOne);
   ASSERT_THAT(pipeline(0, {"OSTRAKA.CONSISTENCY all", "SET a old", "OSTRAKA.CONSISTENCY one"}),
               Each("OK"));
   isolate(2);
@@ -56,7 +56,7 @@ TEST_F(LeaderlessGuarantees, ASessionGetsItsWriteOrAnErrorAtEveryLevel) {
               ElementsAre("new", "OK", StartsWith("-NOQUORUM")));
 }
 
-TEST_F(LeaderlessGuarantees, ASessionWaitsForNoFewerCopiesThanItsKeyspace) {
+TEST_F(LeaderlessGuarantees, ASessionWaitsForNoFewerReplicasThanItsKeyspace) {
   begin(3, R"(,"read_quorum":1,"write_quorum":3)");
   begin_sessions();
   EXPECT_THAT(last_of(0, "SET a 1"), HasSubstr("copies 3"));
@@ -81,7 +81,7 @@ TEST_F(LeaderlessGuarantees, NobodyStandsInForASessionAndOthersAreToldWhenSomebo
   }
 }
 
-TEST_F(LeaderlessGuarantees, WalksAreRefusedInASession) {
+TEST_F(LeaderlessGuarantees, ScansAreRefusedInASession) {
   begin(3);
   begin_sessions();
   EXPECT_THAT(pipeline(0, {"SCAN 0", "KEYS *", "DBSIZE"}), Each(HasSubstr("OSTRAKA.SESSION END")));
@@ -118,7 +118,7 @@ TEST_F(LeaderlessGuarantees, AWriteThatChangesNothingTellsASessionOnlyWhatIsOnDi
 }
 
 TEST_F(LeaderlessGuarantees, WhoHasSeenAWriteHereSeesWhatItsWriterHadWrittenInAShard) {
-  begin(3, kOneCopy);
+  begin(3, kQuorumOfOne);
   ASSERT_THAT(pipeline(0, {"SELECT 0", "SET post old"}), Each("OK"));
   const std::size_t late = (leader().value_or(0) + 1) % 3;
   const std::size_t other = (late + 1) % 3;
@@ -142,9 +142,9 @@ TEST_F(LeaderlessGuarantees, ALocalQuorumIsOfTheZoneOfTheConnectedNode) {
   }
   wait(Duration::seconds(5));
   isolate(2);
-  for (const auto& [client, copies] : {std::pair(0U, "copies 2"), std::pair(2U, "copies 1")}) {
+  for (const auto& [client, replicas] : {std::pair(0U, "copies 2"), std::pair(2U, "copies 1")}) {
     ASSERT_EQ(say(client, "OSTRAKA.CONSISTENCY local-quorum"), "OK");
-    EXPECT_THAT(last_of(client, "INCR n"), HasSubstr(copies));
+    EXPECT_THAT(last_of(client, "INCR n"), HasSubstr(replicas));
   }
 }
 

@@ -28,7 +28,7 @@ class LeaderlessMembers : public LeaderlessWorldTest {
   }
 };
 
-TEST_F(LeaderlessMembers, TheOnlyCopiesFollowANodeThatJoinsAndLeaveOneThatIsDrained) {
+TEST_F(LeaderlessMembers, SoleReplicasMoveToAJoiningNodeAndLeaveADrainedNode) {
   begin(3, R"(,"replicas":1)");
   ASSERT_THAT(pipeline(0, numbered("INCR", 0, 100)), Each("1"));
   start(3, joining("n1:7", "n4:7"));
@@ -71,7 +71,7 @@ TEST_F(LeaderlessMembers, ANodeThatIsGivenUpIsMadeGoodAndBringsItsOwnWritesBack)
   EXPECT_THAT(pipeline(0, numbered("GET", 0, 50)), Each("3"));
 }
 
-TEST_F(LeaderlessMembers, TheNumberOfCopiesChanges) {
+TEST_F(LeaderlessMembers, TheReplicationFactorChanges) {
   begin(3, R"(,"replicas":1)");
   ASSERT_THAT(pipeline(0, numbered("SET", 0, 50, " v")), Each("OK"));
   ASSERT_THAT(post(1, "keyspace/alter", R"({"name":"carts","replicas":3})"), HasSubstr(" 200 "));

@@ -46,7 +46,7 @@ TEST_F(VersionOfACluster, IsTheNewestAlsoWhenOneOfItsFirstMembersIsGoneByThen) {
       [this, leads] { return replica(leads)->cluster_version() == model::kClusterVersionNewest; }));
 }
 
-TEST_F(VersionOfACluster, IsTheNewestAlsoWhenItsFirstMomentsWereInterrupted) {
+TEST_F(VersionOfACluster, IsTheNewestAlsoWhenItsFirstTimestampsWereInterrupted) {
   for (std::size_t i = 0; i < 3; ++i) {
     start(i);
   }
@@ -91,7 +91,7 @@ class UpgradeOfKeyspaces : public testing::KeyspacesTest {
   }
 };
 
-TEST_F(UpgradeOfKeyspaces, RaisesElectedAndAppointedShardsOnlyAfterTheWait) {
+TEST_F(UpgradeOfKeyspaces, UpgradesConsensusAndPrimaryBackupShardsOnlyAfterTheWait) {
   const auto pass = [this](int seconds) {
     run_until([] { return false; }, base::Duration::seconds(seconds));
   };

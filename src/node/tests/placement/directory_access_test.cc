@@ -45,7 +45,7 @@ TEST_F(DirectoryAccessTest, ANodeReadsOnlyWhatHasChanged) {
   change("keyspace/create", R"({"name":"sessions","database":18,"partition":"slots"})");
   change("keyspace/drop", R"({"name":"orders"})");
   EXPECT_EQ(kept->directory, before);
-  EXPECT_EQ(local.whole_reads(), 1U);
+  EXPECT_EQ(local.full_reads(), 1U);
 }
 
 }  // namespace

@@ -52,10 +52,11 @@ class LastReplica : public KeyspacesTest {
   std::string status() { return status_of(*machines_[0], scheduler_); }
 
   // As a bug in the controller would.
-  void strike_n3_from_the_holders() {
+  void remove_n3_from_replica_nodes() {
     const cluster::ReadDirectory now = *cluster::local_directory(*replica(*leader()));
     model::ShardRecord record = now.directory.shards.front();
-    ASSERT_EQ(std::erase_if(record.holders, [](auto each) { return each.node.value() == 3; }), 1U);
+    ASSERT_EQ(std::erase_if(record.replica_nodes, [](auto each) { return each.node.value() == 3; }),
+              1U);
     cluster::DirectoryChange change;
     change.put(record);
     IncrementCall call;
@@ -69,7 +70,7 @@ class LastReplica : public KeyspacesTest {
 };
 
 TEST_F(LastReplica, IsKeptAndReportedAndCanBeRecovered) {
-  strike_n3_from_the_holders();
+  remove_n3_from_replica_nodes();
   wait(20);
   ASSERT_EQ(pieces(2), std::vector{kShard});
   EXPECT_THAT(status(), HasSubstr("n3 keeps its unassigned replica of shard 2"));

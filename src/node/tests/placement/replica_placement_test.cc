@@ -16,7 +16,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-class PlacingTest : public KeyspacesTest {
+class PlacementTest : public KeyspacesTest {
  protected:
   static constexpr model::ShardId kFirst{2};
 
@@ -42,7 +42,7 @@ class PlacingTest : public KeyspacesTest {
     return index;
   }
   // One shard on n3, n4 and n5: of the home shard's voters it needs one at most.
-  void create_apart_from_home() {
+  void create_away_from_meta_shard() {
     start_cluster();
     join(3);
     join(4);
@@ -54,7 +54,7 @@ class PlacingTest : public KeyspacesTest {
 };
 
 // Otherwise a keyspace that asks for three replicas would be lost with one node.
-TEST_F(PlacingTest, DrainedNodesCompleteTheReplicasOfANewKeyspace) {
+TEST_F(PlacementTest, DrainedNodesCompleteTheReplicasOfANewKeyspace) {
   start_cluster();
   change("n1", R"("draining":true)");
   change("n2", R"("draining":true)");
@@ -65,7 +65,7 @@ TEST_F(PlacingTest, DrainedNodesCompleteTheReplicasOfANewKeyspace) {
   }
 }
 
-TEST_F(PlacingTest, ALearnerThatStaysSilentOnALiveNodeIsAddedAgain) {
+TEST_F(PlacementTest, ALearnerThatStaysSilentOnALiveNodeIsAddedAgain) {
   start_cluster();
   create_slots(R"("shards":1)");
   fill(18, 3);
@@ -77,19 +77,19 @@ TEST_F(PlacingTest, ALearnerThatStaysSilentOnALiveNodeIsAddedAgain) {
   const auto run_deaf_until = [this](const auto& is_done) {
     return run_until(
         [&] {
-          store(3).set_deaf(true);
+          store(3).set_suspended(true);
           return led(0) + led(1) + led(2) == 1 && is_done();
         },
         Duration::seconds(60));
   };
   ASSERT_TRUE(run_deaf_until(is_learning));
   ASSERT_TRUE(run_deaf_until([&] { return !is_learning(); }));
-  store(3).set_deaf(false);
+  store(3).set_suspended(false);
   EXPECT_TRUE(run_until([this] { return store(0).find(kFirst) == nullptr; }));
   expect_filled(3, 18, 3);
 }
 
-TEST_F(PlacingTest, ZonesAreKeptApartUnasked) {
+TEST_F(PlacementTest, ReplicasAreSpreadOverZonesByDefault) {
   start_cluster();
   join(3, {{"zone", "c"}});
   change("n1", R"("labels":{"zone":"a"})");
@@ -100,7 +100,7 @@ TEST_F(PlacingTest, ZonesAreKeptApartUnasked) {
   EXPECT_EQ(pieces(0).size() + pieces(1).size(), 4U);
 }
 
-TEST_F(PlacingTest, LabelsGivenLaterOutlastThoseOfTheStart) {
+TEST_F(PlacementTest, LabelsGivenLaterOutlastThoseOfTheStart) {
   start_cluster();
   join(3, {{"zone", "first"}});
   ASSERT_THAT(ask(0, "GET", "nodes"), HasSubstr(R"("zone":"first")"));
@@ -109,7 +109,7 @@ TEST_F(PlacingTest, LabelsGivenLaterOutlastThoseOfTheStart) {
   EXPECT_THAT(ask(0, "GET", "nodes"), HasSubstr(R"("zone":"later")"));
 }
 
-TEST_F(PlacingTest, ALargerNodeGetsMore) {
+TEST_F(PlacementTest, ALargerNodeGetsMore) {
   start_cluster();
   EXPECT_THAT(post(0, "node/change", R"({"name":"n1","labels":{"capacity":"nan"}})"),
               HasSubstr("must be a number"));
@@ -118,7 +118,7 @@ TEST_F(PlacingTest, ALargerNodeGetsMore) {
   EXPECT_EQ(pieces(0).size(), 4U);
 }
 
-TEST_F(PlacingTest, ANodeWhoseDiskIsFullGetsNothing) {
+TEST_F(PlacementTest, ANodeWhoseDiskIsFullGetsNothing) {
   start_cluster();
   change("n1", R"("draining":false)");
   const std::size_t full = (*leader() + 1) % 3;
@@ -129,7 +129,7 @@ TEST_F(PlacingTest, ANodeWhoseDiskIsFullGetsNothing) {
   EXPECT_EQ(pieces((full + 1) % 3).size() + pieces((full + 2) % 3).size(), 6U);
 }
 
-TEST_F(PlacingTest, WhereTheOnlyFreeNodeIsFullThatIsSaid) {
+TEST_F(PlacementTest, WhereTheOnlyFreeNodeIsFullThatIsSaid) {
   start_cluster();
   create_slots(R"("shards":1)");
   join(3);
@@ -143,20 +143,20 @@ TEST_F(PlacingTest, WhereTheOnlyFreeNodeIsFullThatIsSaid) {
   EXPECT_THAT(nodes, HasSubstr("no node is free for a copy of 1 shard: the disk of n4"));
 }
 
-TEST_F(PlacingTest, ASplitWithoutAPlaceHalvesTheLoad) {
+TEST_F(PlacementTest, ASplitWithoutAPlaceHalvesTheLoad) {
   start_cluster();
   create(R"("name":"o","database":17,"partition":"range","replicas":1,"split_ops":0)");
   EXPECT_THAT(post(0, "shard/split", R"({"shard":2})"), HasSubstr("'at' must say where"));
-  const std::size_t holder = who_leads();
+  const std::size_t replica_node = who_leads();
   for (int i = 0; i < 4'500; ++i) {  // every 64th is looked at
-    ASSERT_TRUE(add(holder, 17, i % 9 < 4 ? "a" : i % 9 < 7 ? "m" : "z", 1).has_value());
+    ASSERT_TRUE(add(replica_node, 17, i % 9 < 4 ? "a" : i % 9 < 7 ? "m" : "z", 1).has_value());
   }
   pass(Duration::seconds(2));
   EXPECT_THAT(post(0, "shard/split", R"({"shard":2})"), HasSubstr(R"("new":3)"));
   EXPECT_TRUE(run_until([this] { return ask(0, "GET", "shards").contains("[m, end)"); }));
 }
 
-TEST_F(PlacingTest, CopyingKeepsToItsRate) {
+TEST_F(PlacementTest, CopyingKeepsToItsRate) {
   for (std::size_t i = 0; i < 3; ++i) {
     Options options = member();
     options.store.snapshot_chunk_bytes = 1'000;
@@ -165,31 +165,31 @@ TEST_F(PlacingTest, CopyingKeepsToItsRate) {
   }
   ASSERT_TRUE(run_until([this] { return leader().has_value(); }));
   create_slots(R"("shards":1,"replicas":1)");
-  const std::size_t holder = who_leads();
+  const std::size_t replica_node = who_leads();
   for (char letter = 'a'; letter < 'd'; ++letter) {
-    ASSERT_EQ(add(holder, 18, std::string(10'000, letter), 1), 1);
+    ASSERT_EQ(add(replica_node, 18, std::string(10'000, letter), 1), 1);
   }
-  change(machines_[holder]->name, R"("draining":true)");
-  ASSERT_TRUE(run_until([&] { return store(holder).status().snapshots_sending > 0; }));
+  change(machines_[replica_node]->name, R"("draining":true)");
+  ASSERT_TRUE(run_until([&] { return store(replica_node).status().snapshots_sending > 0; }));
   pass(Duration::milliseconds(2'800));
-  EXPECT_EQ(store(holder).status().snapshots_sent, 0U);
+  EXPECT_EQ(store(replica_node).status().snapshots_sent, 0U);
   EXPECT_THAT(ask(0, "GET", "shards"), HasSubstr("copied to n"));
   EXPECT_THAT(ask(0, "GET", "nodes"), HasSubstr(R"("copying":1)"));
   pass(Duration::milliseconds(500));
-  EXPECT_EQ(store(holder).status().snapshots_sent, 1U);
+  EXPECT_EQ(store(replica_node).status().snapshots_sent, 1U);
 }
 
-TEST_F(PlacingTest, ALargeShardIsCutThoughNobodyAsksIt) {
+TEST_F(PlacementTest, ALargeIdleShardIsSplit) {
   start_cluster();
   create_slots(R"("shards":1,"replicas":1,"split_bytes":1000000)");
-  const std::size_t holder = who_leads();
+  const std::size_t replica_node = who_leads();
   for (char letter = 'a'; letter < 'u'; ++letter) {
-    ASSERT_EQ(add(holder, 18, std::string(60'000, letter), 1), 1);
+    ASSERT_EQ(add(replica_node, 18, std::string(60'000, letter), 1), 1);
   }
-  EXPECT_TRUE(run_until([&] { return pieces(holder).size() == 2; }));
+  EXPECT_TRUE(run_until([&] { return pieces(replica_node).size() == 2; }));
 }
 
-TEST_F(PlacingTest, WhoHasTheOnlyCopyIsNotRemoved) {
+TEST_F(PlacementTest, ANodeWithTheOnlyReplicaIsNotRemoved) {
   start_cluster();
   create_slots(R"("shards":3,"replicas":1)");
   EXPECT_THAT(post(0, "member/remove", R"({"name":"n3"})"), HasSubstr("ostraka node remove n3"));
@@ -198,7 +198,7 @@ TEST_F(PlacingTest, WhoHasTheOnlyCopyIsNotRemoved) {
   EXPECT_THAT(post(0, "member/remove", R"({"name":"n3"})"), HasSubstr(" 200 "));
 }
 
-TEST_F(PlacingTest, NoCutPartsATag) {
+TEST_F(PlacementTest, NoSplitDividesAHashTag) {
   start_cluster();
   const std::string range = R"("name":"o","database":17,"partition":"range")";
   EXPECT_THAT(post(0, "keyspace/create", "{" + range + R"(,"split_at":["{u}m"]})"),
@@ -209,8 +209,8 @@ TEST_F(PlacingTest, NoCutPartsATag) {
   EXPECT_THAT(ask(0, "GET", "shards"), HasSubstr("split, gives 3"));
 }
 
-TEST_F(PlacingTest, AShardWithoutMajorityIsListedWithoutLeader) {
-  create_apart_from_home();
+TEST_F(PlacementTest, AShardWithoutMajorityIsListedWithoutLeader) {
+  create_away_from_meta_shard();
   machines_[3]->crash();
   machines_[4]->crash();
   pass(Duration::seconds(6));
@@ -218,8 +218,8 @@ TEST_F(PlacingTest, AShardWithoutMajorityIsListedWithoutLeader) {
   EXPECT_THAT(ask(0, "GET", "keyspaces"), HasSubstr(R"("led":0)"));
 }
 
-TEST_F(PlacingTest, ShardsServeAndFailOverWhileNobodyControls) {
-  create_apart_from_home();
+TEST_F(PlacementTest, ShardsServeAndFailOverWhileNobodyControls) {
+  create_away_from_meta_shard();
   machines_[0]->crash();
   machines_[1]->crash();
   pass(Duration::seconds(2));
@@ -236,7 +236,7 @@ TEST_F(PlacingTest, ShardsServeAndFailOverWhileNobodyControls) {
   EXPECT_TRUE(run_until([this] { return pieces(0).size() == 1; }));
 }
 
-TEST_F(PlacingTest, AStepThatWasJudgedByOtherMembersIsRefused) {
+TEST_F(PlacementTest, AStepThatWasJudgedByOtherMembersIsRefused) {
   start_cluster();
   create_slots(R"("shards":1)");
   fill(18, 1);
@@ -260,14 +260,14 @@ TEST_F(PlacingTest, AStepThatWasJudgedByOtherMembersIsRefused) {
   EXPECT_EQ(outcome_by(now), "done");
 }
 
-TEST_F(PlacingTest, AStepOfAControllerThatHasASuccessorIsRefused) {
+TEST_F(PlacementTest, AStepOfAControllerThatHasASuccessorIsRefused) {
   start_cluster();
   create_slots(R"("shards":1)");
   const std::size_t deposed = *leader();
-  const model::Term before = cluster::home_term(store(deposed));
+  const model::Term before = cluster::meta_shard_term(store(deposed));
   const std::size_t successor = (deposed + 1) % 3;
   store(deposed)
-      .find(model::kHomeShard)
+      .find(model::kMetaShard)
       ->transfer_leadership(machines_[successor]->node->id(), [](const base::Status&) {});
   ASSERT_TRUE(run_until([&] { return leader() == successor; }));
   fill(18, 1);
@@ -286,10 +286,10 @@ TEST_F(PlacingTest, AStepOfAControllerThatHasASuccessorIsRefused) {
     return outcome->has_value() ? "done" : base::name_of(outcome->error().code);
   };
   EXPECT_EQ(outcome_in(before), "stale_epoch");
-  EXPECT_EQ(outcome_in(cluster::home_term(store(successor))), "done");
+  EXPECT_EQ(outcome_in(cluster::meta_shard_term(store(successor))), "done");
 }
 
-TEST_F(PlacingTest, AStepThatComesAgainIsLoggedOnce) {
+TEST_F(PlacementTest, AStepThatComesAgainIsLoggedOnce) {
   start_cluster();
   create_slots(R"("shards":3)");
   const std::size_t leading = (*leader() + 1) % 3;
@@ -308,7 +308,7 @@ TEST_F(PlacingTest, AStepThatComesAgainIsLoggedOnce) {
 
 // Between the reading and its answer the node may have been given the shard again, and its old copy
 // may have acknowledged entries to the leader.
-TEST_F(PlacingTest, ACopyIsDeletedOnlyByADirectoryThatWasReadAfterItFellSilent) {
+TEST_F(PlacementTest, AReplicaIsDeletedOnlyByADirectoryReadAfterItFellSilent) {
   start_cluster();
   create_slots(R"("shards":1)");
   fill(18, 3);
@@ -316,19 +316,19 @@ TEST_F(PlacingTest, ACopyIsDeletedOnlyByADirectoryThatWasReadAfterItFellSilent) 
   Machine& machine = *machines_[index];
   const model::Directory with = machine.node->router()->map().directory();
   model::Directory without = with;
-  const model::Holder self = *std::ranges::find(
-      with.shards.front().holders, model::NodeId(static_cast<std::uint32_t>(index + 1)),
-      &model::Holder::node);
-  std::erase(without.shards.front().holders, self);
-  cluster::HeardShard elsewhere;  // a group that does without this node
+  const model::ReplicaNode self = *std::ranges::find(
+      with.shards.front().replica_nodes, model::NodeId(static_cast<std::uint32_t>(index + 1)),
+      &model::ReplicaNode::node);
+  std::erase(without.shards.front().replica_nodes, self);
+  cluster::ReceivedShardReport elsewhere;  // a group that does without this node
   elsewhere.leader = model::NodeId(9);
-  elsewhere.report.copies = {{.node = elsewhere.leader, .votes = true}};
-  cluster::CopyKeeper keeper({.executor = *machine.executor,
-                              .store = store(index),
-                              .report_of = [&elsewhere](model::ShardId) { return &elsewhere; },
-                              .log = machine.log,
-                              .self = self,
-                              .state = {.learns_bounds = true}});
+  elsewhere.report.replicas = {{.node = elsewhere.leader, .votes = true}};
+  cluster::ReplicaManager keeper({.executor = *machine.executor,
+                                  .store = store(index),
+                                  .report_of = [&elsewhere](model::ShardId) { return &elsewhere; },
+                                  .log = machine.log,
+                                  .self = self,
+                                  .state = {.learns_bounds = true}});
   const auto applied = [&] { return store(index).find(kFirst)->applied(); };
   pass(Duration::milliseconds(100));
 

@@ -10,7 +10,7 @@
 namespace ostraka::node::testing {
 namespace {
 
-class ShardOrdersTest : public KeyspacesTest {
+class ManualPlacementTest : public KeyspacesTest {
  protected:
   static constexpr model::ShardId kOrders{2};
 
@@ -56,7 +56,7 @@ class ShardOrdersTest : public KeyspacesTest {
     });
     return answer;
   }
-  void change_home_leader() {
+  void change_meta_leader() {
     const std::size_t next = (*leader() + 1) % 3;
     replica(*leader())->transfer_leadership(machines_[next]->node->id(),
                                             [](const base::Status&) {});
@@ -90,7 +90,7 @@ class ShardOrdersTest : public KeyspacesTest {
   }
 };
 
-TEST_F(ShardOrdersTest, ACopyGoesToTheNodeThatAnOperatorNamesAndStays) {
+TEST_F(ManualPlacementTest, AReplicaMovesToTheNamedNodeAndStays) {
   start_four();
   const std::size_t from = leads();  // the hardest: it has to hand over first
   ASSERT_LT(from, 3U);
@@ -105,30 +105,30 @@ TEST_F(ShardOrdersTest, ACopyGoesToTheNodeThatAnOperatorNamesAndStays) {
 }
 
 // Nobody asks for it again.
-TEST_F(ShardOrdersTest, AMoveGoesOnWhenAnotherNodeBeginsToLeadTheHomeShard) {
+TEST_F(ManualPlacementTest, AMoveSurvivesAMetaShardLeaderChange) {
   start_four();
   const std::size_t from = (leads() + 1) % 3;
   EXPECT_TRUE(says(move(from, 3), " 200 "));
-  change_home_leader();
+  change_meta_leader();
   EXPECT_TRUE(run_until([&] { return pieces(from).empty() && copy(3) != nullptr; }));
   EXPECT_TRUE(says(move_until_over(from, 3), R"("state":"done")"));
   expect_filled(from, 17, 20);
 }
 
-TEST_F(ShardOrdersTest, WhoeverLeadsTheHomeShardTellsWhyAMoveFailed) {
+TEST_F(ManualPlacementTest, AnyMetaShardLeaderReportsWhyAMoveFailed) {
   start_four();
   const std::size_t from = (leads() + 1) % 3;
   EXPECT_TRUE(says(move(from, 3), " 200 "));
   machines_[3]->crash();
   EXPECT_TRUE(says(move_until_over(from, 3), R"("state":"failed","text":"'n4' does not answer")"));
-  change_home_leader();
+  change_meta_leader();
   start(3, KeyspacesTest::member());
   ASSERT_TRUE(run_until([this] { return machines_[3]->ready; }));
   EXPECT_TRUE(says(move_until_over(from, 3), R"("state":"failed","text":"'n4' does not answer")"));
 }
 
 // Long before the node is given up.
-TEST_F(ShardOrdersTest, ACopyOnANodeThatDiedIsTakenBack) {
+TEST_F(ManualPlacementTest, AMoveToANodeThatDiedIsCancelled) {
   start_four(Duration::seconds(3600));
   EXPECT_TRUE(says(move((leads() + 1) % 3, 3), " 200 "));
   ASSERT_TRUE(run_until([this] { return says(ask(0, "GET", "shards"), R"("n4")"); }));
@@ -139,7 +139,7 @@ TEST_F(ShardOrdersTest, ACopyOnANodeThatDiedIsTakenBack) {
 }
 
 // Its keyspace wants another leader, which every controller would see to.
-TEST_F(ShardOrdersTest, WhatWasPlacedByHandStaysWhenAnotherNodeBeginsToLeadTheHomeShard) {
+TEST_F(ManualPlacementTest, ManualPlacementSurvivesAMetaShardLeaderChange) {
   start_four();
   const std::size_t before = leads();
   const std::size_t to = (before + 1) % 3;
@@ -149,12 +149,12 @@ TEST_F(ShardOrdersTest, WhatWasPlacedByHandStaysWhenAnotherNodeBeginsToLeadTheHo
            " 200 "));
   ASSERT_TRUE(
       says(post(0, "keyspace/alter", R"({"name":"orders","prefer_leader":"zone=a"})"), " 200 "));
-  change_home_leader();
+  change_meta_leader();
   run_until([] { return false; }, Duration::seconds(60));
   EXPECT_EQ(leads(), to);
 }
 
-TEST_F(ShardOrdersTest, TheLeadershipGoesWhereItIsWantedAndStays) {
+TEST_F(ManualPlacementTest, TheLeadershipGoesWhereItIsWantedAndStays) {
   start_four();
   const std::size_t to = (leads() + 1) % 3;
   const std::string body = R"({"shard":2,"to":")" + name(to) + "\"}";
@@ -167,7 +167,7 @@ TEST_F(ShardOrdersTest, TheLeadershipGoesWhereItIsWantedAndStays) {
   EXPECT_TRUE(says(post(0, "shard/transfer", R"({"shard":2,"to":"n4"})"), "'n4' has no copy"));
 }
 
-TEST_F(ShardOrdersTest, WithoutAPinWhatWasPlacedByHandStaysForAnHour) {
+TEST_F(ManualPlacementTest, WithoutAPinWhatWasPlacedByHandStaysForAnHour) {
   start_four();
   label(1, R"("host":"m2")");
   label(3, R"("host":"m2")");
@@ -180,12 +180,12 @@ TEST_F(ShardOrdersTest, WithoutAPinWhatWasPlacedByHandStaysForAnHour) {
   EXPECT_TRUE(run_until([this] { return !says(ask(0, "GET", "nodes"), "the same host"); }));
 }
 
-TEST_F(ShardOrdersTest, PinnedCopiesStayUntilTheyAreUnpinned) {
+TEST_F(ManualPlacementTest, PinnedReplicasStayUntilTheyAreUnpinned) {
   start_four();
   label(1, R"("host":"m2")");
   label(3, R"("host":"m2")");
   ASSERT_TRUE(says(move(0, 3, R"(,"force":true,"pin":true)"), R"("pin":true)"));
-  change_home_leader();
+  change_meta_leader();
   ASSERT_TRUE(says(move_until_over(0, 3), R"("state":"done")"));
   skip_two_hours();
   EXPECT_TRUE(is_pinned());
@@ -195,7 +195,7 @@ TEST_F(ShardOrdersTest, PinnedCopiesStayUntilTheyAreUnpinned) {
   EXPECT_TRUE(run_until([this] { return copy(0) != nullptr; }));
 }
 
-TEST_F(ShardOrdersTest, APinnedLeaderLeadsAgainAndADrainStillMovesIt) {
+TEST_F(ManualPlacementTest, APinnedLeaderLeadsAgainAndADrainStillMovesIt) {
   start_four();
   const std::size_t first = leads();
   const std::size_t second = (first + 1) % 3;
@@ -210,7 +210,7 @@ TEST_F(ShardOrdersTest, APinnedLeaderLeadsAgainAndADrainStillMovesIt) {
   EXPECT_TRUE(is_pinned());
 }
 
-TEST_F(ShardOrdersTest, APinStaysWithTheLowerPartOfASplitAndForbidsAMerge) {
+TEST_F(ManualPlacementTest, APinStaysWithTheLowerPartOfASplitAndForbidsAMerge) {
   start_four();
   ASSERT_TRUE(says(transfer(leads(), R"(,"pin":true)"), " 200 "));
   ASSERT_TRUE(says(post(0, "shard/split", R"({"shard":2,"at":"key5"})"), " 200 "));
@@ -221,7 +221,7 @@ TEST_F(ShardOrdersTest, APinStaysWithTheLowerPartOfASplitAndForbidsAMerge) {
   EXPECT_TRUE(says(post(0, "shard/merge", R"({"shard":2})"), " 200 "));
 }
 
-TEST_F(ShardOrdersTest, AMoveThatFailsPinsNothing) {
+TEST_F(ManualPlacementTest, AMoveThatFailsPinsNothing) {
   start_four();
   const std::size_t from = (leads() + 1) % 3;
   ASSERT_TRUE(says(move(from, 3, R"(,"pin":true)"), " 200 "));
@@ -230,7 +230,7 @@ TEST_F(ShardOrdersTest, AMoveThatFailsPinsNothing) {
   EXPECT_FALSE(is_pinned());
 }
 
-TEST_F(ShardOrdersTest, WhatWouldHarmOrMakesNoSenseIsRefusedInWords) {
+TEST_F(ManualPlacementTest, WhatWouldHarmOrMakesNoSenseIsRefusedInWords) {
   start_four();
   EXPECT_TRUE(says(post(0, "shard/move", R"({"shard":9,"from":"n1","to":"n4"})"), "no shard 9"));
   EXPECT_TRUE(says(post(0, "shard/move", R"({"shard":2,"from":"n1","to":"n9"})"), "'n9'"));
@@ -259,7 +259,7 @@ TEST_F(ShardOrdersTest, WhatWouldHarmOrMakesNoSenseIsRefusedInWords) {
                    "'n4' does not answer"));
 }
 
-TEST_F(ShardOrdersTest, AMergeThatAPinCancelsIsListedAsFailed) {
+TEST_F(ManualPlacementTest, AMergeThatAPinCancelsIsListedAsFailed) {
   start_four();
   ASSERT_TRUE(says(post(0, "shard/split", R"({"shard":2,"at":"key5"})"), " 200 "));
   ASSERT_TRUE(run_until([this] { return says(ask(0, "GET", "shards"), R"({"id":3)"); }));
@@ -275,7 +275,7 @@ TEST_F(ShardOrdersTest, AMergeThatAPinCancelsIsListedAsFailed) {
 }
 
 // The planner moved replicas of one shard while it froze the other again and again.
-TEST_F(ShardOrdersTest, LoweringTheReplicationFactorDuringAMergeDoesNotStallWrites) {
+TEST_F(ManualPlacementTest, LoweringTheReplicationFactorDuringAMergeDoesNotStallWrites) {
   start_four();
   ASSERT_TRUE(says(post(0, "shard/split", R"({"shard":2,"at":"key5"})"), " 200 "));
   ASSERT_TRUE(run_until([this] { return says(ask(0, "GET", "shards"), R"({"id":3)"); }));
@@ -292,7 +292,7 @@ TEST_F(ShardOrdersTest, LoweringTheReplicationFactorDuringAMergeDoesNotStallWrit
   EXPECT_EQ(copy(leads())->protocol().configuration().voters.size(), 1U);
 }
 
-TEST_F(ShardOrdersTest, ANodeWithAFullDiskIsNotMadeLeader) {
+TEST_F(ManualPlacementTest, ANodeWithAFullDiskIsNotMadeLeader) {
   start_four();
   const std::size_t full = (leads() + 1) % 3;
   machines_[full]->disk->set_capacity(machines_[full]->disk->used_bytes());
@@ -302,7 +302,7 @@ TEST_F(ShardOrdersTest, ANodeWithAFullDiskIsNotMadeLeader) {
   EXPECT_TRUE(says(transfer(full), "is not fit to lead"));
 }
 
-TEST_F(ShardOrdersTest, TheOnlyReplicaIsNotRemovedWithItsNodeUntilThatIsLongSilent) {
+TEST_F(ManualPlacementTest, TheOnlyReplicaIsNotRemovedWithItsNodeUntilThatIsLongSilent) {
   start_four();
   const std::size_t from = (leads() + 1) % 3;
   ASSERT_TRUE(says(move(from, 3), " 200 "));

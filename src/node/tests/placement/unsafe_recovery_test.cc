@@ -64,14 +64,14 @@ class ShardRecoveryTest : public KeyspacesTest {
 
   // Of the first three nodes: which of the shards they can decide about.
   std::set<model::ShardId> lost() {
-    std::map<model::ShardId, int> copies;
+    std::map<model::ShardId, int> replicas;
     for (std::size_t i = 0; i < 3; ++i) {
       for (const model::ShardId shard : pieces(i)) {
-        ++copies[shard];
+        ++replicas[shard];
       }
     }
     std::set<model::ShardId> single;
-    for (const auto& [shard, count] : copies) {
+    for (const auto& [shard, count] : replicas) {
       if (count == 1) {
         single.insert(shard);
       }
@@ -84,7 +84,7 @@ class ShardRecoveryTest : public KeyspacesTest {
   std::vector<std::size_t> gone_;
 };
 
-TEST_F(ShardRecoveryTest, WhatLostItsMajorityGoesOnFromTheCopyThatIsLeft) {
+TEST_F(ShardRecoveryTest, AShardWithoutQuorumRecoversFromTheSurvivingReplica) {
   start_five();
   EXPECT_TRUE(recover(0, "")["lost"].empty());
   EXPECT_NE(recover(0, R"("shards":[2],"recover":true)").value("text", "").find("has a leader"),
@@ -125,7 +125,7 @@ TEST_F(ShardRecoveryTest, WhatLostItsMajorityGoesOnFromTheCopyThatIsLeft) {
   }
 }
 
-TEST_F(ShardRecoveryTest, WhoComesBackGivesItsOldCopiesUpAndNeverServesThem) {
+TEST_F(ShardRecoveryTest, AReturningNodeDropsItsOldReplicasAndNeverServesThem) {
   start_five();
   lose_two();
   const std::set<model::ShardId> without = lost();
@@ -156,7 +156,7 @@ TEST_F(ShardRecoveryTest, WhoComesBackGivesItsOldCopiesUpAndNeverServesThem) {
     }
   }
   bool led = false;
-  const auto old_copies = [&] {
+  const auto old_replicas = [&] {
     std::size_t count = 0;
     for (const std::size_t i : gone_) {
       for (const model::ShardId shard : pieces(i)) {
@@ -167,11 +167,11 @@ TEST_F(ShardRecoveryTest, WhoComesBackGivesItsOldCopiesUpAndNeverServesThem) {
     }
     return count;
   };
-  EXPECT_GT(old_copies(), 0U);
-  run_until([&] { return old_copies() == 0 || led; }, Duration::seconds(5));
+  EXPECT_GT(old_replicas(), 0U);
+  run_until([&] { return old_replicas() == 0 || led; }, Duration::seconds(5));
   EXPECT_FALSE(led);
   fabric_.heal_all();
-  EXPECT_TRUE(run_until([&] { return old_copies() == 0; }, Duration::seconds(60)));
+  EXPECT_TRUE(run_until([&] { return old_replicas() == 0; }, Duration::seconds(60)));
   EXPECT_FALSE(led);
   ASSERT_TRUE(run_until([this] { return add(3, 18, "key0", 0).has_value(); }));
   for (const auto& [key, value] : written) {

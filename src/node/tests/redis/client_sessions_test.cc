@@ -26,7 +26,7 @@ class ClientSessionsTest : public RedisWorldTest {
     }
   }
 
-  void cut_third_off() {
+  void isolate_third_node() {
     fabric_.cut("n3", "n1");
     fabric_.cut("n3", "n2");
     scheduler_.run_until(scheduler_.now() + Duration::seconds(3));
@@ -40,11 +40,11 @@ class ClientSessionsTest : public RedisWorldTest {
   }
 };
 
-TEST_F(ClientSessionsTest, ACopyThatHasWhatTheSessionSawNeedsNoLeader) {
+TEST_F(ClientSessionsTest, AReplicaThatHasWhatTheSessionSawNeedsNoLeader) {
   ASSERT_EQ(read_with(0, "\"\"", "GET a"), "1");
   const std::string token = token_of(0);
   ASSERT_EQ(read_with(2, "\"\"", "GET a"), "1");  // so it has come as far
-  cut_third_off();
+  isolate_third_node();
   EXPECT_EQ(read_with(2, token, "GET a"), "1");
   EXPECT_THAT(say(2, "OSTRAKA.LAST"), HasSubstr("quorum one consistency session staleness-ms -1"));
   // Of another shard the token tells nothing, and a read that fails takes nothing away.
@@ -54,8 +54,8 @@ TEST_F(ClientSessionsTest, ACopyThatHasWhatTheSessionSawNeedsNoLeader) {
   EXPECT_THAT(pipeline(2, {"READONLY 100", "GET a"}).back(), StartsWith("-"));
 }
 
-TEST_F(ClientSessionsTest, ACopyThatIsBehindTheSessionDoesNotAnswer) {
-  cut_third_off();
+TEST_F(ClientSessionsTest, AReplicaBehindTheSessionDoesNotAnswer) {
+  isolate_third_node();
   write_at_first("SET a 2");
   const std::string of_writer = token_of(0);
   ASSERT_EQ(read_with(1, of_writer, "GET a"), "2");
@@ -116,14 +116,15 @@ TEST_F(ClientSessionsTest, TheOtherMeansAskTheLeaderAlwaysOrAfterAWrite) {
 }
 
 TEST_F(ClientSessionsTest, AReadThatFollowsADatabaseToItsShardsTakesTheSessionFurther) {
-  const std::size_t home = leader().value_or(0);
-  const std::size_t late = (home + 1) % 3;
+  const std::size_t meta_shard = leader().value_or(0);
+  const std::size_t late = (meta_shard + 1) % 3;
   ASSERT_EQ(pipeline(late, {"SELECT 0", "MSET a 2 z 2"}), (Lines{"OK", "OK"}));
   // Its copy of the home shard has to catch up for the read, and then has the keys no more.
   send(late, {"OSTRAKA.SESSION SET \"\"", "MGET a z", "OSTRAKA.SESSION GET"});
   scheduler_.pause(machines_[late]->executor->owner(), scheduler_.now() + Duration::seconds(3));
-  ASSERT_THAT(post(home, "keyspace/alter", R"({"name":"0","partition":"range","split_at":["m"]})"),
-              HasSubstr(" 200 "));
+  ASSERT_THAT(
+      post(meta_shard, "keyspace/alter", R"({"name":"0","partition":"range","split_at":["m"]})"),
+      HasSubstr(" 200 "));
   const Lines replies = answers(late, 3);
   EXPECT_EQ(replies[1], "2 2");
   const auto token = gateway::resp::decode_token(replies[2]);
@@ -152,7 +153,7 @@ TEST_F(ClientSessionsTest, AClusterThatIsMadeAnewAtTheSameAddressesIsAnotherOne)
   while (replica(2)->applied().value() <= reached) {
     write_at_first("SET other 1");
   }
-  cut_third_off();
+  isolate_third_node();
   write_at_first("SET k seen");
   ASSERT_EQ(pipeline(2, {"READONLY ANY", "GET k"}), (Lines{"OK", ""}));
   EXPECT_THAT(read_with(2, token, "GET k"), StartsWith("-"));

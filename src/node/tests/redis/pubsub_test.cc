@@ -125,7 +125,7 @@ TEST_F(ChannelsTest, ANodeThatIsGoneHasNoListenersAndOneThatComesBackHasThemAgai
   EXPECT_TRUE(hears(*listener, "three"));
 }
 
-TEST_F(ChannelsTest, AfterACutBothSidesKnowEachOthersListenersAgain) {
+TEST_F(ChannelsTest, AfterAPartitionBothSidesRelearnSubscribers) {
   start_three();
   wait_for_version();
   const auto here = connect(0);

@@ -29,7 +29,7 @@ class ReplyGuarantees : public RedisWorldTest {
     const router::ShardMap& map = machines_[machine]->node->router()->map();
     return map.shards(map.database(21)->id).front();
   }
-  std::size_t primary() { return shard(0).appointment->primary.value() - 1; }
+  std::size_t primary() { return shard(0).primary_config->primary.value() - 1; }
   void isolate(std::size_t machine) {
     for (std::size_t other = 1; other < 3; ++other) {
       fabric_.cut(machines_[machine]->name, machines_[(machine + other) % 3]->name);
@@ -79,8 +79,8 @@ TEST_F(ReplyGuarantees, AChainOfOneDoesNotClaimAllReplicas) {
   const std::size_t head = primary();
   EXPECT_THAT(pipeline(head, {"SET k 1", "OSTRAKA.LAST", "WAIT 1 100"}),
               ElementsAre("OK", HasSubstr("quorum all"), "1"));
-  machines_[shard(head).appointment->tail().value() - 1]->crash();
-  ASSERT_TRUE(run_until([&] { return shard(head).appointment->backups.empty(); }));
+  machines_[shard(head).primary_config->tail().value() - 1]->crash();
+  ASSERT_TRUE(run_until([&] { return shard(head).primary_config->backups.empty(); }));
   ASSERT_TRUE(run_until([&] { return say(head, "SET k 2") == "OK"; }));
   EXPECT_THAT(pipeline(head, {"OSTRAKA.LAST", "WAIT 1 100"}),
               ElementsAre(HasSubstr("quorum primary"), "0"));

@@ -47,7 +47,7 @@ class ConsistencyTest : public KeyspacesTest {
   void wait(Duration span) { scheduler_.run_until(scheduler_.now() + span); }
 
   store::Store& store(std::size_t node) { return *machines_[node]->node->store(); }
-  std::size_t holder(model::ShardId shard, bool leads) {
+  std::size_t replica_node(model::ShardId shard, bool leads) {
     for (std::size_t i = 0; i < 3; ++i) {
       if (store(i).find(shard) != nullptr && store(i).find(shard)->leads() == leads) {
         return i;
@@ -153,7 +153,7 @@ class ConsistencyTest : public KeyspacesTest {
 TEST_F(ConsistencyTest, HealthyReplicasAgreeWhicheverNodeIsAsked) {
   begin();
   for (std::size_t node = 0; node < 3; ++node) {
-    EXPECT_EQ(result_of(model::kHomeShard, node), "consistent");
+    EXPECT_EQ(result_of(model::kMetaShard, node), "consistent");
     const nlohmann::json report = verify(kChecked, node);
     EXPECT_EQ(report["result"], "consistent");
     ASSERT_EQ(report["replicas"].size(), 3U);
@@ -165,7 +165,7 @@ TEST_F(ConsistencyTest, HealthyReplicasAgreeWhicheverNodeIsAsked) {
 
 TEST_F(ConsistencyTest, ADivergedFollowerIsSavedAndRebuilt) {
   begin();
-  const std::size_t bad = holder(kChecked, /*leads=*/false);
+  const std::size_t bad = replica_node(kChecked, /*leads=*/false);
   lose(bad, "key3");
   const nlohmann::json report = verify(kChecked);
   EXPECT_EQ(report["result"], "mismatch");
@@ -184,13 +184,13 @@ TEST_F(ConsistencyTest, ADivergedFollowerIsSavedAndRebuilt) {
   EXPECT_TRUE(quarantine_holds(bad, "key4"));
 }
 
-TEST_F(ConsistencyTest, ADivergedLeaderOfTheHomeShardHandsOverAndIsRebuilt) {
+TEST_F(ConsistencyTest, ADivergedMetaShardLeaderHandsOverAndIsRebuilt) {
   begin();
   NodeTest::add("counter", 7);
   const std::size_t bad = *leader();
   lose(bad, "counter");
-  EXPECT_EQ(result_of(model::kHomeShard), "mismatch");
-  expect_rebuilt(bad, model::kHomeShard, "counter");
+  EXPECT_EQ(result_of(model::kMetaShard), "mismatch");
+  expect_rebuilt(bad, model::kMetaShard, "counter");
   EXPECT_EQ(value_of(bad, "counter"), 7);
   expect_filled(bad, 17, kCheckedKeys);
 }
@@ -211,7 +211,7 @@ TEST_F(ConsistencyTest, TheDivergedTailOfAChainIsRebuilt) {
 
 TEST_F(ConsistencyTest, ADivergedReplicaServesNothingUntilRebuiltAlsoAfterARestart) {
   begin();
-  const std::size_t bad = holder(kChecked, /*leads=*/false);
+  const std::size_t bad = replica_node(kChecked, /*leads=*/false);
   lose(bad, "key3");
   // The disk fills up between the check and its verdict.
   const model::LogIndex checked_at = store(bad).find(kChecked)->applied();
@@ -243,7 +243,7 @@ TEST_F(ConsistencyTest, ADivergedReplicaServesNothingUntilRebuiltAlsoAfterAResta
 
 TEST_F(ConsistencyTest, TheOnlyMemberOfAShardServesAgainAndKeepsItsExport) {
   begin(R"(,"replicas":1)");
-  const std::size_t only = holder(kChecked, /*leads=*/true);
+  const std::size_t only = replica_node(kChecked, /*leads=*/true);
   const model::LogIndex checked_at = store(only).find(kChecked)->applied();
   ASSERT_TRUE(store(only).quarantine(kChecked, checked_at, "it differs").has_value());
   EXPECT_FALSE(serves(only, kChecked, replica::ReadKind::linearizable));
@@ -269,8 +269,8 @@ TEST_F(ConsistencyTest, WithoutAMajorityNothingIsReplaced) {
 
 TEST_F(ConsistencyTest, ACheckWithoutOneReplicaIsIncomplete) {
   begin();
-  const std::size_t asked = holder(kChecked, /*leads=*/true);
-  machines_[holder(kChecked, /*leads=*/false)]->crash();
+  const std::size_t asked = replica_node(kChecked, /*leads=*/true);
+  machines_[replica_node(kChecked, /*leads=*/false)]->crash();
   const nlohmann::json report = verify(kChecked, asked);
   EXPECT_EQ(report["result"], "incomplete");
   EXPECT_THAT(report.value("detail", ""), HasSubstr("was not compared"));
@@ -289,8 +289,8 @@ TEST_F(ConsistencyTest, BackgroundChecksLetAnIdleShardQuiesceAndStillFindItsDive
   checks_.interval = Duration::seconds(2);
   checks_.idle_interval = Duration::seconds(40);
   begin();
-  const std::size_t bad = holder(kChecked, /*leads=*/false);
-  ASSERT_TRUE(run_until([&] { return store(bad).find(kChecked)->asleep(); }));
+  const std::size_t bad = replica_node(kChecked, /*leads=*/false);
+  ASSERT_TRUE(run_until([&] { return store(bad).find(kChecked)->quiesced(); }));
   EXPECT_GT(logged("shard 2: consistency check"), 0U);
   lose(bad, "key3");
   ASSERT_TRUE(run_until([&] { return logged(": mismatch") > 0; }, Duration::seconds(45)));

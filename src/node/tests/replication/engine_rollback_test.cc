@@ -230,7 +230,7 @@ TEST_F(EngineRollbackTest, AVoterWhoseStateIsMissingAtARestartLeavesTheGroupAndJ
     return std::ranges::find(voters, id, &model::Member::id) != voters.end();
   };
   ASSERT_TRUE(run_until([&] {
-    EXPECT_EQ(store_of(victim).stored_pieces(), (std::vector{kFirst, kSecond}));
+    EXPECT_EQ(store_of(victim).stored_keyspace_shards(), (std::vector{kFirst, kSecond}));
     EXPECT_EQ(copy(victim, kSecond), nullptr);
     return !is_voter() || HasFailure();
   }));
@@ -277,7 +277,7 @@ TEST_F(EngineRollbackTest, AnIdleShardReplaysTheSplitThatItsRestartApplied) {
   roll_back(victim);
   wait(options_.store.housekeeping_interval * 2);
   EXPECT_EQ(copy(victim, kFirst)->applied(), split_at);
-  store_of(victim).delete_piece(kFirst);
+  store_of(victim).delete_keyspace_shard(kFirst);
   EXPECT_TRUE(run_until([&] { return copy(victim, kFirst) == nullptr; }));
 }
 
@@ -296,7 +296,7 @@ TEST_F(EngineRollbackTest, ADivergedParentIsDeletedWithoutReplayingItsLostSplit)
   wait(Duration::milliseconds(200));
   roll_back(victim);
   ASSERT_TRUE(run_until([&] { return copy(victim, kFirst)->applied() < split_at; }));
-  store_of(victim).delete_piece(kFirst);
+  store_of(victim).delete_keyspace_shard(kFirst);
   EXPECT_TRUE(run_until([&] { return copy(victim, kFirst) == nullptr; }));
 }
 
@@ -373,7 +373,7 @@ TEST_F(EngineRollbackTest, ANodeOutlastsADiskThatIsFullAgainBeforeTheEngineHasRe
     wait(Duration::seconds(1));
   }
   set_full(victim, false);
-  expect_equal_replicas({model::kHomeShard, kFirst, kSecond});
+  expect_equal_replicas({model::kMetaShard, kFirst, kSecond});
 }
 
 // The replay of the merge needs the right shard. Its deletion erased the keys on every node.
@@ -383,7 +383,7 @@ TEST_F(EngineRollbackTest, AnAbsorbedShardStaysUntilTheMergeIsInACheckpoint) {
       run_until([&] { return everywhere([this](std::size_t i) { return has_merged(i); }); }));
   for (std::size_t i = 0; i < 3; ++i) {
     set_full(i, true);
-    store_of(i).delete_piece(kSecond);
+    store_of(i).delete_keyspace_shard(kSecond);
   }
   wait(Duration::seconds(3));
   for (std::size_t i = 0; i < 3; ++i) {
@@ -391,7 +391,7 @@ TEST_F(EngineRollbackTest, AnAbsorbedShardStaysUntilTheMergeIsInACheckpoint) {
   }
   ASSERT_TRUE(run_until([&] {
     return everywhere([&](std::size_t i) {
-      return epoch_of(i) > 1 && has_merged(i) && store_of(i).stored_pieces().size() == 1 &&
+      return epoch_of(i) > 1 && has_merged(i) && store_of(i).stored_keyspace_shards().size() == 1 &&
              !store_of(i).is_deleting();
     });
   }));
@@ -437,7 +437,7 @@ TEST_F(EngineRollbackTest, TheClusterVersionNeverGoesBack) {
   await_housekeeping();
   roll_back(node);
   wait(kReopening);
-  load_as_after_failed_apply(node, model::kHomeShard);
+  load_as_after_failed_apply(node, model::kMetaShard);
   ASSERT_TRUE(replica(node)->applied().is_none());
   EXPECT_EQ(replica(node)->cluster_version(), replica((node + 1) % 3)->cluster_version());
   EXPECT_TRUE(machines_[node]->node->router()->has_transactions());

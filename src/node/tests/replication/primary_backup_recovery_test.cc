@@ -12,7 +12,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-class AppointedRecovery : public KeyspacesTest {
+class PrimaryBackupRecovery : public KeyspacesTest {
  protected:
   static Options one_of_five() {
     Options options = member();
@@ -57,21 +57,21 @@ class AppointedRecovery : public KeyspacesTest {
     ASSERT_TRUE(run_until([&] { return add(old_primary, 21, "k", 0).has_value(); }));
     EXPECT_EQ(add(old_primary, 21, "k", 1), 7);
     EXPECT_TRUE(run_until([&] {
-      return !record(survivor).appointment->backups.empty() &&
+      return !record(survivor).primary_config->backups.empty() &&
              machines_[old_primary]->node->store()->find(model::ShardId(1'000'000'002)) == nullptr;
     }));
   }
 };
 
-class AloneRecovery : public AppointedRecovery,
+class AloneRecovery : public PrimaryBackupRecovery,
                       public ::testing::WithParamInterface<const char*> {};
 
 TEST_P(AloneRecovery, GoesOnFromTheBackupThatWasLeftOut) {
   begin(GetParam());
-  const std::size_t primary = machine_of(record(0).appointment->primary);
-  const std::size_t backup = machine_of(record(0).appointment->backups.front());
+  const std::size_t primary = machine_of(record(0).primary_config->primary);
+  const std::size_t backup = machine_of(record(0).primary_config->backups.front());
   machines_[backup]->crash();
-  ASSERT_TRUE(run_until([&] { return record(primary).appointment->backups.empty(); }));
+  ASSERT_TRUE(run_until([&] { return record(primary).primary_config->backups.empty(); }));
   ASSERT_EQ(add(primary, 21, "k", 100), 105);
   EXPECT_THAT(recover(primary, R"(,"force":true)"), HasSubstr("has a leader"));
   machines_[primary]->crash();
@@ -82,23 +82,23 @@ TEST_P(AloneRecovery, GoesOnFromTheBackupThatWasLeftOut) {
 }
 
 INSTANTIATE_TEST_SUITE_P(
-    Appointed, AloneRecovery,
+    PrimaryBackup, AloneRecovery,
     ::testing::Values(R"("replication":"primary-backup","mode":"availability")",
                       R"("replication":"primary-backup","mode":"performance")",
                       R"("replication":"chain","replicas":2)"));
 
-TEST_F(AppointedRecovery, OfProtectionServesWhenItHasABackupAgain) {
+TEST_F(PrimaryBackupRecovery, OfProtectionServesWhenItHasABackupAgain) {
   begin(R"("replication":"primary-backup","replicas":3,"sync":1)");
   const model::ShardRecord before = record(0);
   std::size_t survivor = 0;
-  for (const model::Holder& holder : before.holders) {
-    if (before.appointment->names(holder.node)) {
-      machines_[machine_of(holder.node)]->crash();
+  for (const model::ReplicaNode& replica_node : before.replica_nodes) {
+    if (before.primary_config->names(replica_node.node)) {
+      machines_[machine_of(replica_node.node)]->crash();
     } else {
-      survivor = machine_of(holder.node);
+      survivor = machine_of(replica_node.node);
     }
   }
-  expect_recovered(survivor, machine_of(before.appointment->primary));
+  expect_recovered(survivor, machine_of(before.primary_config->primary));
 }
 
 }  // namespace

@@ -10,7 +10,7 @@
 namespace ostraka::node::testing {
 namespace {
 
-class AppointedKeyspace : public KeyspacesTest {
+class PrimaryBackupKeyspace : public KeyspacesTest {
  protected:
   void create_audit(const std::string& fields) {
     start_cluster();
@@ -21,7 +21,7 @@ class AppointedKeyspace : public KeyspacesTest {
     return post(index, "keyspace/show", R"({"name":"audit"})");
   }
   // The machine that holds the only shard and leads it, or does not.
-  std::size_t holder(bool leads) {
+  std::size_t replica_node(bool leads) {
     std::size_t index = 0;
     while (index < 2 && (pieces(index).empty() || (led(index) == 1) != leads)) {
       ++index;
@@ -30,7 +30,7 @@ class AppointedKeyspace : public KeyspacesTest {
   }
 };
 
-TEST_F(AppointedKeyspace, IsNeitherSplitNorMerged) {
+TEST_F(PrimaryBackupKeyspace, IsNeitherSplitNorMerged) {
   create_audit(R"("partition":"range","split_at":["m"])");
   for (const auto& [request, body, reason] :
        {std::tuple{"shard/split", R"({"shard":1000000002,"at":"c"})", "with consensus are split"},
@@ -46,10 +46,10 @@ TEST_F(AppointedKeyspace, IsNeitherSplitNorMerged) {
   }
 }
 
-TEST_F(AppointedKeyspace, SaysWhenItIsAloneAndWhenItIsNotAnyMore) {
+TEST_F(PrimaryBackupKeyspace, SaysWhenItIsAloneAndWhenItIsNotAnyMore) {
   create_audit(R"("partition":"range","mode":"availability")");
-  const std::size_t primary = holder(true);
-  const std::size_t backup = holder(false);
+  const std::size_t primary = replica_node(true);
+  const std::size_t backup = replica_node(false);
   machines_[backup]->crash();
   ASSERT_TRUE(run_until([&] { return add(primary, 21, "alone", 1).has_value(); }));
   EXPECT_TRUE(shown(primary).contains("alone: new writes are on")) << shown(primary);
@@ -59,10 +59,10 @@ TEST_F(AppointedKeyspace, SaysWhenItIsAloneAndWhenItIsNotAnyMore) {
   EXPECT_TRUE(run_until([&] { return ask(primary, "GET", "nodes").contains(R"(backups":0)"); }));
 }
 
-TEST_F(AppointedKeyspace, KeepsAndReportsWhatATakeoverHasLost) {
+TEST_F(PrimaryBackupKeyspace, KeepsAndReportsWritesLostInAFailover) {
   create_audit(R"("partition":"range","mode":"performance")");
-  const std::size_t primary = holder(true);
-  const std::size_t backup = holder(false);
+  const std::size_t primary = replica_node(true);
+  const std::size_t backup = replica_node(false);
   const std::size_t third = 3 - primary - backup;
   ASSERT_EQ(add(third, 21, "counter", 5), 5);
   const model::ShardId shard = pieces(primary).front();
@@ -70,12 +70,12 @@ TEST_F(AppointedKeyspace, KeepsAndReportsWhatATakeoverHasLost) {
   ASSERT_TRUE(run_until([&] { return copy(backup)->applied() == copy(primary)->applied(); }));
   const model::LogIndex kept = copy(primary)->applied();
 
-  machines_[backup]->node->store()->set_deaf(true);
+  machines_[backup]->node->store()->set_suspended(true);
   ASSERT_EQ(add(third, 21, "counter", 10), 15);
   ASSERT_EQ(add(third, 21, "counter", 100), 115);
   machines_[primary]->crash();
   scheduler_.run_until(scheduler_.now() + Duration::milliseconds(50));
-  machines_[backup]->node->store()->set_deaf(false);
+  machines_[backup]->node->store()->set_suspended(false);
   ASSERT_TRUE(run_until([&] { return copy(backup)->leads(); }));
   EXPECT_EQ(add(third, 21, "counter", 1), 6) << "its session goes on behind what is lost";
 
@@ -94,10 +94,10 @@ TEST_F(AppointedKeyspace, KeepsAndReportsWhatATakeoverHasLost) {
   }));
 }
 
-TEST_F(AppointedKeyspace, ReportsWhatWasLostAlsoWhenTheCopyWasReplacedMeanwhile) {
+TEST_F(PrimaryBackupKeyspace, ReportsLostWritesEvenIfTheReplicaWasReplaced) {
   create_audit(R"("partition":"range","mode":"performance")");
-  const std::size_t primary = holder(true);
-  const std::size_t backup = holder(false);
+  const std::size_t primary = replica_node(true);
+  const std::size_t backup = replica_node(false);
   const std::size_t third = 3 - primary - backup;
   const model::ShardId shard = pieces(primary).front();
   const auto copy = [&](std::size_t index) { return machines_[index]->node->store()->find(shard); };
@@ -105,16 +105,16 @@ TEST_F(AppointedKeyspace, ReportsWhatWasLostAlsoWhenTheCopyWasReplacedMeanwhile)
   ASSERT_TRUE(run_until([&] { return copy(backup)->applied() == copy(primary)->applied(); }));
   const std::string from = std::to_string(copy(primary)->applied().next().value());
 
-  machines_[backup]->node->store()->set_deaf(true);
+  machines_[backup]->node->store()->set_suspended(true);
   ASSERT_EQ(add(third, 21, "counter", 100), 105);
   machines_[primary]->crash();
   scheduler_.run_until(scheduler_.now() + Duration::milliseconds(50));
-  machines_[backup]->node->store()->set_deaf(false);
+  machines_[backup]->node->store()->set_suspended(false);
   scheduler_.run_until(scheduler_.now() + member().dead_after);
   ASSERT_TRUE(run_until([&] {
     const model::ShardRecord* record = machines_[third]->node->router()->map().shard(shard);
-    return copy(third) != nullptr && record->holders.size() == 2 &&
-           record->appointment->backups.size() == 1;
+    return copy(third) != nullptr && record->replica_nodes.size() == 2 &&
+           record->primary_config->backups.size() == 1;
   })) << shown(third);
 
   start(primary, member());
@@ -133,16 +133,16 @@ TEST_F(AppointedKeyspace, ReportsWhatWasLostAlsoWhenTheCopyWasReplacedMeanwhile)
   EXPECT_TRUE(run_until([&] { return copy(primary) == nullptr; }));
 }
 
-TEST_F(AppointedKeyspace, OfAChainIsReadAtItsTail) {
+TEST_F(PrimaryBackupKeyspace, OfAChainIsReadAtItsTail) {
   start_cluster();
   create(R"("name":"feed","database":22,"partition":"range","replication":"chain")");
   ASSERT_TRUE(run_until([this] { return add(0, 22, "k", 1).has_value(); }));
   scheduler_.run_until(scheduler_.now() + Duration::seconds(1));
   const model::ShardId shard = pieces(0).front();
   const std::size_t tail =
-      machines_[0]->node->router()->map().shard(shard)->appointment->tail().value() - 1;
+      machines_[0]->node->router()->map().shard(shard)->primary_config->tail().value() - 1;
   for (std::size_t index = 0; index < 3; ++index) {
-    router::Caller caller(*machines_[index]->executor, *machines_[index]->node->router());
+    router::CallbackClient caller(*machines_[index]->executor, *machines_[index]->node->router());
     codec::CommandBuilder get;
     get.add({.code = codec::OpCode::get,
              .keyspace = machines_[index]->node->router()->database(22)->keyspace,

@@ -42,8 +42,10 @@ class ReadSpreadTest : public KeyspacesTest {
         continue;
       }
       // The leader answers them as it answers others.
-      const replica::Counters& of_copy = machines_[i]->node->store()->find(kOrders)->counters();
-      counts[i] = of_copy.local_reads + of_copy.lease_reads + of_copy.barrier_reads;
+      const replica::Counters& replica_counters =
+          machines_[i]->node->store()->find(kOrders)->counters();
+      counts[i] = replica_counters.local_reads + replica_counters.lease_reads +
+                  replica_counters.barrier_reads;
     }
     return counts;
   }
@@ -81,7 +83,7 @@ class ReadSpreadTest : public KeyspacesTest {
   }
 };
 
-TEST_F(ReadSpreadTest, TheCopyNearbyAnswersUnlessSomethingElseIsSaid) {
+TEST_F(ReadSpreadTest, TheNearestReplicaAnswersByDefault) {
   start_with("round-robin");
   alter("near");
   EXPECT_EQ(read(60), (Shares{60, 0, 0}));
@@ -112,7 +114,7 @@ TEST_F(ReadSpreadTest, AtRandomByLoadAndByLatencyEachHasItsPart) {
   }
 }
 
-TEST_F(ReadSpreadTest, ASourceStaysWithACopyAndSourcesAreSpread) {
+TEST_F(ReadSpreadTest, ASourceStaysWithAReplicaAndSourcesAreSpread) {
   start_with("source");
   Shares all{};
   for (std::uint64_t source = 1; source <= 30; ++source) {

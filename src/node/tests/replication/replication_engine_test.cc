@@ -122,8 +122,8 @@ TEST(EngineChoice, OneOfALaterVersionIsNamedByItsNumber) {
   ASSERT_FALSE(later.has_value());
   EXPECT_EQ(later.error().code, base::ErrorCode::format_unknown);
   EXPECT_NE(later.error().context.find("number 200"), std::string::npos);
-  EXPECT_EQ(cluster::engine_asked_for("zebra").error().code, base::ErrorCode::invalid_argument);
-  EXPECT_EQ((*cluster::engine_asked_for(""))->name, protocol::kDefaultEngine);
+  EXPECT_EQ(cluster::requested_engine("zebra").error().code, base::ErrorCode::invalid_argument);
+  EXPECT_EQ((*cluster::requested_engine(""))->name, protocol::kDefaultEngine);
 }
 
 // A request or reply of a version before there was a choice has no engine.

@@ -10,10 +10,10 @@
 namespace ostraka::node::testing {
 namespace {
 
-using StaleCopy = RedisWorldTest;
+using StaleReplica = RedisWorldTest;
 
 // As a learner that was removed: nobody tells it, and it never asks.
-TEST_F(StaleCopy, ThatStillNamesAFormerLeaderMisleadsNoClient) {
+TEST_F(StaleReplica, ThatStillNamesAFormerLeaderMisleadsNoClient) {
   constexpr std::size_t kNew = 3;
   Options joining;
   joining.join = "n1:7";
@@ -26,7 +26,7 @@ TEST_F(StaleCopy, ThatStillNamesAFormerLeaderMisleadsNoClient) {
   }));
   const auto run_deaf_until = [this](const auto& is_done) {
     return run_until([&] {
-      machines_[kNew]->node->store()->set_deaf(true);
+      machines_[kNew]->node->store()->set_suspended(true);
       return is_done();
     });
   };

@@ -52,7 +52,7 @@ class MergeClientsTest : public KeyspacesTest {
   }
 
   // Each key once, or more often when something moved.
-  std::set<std::string> walk(std::size_t client) {
+  std::set<std::string> scan(std::size_t client) {
     std::set<std::string> keys;
     std::string cursor = "0";
     do {
@@ -76,7 +76,7 @@ class MergeClientsTest : public KeyspacesTest {
   std::array<RedisClient, 3> clients_;
 };
 
-TEST_F(MergeClientsTest, WalksCountsAndCollectionsAreWhole) {
+TEST_F(MergeClientsTest, ScansCountsAndCollectionsAreComplete) {
   begin();
   std::set<std::string> all;
   for (int i = 0; i < kStrings; ++i) {
@@ -100,7 +100,7 @@ TEST_F(MergeClientsTest, WalksCountsAndCollectionsAreWhole) {
     merge();
     while (shards() == left) {
       const std::size_t client = static_cast<std::size_t>(added) % 3;
-      EXPECT_EQ(walk(client), all);
+      EXPECT_EQ(scan(client), all);
       EXPECT_EQ(one(client, "DBSIZE"), count);
       EXPECT_EQ(call(client, "KEYS *").size(), all.size());
       for (const char* name : {"b:h", "c:h", "d:h", "e:h"}) {
@@ -117,7 +117,7 @@ TEST_F(MergeClientsTest, WalksCountsAndCollectionsAreWhole) {
     }
   }
   EXPECT_GT(added, 3);
-  EXPECT_EQ(walk(2), all);
+  EXPECT_EQ(scan(2), all);
   for (const char* name : {"a:h", "b:h", "c:h", "d:h", "e:h"}) {
     const int more = name[0] == 'a' ? 0 : added;
     EXPECT_EQ(call(0, std::string("HGETALL ") + name).size(),
@@ -139,7 +139,7 @@ TEST_F(MergeClientsTest, WhatIsRemovedIsGoneAndNothingElse) {
       call(1, "FLUSHDB");
       EXPECT_EQ(one(2, "DBSIZE"), "0") << rounds;
       EXPECT_EQ(one(0, "SET " + key(rounds) + " 2"), "OK");
-      EXPECT_EQ(walk(1), std::set<std::string>{key(rounds)});
+      EXPECT_EQ(scan(1), std::set<std::string>{key(rounds)});
       ++rounds;
     }
   }

@@ -78,7 +78,7 @@ class MergeTest : public KeyspacesTest {
   // On the disks, open or not.
   bool all_have(std::size_t count) {
     for (std::size_t i = 0; i < 3; ++i) {
-      if (machines_[i]->node->store()->stored_pieces().size() != count) {
+      if (machines_[i]->node->store()->stored_keyspace_shards().size() != count) {
         return false;
       }
     }
@@ -102,7 +102,7 @@ class MergeTest : public KeyspacesTest {
     run_until([] { return false; }, Duration::seconds(3));
     for (std::size_t i = 0; i < 3; ++i) {
       if (i != lost) {
-        machines_[i]->node->store()->delete_piece(kRight);
+        machines_[i]->node->store()->delete_keyspace_shard(kRight);
       }
     }
     return lost;
@@ -147,9 +147,9 @@ TEST_F(MergeTest, TwoBecomeOneByHandWhileTheyAreWritten) {
 }
 
 // Such a leader asks the others for the time whenever it wakes, and refuses until they answer.
-TEST_F(MergeTest, ASleepingShardWhoseLeadersClockIsAheadTakesItsNeighbour) {
+TEST_F(MergeTest, AQuiescedShardWhoseLeadersClockIsAheadTakesItsNeighbour) {
   begin_with_two();
-  ASSERT_TRUE(run_until([this] { return leading(kLeft)->asleep(); }, Duration::seconds(60)));
+  ASSERT_TRUE(run_until([this] { return leading(kLeft)->quiesced(); }, Duration::seconds(60)));
   for (std::size_t i = 0; i < 3; ++i) {
     if (copy(i, kLeft)->leads()) {
       machines_[i]->clock.jump_wall(Duration::milliseconds(400));
@@ -160,7 +160,7 @@ TEST_F(MergeTest, ASleepingShardWhoseLeadersClockIsAheadTakesItsNeighbour) {
                         Duration::seconds(10)));
 }
 
-TEST_F(MergeTest, AnotherLeaderOfTheHomeShardCarriesTheOrderOut) {
+TEST_F(MergeTest, ANewMetaShardLeaderCompletesTheRequest) {
   begin_with_two();
   order("shard/merge", R"({"shard":2})");
   ASSERT_FALSE(is_frozen());
@@ -189,7 +189,7 @@ TEST_F(MergeTest, WhoeverCrashedInBetweenCatchesUp) {
 
 // It comes back with the log of the merge, but without its checkpoint, and the group of the other
 // shard is gone meanwhile: only a whole copy helps.
-TEST_F(MergeTest, ACopyWhoseNeighbourIsGoneIsFetchedAnew) {
+TEST_F(MergeTest, AReplicaWhoseNeighbourIsGoneIsFetchedAgain) {
   const std::size_t lost = crash_one_that_cannot_merge_again();
   start(lost, options());
   run_until([] { return false; }, Duration::seconds(5));
@@ -244,7 +244,7 @@ TEST_F(MergeTest, AChildThatIsDeletedBeforeItWasOpenIsFetchedAnew) {
   constexpr model::ShardId kChild{4};
   ASSERT_EQ(copy(0, kChild), nullptr);
   copy(0, kLeft)->write_out();
-  machines_[0]->node->store()->delete_piece(kChild);
+  machines_[0]->node->store()->delete_keyspace_shard(kChild);
   *flush = Duration();
   EXPECT_TRUE(run_until(
       [&] {
@@ -263,12 +263,12 @@ TEST_F(MergeTest, ASnapshotRightBehindItLeavesTheKeysWithTheLeftOne) {
   const std::size_t ahead = leading(kLeft)->leader().value() - 1;
   const std::size_t behind = (ahead + 1) % 3;
   store::Store& store = *machines_[behind]->node->store();
-  store.set_deaf(true);
+  store.set_suspended(true);
   ASSERT_TRUE(add(ahead, 17, "key0", 0).has_value());
   bool is_kept = false;
   machines_[ahead]->node->store()->checkpoint([&is_kept](const base::Status&) { is_kept = true; });
   ASSERT_TRUE(run_until([&] { return is_kept; }));
-  store.set_deaf(false);
+  store.set_suspended(false);
   const std::uint64_t checkpoints = store.status().checkpoints;
   ASSERT_TRUE(run_until([&] { return store.status().snapshots_installed > 0; }));
   ASSERT_GT(store.status().checkpoints, checkpoints);  // the merge is made durable first
@@ -280,7 +280,7 @@ TEST_F(MergeTest, ASnapshotRightBehindItLeavesTheKeysWithTheLeftOne) {
 
 // The copy of the middle shard here waits for ever for the last one. So it never hears that it was
 // cut shorter, and then merged itself: it reaches beyond the whole copy that replaces it.
-TEST_F(MergeTest, ACopyThatMissedASplitGivesWayToTheShardThatTookItsKeys) {
+TEST_F(MergeTest, AReplicaThatMissedASplitYieldsToTheShardThatTookItsKeys) {
   begin();
   create(R"("name":"o","database":17,"partition":"range","split_at":["key3","key7"])");
   fill(17, kKeys);
@@ -300,7 +300,7 @@ TEST_F(MergeTest, ACopyThatMissedASplitGivesWayToTheShardThatTookItsKeys) {
   ASSERT_TRUE(run_until([&] { return ends_at(leading(kRight), "key5"); }));
   run_until([] { return false; }, Duration::seconds(2));
   start(lost, options());
-  machines_[lost]->node->store()->delete_piece(model::ShardId(4));
+  machines_[lost]->node->store()->delete_keyspace_shard(model::ShardId(4));
   order("shard/merge", R"({"shard":2})");
   ASSERT_TRUE(run_until([&] { return ends_at(leading(kLeft), "key5"); }));
   ASSERT_TRUE(ends_at(copy(lost, kRight), "key7"));
@@ -311,7 +311,7 @@ TEST_F(MergeTest, ACopyThatMissedASplitGivesWayToTheShardThatTookItsKeys) {
 
 // Meanwhile the shard was copied to others, and this node is to have it again: what is left of its
 // neighbour stands in the way.
-TEST_F(MergeTest, WhoMissedTheMergeAndLostItsCopyGetsItAgain) {
+TEST_F(MergeTest, ANodeThatMissedTheMergeAndLostItsReplicaGetsItAgain) {
   begin_with_two();
   Options joining = NodeTest::joining("n1:7");
   joining.dead_after = options().dead_after;
@@ -360,8 +360,10 @@ TEST_F(MergeTest, NothingIsLeftOfAMergeWhenANodeThatWasAwayIsBack) {
     ASSERT_LT(++lost, 3U);
   }
   machines_[lost]->crash();
-  const auto sleeps = [this] { return leading(kLeft) != nullptr && leading(kLeft)->asleep(); };
-  ASSERT_TRUE(run_until(sleeps, Duration::seconds(60)));
+  const auto quiesce_count = [this] {
+    return leading(kLeft) != nullptr && leading(kLeft)->quiesced();
+  };
+  ASSERT_TRUE(run_until(quiesce_count, Duration::seconds(60)));
   run_until([] { return false; }, Duration::seconds(3));  // and is known to sleep
   start(lost, options());
   EXPECT_TRUE(run_until([this] { return all_have(1); }, Duration::seconds(60)));

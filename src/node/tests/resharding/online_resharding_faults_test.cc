@@ -22,20 +22,20 @@ using ::testing::AnyOf;
 using ::testing::ElementsAre;
 using ::testing::StartsWith;
 
-using OverdueTransaction = StagingWorldTest;
-using BackupOfACutDatabase = StagingWorldTest;
+using OverdueTransaction = PrepareWorldTest;
+using BackupOfAShardedDatabase = PrepareWorldTest;
 
-TEST_F(BackupOfACutDatabase, IsToldThatItsKeyspaceIsGoneAndNotToTryAgain) {
+TEST_F(BackupOfAShardedDatabase, IsToldThatItsKeyspaceIsGoneAndNotToTryAgain) {
   ASSERT_TRUE(order_move("range"));
   ASSERT_TRUE(await_end_of_move());
   const std::string part = std::to_string(map().database(0)->id.value());
   const std::string fix = "OSTRAKA.BACKUP FIX 60000 1 0 " + part + " 0";
-  const std::string moment = std::to_string(std::stoll(say(0, fix)));
+  const std::string timestamp = std::to_string(std::stoll(say(0, fix)));
   ASSERT_TRUE(order_move("whole"));
   ASSERT_TRUE(await_end_of_move());
-  const std::string rows = "OSTRAKA.BACKUP ROWS " + part + " " + moment + " " + moment;
+  const std::string rows = "OSTRAKA.BACKUP ROWS " + part + " " + timestamp + " " + timestamp;
   for (const std::string& question :
-       {fix, "OSTRAKA.BACKUP RENEW " + moment + " 0 " + part + " 0", rows + R"( "" "")"}) {
+       {fix, "OSTRAKA.BACKUP RENEW " + timestamp + " 0 " + part + " 0", rows + R"( "" "")"}) {
     EXPECT_THAT(say(0, question), StartsWith("-ERR not found")) << question;
   }
 }
@@ -48,7 +48,7 @@ TEST_F(OverdueTransaction, PutsOffTheSwitchAndTheDatabaseServesMeanwhile) {
   const std::size_t other = (lone + 2) % 3;
   ASSERT_THAT(pipeline(client, {"SELECT 0", "SET a 1"}), ElementsAre("OK", "OK"));
   send(client, {"MOVE a 18"});
-  run_until_staged();
+  run_until_prepared();
   for (const std::size_t i : {client, other}) {
     fabric_.cut(machines_[lone]->name, machines_[i]->name);
   }
@@ -57,7 +57,7 @@ TEST_F(OverdueTransaction, PutsOffTheSwitchAndTheDatabaseServesMeanwhile) {
   ASSERT_TRUE(order_move("whole"));
   wait(Duration::seconds(4));
   ASSERT_NE(map().database(0), nullptr);
-  EXPECT_EQ(map().database(0)->phase, model::CutPhase::emptying);
+  EXPECT_EQ(map().database(0)->phase, model::MigrationPhase::emptying);
   EXPECT_THAT(pipeline(other, {"SELECT 0", "INCR n"}), ElementsAre("OK", "1"));
 
   fabric_.heal_all();
@@ -68,7 +68,7 @@ TEST_F(OverdueTransaction, PutsOffTheSwitchAndTheDatabaseServesMeanwhile) {
 
 // Five nodes. Two that have got the first keys of database 0 are lost while the last ones are
 // copied; the third copy of that shard has heard of nothing.
-class RecoveredTarget : public StagingWorldTest {
+class RecoveredTarget : public PrepareWorldTest {
  protected:
   static constexpr std::size_t kNodes = 5;
   static constexpr int kSmallKeys = 4;
@@ -88,7 +88,7 @@ class RecoveredTarget : public StagingWorldTest {
     }
     ASSERT_TRUE(run_until([this] {
       return leader().has_value() &&
-             replica(*leader())->cluster_version() >= model::kClusterVersionCutting;
+             replica(*leader())->cluster_version() >= model::kClusterVersionResharding;
     }));
     controller_ = *leader();
     connect(controller_);
@@ -106,15 +106,17 @@ class RecoveredTarget : public StagingWorldTest {
   // Of one shard alone, which is not the last one, and without the controller.
   [[nodiscard]] std::optional<Loss> choose_loss(std::span<const model::ShardRecord> shards) const {
     const auto has = [](const model::ShardRecord& shard, std::size_t machine) {
-      return std::ranges::count(shard.holders, machine, machine_of) > 0;
+      return std::ranges::count(shard.replica_nodes, machine, machine_of) > 0;
     };
     for (const model::ShardRecord& shard : shards.first(shards.size() - 1)) {
       for (std::size_t i = 0; i < 3 && !has(shard, controller_); ++i) {
-        const auto holder = [&](std::size_t at) { return machine_of(shard.holders[(i + at) % 3]); };
+        const auto replica_node = [&](std::size_t at) {
+          return machine_of(shard.replica_nodes[(i + at) % 3]);
+        };
         if (std::ranges::count_if(shards, [&](const model::ShardRecord& each) {
-              return has(each, holder(0)) && has(each, holder(1));
+              return has(each, replica_node(0)) && has(each, replica_node(1));
             }) == 1) {
-          return Loss{.gone = {holder(0), holder(1)}, .behind = holder(2)};
+          return Loss{.gone = {replica_node(0), replica_node(1)}, .behind = replica_node(2)};
         }
       }
     }
@@ -127,7 +129,7 @@ class RecoveredTarget : public StagingWorldTest {
     }
     ASSERT_TRUE(run_until([this] {
       return codec::decode_progress(map().database(0)->progress)
-                 .value_or(codec::MoveProgress())
+                 .value_or(codec::MigrationProgress())
                  .keys > kSmallKeys;
     }));
     for (const std::size_t i : loss.gone) {

@@ -13,7 +13,7 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::StartsWith;
 
-class Cutting : public RedisWorldTest {
+class Resharding : public RedisWorldTest {
  protected:
   void SetUp() override {
     RedisWorldTest::SetUp();
@@ -27,7 +27,7 @@ class Cutting : public RedisWorldTest {
                 R"({"name":"0","partition":")" + partition + '"' + more + "}");
   }
   std::string show() { return post(*leader(), "keyspace/show", R"({"name":"0"})"); }
-  bool is_cut(std::size_t machine) {
+  bool is_sharded(std::size_t machine) {
     return model::is_partitioned(machines_[machine]->node->router()->database(0)->keyspace);
   }
   void await_rest() {
@@ -38,11 +38,11 @@ class Cutting : public RedisWorldTest {
     ASSERT_THAT(order(partition, partition == "range" ? R"(,"split_at":["m"])" : ""),
                 HasSubstr(" 200 "));
     await_rest();
-    ASSERT_EQ(is_cut(0), partition != "whole");
+    ASSERT_EQ(is_sharded(0), partition != "whole");
   }
 };
 
-TEST_F(Cutting, ConnectionsFollowTheNumberThereAndBack) {
+TEST_F(Resharding, ConnectionsFollowTheNumberThereAndBack) {
   ASSERT_THAT(pipeline(0, {"MSET a 1 z 2", "SELECT 1", "SET one 1", "SELECT 0"}),
               ::testing::Each("OK"));
   for (const char* partition : {"range", "whole", "slots", "whole"}) {
@@ -57,7 +57,7 @@ TEST_F(Cutting, ConnectionsFollowTheNumberThereAndBack) {
   EXPECT_TRUE(run_until([this] { return pieces(0).size() == 4; })) << "only those of database 17";
 }
 
-TEST_F(Cutting, WhoWaitsGoesOnWaitingInTheNewPlace) {
+TEST_F(Resharding, WhoWaitsGoesOnWaitingInTheNewPlace) {
   for (const char* partition : {"range", "whole"}) {
     send(0, {"BLPOP a z 0"});
     send(1, {"XREAD BLOCK 0 STREAMS s $"});
@@ -68,7 +68,7 @@ TEST_F(Cutting, WhoWaitsGoesOnWaitingInTheNewPlace) {
   }
 }
 
-TEST_F(Cutting, WatchAndOpenTransactionsFailAndMultiWorks) {
+TEST_F(Resharding, WatchAndOpenTransactionsFailAndMultiWorks) {
   for (const char* partition : {"range", "whole"}) {
     pipeline(0, {"WATCH w", "MULTI", "SET w 1"});
     pipeline(1, {"MULTI", "SET a 1", "SET z 1"});
@@ -81,7 +81,7 @@ TEST_F(Cutting, WatchAndOpenTransactionsFailAndMultiWorks) {
   }
 }
 
-TEST_F(Cutting, ACursorGoesOnInTheSameOrderAndIsRefusedInAnother) {
+TEST_F(Resharding, ACursorGoesOnInTheSameOrderAndIsRefusedInAnother) {
   say(0, "MSET a 1 b 1 y 1 z 1");
   const auto cursor_behind_two = [this] {
     const std::string page = say(0, "SCAN 0 COUNT 2");
@@ -99,7 +99,7 @@ TEST_F(Cutting, ACursorGoesOnInTheSameOrderAndIsRefusedInAnother) {
   EXPECT_THAT(say(1, "SCAN " + by_slots), StartsWith("-ERR invalid cursor"));
 }
 
-TEST_F(Cutting, FlushallEmptiesItAndWhatNeedsItWholeIsRefused) {
+TEST_F(Resharding, FlushallEmptiesItAndUnshardedOnlyCommandsAreRefused) {
   pipeline(0, {"MSET a 1 z 1", "SELECT 1", "SET one 1"});
   move("range");
   EXPECT_THAT(pipeline(0, {"SWAPDB 0 1", "KEYS *", "SWAPDB 1 0"}), ElementsAre("OK", "a z", "OK"));
@@ -111,7 +111,7 @@ TEST_F(Cutting, FlushallEmptiesItAndWhatNeedsItWholeIsRefused) {
               ElementsAre("OK", "0", "OK", "0"));
 }
 
-TEST_F(Cutting, ListenersHearOfClientsWritesOnly) {
+TEST_F(Resharding, ListenersHearOfClientsWritesOnly) {
   pipeline(0, {"CONFIG SET notify-keyspace-events KA", "SET a 1"});
   pipeline(1, {"CONFIG SET notify-keyspace-events KA", "HELLO 3"});
   say(2, "CONFIG SET notify-keyspace-events KA");
@@ -124,7 +124,7 @@ TEST_F(Cutting, ListenersHearOfClientsWritesOnly) {
   EXPECT_TRUE(run_until([this] { return clients_[1].received().contains("zebra"); }));
 }
 
-TEST_F(Cutting, CommandsThatAreTooLateForTheOldPlaceGoToTheNewOne) {
+TEST_F(Resharding, CommandsThatAreTooLateForTheOldPlaceGoToTheNewOne) {
   const std::size_t late = (*leader() + 1) % 3;
   const std::size_t second = connect(late);
   for (const char* partition : {"range", "whole"}) {
@@ -137,16 +137,16 @@ TEST_F(Cutting, CommandsThatAreTooLateForTheOldPlaceGoToTheNewOne) {
     scheduler_.pause(machines_[late]->executor->owner(), scheduler_.now() + Duration::seconds(3));
     ASSERT_THAT(order(partition), HasSubstr(" 200 "));
     await_rest();
-    ASSERT_NE(is_cut(late), is_cut(*leader()));
+    ASSERT_NE(is_sharded(late), is_sharded(*leader()));
     EXPECT_THAT(answers(late, 5), ElementsAre("1", "PONG", "2", "3", "2"));
     EXPECT_EQ(answers(second, 4).back(), "OK 1.5");
     EXPECT_THAT(answers(third, 2), ElementsAre("OK", ""));
-    ASSERT_TRUE(run_until([&] { return is_cut(late) == is_cut(*leader()); }));
+    ASSERT_TRUE(run_until([&] { return is_sharded(late) == is_sharded(*leader()); }));
   }
 }
 
 // As the steps of a transaction that tries again: no gateway holds those back.
-TEST_F(Cutting, WhatIsOnItsWayToTheShardsThatGoIsStillTurnedAway) {
+TEST_F(Resharding, WhatIsOnItsWayToTheShardsThatGoIsStillTurnedAway) {
   move("range");
   Machine& machine = *machines_[(*leader() + 1) % 3];
   const model::KeyspaceId cut = machine.node->router()->database(0)->keyspace;
@@ -156,7 +156,7 @@ TEST_F(Cutting, WhatIsOnItsWayToTheShardsThatGoIsStillTurnedAway) {
     }
   }
   ASSERT_THAT(order("whole"), HasSubstr(" 200 "));
-  router::Caller caller(*machine.executor, *machine.node->router());
+  router::CallbackClient caller(*machine.executor, *machine.node->router());
   std::set<base::ErrorCode> errors;
   for (int i = 0; i < 2000 && !errors.contains(base::ErrorCode::not_found); ++i) {
     for (const char* key : {"a", "z"}) {
@@ -177,7 +177,7 @@ TEST_F(Cutting, WhatIsOnItsWayToTheShardsThatGoIsStillTurnedAway) {
   EXPECT_EQ(pieces(0).size(), 4U) << "only those of database 17";
 }
 
-TEST_F(Cutting, ANodeThatWasAwayServesFromTheNewPlace) {
+TEST_F(Resharding, ANodeThatWasAwayServesFromTheNewPlace) {
   const std::size_t away = (*leader() + 1) % 3;
   say(0, "SET a 1");
   machines_[away]->crash();
@@ -187,23 +187,23 @@ TEST_F(Cutting, ANodeThatWasAwayServesFromTheNewPlace) {
   EXPECT_THAT(pipeline(connect(away), {"INCR a", "DBSIZE"}), ElementsAre("2", "1"));
 }
 
-TEST_F(Cutting, AnOrderIsTakenBackWhileItCopies) {
+TEST_F(Resharding, AnOrderIsTakenBackWhileItCopies) {
   for (int i = 0; i < 8; ++i) {
     say(0, "SETRANGE k" + std::to_string(i) + " 600000 x");
   }
   ASSERT_THAT(order("range"), HasSubstr("copying"));
   EXPECT_THAT(order("whole"), HasSubstr("clearing up"));
   await_rest();
-  EXPECT_FALSE(is_cut(0));
+  EXPECT_FALSE(is_sharded(0));
   move("range");
   ASSERT_THAT(order("whole"), HasSubstr("copying"));
   EXPECT_THAT(order("range"), HasSubstr("clearing up"));
   await_rest();
-  EXPECT_TRUE(is_cut(0));
+  EXPECT_TRUE(is_sharded(0));
   EXPECT_THAT(pipeline(0, {"DBSIZE", "STRLEN k7"}), ElementsAre("8", "600001"));
 }
 
-TEST_F(Cutting, AFlushOnTheWayBeginsTheCopyAgain) {
+TEST_F(Resharding, AFlushDuringMigrationRestartsTheCopy) {
   for (const char* partition : {"range", "whole"}) {
     for (int i = 0; i < 12; ++i) {
       say(0, "SETRANGE k" + std::to_string(i) + " 600000 x");
@@ -219,7 +219,7 @@ TEST_F(Cutting, AFlushOnTheWayBeginsTheCopyAgain) {
   }
 }
 
-TEST_F(Cutting, WrongOrdersSayWhatWouldBeRight) {
+TEST_F(Resharding, WrongOrdersSayWhatWouldBeRight) {
   EXPECT_THAT(order("hash"), HasSubstr("'range', 'slots' or 'whole'"));
   EXPECT_THAT(order("whole", R"(,"replicas":3)"), HasSubstr("nothing else"));
   EXPECT_THAT(order("range", R"(,"shards":3)"), HasSubstr("split_at"));

@@ -107,7 +107,7 @@ class World : public NodeTest {
     }
   }
 
-  void tell_logs() {
+  void print_logs() {
     for (const auto& machine : machines_) {
       for (const std::string& line : machine->log.lines) {
         say(machine->name + " says: " + line);
@@ -129,7 +129,7 @@ class World : public NodeTest {
     for (std::size_t i = 0; i < machines_.size(); ++i) {
       if (const std::optional<base::Error> fatal = std::exchange(machines_[i]->fatal, {})) {
         ADD_FAILURE() << machines_[i]->name << " ended: " << fatal->to_string();
-        tell_logs();
+        print_logs();
         bring_down(i, false, Duration::seconds(1));
       }
       if (scheduler_.now() >= lives_[i].starts_at) {
@@ -189,7 +189,7 @@ class World : public NodeTest {
       fabric_.cut(name, other);
     } else if (draw < 8) {
       say("cut from " + name + " to " + other);
-      fabric_.cut_one_way(name, other);
+      fabric_.partition_one_way(name, other);
     } else if (draw < 11) {
       say("all links are whole");
       fabric_.heal_all();
@@ -297,7 +297,7 @@ class World : public NodeTest {
         Duration::seconds(120));
     EXPECT_TRUE(settled) << unsettled();
     if (!settled) {
-      tell_logs();
+      print_logs();
     }
   }
 
@@ -314,17 +314,17 @@ class World : public NodeTest {
     std::map<model::NodeId, std::set<model::ShardId>> given;
     for (const model::ShardRecord& shard : read->directory.shards) {
       const std::string name = "shard " + std::to_string(shard.id.value());
-      if (shard.expected || shard.merged || shard.holders.size() != 3) {
+      if (shard.expected || shard.merged || shard.replica_nodes.size() != 3) {
         std::string text = name + (shard.expected ? " is to be split off; copies"
                                    : shard.merged ? " was merged; copies"
                                                   : " has copies");
-        for (const model::Holder& holder : shard.holders) {
-          text += " " + std::to_string(holder.node.value());
+        for (const model::ReplicaNode& replica_node : shard.replica_nodes) {
+          text += " " + std::to_string(replica_node.node.value());
         }
         return text;
       }
-      for (const model::Holder& holder : shard.holders) {
-        given[holder.node].insert(shard.id);
+      for (const model::ReplicaNode& replica_node : shard.replica_nodes) {
+        given[replica_node.node].insert(shard.id);
       }
       if (std::ranges::none_of(machines_, [&shard](const auto& machine) {
             replica::Replica* copy = machine->node->store()->find(shard.id);
@@ -339,8 +339,8 @@ class World : public NodeTest {
         return machine->name + " does not know the keyspaces yet";
       }
       std::vector<model::ShardId> open = machine->node->store()->shards();
-      std::erase(open, model::kHomeShard);
-      const std::vector<model::ShardId> stored = machine->node->store()->stored_pieces();
+      std::erase(open, model::kMetaShard);
+      const std::vector<model::ShardId> stored = machine->node->store()->stored_keyspace_shards();
       const std::set<model::ShardId>& wanted = given[machine->node->id()];
       if (open != stored || !std::ranges::equal(open, wanted)) {
         return machine->name + " has " + std::to_string(open.size()) + " copies open and " +
@@ -423,7 +423,7 @@ class World : public NodeTest {
   std::int64_t done_ = 0;
 };
 
-TEST(ShardFaults, CountersAreRightAndCopiesWhereTheyBelong) {
+TEST(ShardFaults, CountersAreRightAndReplicasWhereTheyBelong) {
   const auto one = number_from("OSTRAKA_SHARD_SEED");
   const std::uint64_t last = one.value_or(number_from("OSTRAKA_SHARD_SEEDS").value_or(kSeeds));
   for (std::uint64_t seed = one.value_or(1); seed <= last; ++seed) {

@@ -15,7 +15,7 @@ namespace {
 
 using ::testing::ElementsAre;
 
-class Bundles : public RedisWorldTest {
+class CommitBatcher : public RedisWorldTest {
  protected:
   // Each from a client of its own at the first node; the last reply of each.
   Lines at_once(const std::vector<Lines>& requests) {
@@ -34,7 +34,7 @@ class Bundles : public RedisWorldTest {
   }
 };
 
-TEST_F(Bundles, ManyCommandsTakeFewSteps) {
+TEST_F(CommitBatcher, ManyCommandsTakeFewSteps) {
   constexpr std::size_t kCommands = 24;
   // Otherwise the connection's session would combine them before they could be bundled.
   post(0, "keyspace/alter", R"({"name":"o","pipeline_order":"per-key"})");
@@ -51,7 +51,7 @@ TEST_F(Bundles, ManyCommandsTakeFewSteps) {
   EXPECT_EQ(say(1, "MGET a0 b0 a23 b23"), "0 0 23 23");
 }
 
-TEST_F(Bundles, EachHasItsOwnAnswersInOneOrder) {
+TEST_F(CommitBatcher, EachHasItsOwnAnswersInOneOrder) {
   say(0, "RPUSH blist x");
   const Lines both{"MULTI", "INCR a", "INCR b", "EXEC"};
   const Lines replies = at_once({both,
@@ -65,7 +65,7 @@ TEST_F(Bundles, EachHasItsOwnAnswersInOneOrder) {
   EXPECT_EQ(replies[3], "0");
 }
 
-TEST_F(Bundles, AGuardThatFailsStopsNobodyElse) {
+TEST_F(CommitBatcher, AGuardThatFailsStopsNobodyElse) {
   say(0, "SET b 1");
   EXPECT_THAT(at_once({{"MSET a1 1 b1 1"}, {"MSETNX a 2 b 2"}, {"MSET a2 1 b2 1"}}),
               ElementsAre("OK", "0", "OK"));

@@ -25,9 +25,9 @@ constexpr const char* kWriteAndHang =
     "redis.call('SET', 'a', 1) redis.call('SET', 'b', 1) "
     "while true do redis.call('EXISTS', 'a1', 'b1', 'c1', 'd1') end";
 
-using SpreadScripts = RedisWorldTest;
+using CrossShardScripts = RedisWorldTest;
 
-TEST_F(SpreadScripts, KeysMayLieAnywhere) {
+TEST_F(CrossShardScripts, KeysMayLieAnywhere) {
   const std::string both =
       "redis.call('INCR', KEYS[1]) redis.call('INCRBYFLOAT', KEYS[2], 1.5) "
       "return {redis.call('GET', KEYS[1]), redis.call('INCRBYFLOAT', KEYS[2], 1)}";
@@ -43,7 +43,7 @@ TEST_F(SpreadScripts, KeysMayLieAnywhere) {
   EXPECT_EQ(say(0, eval("redis.call('SELECT', 0) return redis.call('DBSIZE')", "2 a b")), "0");
 }
 
-TEST_F(SpreadScripts, CommandsOfSeveralKeysAndOfSeveralSteps) {
+TEST_F(CrossShardScripts, CommandsOfSeveralKeysAndOfSeveralSteps) {
   pipeline(0, {"RPUSH a 1 2", "MSET b1 9 b2 8 c1 x c2 y"});
   EXPECT_THAT(pipeline(0, {"SORT a BY b* GET c* STORE d", "LRANGE d 0 -1"}),
               ElementsAre("2", "y x"));
@@ -53,7 +53,7 @@ TEST_F(SpreadScripts, CommandsOfSeveralKeysAndOfSeveralSteps) {
             "y x");
 }
 
-TEST_F(SpreadScripts, FunctionsAreCalledInDatabasesThatAreCut) {
+TEST_F(CrossShardScripts, FunctionsAreCalledInShardedDatabases) {
   EXPECT_EQ(say(0,
                 "FUNCTION LOAD \"#!lua name=l\\nredis.register_function('add', function(keys) "
                 "return redis.call('INCR', keys[1]) end)\""),
@@ -62,13 +62,13 @@ TEST_F(SpreadScripts, FunctionsAreCalledInDatabasesThatAreCut) {
               ElementsAre("1", "-ERR Function not found", "2"));
 }
 
-TEST_F(SpreadScripts, AnErrorKeepsEarlierWrites) {
+TEST_F(CrossShardScripts, AnErrorKeepsEarlierWrites) {
   EXPECT_THAT(say(0, eval("redis.call('MSET', 'a', 1, 'b', 'x') redis.call('INCR', 'b')", "1 a")),
               StartsWith("-ERR value is not an integer"));
   EXPECT_EQ(say(1, "MGET a b"), "1 x");
 }
 
-TEST_F(SpreadScripts, OneThatIsEndedHasDoneNothing) {
+TEST_F(CrossShardScripts, OneThatIsEndedHasDoneNothing) {
   const std::string ended = "-ERR the script was ended, and nothing of it was done: ";
   EXPECT_EQ(say(0, eval(kWriteAndHang, "2 a b")), ended + "it ran for too long");
 
@@ -92,7 +92,7 @@ TEST_F(SpreadScripts, OneThatIsEndedHasDoneNothing) {
   EXPECT_EQ(say(1, "EXISTS a b d"), "0");
 }
 
-TEST_F(SpreadScripts, OneThatWasHeldUpByShardsIsNotCalledEndless) {
+TEST_F(CrossShardScripts, OneThatWasHeldUpByShardsIsNotCalledEndless) {
   Options options = member();
   options.redis.call_deadline = Duration::seconds(2);  // a script has a second less
   const std::size_t client = restart_third(std::move(options));
@@ -111,7 +111,7 @@ TEST_F(SpreadScripts, OneThatWasHeldUpByShardsIsNotCalledEndless) {
   EXPECT_THAT(hold_up({script}), ElementsAre("7"));  // by a second try
 }
 
-TEST_F(SpreadScripts, OthersRunWhileOneWaitsAndItsNodeMayGo) {
+TEST_F(CrossShardScripts, OthersRunWhileOneWaitsAndItsNodeMayGo) {
   for (const std::size_t client : {0U, 1U, 2U}) {
     send(client, {eval(kWriteAndHang, "2 a b")});
   }
@@ -126,7 +126,7 @@ TEST_F(SpreadScripts, OthersRunWhileOneWaitsAndItsNodeMayGo) {
 }
 
 // It reads a, takes its time, and fails unless b is the same.
-TEST_F(SpreadScripts, ATryThatHasReadTwoMomentsLeavesNeitherAnswerNorMessage) {
+TEST_F(CrossShardScripts, AnAttemptWithInconsistentReadsLeavesNeitherReplyNorMessage) {
   say(2, "SUBSCRIBE m");
   say(1, "MSET a 1 b 1");
   send(0, {eval("local a = redis.call('GET', 'a') redis.call('PUBLISH', 'm', a) "
@@ -142,7 +142,7 @@ TEST_F(SpreadScripts, ATryThatHasReadTwoMomentsLeavesNeitherAnswerNorMessage) {
   EXPECT_THAT(answers(2, 3), ElementsAre("subscribe m 1", "message m 2", "message m end"));
 }
 
-TEST_F(SpreadScripts, MultiWithScriptsAndWatchedKeys) {
+TEST_F(CrossShardScripts, MultiWithScriptsAndWatchedKeys) {
   const Lines transaction = {"MULTI",    "INCR b",    eval("return redis.call('INCR', 'c')"),
                              "SELECT 0", "INCR home", "SELECT 17",
                              "EXEC"};
@@ -158,7 +158,7 @@ TEST_F(SpreadScripts, MultiWithScriptsAndWatchedKeys) {
 }
 
 // More of them than run at a time on one node.
-TEST_F(SpreadScripts, TransfersWithKeysBuiltAtRunTimeKeepTheSum) {
+TEST_F(CrossShardScripts, TransfersWithKeysBuiltAtRunTimeKeepTheSum) {
   const std::string transfer =
       "local from, to = string.char(97 + ARGV[1] % 4), string.char(97 + (ARGV[1] + 1) % 4) "
       "redis.call('SET', from, redis.call('GET', from) - ARGV[1]) "
@@ -184,7 +184,7 @@ TEST_F(SpreadScripts, TransfersWithKeysBuiltAtRunTimeKeepTheSum) {
                           std::to_string(expected[2]), std::to_string(expected[3])));
 }
 
-TEST_F(SpreadScripts, APipelineKeepsItsOrderAmongTransactions) {
+TEST_F(CrossShardScripts, APipelineKeepsItsOrderAmongTransactions) {
   const std::string here = "return redis.call('RPUSH', 'a', ARGV[1])";
   const std::string both = "redis.call('INCR', 'b') " + here;
   Lines lines;

@@ -25,9 +25,9 @@ auto has_failed(const std::string& kind) {
   return StartsWith("-" + kind + " the transaction has failed, and nothing of it is done: ");
 }
 
-using OpenTransactions = RedisWorldTest;
+using InteractiveTransactions = RedisWorldTest;
 
-TEST_F(OpenTransactions, OwnWritesAreSeenAndOthersSeeThemAtTheCommit) {
+TEST_F(InteractiveTransactions, OwnWritesAreSeenAndOthersSeeThemAtTheCommit) {
   EXPECT_THAT(pipeline(0, {"SET a 1", "OSTRAKA.BEGIN serializable", "INCRBY a 2", "RPUSH b x y",
                            "LPOP b", "INCRBYFLOAT c 1.5", "INCRBYFLOAT c 1", "INCR b", "SELECT 3",
                            "SET home 7", "GET home", "BLPOP none 0"}),
@@ -40,7 +40,7 @@ TEST_F(OpenTransactions, OwnWritesAreSeenAndOthersSeeThemAtTheCommit) {
   EXPECT_EQ(router_status().counters.transactions, 1U);
 }
 
-TEST_F(OpenTransactions, LostUpdateAndWriteSkewAreRefused) {
+TEST_F(InteractiveTransactions, LostUpdateAndWriteSkewAreRefused) {
   for (const char* database : {"SELECT 0", "SELECT 17"}) {
     pipeline(0, {database, "MSET a 1 b 1"});
     say(1, database);
@@ -57,7 +57,7 @@ TEST_F(OpenTransactions, LostUpdateAndWriteSkewAreRefused) {
   EXPECT_EQ(router_status().counters.conflicts, 4U);
 }
 
-TEST_F(OpenTransactions, ReadsCountOnlyAtTheCommit) {
+TEST_F(InteractiveTransactions, ReadsCountOnlyAtTheCommit) {
   say(1, "MSET a 1 b 1");
   EXPECT_THAT(pipeline(0, {"OSTRAKA.BEGIN READONLY", "GET a"}), ElementsAre("OK", "1"));
   say(1, "MSET a 2 b 2");
@@ -66,7 +66,7 @@ TEST_F(OpenTransactions, ReadsCountOnlyAtTheCommit) {
               ElementsAre("OK", "2", "2", "OK"));
 }
 
-TEST_F(OpenTransactions, NothingBehindAConflictIsDone) {
+TEST_F(InteractiveTransactions, NothingBehindAConflictIsDone) {
   pipeline(0, {kBegin, "GET a"});
   say(1, "SET a 1");
   EXPECT_THAT(pipeline(0, {"SELECT 0", "SELECT 17", "GET a", "SET b 1", "PING", kCommit, "GET b"}),
@@ -74,7 +74,7 @@ TEST_F(OpenTransactions, NothingBehindAConflictIsDone) {
                           has_failed("TRYAGAIN"), has_failed("TRYAGAIN"), ""));
 }
 
-TEST_F(OpenTransactions, RollbackResetAndAClosedConnectionLeaveNothing) {
+TEST_F(InteractiveTransactions, RollbackResetAndAClosedConnectionLeaveNothing) {
   EXPECT_THAT(pipeline(0, {"SET a 1", kBegin, "SET a 2", "SELECT 0", kRollback, "GET a"}),
               ElementsAre("OK", "OK", "OK", "OK", "OK", "1"));
   EXPECT_THAT(pipeline(0, {kBegin, "SET a 3", "RESET", kCommit, kRollback, "SELECT 17"}),
@@ -87,7 +87,7 @@ TEST_F(OpenTransactions, RollbackResetAndAClosedConnectionLeaveNothing) {
   EXPECT_EQ(say(1, "GET a"), "1");
 }
 
-TEST_F(OpenTransactions, ItFailsAfterAMinuteAndGivesItsMemoryBack) {
+TEST_F(InteractiveTransactions, ItFailsAfterAMinuteAndGivesItsMemoryBack) {
   pipeline(0, {kBegin, "SET a " + std::string(10'000, 'x')});
   const auto is_given_back = [this] { return router_status().bytes_in_flight < 10'000; };
   EXPECT_FALSE(run_until(is_given_back, Duration::seconds(59)));
@@ -97,7 +97,7 @@ TEST_F(OpenTransactions, ItFailsAfterAMinuteAndGivesItsMemoryBack) {
       ElementsAre(AllOf(has_failed("ERR"), HasSubstr("open for 60 s")), has_failed("ERR"), "0"));
 }
 
-TEST_F(OpenTransactions, WhatIsRefusedFailsIt) {
+TEST_F(InteractiveTransactions, WhatIsRefusedFailsIt) {
   const auto expect_failed = [this](const char* begin, const std::string& line, const char* why) {
     EXPECT_THAT(pipeline(0, {begin, line, "SET a 1", kCommit, "EXISTS a"}),
                 ElementsAre("OK", HasSubstr(why), has_failed("ERR"), has_failed("ERR"), "0"))
@@ -118,7 +118,7 @@ TEST_F(OpenTransactions, WhatIsRefusedFailsIt) {
               ElementsAre("OK", HasSubstr("not allowed"), StartsWith("-EXECABORT"), "PONG"));
 }
 
-TEST_F(OpenTransactions, NothingBehindARefusedBeginIsDone) {
+TEST_F(InteractiveTransactions, NothingBehindARefusedBeginIsDone) {
   const auto expect_refused = [this](std::size_t client, const std::string& line, const char* why) {
     EXPECT_THAT(pipeline(client, {line, "SET a 1", kRollback, "PING"}),
                 ElementsAre(HasSubstr(why), has_failed("ERR"), "OK", "PONG"));
@@ -148,7 +148,7 @@ TEST_F(OpenTransactions, NothingBehindARefusedBeginIsDone) {
   expect_refused(client, kBegin, "the cluster version is 3");
 }
 
-TEST_F(OpenTransactions, MessagesGoOutWithTheCommit) {
+TEST_F(InteractiveTransactions, MessagesGoOutWithTheCommit) {
   say(1, "SUBSCRIBE c");
   const std::string script = "EVAL \"redis.call('PUBLISH', 'c', ARGV[1]) return 5\" 0 ";
   EXPECT_THAT(pipeline(0, {kBegin, "PUBLISH c never", script + "never", kRollback, kBegin,
@@ -161,7 +161,7 @@ TEST_F(OpenTransactions, MessagesGoOutWithTheCommit) {
                                          "message c third"));
 }
 
-TEST_F(OpenTransactions, ItsMessagesAreBounded) {
+TEST_F(InteractiveTransactions, ItsMessagesAreBounded) {
   Options options;
   options.redis.connection.transaction_bytes_max = 100;
   start(3, std::move(options));
@@ -175,7 +175,7 @@ TEST_F(OpenTransactions, ItsMessagesAreBounded) {
   }
 }
 
-TEST_F(OpenTransactions, TheCommitWaitsForAPauseOfWrites) {
+TEST_F(InteractiveTransactions, TheCommitWaitsForAPauseOfWrites) {
   pipeline(0, {kBegin, "SET a 1"});
   const std::size_t admin = connect(0);
   say(admin, "CLIENT PAUSE 10000 WRITE");
@@ -185,7 +185,7 @@ TEST_F(OpenTransactions, TheCommitWaitsForAPauseOfWrites) {
   EXPECT_THAT(answers(0, 1), ElementsAre("OK"));
 }
 
-TEST_F(OpenTransactions, ScriptsArePartOfIt) {
+TEST_F(InteractiveTransactions, ScriptsArePartOfIt) {
   const std::string load =
       "SCRIPT LOAD \"return redis.call('INCR', 'b' .. redis.call('GET', 'a'))\"";
   const std::string digest = pipeline(0, {kBegin, "SET a 7", load}).back();
@@ -195,7 +195,7 @@ TEST_F(OpenTransactions, ScriptsArePartOfIt) {
               ElementsAre("OK", "OK", "1", "OK", "1"));
 }
 
-TEST_F(OpenTransactions, AClientKeepsNoCopyOfWhatItReadsInside) {
+TEST_F(InteractiveTransactions, AClientCachesNothingThatItReadsInside) {
   clients_[0].send(
       "HELLO 3\r\nCLIENT TRACKING ON\r\nSELECT 0\r\nOSTRAKA.BEGIN\r\nSET a 1\r\nGET a");
   EXPECT_TRUE(run_until([this] {

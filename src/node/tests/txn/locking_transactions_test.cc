@@ -19,7 +19,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
-class LockingTransactions : public StagingWorldTest {
+class LockingTransactions : public PrepareWorldTest {
  protected:
   static constexpr const char* kLocking = "OSTRAKA.BEGIN LOCKING";
   static constexpr const char* kEnd = "OSTRAKA.COMMIT";
@@ -130,7 +130,7 @@ TEST_F(LockingTransactions, AScriptLocksTheKeysThatItBuilds) {
   EXPECT_THAT(answers(1, 1), ElementsAre("2"));
 }
 
-TEST_F(LockingTransactions, FunctionsAndScriptsAreFoundThoughTheyLieInTheHomeShard) {
+TEST_F(LockingTransactions, FunctionsAndScriptsAreFoundInTheMetaShard) {
   ASSERT_EQ(say(0,
                 "FUNCTION LOAD \"#!lua name=l\\nredis.register_function('add', function(keys) "
                 "return redis.call('INCR', keys[1]) end)\""),
@@ -170,7 +170,7 @@ TEST_F(LockingTransactions, AReadThatHasQueuedWaitsForNoLock) {
   const std::string key = leads(2, "b") ? "c" : "b";
   ASSERT_FALSE(leads(2, key));
   send(2, {fmt::format("MSET a 1 {} 1 d 1", key)});
-  run_until_staged();
+  run_until_prepared();
   machines_[2]->crash();
   pass(20);
   say(0, kLocking);

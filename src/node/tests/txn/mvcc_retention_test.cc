@@ -43,12 +43,14 @@ class History : public RedisWorldTest {
     }
     return all;
   }
-  std::ptrdiff_t sleeping() { return std::ranges::count_if(leaders(), &replica::Replica::asleep); }
+  std::ptrdiff_t sleeping() {
+    return std::ranges::count_if(leaders(), &replica::Replica::quiesced);
+  }
 };
 
 constexpr const char* kInForce = R"("history_in_force":true)";
 
-TEST_F(History, AllShardsHaveItWhenTheAnswerComesAndOthersSleepOn) {
+TEST_F(History, AllShardsHaveItWhenTheAnswerComesAndOthersStayQuiesced) {
   ASSERT_TRUE(run_until([this] { return sleeping() == 4; }, Duration::seconds(60)));
   EXPECT_THAT(alter("o", "60000"),
               AllOf(HasSubstr(kInForce), HasSubstr(R"("history_since_ms":17)")));
@@ -74,7 +76,7 @@ TEST_F(History, AShardWithoutLeaderIsNamedAndGetsItLater) {
   EXPECT_THAT(post(1, "keyspace/show", R"({"name":"p"})"), HasSubstr(kInForce));
 }
 
-TEST_F(History, OfTheHomeShardIsOneForAllItsDatabases) {
+TEST_F(History, OfTheMetaShardIsSharedByAllItsDatabases) {
   EXPECT_THAT(alter("3", "60000"), HasSubstr(kInForce));
   EXPECT_EQ(replica(*leader())->state_machine().history_ms(), 60'000);
   EXPECT_THAT(post(2, "keyspace/show", R"({"name":"15"})"), HasSubstr(R"("history_ms":60000)"));

@@ -11,7 +11,7 @@
 namespace ostraka::node::testing {
 namespace {
 
-class OneRoundTest : public RedisWorldTest {
+class ParallelCommitTest : public RedisWorldTest {
  protected:
   // One that lies in the only shard of database 18 that the machine has; empty while it has none.
   std::string key_at(std::size_t machine) {
@@ -26,7 +26,7 @@ class OneRoundTest : public RedisWorldTest {
   }
 };
 
-TEST_F(OneRoundTest, OneRefusalFreesWhatIsStagedThoughAnotherShardIsSilent) {
+TEST_F(ParallelCommitTest, OneRefusalFreesWhatIsPreparedThoughAnotherShardIsSilent) {
   create(R"("name":"lone","database":18,"partition":"range","split_at":["b","c"],"replicas":1)");
   ASSERT_TRUE(
       run_until([this] { return !key_at(0).empty() && !key_at(1).empty() && !key_at(2).empty(); }));
@@ -41,9 +41,9 @@ TEST_F(OneRoundTest, OneRefusalFreesWhatIsStagedThoughAnotherShardIsSilent) {
   fabric_.cut("n1", "n3");
   send(0, {fmt::format("MSETNX {} new {} new {} new", free, taken, silent)});
   scheduler_.run_until(scheduler_.now() + Duration::milliseconds(50));
-  const base::Instant asked_at = scheduler_.now();
+  const base::Instant requested_at = scheduler_.now();
   EXPECT_EQ(say(1, fmt::format("GET {}", free)), "");
-  EXPECT_LT((scheduler_.now() - asked_at).as_milliseconds(), codec::kClaimLeaseMs / 2);
+  EXPECT_LT((scheduler_.now() - requested_at).as_milliseconds(), codec::kLockLeaseMs / 2);
 
   fabric_.heal_all();
   EXPECT_EQ(answers(0, 1).front(), "0");

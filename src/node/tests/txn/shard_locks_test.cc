@@ -13,7 +13,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-class SealingTransactions : public RedisWorldTest {
+class ShardLockTransactions : public RedisWorldTest {
  protected:
   // What EXEC answers.
   std::string exec(std::size_t client, Lines lines) {
@@ -23,7 +23,7 @@ class SealingTransactions : public RedisWorldTest {
   }
 };
 
-TEST_F(SealingTransactions, WalksSeeAllShardsAndTheWritesBeforeThem) {
+TEST_F(ShardLockTransactions, ScansSeeAllShardsAndTheWritesBeforeThem) {
   say(0, "MSET a1 1 b1 1 c1 1 d1 1");
   EXPECT_EQ(exec(0, {"DBSIZE"}), "4");
   EXPECT_EQ(exec(0, {"KEYS *"}), "a1 b1 c1 d1");
@@ -35,14 +35,14 @@ TEST_F(SealingTransactions, WalksSeeAllShardsAndTheWritesBeforeThem) {
             "3 c1 1 OK b7");
 }
 
-TEST_F(SealingTransactions, WalksByThemselvesSealNothing) {
+TEST_F(ShardLockTransactions, PlainScansLockNoShard) {
   say(0, "SET a 1");
   EXPECT_THAT(pipeline(0, {"SCAN 0 COUNT 1000000", "KEYS *", "DBSIZE", "RANDOMKEY"}),
               ElementsAre(HasSubstr(" a"), "a", "1", "a"));
   EXPECT_EQ(router_status().counters.transactions, 0U);
 }
 
-TEST_F(SealingTransactions, AFlushStandsBetweenTheWritesBeforeAndBehindIt) {
+TEST_F(ShardLockTransactions, AFlushStandsBetweenTheWritesBeforeAndBehindIt) {
   pipeline(0, {"MSET a1 1 b1 1 c1 1 d1 1", "SELECT 0", "SET home 1", "SELECT 17"});
   EXPECT_EQ(exec(0, {"INCR a1", "SET b2 1", "FLUSHDB", "EXISTS a1 b1 b2", "INCR c1", "SET d2 2",
                      "KEYS *"}),
@@ -53,7 +53,7 @@ TEST_F(SealingTransactions, AFlushStandsBetweenTheWritesBeforeAndBehindIt) {
   EXPECT_THAT(pipeline(1, {"KEYS *", "SELECT 0", "GET home"}), ElementsAre("a3", "OK", "1"));
 }
 
-TEST_F(SealingTransactions, AWatchedKeyStopsTheFlushAndNothingStaysSealed) {
+TEST_F(ShardLockTransactions, AWatchedKeyStopsTheFlushAndNothingStaysLocked) {
   pipeline(0, {"MSET a 1 d 1", "WATCH d"});
   say(1, "SET d 2");
   EXPECT_EQ(exec(0, {"FLUSHDB", "SET b 1"}), "");
@@ -61,7 +61,7 @@ TEST_F(SealingTransactions, AWatchedKeyStopsTheFlushAndNothingStaysSealed) {
   EXPECT_EQ(router_status().counters.settled, 0U);
 }
 
-TEST_F(SealingTransactions, ScriptsWalkAndEmpty) {
+TEST_F(ShardLockTransactions, ScriptsScanAndFlush) {
   say(0, "MSET a:x 1 b:x 1 c:y 1 d:x 1");
   EXPECT_EQ(say(0, R"lua(EVAL "local all = redis.call('keys', '*:x') )lua"
                    R"lua(for _, key in ipairs(all) do redis.call('del', key) end )lua"
@@ -77,7 +77,7 @@ TEST_F(SealingTransactions, ScriptsWalkAndEmpty) {
 }
 
 // Each mover keeps the number of keys as it is.
-TEST_F(SealingTransactions, ACountIsOfOneMoment) {
+TEST_F(ShardLockTransactions, ACountIsOfOneSnapshot) {
   say(0, "MSET a1 1 c1 1");
   Lines one;
   Lines other;
@@ -94,7 +94,7 @@ TEST_F(SealingTransactions, ACountIsOfOneMoment) {
   EXPECT_THAT(answers(2, other.size()), ::testing::Each("OK"));
 }
 
-TEST_F(SealingTransactions, AScriptOfDatabaseZeroReachesOneInShards) {
+TEST_F(ShardLockTransactions, AScriptOfDatabaseZeroReachesOneInShards) {
   const std::string script =
       R"lua(EVAL "redis.call('incr', 'n') return redis.call('move', 'n', 17)" 0)lua";
   say(0, "SELECT 0");
@@ -112,20 +112,20 @@ TEST_F(SealingTransactions, AScriptOfDatabaseZeroReachesOneInShards) {
       ElementsAre(HasSubstr("wait for its reply"), "OK", "5"));
 }
 
-constexpr const char* kCountHome =
+constexpr const char* kCountMetaShard =
     R"lua(EVAL "redis.call('select', 0) redis.call('set', 'own', 1) )lua"
     R"lua(local all, n = redis.call('keys', 'h*'), redis.call('dbsize') )lua"
     R"lua(redis.call('select', 17) redis.call('mset', 'a', #all, 'd', n) return all" 1 a)lua";
 
-TEST_F(SealingTransactions, AScriptOverShardsWalksAWholeDatabase) {
+TEST_F(ShardLockTransactions, ACrossShardScriptScansAWholeDatabase) {
   pipeline(0, {"SELECT 0", "MSET h1 1 h2 1 other 1", "SELECT 17"});
   for (int i = 0; i < 2; ++i) {
-    EXPECT_EQ(say(0, kCountHome), "h1 h2");
+    EXPECT_EQ(say(0, kCountMetaShard), "h1 h2");
     EXPECT_EQ(say(1, "MGET a d"), "2 4");
   }
 }
 
-TEST_F(SealingTransactions, TheCommitOfAScriptWalksOnlySoFar) {
+TEST_F(ShardLockTransactions, TheCommitOfAScriptScansOnlySoFar) {
   EXPECT_THAT(say(0, R"lua(EVAL "redis.call('set', 'a', 1) redis.call('select', 0) )lua"
                      R"lua(for i = 1, 201 do redis.call('keys', '*') end" 1 a)lua"),
               HasSubstr("walks 200000 keys of databases 0 to 15 at most"));
@@ -133,12 +133,12 @@ TEST_F(SealingTransactions, TheCommitOfAScriptWalksOnlySoFar) {
 }
 
 // Who adds a key, and does not see the script's write, has come before it.
-TEST_F(SealingTransactions, AKeyThatComesBehindTheWalkOfAWholeDatabaseRunsTheScriptAgain) {
+TEST_F(ShardLockTransactions, AKeyAddedAfterAFullScanRunsTheScriptAgain) {
   pipeline(1, {"SELECT 0", "SET h1 1"});
-  const auto overtaken = [this](const std::string& walk, const std::string& write) {
+  const auto overtaken = [this](const std::string& scan, const std::string& write) {
     say(1, "DEL done");
     send(0,
-         {R"lua(EVAL "redis.call('select', 0) local seen = redis.call()lua" + walk +
+         {R"lua(EVAL "redis.call('select', 0) local seen = redis.call()lua" + scan +
           R"lua() redis.call('set', 'done', 1) redis.call('select', 17) )lua"
           R"lua(for i = 1, 30 do redis.call('mget', 'b' .. i, 'c', 'd') end return seen" 1 a)lua"});
     scheduler_.run_until(scheduler_.now() + Duration::milliseconds(10));
@@ -153,7 +153,7 @@ TEST_F(SealingTransactions, AKeyThatComesBehindTheWalkOfAWholeDatabaseRunsTheScr
   EXPECT_EQ(router_status().counters.conflicts, 3U);
 }
 
-TEST_F(SealingTransactions, DatabasesInShardsAreSwapped) {
+TEST_F(ShardLockTransactions, DatabasesInShardsAreSwapped) {
   pipeline(0, {"MSET a 1 both cut", "RPUSH d x y", "EXPIRE d 1000", "SELECT 0",
                "MSET home 1 both whole", "HSET c f v"});
   EXPECT_THAT(pipeline(2, {"WATCH c"}), ElementsAre("OK"));

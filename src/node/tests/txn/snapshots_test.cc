@@ -22,7 +22,7 @@ using Snapshots = RedisWorldTest;
 constexpr const char* kReadSnapshot = "OSTRAKA.BEGIN SNAPSHOT READONLY";
 constexpr const char* kLongKeys = "MSET a-long-beginning-1 1 a-long-beginning-2 1";
 
-TEST_F(Snapshots, WalksAndScriptsAreOfItsMoment) {
+TEST_F(Snapshots, ScansAndScriptsReadItsSnapshot) {
   say(1, "MSET a 1 c 1");
   EXPECT_THAT(pipeline(0, {kReadSnapshot, "GET a"}), ElementsAre("OK", "1"));
   EXPECT_THAT(pipeline(1, {"MSET a 2 b 2 d 2", "DEL c"}), ElementsAre("OK", "1"));
@@ -36,11 +36,11 @@ TEST_F(Snapshots, WalksAndScriptsAreOfItsMoment) {
 TEST_F(Snapshots, LongCursorsAreKeptBesideIt) {
   say(1, kLongKeys);
   const std::string page = pipeline(0, {kReadSnapshot, "SCAN 0 COUNT 1"}).back();
-  const std::string go_on = "SCAN " + page.substr(0, page.find(' ')) + " COUNT 1";
+  const std::string proceed = "SCAN " + page.substr(0, page.find(' ')) + " COUNT 1";
   ASSERT_THAT(page, HasSubstr(" a-long-beginning-1"));
-  EXPECT_THAT(say(1, go_on), HasSubstr(" a-long-beginning-2"));
+  EXPECT_THAT(say(1, proceed), HasSubstr(" a-long-beginning-2"));
   EXPECT_EQ(say(1, "DEL a-long-beginning-2"), "1");
-  EXPECT_THAT(say(0, go_on), HasSubstr(" a-long-beginning-2"));
+  EXPECT_THAT(say(0, proceed), HasSubstr(" a-long-beginning-2"));
 }
 
 TEST_F(Snapshots, ItsTimeMayEndBetweenTwoCallsOfACommand) {

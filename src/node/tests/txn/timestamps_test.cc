@@ -20,14 +20,14 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::StartsWith;
 
-class ClockAhead : public StagingWorldTest {
+class ClockAhead : public PrepareWorldTest {
  protected:
   // Transactions take the others along.
   static constexpr Duration kLittle = Duration::seconds(5);
 
   void SetUp() override {
     follows_wrong_clocks_ = true;
-    StagingWorldTest::SetUp();
+    PrepareWorldTest::SetUp();
     lone_ = create_lone();
   }
   void keep_history() {
@@ -40,8 +40,8 @@ class ClockAhead : public StagingWorldTest {
   void put_ahead(Duration by) {
     sim_ports::SimClock& clock = machines_[lone_]->clock;
     clock.jump_wall(by);
-    const codec::Moment then =
-        codec::last_moment_of(clock.wall(scheduler_.now()).as_milliseconds());
+    const codec::Timestamp then =
+        codec::last_timestamp_of(clock.wall(scheduler_.now()).as_milliseconds());
     ASSERT_TRUE(run_until([&] { return std::stoll(fix(lone_, "FIX", {18})) > then; }));
   }
 
@@ -95,30 +95,30 @@ TEST_F(ClockAhead, ASnapshotHasAllOfATransactionWhoseDatabaseHasMoved) {
   EXPECT_THAT(snapshot((lone_ + 2) % 3, 0, 18, "a"), ElementsAre("done", "done"));
 }
 
-TEST_F(ClockAhead, AFixedMomentHasAnAnsweredTransactionThatItsShardHasNotHeardOf) {
+TEST_F(ClockAhead, ASnapshotIncludesAnAcknowledgedButUnresolvedTransaction) {
   keep_history();
   put_ahead(kLittle);
   ASSERT_EQ(pipeline(0, transaction(0, 18, "a", "ahead")).back(), "OK OK OK");
   // The home shard decides, a second node has the key, and the third one the client.
-  const std::size_t home = *leader();
+  const std::size_t meta_shard = *leader();
   const auto shards = map().shards(map().database(17)->id);
   const auto apart = std::ranges::find_if(shards, [&](const model::ShardRecord& shard) {
-    return !machines_[home]->node->store()->find(shard.id)->leads();
+    return !machines_[meta_shard]->node->store()->find(shard.id)->leads();
   });
   ASSERT_NE(apart, shards.end());
   const std::string key = apart->bounds.lower + "a";
-  const std::size_t next = (home + 1) % 3;
+  const std::size_t next = (meta_shard + 1) % 3;
   const std::size_t client =
-      machines_[next]->node->store()->find(apart->id)->leads() ? (home + 2) % 3 : next;
+      machines_[next]->node->store()->find(apart->id)->leads() ? (meta_shard + 2) % 3 : next;
 
   const Lines lines = transaction(0, 17, key, "done");
   send(client, lines);
-  fabric_.cut_one_way(machines_[client]->name, machines_[run_until_staged()]->name);
+  fabric_.partition_one_way(machines_[client]->name, machines_[run_until_prepared()]->name);
   ASSERT_EQ(answers(client, lines.size()).back(), "OK OK OK");
-  const codec::Moment moment = std::stoll(fix(home, "FIX", {17}));
+  const codec::Timestamp timestamp = std::stoll(fix(meta_shard, "FIX", {17}));
   fabric_.heal_all();
   wait(kLittle * 2);
-  EXPECT_EQ(get_at(std::to_string(moment / codec::kMomentsPerMs), key), "done");
+  EXPECT_EQ(get_at(std::to_string(timestamp / codec::kTimestampsPerMs), key), "done");
 }
 
 TEST_F(ClockAhead, ByAnHourRefusesABackupThatWouldStopHistory) {

@@ -51,12 +51,12 @@ class InFlight {
 // A peer that has something outstanding and acknowledges none of it is asked what it has, first
 // after half an election time-out, then ever more rarely (protocol/raft/README.md, "Slow is not
 // lost").
-[[nodiscard]] inline base::Duration first_patience(const Settings& settings) {
+[[nodiscard]] inline base::Duration initial_probe_timeout(const Settings& settings) {
   return settings.election_timeout_min / 2;
 }
-[[nodiscard]] inline base::Duration next_patience(base::Duration patience,
-                                                  const Settings& settings) {
-  return std::min(std::max(patience * 2, settings.heartbeat_interval),
+[[nodiscard]] inline base::Duration next_probe_timeout(base::Duration wait_timeout,
+                                                       const Settings& settings) {
+  return std::min(std::max(wait_timeout * 2, settings.heartbeat_interval),
                   settings.election_timeout_max);
 }
 

@@ -28,10 +28,12 @@ TEST(InFlight, IsFullByMessagesOrByBytes) {
 
 TEST(InFlight, PatienceGrowsUpToAnElectionTimeout) {
   const Settings settings;
-  EXPECT_EQ(first_patience(settings), settings.election_timeout_min / 2);
-  EXPECT_EQ(next_patience({}, settings), settings.heartbeat_interval);
-  EXPECT_EQ(next_patience(settings.heartbeat_interval, settings), settings.heartbeat_interval * 2);
-  EXPECT_EQ(next_patience(settings.election_timeout_max, settings), settings.election_timeout_max);
+  EXPECT_EQ(initial_probe_timeout(settings), settings.election_timeout_min / 2);
+  EXPECT_EQ(next_probe_timeout({}, settings), settings.heartbeat_interval);
+  EXPECT_EQ(next_probe_timeout(settings.heartbeat_interval, settings),
+            settings.heartbeat_interval * 2);
+  EXPECT_EQ(next_probe_timeout(settings.election_timeout_max, settings),
+            settings.election_timeout_max);
 }
 
 TEST(LazyTimer, MovesOnlyToAnEarlierTime) {

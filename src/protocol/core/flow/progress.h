@@ -30,7 +30,7 @@ struct Progress {
   bool probe_sent = false;        // a probe is out: wait for its acknowledgement
   model::LogIndex probe_last;     // the last entry that the newest probe carried, or asked about
   std::uint64_t asked_round = 0;  // newest heartbeat round when it was last probed or asked
-  base::Duration patience;        // without progress for this long, it is asked what it has
+  base::Duration wait_timeout;    // without progress for this long, it is asked what it has
   base::Instant moved_at;         // match or received rose, the window was empty, or it was asked
   model::LogIndex match;          // durable on the follower, and equal to the leader's log
   model::LogIndex received;       // at least in the follower's memory, and equal
@@ -43,7 +43,7 @@ struct Progress {
   void begin_probe(model::LogIndex from, base::Instant now) {
     flow = Flow::probe;
     probe_sent = false;
-    patience = {};
+    wait_timeout = {};
     next = std::max(from, match.next());
     in_flight.clear();
     moved_at = now;
@@ -70,7 +70,7 @@ struct Progress {
 
   void restart_timeout(base::Instant now, const Settings& settings) {
     moved_at = now;
-    patience = first_patience(settings);
+    wait_timeout = initial_probe_timeout(settings);
   }
 
   // Records a message whose entries end with `last`. A probe does not occupy the window.
@@ -122,7 +122,7 @@ struct Progress {
 
   // The follower is alive, because it answered a heartbeat that left later, but makes no progress.
   [[nodiscard]] bool has_timed_out(std::uint64_t answered_round, base::Instant now) const {
-    return answered_round > asked_round && now - moved_at > patience;
+    return answered_round > asked_round && now - moved_at > wait_timeout;
   }
 
   [[nodiscard]] bool is_overdue(std::uint64_t answered_round, base::Instant now) const {
@@ -133,7 +133,7 @@ struct Progress {
   void on_asked(std::uint64_t round, base::Instant now, const Settings& settings) {
     asked_round = round;
     moved_at = now;
-    patience = next_patience(patience, settings);
+    wait_timeout = next_probe_timeout(wait_timeout, settings);
     probe_last = next.prev();
   }
 };

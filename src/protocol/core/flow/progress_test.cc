@@ -60,7 +60,7 @@ TEST_F(ProgressTest, AFollowerIsOverdueOnlyAfterTheTimeoutAndALaterHeartbeat) {
   EXPECT_FALSE(progress_.is_overdue(1, now_));
   EXPECT_TRUE(progress_.is_overdue(1, late));
   progress_.on_asked(1, now_, settings_);
-  EXPECT_GT(progress_.patience, first_patience(settings_));
+  EXPECT_GT(progress_.wait_timeout, initial_probe_timeout(settings_));
   EXPECT_FALSE(progress_.is_overdue(1, late));
   EXPECT_TRUE(progress_.is_overdue(2, late));
   progress_.begin_snapshot();

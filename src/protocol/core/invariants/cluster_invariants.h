@@ -47,7 +47,7 @@ class ClusterInvariants {
   // Its disk was replaced by an empty one: another history.
   virtual void observe_wiped(model::NodeId node) = 0;
   // It was recorded; told at the latest before a node gets it as an event.
-  virtual void observe_appointment(const model::Appointment& /*appointment*/) {}
+  virtual void observe_primary_config(const model::PrimaryConfig& /*appointment*/) {}
   // `hashes`: of the payloads of append.entries, in their order; empty when the observer does not
   // know them (then equal (index, term) is taken for an equal value).
   virtual void observe_append(model::NodeId node, const Append& append,

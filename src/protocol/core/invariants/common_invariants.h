@@ -2,13 +2,13 @@
 // cluster promises and not how the engine keeps it: C1, a read index is not older than what any
 // node had committed when it was asked, and a read has one answer; T1, one lease at one time.
 //
-// Each engine derives its own invariants from it (protocol/core/invariants/cluster_invariants.h). Threads:
-// none.
+// Each engine derives its own invariants from it (protocol/core/invariants/cluster_invariants.h).
+// Threads: none.
 #pragma once
 
 #include "model/ids.h"
-#include "protocol/core/invariants/cluster_invariants.h"
 #include "protocol/core/event.h"
+#include "protocol/core/invariants/cluster_invariants.h"
 
 #include <map>
 #include <optional>

@@ -5,8 +5,8 @@
 // Threads: none. Values and functions without state; a probe lives for ever.
 #pragma once
 
-#include "protocol/core/invariants/cluster_invariants.h"
 #include "protocol/core/event.h"
+#include "protocol/core/invariants/cluster_invariants.h"
 #include "protocol/core/message.h"
 #include "protocol/core/protocol.h"
 

@@ -20,7 +20,8 @@ namespace ostraka::protocol {
 struct IssuedWrite {
   Append append;
   std::optional<SnapshotMeta> snapshot;
-  std::uint64_t snapshot_chain = 0;  // of the shadow log at its index (protocol/core/invariants/shadow_log.h)
+  std::uint64_t snapshot_chain =
+      0;  // of the shadow log at its index (protocol/core/invariants/shadow_log.h)
 };
 
 class IssuedWrites {

@@ -41,7 +41,7 @@ class SlotLog {
   // Drops the slots up to `index`, which is at most filled().
   void trim(model::LogIndex index);
   // What a snapshot covers is gone; what was accepted behind it stays.
-  void start_behind(const SnapshotMeta& snapshot);
+  void start_after(const SnapshotMeta& snapshot);
 
   // In the order of their slots.
   [[nodiscard]] const std::vector<ConfigurationAt>& configurations() const {

@@ -12,7 +12,7 @@
 
 namespace ostraka::protocol::multi_paxos::testing {
 
-struct LoneOptions {
+struct SingleNodeOptions {
   std::uint32_t self = 1;
   std::vector<std::uint32_t> voters = {1, 2, 3};
   std::vector<std::uint64_t> log = {};  // ballots of slots 1, 2, ..; 0 = a gap
@@ -21,9 +21,9 @@ struct LoneOptions {
   Tuning tuning = {};
 };
 
-class Lone {
+class SingleNodeHarness {
  public:
-  explicit Lone(const LoneOptions& options = {}) : self_(options.self) {
+  explicit SingleNodeHarness(const SingleNodeOptions& options = {}) : self_(options.self) {
     Recovered recovered;
     recovered.hard_state.term = model::Term{options.promised};
     recovered.snapshot.configuration = std::make_shared<const model::Configuration>(
@@ -41,7 +41,7 @@ class Lone {
   }
 
   // Steps one event; the effects of this step only are in `out`.
-  Lone& step(EventBody body) {
+  SingleNodeHarness& step(EventBody body) {
     out.clear();
     paxos->step({now, std::move(body)}, out);
     if (out.append.present) {
@@ -50,17 +50,17 @@ class Lone {
     return *this;
   }
   // The newest write, and so every earlier one, is on disk.
-  Lone& durable() { return step(issued); }
-  Lone& receive(Message message) {
+  SingleNodeHarness& durable() { return step(issued); }
+  SingleNodeHarness& receive(Message message) {
     message.to = model::NodeId{self_};
     return step(Received{&message});
   }
-  Lone& after(std::int64_t ms) {
+  SingleNodeHarness& after(std::int64_t ms) {
     now = now + base::Duration::milliseconds(ms);
     return *this;
   }
   // A candidate whose ballot is on disk.
-  Lone& stand() {
+  SingleNodeHarness& start_campaign() {
     after(801).step(TimerFired{kElectionTimer});
     const auto asked = sent(MessageKind::pre_prepare);
     for (const Message& message : asked) {

@@ -10,7 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 
-namespace ostraka::protocol::appointed {
+namespace ostraka::protocol::primary_backup {
 
 inline constexpr std::array kHostileRules{protection(1), availability(300), kPerformance, kChain};
 
@@ -43,4 +43,4 @@ inline protocol::testing::HostileEngine hostile(std::size_t rules) {
           .shape = shape_hostile};
 }
 
-}  // namespace ostraka::protocol::appointed
+}  // namespace ostraka::protocol::primary_backup

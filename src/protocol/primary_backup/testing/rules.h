@@ -5,7 +5,7 @@
 
 #include <cstdint>
 
-namespace ostraka::protocol::appointed {
+namespace ostraka::protocol::primary_backup {
 
 constexpr model::Replication protection(std::uint8_t synchronous = 0) {
   return {.kind = model::ReplicationKind::primary_backup, .synchronous = synchronous};
@@ -23,4 +23,4 @@ inline constexpr model::Replication kPerformance{.kind = model::ReplicationKind:
                                                  .mode = model::BackupMode::performance};
 inline constexpr model::Replication kChain{.kind = model::ReplicationKind::chain};
 
-}  // namespace ostraka::protocol::appointed
+}  // namespace ostraka::protocol::primary_backup

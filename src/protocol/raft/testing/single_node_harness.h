@@ -13,7 +13,7 @@ namespace ostraka::protocol::raft::testing {
 
 using protocol::testing::make_configuration;
 
-struct LoneOptions {
+struct SingleNodeOptions {
   std::uint32_t self = 1;
   std::vector<std::uint32_t> voters = {1, 2, 3};
   std::vector<std::uint32_t> learners = {};
@@ -23,9 +23,9 @@ struct LoneOptions {
   Settings settings = {};
 };
 
-class Lone {
+class SingleNodeHarness {
  public:
-  explicit Lone(const LoneOptions& options = {}) {
+  explicit SingleNodeHarness(const SingleNodeOptions& options = {}) {
     Recovered recovered;
     recovered.hard_state.term = model::Term{options.term};
     recovered.hard_state.vote = model::NodeId{options.vote};
@@ -41,7 +41,7 @@ class Lone {
   }
 
   // Steps one event; the effects of this step only are in `out`.
-  Lone& step(EventBody body) {
+  SingleNodeHarness& step(EventBody body) {
     out.clear();
     raft->step({now, std::move(body)}, out);
     if (out.append.present) {
@@ -50,20 +50,20 @@ class Lone {
     return *this;
   }
   // The newest write, and so every earlier one, is on disk.
-  Lone& durable() { return step(issued); }
-  Lone& receive(Message message) {
+  SingleNodeHarness& durable() { return step(issued); }
+  SingleNodeHarness& receive(Message message) {
     message.to = model::NodeId{1};
     return step(Received{&message});
   }
-  Lone& after(std::int64_t ms) {
+  SingleNodeHarness& after(std::int64_t ms) {
     now = now + base::Duration::milliseconds(ms);
     return *this;
   }
-  Lone& election_timeout() { return after(801).step(TimerFired{kElectionTimer}); }
-  Lone& heartbeat_timeout() { return after(50).step(TimerFired{kHeartbeatTimer}); }
+  SingleNodeHarness& election_timeout() { return after(801).step(TimerFired{kElectionTimer}); }
+  SingleNodeHarness& heartbeat_timeout() { return after(50).step(TimerFired{kHeartbeatTimer}); }
 
   // Elected in the next term by node 2; the no-op is written, not durable.
-  Lone& elect() {
+  SingleNodeHarness& elect() {
     election_timeout();
     for (const Message& message : sent()) {
       if (message.kind == static_cast<std::uint8_t>(MessageKind::pre_vote)) {
@@ -77,7 +77,7 @@ class Lone {
     return receive(make(2, MessageKind::vote_ack, term));
   }
   // elect(), and node 2 has everything: committed in its own term.
-  Lone& lead() {
+  SingleNodeHarness& lead() {
     elect();
     const Durable noop = issued;
     step(noop);

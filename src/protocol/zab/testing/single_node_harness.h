@@ -12,7 +12,7 @@
 
 namespace ostraka::protocol::zab::testing {
 
-struct LoneOptions {
+struct SingleNodeOptions {
   std::uint32_t self = 1;
   std::vector<std::uint32_t> voters = {1, 2, 3};
   std::vector<std::uint32_t> learners = {};
@@ -22,9 +22,9 @@ struct LoneOptions {
   Settings settings = {};
 };
 
-class Lone {
+class SingleNodeHarness {
  public:
-  explicit Lone(const LoneOptions& options = {}) : self(options.self) {
+  explicit SingleNodeHarness(const SingleNodeOptions& options = {}) : self(options.self) {
     Recovered recovered;
     recovered.hard_state.term = model::Term{options.accepted};
     recovered.hard_state.second_term = model::Term{options.current};
@@ -42,7 +42,7 @@ class Lone {
   }
 
   // Steps one event; the effects of this step only are in `out`.
-  Lone& step(EventBody body) {
+  SingleNodeHarness& step(EventBody body) {
     out.clear();
     zab->step({now, std::move(body)}, out);
     if (out.append.present) {
@@ -52,19 +52,19 @@ class Lone {
     return *this;
   }
   // The newest write, and so every earlier one, is on disk.
-  Lone& durable() { return step(Durable{issued}); }
-  Lone& receive(Message message) {
+  SingleNodeHarness& durable() { return step(Durable{issued}); }
+  SingleNodeHarness& receive(Message message) {
     message.to = model::NodeId{self};
     return step(Received{&message});
   }
-  Lone& after(std::int64_t ms) {
+  SingleNodeHarness& after(std::int64_t ms) {
     now = now + base::Duration::milliseconds(ms);
     return *this;
   }
-  Lone& fire(TimerId id) { return step(TimerFired{id}); }
+  SingleNodeHarness& fire(TimerId id) { return step(TimerFired{id}); }
 
   // Node 2 votes for this node, and nobody else speaks: it leads, prospectively.
-  Lone& win() {
+  SingleNodeHarness& win() {
     Message vote = notification(2, self, kLooking, 1);
     vote.hint_term = zab_vote().epoch;
     vote.index = zab->status().last_index;
@@ -73,7 +73,8 @@ class Lone {
     return after(51).fire(kElectionTimer);
   }
   // win(), and the epoch is chosen and accepted by node 2, whose history is empty or `last`.
-  Lone& discover(std::uint64_t last = 0, std::uint64_t last_epoch = 0, std::uint64_t current = 0) {
+  SingleNodeHarness& discover(std::uint64_t last = 0, std::uint64_t last_epoch = 0,
+                              std::uint64_t current = 0) {
     win();
     receive(info(2, 7));
     durable();
@@ -85,14 +86,14 @@ class Lone {
     return receive(ack);
   }
   // discover(), and node 2 has acknowledged NEWLEADER: established.
-  Lone& lead() {
+  SingleNodeHarness& lead() {
     discover();
     durable();
     return receive(ack(2, MessageKind::ack_new_leader, zab->status().last_index.value()))
         .step(Applied{zab->status().commit});
   }
   // Follows node 2 and has accepted its epoch, durably.
-  Lone& accept(std::uint64_t epoch) {
+  SingleNodeHarness& accept(std::uint64_t epoch) {
     receive(established(2, epoch));
     Message message = make(2, MessageKind::new_epoch, epoch);
     message.context = sent(MessageKind::follower_info).at(0).context;
@@ -100,7 +101,7 @@ class Lone {
     return out.append.present ? durable() : *this;
   }
   // accept(), and NEWLEADER with this history has been taken, durably.
-  Lone& adopt(std::uint64_t epoch, std::initializer_list<std::uint64_t> history) {
+  SingleNodeHarness& adopt(std::uint64_t epoch, std::initializer_list<std::uint64_t> history) {
     accept(epoch);
     receive(entries(MessageKind::new_leader, epoch, 0, 0, history));
     return durable();

@@ -30,8 +30,9 @@ void note_seen(check::MicroOperation& operation, const Reply& answer) {
 
 }  // namespace
 
-AppendWorkload::AppendWorkload(World& world, SpreadOptions options, std::uint32_t scripts_percent)
-    : SpreadWorkload(world, "appends", std::move(options)), scripts_percent_(scripts_percent) {
+AppendWorkload::AppendWorkload(World& world, CrossShardOptions options,
+                               std::uint32_t scripts_percent)
+    : CrossShardWorkload(world, "appends", std::move(options)), scripts_percent_(scripts_percent) {
   for (std::size_t place = 0; place < options_.keys; ++place) {
     lists_.push_back(key_at(place));
     places_.push_back({.list = place});
@@ -99,7 +100,7 @@ void AppendWorkload::act(std::size_t at) {
   if ((options_.reads_by_snapshots && !has(operations, check::Access::append)) ||
       (options_.uses_snapshots && ((reads && operations.size() > 1) || prng_.chance(1, 2)))) {
     run_open(at, std::move(operations), /*at_snapshot=*/true);
-  } else if (options_.thinks && prng_.chance(1, 2)) {
+  } else if (options_.uses_interactive && prng_.chance(1, 2)) {
     run_open(at, std::move(operations), options_.uses_snapshots);
   } else {
     run(at, std::move(operations));
@@ -212,7 +213,7 @@ std::string AppendWorkload::judge() {
       options_.uses_snapshots ? check::Isolation::snapshot : check::Isolation::strict_serializable,
       history_, spelling);
   if (report.verdict == check::Verdict::valid) {
-    return SpreadWorkload::judge();
+    return CrossShardWorkload::judge();
   }
   return (options_.uses_snapshots ? "I-X2: no snapshot isolation: "
                                   : "I-X2: not strictly serializable: ") +

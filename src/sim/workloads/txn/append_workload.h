@@ -16,9 +16,9 @@
 
 namespace ostraka::sim::internal {
 
-class AppendWorkload final : public SpreadWorkload {
+class AppendWorkload final : public CrossShardWorkload {
  public:
-  AppendWorkload(World& world, SpreadOptions options, std::uint32_t scripts_percent);
+  AppendWorkload(World& world, CrossShardOptions options, std::uint32_t scripts_percent);
   [[nodiscard]] std::string judge() override;
 
  private:

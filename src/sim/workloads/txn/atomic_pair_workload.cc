@@ -14,14 +14,14 @@ constexpr std::int64_t kLongLifeMs = 100'000'000;
 
 }  // namespace
 
-TwinWorkload::TwinWorkload(World& world, SpreadOptions options, std::uint32_t flush_one_in,
-                           bool seals)
-    : SpreadWorkload(world, "twin", std::move(options)),
+KeyPairWorkload::KeyPairWorkload(World& world, CrossShardOptions options,
+                                 std::uint32_t flush_one_in, bool locks_shards)
+    : CrossShardWorkload(world, "twin", std::move(options)),
       flush_one_in_(flush_one_in),
-      seals_(seals),
+      locks_shards_(locks_shards),
       pairs_(options_.keys / 2) {}
 
-std::vector<TwinWorkload::Key> TwinWorkload::keys_of(Some some) const {
+std::vector<KeyPairWorkload::Key> KeyPairWorkload::keys_of(Some some) const {
   std::vector<Key> keys;
   for (std::size_t place = some.first; place < some.end; ++place) {
     keys.push_back(key_at(place));
@@ -30,10 +30,10 @@ std::vector<TwinWorkload::Key> TwinWorkload::keys_of(Some some) const {
   return keys;
 }
 
-void TwinWorkload::act(std::size_t at) {
+void KeyPairWorkload::act(std::size_t at) {
   if (flush_one_in_ != 0 && prng_.chance(1, flush_one_in_)) {
-    const std::size_t first = seals_ ? prng_.below(pairs_.size()) : 0;
-    seals_ ? flush_and_write(at, {.first = first, .end = first + 1}) : flush(at);
+    const std::size_t first = locks_shards_ ? prng_.below(pairs_.size()) : 0;
+    locks_shards_ ? flush_and_write(at, {.first = first, .end = first + 1}) : flush(at);
     return;
   }
   const std::size_t place = prng_.below(pairs_.size());
@@ -42,19 +42,19 @@ void TwinWorkload::act(std::size_t at) {
   if (drawn < 3) {
     write(at, one, 0);
   } else if (drawn < 5) {
-    write(at, one, drawn == 3 || seals_ ? kLongLifeMs : prng_.between(1, kShortLifeMs));
+    write(at, one, drawn == 3 || locks_shards_ ? kLongLifeMs : prng_.between(1, kShortLifeMs));
   } else if (drawn == 5) {
     const std::vector<Key> keys = keys_of(one);
     ask(at, {keys[0].database, {"DEL", keys[0].name, keys[1].name}},
         change(at, one, Presence::gone));
   } else if (drawn < 8) {
-    seals_&& drawn == 6 ? count_at_once(at) : count(at);
+    locks_shards_&& drawn == 6 ? count_at_once(at) : count(at);
   } else {
     read(at, drawn < 10 ? one : all(), [this, at] { next(at); });
   }
 }
 
-void TwinWorkload::obey(std::size_t at, OrderKind kind) {
+void KeyPairWorkload::obey(std::size_t at, OrderKind kind) {
   if (kind == OrderKind::write) {
     write(at, all(), 0);
   } else if (kind == OrderKind::remove) {
@@ -64,9 +64,9 @@ void TwinWorkload::obey(std::size_t at, OrderKind kind) {
   }
 }
 
-void TwinWorkload::read_all(std::size_t at) { obey(at, OrderKind::read); }
+void KeyPairWorkload::read_all(std::size_t at) { obey(at, OrderKind::read); }
 
-Client::OnReply TwinWorkload::change(std::size_t at, Some some, Presence after) {
+Client::OnReply KeyPairWorkload::change(std::size_t at, Some some, Presence after) {
   for (std::size_t i = some.first; i < some.end; ++i) {
     pairs_[i] = {
         .presence = Presence::unsure, .open = pairs_[i].open + 1, .changes = pairs_[i].changes + 1};
@@ -84,7 +84,7 @@ Client::OnReply TwinWorkload::change(std::size_t at, Some some, Presence after) 
   };
 }
 
-void TwinWorkload::write(std::size_t at, Some some, std::int64_t lives_ms) {
+void KeyPairWorkload::write(std::size_t at, Some some, std::int64_t lives_ms) {
   const std::size_t value = writes_.size();
   const bool expires = lives_ms != 0 && lives_ms != kLongLifeMs;
   writes_.push_back({.expires = expires});
@@ -111,7 +111,7 @@ void TwinWorkload::write(std::size_t at, Some some, std::int64_t lives_ms) {
   }
 }
 
-void TwinWorkload::flush(std::size_t at) {
+void KeyPairWorkload::flush(std::size_t at) {
   ask(at, {options_.databases.front(), {"FLUSHDB"}},
       [this, began = now_ns(),
        then = change(at, all(), Presence::gone)](const Reply& reply) mutable {
@@ -123,7 +123,7 @@ void TwinWorkload::flush(std::size_t at) {
       });
 }
 
-void TwinWorkload::flush_and_write(std::size_t at, Some some) {
+void KeyPairWorkload::flush_and_write(std::size_t at, Some some) {
   const std::size_t value = writes_.size();
   writes_.emplace_back();
   std::vector<Command> commands = {{options_.databases.front(), {"FLUSHDB"}}};
@@ -143,7 +143,7 @@ void TwinWorkload::flush_and_write(std::size_t at, Some some) {
        });
 }
 
-void TwinWorkload::count_at_once(std::size_t at) {
+void KeyPairWorkload::count_at_once(std::size_t at) {
   Command exists{.database = options_.databases.front(), .words = {"EXISTS"}};
   for (const Key& key : keys_of(all())) {
     exists.words.push_back(key.name);
@@ -161,7 +161,7 @@ void TwinWorkload::count_at_once(std::size_t at) {
   });
 }
 
-void TwinWorkload::count(std::size_t at) {
+void KeyPairWorkload::count(std::size_t at) {
   ask(at, {options_.databases.front(), {"DBSIZE"}},
       [this, at, before = pairs_](const Reply& reply) {
         std::size_t least = 0;
@@ -180,13 +180,13 @@ void TwinWorkload::count(std::size_t at) {
       });
 }
 
-void TwinWorkload::read(std::size_t at, Some some, port::Closure then) {
+void KeyPairWorkload::read(std::size_t at, Some some, port::Closure then) {
   const std::vector<Key> keys = keys_of(some);
   get_all(
       at, keys,
       [this, at, keys, flushed = flushed_ns_, go = std::move(then)](const Reply& reply) mutable {
         for (std::size_t i = 0; i + 1 < reply.parts.size(); i += 2) {
-          const std::string wrong = judge_twins(reply.parts[i], reply.parts[i + 1], flushed);
+          const std::string wrong = check_key_pairs(reply.parts[i], reply.parts[i + 1], flushed);
           if (!wrong.empty()) {
             world_.fail(fmt::format("I-X1: {} is '{}' and {} is '{}': {}", keys[i].name,
                                     reply.parts[i].text, keys[i + 1].name, reply.parts[i + 1].text,
@@ -201,8 +201,8 @@ void TwinWorkload::read(std::size_t at, Some some, port::Closure then) {
       });
 }
 
-std::string TwinWorkload::judge_twins(const Reply& one, const Reply& other,
-                                      std::int64_t flushed_ns) const {
+std::string KeyPairWorkload::check_key_pairs(const Reply& one, const Reply& other,
+                                             std::int64_t flushed_ns) const {
   if (one.type == '_' && other.type == '_') {
     return {};
   }

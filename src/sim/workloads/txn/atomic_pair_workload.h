@@ -16,10 +16,11 @@
 
 namespace ostraka::sim::internal {
 
-class TwinWorkload final : public SpreadWorkload {
+class KeyPairWorkload final : public CrossShardWorkload {
  public:
   // `seals`: flushes and counts are parts of transactions, and nothing expires.
-  TwinWorkload(World& world, SpreadOptions options, std::uint32_t flush_one_in, bool seals);
+  KeyPairWorkload(World& world, CrossShardOptions options, std::uint32_t flush_one_in,
+                  bool locks_shards);
 
  private:
   // Its place in `writes_` is the value that it writes.
@@ -56,11 +57,11 @@ class TwinWorkload final : public SpreadWorkload {
   void flush_and_write(std::size_t at, Some some);
   void count_at_once(std::size_t at);
   void read(std::size_t at, Some some, port::Closure then);
-  [[nodiscard]] std::string judge_twins(const Reply& one, const Reply& other,
-                                        std::int64_t flushed_ns) const;
+  [[nodiscard]] std::string check_key_pairs(const Reply& one, const Reply& other,
+                                            std::int64_t flushed_ns) const;
 
   const std::uint32_t flush_one_in_;
-  const bool seals_;
+  const bool locks_shards_;
   std::vector<Pair> pairs_;
   std::vector<Write> writes_;
   std::int64_t flushed_ns_ = 0;  // when the latest flush began that was acknowledged

@@ -32,7 +32,7 @@ void BackupWorkload::fix(std::size_t at) {
       next(at);
       return;
     }
-    read_page(at, {.look = {.moment = std::stoll(reply.items.at(0)),
+    read_page(at, {.look = {.timestamp = std::stoll(reply.items.at(0)),
                             .links_min = before,
                             .links_max = links() + 1,
                             .rounds = std::vector<std::uint64_t>(options_.keys)}});
@@ -40,7 +40,7 @@ void BackupWorkload::fix(std::size_t at) {
 }
 
 void BackupWorkload::read_page(std::size_t at, Backup backup) {
-  const std::string timestamp = std::to_string(backup.look.moment);
+  const std::string timestamp = std::to_string(backup.look.timestamp);
   const Command command{0,
                         {"OSTRAKA.BACKUP", "ROWS", keyspace_id(backup.database), timestamp,
                          timestamp, backup.position, backup.cursor}};
@@ -60,7 +60,7 @@ void BackupWorkload::read_page(std::size_t at, Backup backup) {
 }
 
 bool BackupWorkload::add_page(Backup& backup, base::ByteView page) {
-  const std::optional<codec::PastRows> rows = codec::read_past_rows(page);
+  const std::optional<codec::MvccRows> rows = codec::read_mvcc_rows(page);
   if (!rows.has_value()) {
     world_.fail("I-X5: a page of a backup is malformed");
     return false;

@@ -68,7 +68,7 @@ void BankWorkload::transfer(std::size_t at) {
   };
   if (options_.uses_snapshots && prng_.chance(1, 2)) {
     exec_open(at, {"SNAPSHOT"}, looks, decide, done);
-  } else if (options_.thinks && prng_.chance(2, 3)) {
+  } else if (options_.uses_interactive && prng_.chance(2, 3)) {
     exec_open(at, {serializable_for(looks)}, looks, decide, done);
   } else {
     exec_watching(at, looks, decide, done);

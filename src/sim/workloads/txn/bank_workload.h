@@ -13,10 +13,10 @@
 
 namespace ostraka::sim::internal {
 
-class BankWorkload final : public SpreadWorkload {
+class BankWorkload final : public CrossShardWorkload {
  public:
-  BankWorkload(World& world, SpreadOptions options)
-      : SpreadWorkload(world, "account", std::move(options)) {}
+  BankWorkload(World& world, CrossShardOptions options)
+      : CrossShardWorkload(world, "account", std::move(options)) {}
 
  private:
   void act(std::size_t at) override;

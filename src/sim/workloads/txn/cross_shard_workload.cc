@@ -33,20 +33,20 @@ OrderState order_state_after(Outcome outcome) {
 
 }  // namespace
 
-SpreadWorkload::SpreadWorkload(World& world, std::string kind, SpreadOptions options)
+CrossShardWorkload::CrossShardWorkload(World& world, std::string kind, CrossShardOptions options)
     : ClientWorkload(world, std::move(kind)),
       options_(std::move(options)),
       lanes_(options_.clients + 1) {
   for (std::size_t i = 0; i < lanes_.size(); ++i) {
     lanes_[i].client =
-        std::make_unique<Client>(world, key_of_its_own(std::to_string(i + 1)), prng_.next());
+        std::make_unique<Client>(world, unique_key(std::to_string(i + 1)), prng_.next());
   }
   for (const std::uint32_t database : options_.databases) {
-    keyspaces_[database] = world.pieces().keyspace(database).value_or(model::KeyspaceId());
+    keyspaces_[database] = world.shard_inspector().keyspace(database).value_or(model::KeyspaceId());
   }
 }
 
-void SpreadWorkload::start() {
+void CrossShardWorkload::start() {
   for (std::size_t i = 0; i < options_.clients; ++i) {
     if (options_.start_ms == 0) {
       next(i);
@@ -57,17 +57,17 @@ void SpreadWorkload::start() {
   }
 }
 
-void SpreadWorkload::stop() {
+void CrossShardWorkload::stop() {
   ClientWorkload::stop();
   stopped_at_ = world_.now();
 }
 
-void SpreadWorkload::read_final_state() {
+void CrossShardWorkload::read_final_state() {
   is_final_ = true;
   when_ready(0, [this] { read_all(0); });
 }
 
-bool SpreadWorkload::order(std::size_t client, OrderKind kind, const std::string& node) {
+bool CrossShardWorkload::order(std::size_t client, OrderKind kind, const std::string& node) {
   if (client != 1) {
     return false;
   }
@@ -84,23 +84,24 @@ bool SpreadWorkload::order(std::size_t client, OrderKind kind, const std::string
   return true;
 }
 
-OrderState SpreadWorkload::order_state(std::size_t client) const {
+OrderState CrossShardWorkload::order_state(std::size_t client) const {
   return client == 1 ? order_state_ : OrderState::none;
 }
 
-std::string SpreadWorkload::judge() {
+std::string CrossShardWorkload::judge() {
   return writes_ok_ != 0 && written_at_ + kWrittenWithin >= stopped_at_
              ? std::string()
-             : "I-X7: " + key_of_its_own(": no transaction committed after all faults had ended");
+             : "I-X7: " + unique_key(": no transaction committed after all faults had ended");
 }
 
-SpreadWorkload::Key SpreadWorkload::key_at(std::size_t place, const std::string& suffix) const {
+CrossShardWorkload::Key CrossShardWorkload::key_at(std::size_t place,
+                                                   const std::string& suffix) const {
   return {.database = options_.databases[place % options_.databases.size()],
           .name = fmt::format("register{}.{}{}", place * 10 / options_.keys,
-                              key_of_its_own(std::to_string(place)), suffix)};
+                              unique_key(std::to_string(place)), suffix)};
 }
 
-std::vector<SpreadWorkload::Key> SpreadWorkload::all_keys() const {
+std::vector<CrossShardWorkload::Key> CrossShardWorkload::all_keys() const {
   std::vector<Key> keys;
   keys.reserve(options_.keys);
   for (std::size_t place = 0; place < options_.keys; ++place) {
@@ -109,11 +110,11 @@ std::vector<SpreadWorkload::Key> SpreadWorkload::all_keys() const {
   return keys;
 }
 
-std::size_t SpreadWorkload::other_than(std::size_t place) {
+std::size_t CrossShardWorkload::other_than(std::size_t place) {
   return (place + 1 + prng_.below(options_.keys - 1)) % options_.keys;
 }
 
-void SpreadWorkload::count_write(const Reply& reply) {
+void CrossShardWorkload::count_write(const Reply& reply) {
   if (reply.outcome == Outcome::ok && reply.type != '_') {
     ++writes_ok_;
     written_at_ = world_.now();
@@ -122,22 +123,22 @@ void SpreadWorkload::count_write(const Reply& reply) {
   }
 }
 
-void SpreadWorkload::next(std::size_t at) {
+void CrossShardWorkload::next(std::size_t at) {
   if (at == options_.clients) {
     order_state_ = last_of_ordered_;
     return;
   }
-  after_thinking(client(at), options_.think_ms_max,
-                 [this, at] { when_ready(at, [this, at] { act(at); }); });
+  after_think_time(client(at), options_.think_ms_max,
+                   [this, at] { when_ready(at, [this, at] { act(at); }); });
 }
 
-bool SpreadWorkload::is_connected(std::size_t at) const {
+bool CrossShardWorkload::is_connected(std::size_t at) const {
   const Lane& lane = lanes_[at];
   return lane.client->is_connected() && lane.connection == lane.client->connection();
 }
 
 // A node that has just started may refuse a SELECT, and would do what follows in another database.
-void SpreadWorkload::when_ready(std::size_t at, port::Closure then) {
+void CrossShardWorkload::when_ready(std::size_t at, port::Closure then) {
   if (is_connected(at)) {
     then();
     return;
@@ -161,52 +162,52 @@ void SpreadWorkload::when_ready(std::size_t at, port::Closure then) {
        });
 }
 
-void SpreadWorkload::send(std::size_t at, const std::vector<std::string>& words,
-                          Client::OnReply then) {
+void CrossShardWorkload::send(std::size_t at, const std::vector<std::string>& words,
+                              Client::OnReply then) {
   ++open_;
-  client(at).send(words, [this, at, name = words.front(),
-                          go = std::move(then)](const Reply& reply) mutable {
-    --open_;
-    if (reply.outcome != Outcome::ok) {
-      world_.note(key_of_its_own(fmt::format("{}: {} ended with {}", at + 1, name, reply.text)));
-    }
-    const bool is_of_clocks = reply.text.contains("the clocks of two shards");
-    if (is_of_clocks) {
-      world_.mark("clocks_differ");
-    }
-    // A recovered shard begins without history.
-    const bool has_lost_history = world_.marks().contains("operator_recover_lost");
-    // A queued command was refused, for example by a node that has just started.
-    const bool is_aborted_by_refusal =
-        lanes_[at].got_tryagain && reply.text.starts_with("EXECABORT") && !is_final_;
-    lanes_[at].got_tryagain =
-        name != "EXEC" && (lanes_[at].got_tryagain || reply.text.starts_with("TRYAGAIN"));
-    const bool may_fail =
-        is_aborted_by_refusal ||
-        (is_of_clocks ? options_.clocks_differ
-                      : !options_.is_strict && !is_final_ && !is_refused_for_good(reply)) ||
-        ((lanes_[at].reads_past || has_lost_history) && is_about_time(reply)) ||
-        ((options_.uses_snapshots || options_.thinks) && !is_final_ &&
-         reply.text.contains("was in the way"));
-    if (reply.outcome != Outcome::ok && !may_fail && (name != "SELECT" || is_final_)) {
-      world_.fail(key_of_its_own(
-          fmt::format(": {} ended with '{}'{}", name, reply.text, world_.pieces().picture())));
-    }
-    for (const Reply& part : reply.parts) {
-      if (part.outcome != Outcome::ok) {
-        world_.fail(key_of_its_own(fmt::format(": a part of {} is '{}'", name, part.text)));
-      }
-    }
-    if (at == options_.clients) {
-      last_of_ordered_ = order_state_after(reply.outcome);
-    }
-    if (go) {
-      go(reply);
-    }
-  });
+  client(at).send(
+      words, [this, at, name = words.front(), go = std::move(then)](const Reply& reply) mutable {
+        --open_;
+        if (reply.outcome != Outcome::ok) {
+          world_.note(unique_key(fmt::format("{}: {} ended with {}", at + 1, name, reply.text)));
+        }
+        const bool is_of_clocks = reply.text.contains("the clocks of two shards");
+        if (is_of_clocks) {
+          world_.mark("clocks_differ");
+        }
+        // A recovered shard begins without history.
+        const bool has_lost_history = world_.marks().contains("operator_recover_lost");
+        // A queued command was refused, for example by a node that has just started.
+        const bool is_aborted_by_refusal =
+            lanes_[at].got_tryagain && reply.text.starts_with("EXECABORT") && !is_final_;
+        lanes_[at].got_tryagain =
+            name != "EXEC" && (lanes_[at].got_tryagain || reply.text.starts_with("TRYAGAIN"));
+        const bool may_fail =
+            is_aborted_by_refusal ||
+            (is_of_clocks ? options_.clocks_differ
+                          : !options_.is_strict && !is_final_ && !is_refused_for_good(reply)) ||
+            ((lanes_[at].reads_history || has_lost_history) && is_about_time(reply)) ||
+            ((options_.uses_snapshots || options_.uses_interactive) && !is_final_ &&
+             reply.text.contains("was in the way"));
+        if (reply.outcome != Outcome::ok && !may_fail && (name != "SELECT" || is_final_)) {
+          world_.fail(unique_key(fmt::format(": {} ended with '{}'{}", name, reply.text,
+                                             world_.shard_inspector().cluster_info())));
+        }
+        for (const Reply& part : reply.parts) {
+          if (part.outcome != Outcome::ok) {
+            world_.fail(unique_key(fmt::format(": a part of {} is '{}'", name, part.text)));
+          }
+        }
+        if (at == options_.clients) {
+          last_of_ordered_ = order_state_after(reply.outcome);
+        }
+        if (go) {
+          go(reply);
+        }
+      });
 }
 
-bool SpreadWorkload::select(std::size_t at, std::uint32_t database) {
+bool CrossShardWorkload::select(std::size_t at, std::uint32_t database) {
   if (std::exchange(lanes_[at].selected, database) == database) {
     return false;
   }
@@ -214,7 +215,7 @@ bool SpreadWorkload::select(std::size_t at, std::uint32_t database) {
   return true;
 }
 
-void SpreadWorkload::ask(std::size_t at, const Command& command, Client::OnReply then) {
+void CrossShardWorkload::ask(std::size_t at, const Command& command, Client::OnReply then) {
   select(at, command.database);
   send(at, command.words, [this, go = std::move(then)](const Reply& reply) mutable {
     ok_ += reply.outcome == Outcome::ok ? 1 : 0;
@@ -222,8 +223,8 @@ void SpreadWorkload::ask(std::size_t at, const Command& command, Client::OnReply
   });
 }
 
-void SpreadWorkload::exec(std::size_t at, const std::vector<Command>& commands,
-                          Client::OnReply then) {
+void CrossShardWorkload::exec(std::size_t at, const std::vector<Command>& commands,
+                              Client::OnReply then) {
   const std::uint32_t first = commands.front().database;
   select(at, first);
   send(at, {"MULTI"}, {});
@@ -247,7 +248,8 @@ void SpreadWorkload::exec(std::size_t at, const std::vector<Command>& commands,
   });
 }
 
-void SpreadWorkload::get_all(std::size_t at, const std::vector<Key>& keys, Client::OnReply then) {
+void CrossShardWorkload::get_all(std::size_t at, const std::vector<Key>& keys,
+                                 Client::OnReply then) {
   Command mget{.database = keys.front().database, .words = {"MGET"}};
   std::vector<Command> gets;
   for (const Key& key : keys) {
@@ -263,8 +265,8 @@ void SpreadWorkload::get_all(std::size_t at, const std::vector<Key>& keys, Clien
   }
 }
 
-void SpreadWorkload::exec_watching(std::size_t at, const std::vector<Command>& looks, Decide decide,
-                                   Client::OnReply then) {
+void CrossShardWorkload::exec_watching(std::size_t at, const std::vector<Command>& looks,
+                                       Decide decide, Client::OnReply then) {
   struct Watching {
     Decide decide;
     Client::OnReply then;
@@ -295,9 +297,9 @@ void SpreadWorkload::exec_watching(std::size_t at, const std::vector<Command>& l
   }
 }
 
-void SpreadWorkload::exec_open(std::size_t at, std::vector<std::string> terms,
-                               const std::vector<Command>& looks, Decide decide,
-                               Client::OnReply then) {
+void CrossShardWorkload::exec_open(std::size_t at, std::vector<std::string> terms,
+                                   const std::vector<Command>& looks, Decide decide,
+                                   Client::OnReply then) {
   struct Open {
     Decide decide;
     Client::OnReply then;
@@ -324,7 +326,7 @@ void SpreadWorkload::exec_open(std::size_t at, std::vector<std::string> terms,
       open->then(reply);
     });
   };
-  lanes_[at].reads_past = terms.front() == "AT";
+  lanes_[at].reads_history = terms.front() == "AT";
   terms.insert(terms.begin(), "OSTRAKA.BEGIN");
   ask(at, {first, std::move(terms)}, [](const Reply&) {});
   for (const Command& look : looks) {
@@ -337,15 +339,16 @@ void SpreadWorkload::exec_open(std::size_t at, std::vector<std::string> terms,
   }
 }
 
-std::string SpreadWorkload::serializable_for(const std::vector<Command>& commands) {
+std::string CrossShardWorkload::serializable_for(const std::vector<Command>& commands) {
   const bool locks = prng_.chance(1, 2) && std::ranges::all_of(commands, [](const Command& each) {
-                       return each.database >= router::kWholeDatabases;
+                       return each.database >= router::kDefaultDatabases;
                      });
   world_.mark(locks ? "begun_locking" : "begun_serializable");
   return locks ? "LOCKING" : "SERIALIZABLE";
 }
 
-void SpreadWorkload::ask_router(codec::CommandBuilder command, router::Caller::OnResults then) {
+void CrossShardWorkload::ask_router(codec::CommandBuilder command,
+                                    router::CallbackClient::OnResults then) {
   ++open_;
   const std::vector<std::string> names = world_.present();
   world_.machine(names[prng_.below(names.size())])
@@ -356,11 +359,11 @@ void SpreadWorkload::ask_router(codec::CommandBuilder command, router::Caller::O
            });
 }
 
-model::KeyspaceId SpreadWorkload::keyspace_of(const Key& key) const {
+model::KeyspaceId CrossShardWorkload::keyspace_of(const Key& key) const {
   return keyspaces_.at(key.database);
 }
 
-std::int64_t SpreadWorkload::true_ms() const {
+std::int64_t CrossShardWorkload::true_ms() const {
   return sim_ports::SimClock().wall(world_.now()).as_milliseconds();
 }
 

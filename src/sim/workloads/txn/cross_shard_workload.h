@@ -16,7 +16,7 @@
 
 namespace ostraka::sim::internal {
 
-struct SpreadOptions {
+struct CrossShardOptions {
   std::uint32_t clients = 4;
   std::uint32_t keys = 6;
   std::vector<std::uint32_t> databases = {0};  // which have the keys in turn
@@ -26,10 +26,10 @@ struct SpreadOptions {
   bool clocks_differ = false;  // except in one that says so
   bool uses_snapshots = false;
   bool reads_by_snapshots = false;  // what only reads, and nothing else
-  bool thinks = false;              // some are OSTRAKA.BEGIN SERIALIZABLE, with and without locks
+  bool uses_interactive = false;    // some are OSTRAKA.BEGIN SERIALIZABLE, with and without locks
 };
 
-class SpreadWorkload : public ClientWorkload {
+class CrossShardWorkload : public ClientWorkload {
  public:
   void start() override;
   void stop() override;
@@ -50,7 +50,7 @@ class SpreadWorkload : public ClientWorkload {
     std::vector<std::string> words;
   };
 
-  SpreadWorkload(World& world, std::string kind, SpreadOptions options);
+  CrossShardWorkload(World& world, std::string kind, CrossShardOptions options);
 
   // One operation of this client, which ends with next().
   virtual void act(std::size_t at) = 0;
@@ -87,7 +87,7 @@ class SpreadWorkload : public ClientWorkload {
   void next(std::size_t at);
 
   // Of any node, past its gateway.
-  void ask_router(codec::CommandBuilder command, router::Caller::OnResults then);
+  void ask_router(codec::CommandBuilder command, router::CallbackClient::OnResults then);
   // Of the key, for such a command.
   [[nodiscard]] model::KeyspaceId keyspace_of(const Key& key) const;
   // By a clock that is right.
@@ -98,15 +98,15 @@ class SpreadWorkload : public ClientWorkload {
   [[nodiscard]] Client& client(std::size_t at) { return *lanes_[at].client; }
   [[nodiscard]] std::int64_t now_ns() const { return world_.now().as_nanoseconds(); }
 
-  const SpreadOptions options_;
+  const CrossShardOptions options_;
 
  private:
   struct Lane {
     std::unique_ptr<Client> client;
     std::optional<std::uint64_t> connection;  // whose node knows all databases
     std::uint32_t selected = 0;
-    bool got_tryagain = false;  // since the last EXEC
-    bool reads_past = false;    // its workload judges what is said of the time
+    bool got_tryagain = false;   // since the last EXEC
+    bool reads_history = false;  // its workload judges what is said of the time
   };
 
   void when_ready(std::size_t at, port::Closure then);

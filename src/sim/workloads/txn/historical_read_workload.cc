@@ -16,7 +16,7 @@ constexpr std::size_t kLongFieldBytes = 5000;
 
 }  // namespace
 
-void PastWorkload::act(std::size_t at) {
+void MvccWorkload::act(std::size_t at) {
   const std::uint64_t drawn = prng_.below(4);
   if (past_.flush_one_in != 0 && prng_.chance(1, past_.flush_one_in)) {
     ask(at, {key_at(prng_.below(options_.keys)).database, {"FLUSHDB"}},
@@ -28,30 +28,30 @@ void PastWorkload::act(std::size_t at) {
         });
   } else if (drawn < 2) {
     write(at, prng_.below(kKindsOfWrites));
-  } else if (drawn == 2 || sights_.empty()) {
+  } else if (drawn == 2 || observations_.empty()) {
     read_now(at);
   } else {
-    read_again(at, prng_.below(sights_.size()), 1);
+    read_again(at, prng_.below(observations_.size()), 1);
   }
 }
 
-void PastWorkload::obey(std::size_t at, OrderKind kind) {
+void MvccWorkload::obey(std::size_t at, OrderKind kind) {
   if (kind == OrderKind::write) {
     write(at, 0);
-  } else if (kind == OrderKind::remove && !sights_.empty()) {
-    read_again(at, sights_.size() - 1, 1);
+  } else if (kind == OrderKind::remove && !observations_.empty()) {
+    read_again(at, observations_.size() - 1, 1);
   } else {
     read_now(at);
   }
 }
 
-void PastWorkload::read_all(std::size_t at) {
-  if (!sights_.empty()) {
-    read_again(at, prng_.below(sights_.size()), kSightsAtTheEnd);
+void MvccWorkload::read_all(std::size_t at) {
+  if (!observations_.empty()) {
+    read_again(at, prng_.below(observations_.size()), kSightsAtTheEnd);
   }
 }
 
-void PastWorkload::write(std::size_t at, std::uint64_t kind) {
+void MvccWorkload::write(std::size_t at, std::uint64_t kind) {
   const std::string value = std::to_string(++values_);
   const std::string field = std::to_string(prng_.below(4));
   const std::string lives_ms = std::to_string(prng_.between(1, 300));
@@ -74,7 +74,7 @@ void PastWorkload::write(std::size_t at, std::uint64_t kind) {
 
 // A node's own time is the latest that it takes, and may be ahead of the leaders'. What is a little
 // before it has passed by its clock, though no entry may say so.
-void PastWorkload::read_now(std::size_t at) {
+void MvccWorkload::read_now(std::size_t at) {
   ask(at, {key_at(0).database, {"TIME"}}, [this, at](const Reply& time) {
     if (time.outcome != Outcome::ok) {
       next(at);
@@ -84,16 +84,16 @@ void PastWorkload::read_now(std::size_t at) {
                                (std::stoll(time.items.at(1)) / 1000) - prng_.between(0, 2);
     read_at(at, at_ms, [this, at, at_ms](const Reply& reply) {
       if (reply.outcome == Outcome::ok) {
-        sights_.push_back({at_ms, reply.text});
+        observations_.push_back({at_ms, reply.text});
       }
       next(at);
     });
   });
 }
 
-void PastWorkload::read_again(std::size_t at, std::size_t sight, std::size_t count) {
-  read_at(at, sights_[sight].at_ms, [this, at, sight, count](const Reply& reply) {
-    const Sight& first = sights_[sight];
+void MvccWorkload::read_again(std::size_t at, std::size_t sight, std::size_t count) {
+  read_at(at, observations_[sight].at_ms, [this, at, sight, count](const Reply& reply) {
+    const Observation& first = observations_[sight];
     const bool is_gone = reply.text.contains("are not kept");
     if (reply.outcome == Outcome::ok ? reply.text != first.seen
                                      : is_gone && true_ms() - first.at_ms < past_.kept_ms) {
@@ -112,7 +112,7 @@ void PastWorkload::read_again(std::size_t at, std::size_t sight, std::size_t cou
   });
 }
 
-void PastWorkload::read_at(std::size_t at, std::int64_t at_ms, Client::OnReply then) {
+void MvccWorkload::read_at(std::size_t at, std::int64_t at_ms, Client::OnReply then) {
   std::vector<Command> looks;
   for (const Key& key : all_keys()) {
     looks.push_back({key.database, {"GET", key.name}});

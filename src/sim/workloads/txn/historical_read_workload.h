@@ -16,18 +16,18 @@
 
 namespace ostraka::sim::internal {
 
-struct PastOptions {
+struct MvccOptions {
   std::int64_t kept_ms = 0;  // a time that is younger, and was read once, may not be gone
   std::uint32_t flush_one_in = 0;
 };
 
-class PastWorkload final : public SpreadWorkload {
+class MvccWorkload final : public CrossShardWorkload {
  public:
-  PastWorkload(World& world, SpreadOptions options, PastOptions past)
-      : SpreadWorkload(world, "past", std::move(options)), past_(past) {}
+  MvccWorkload(World& world, CrossShardOptions options, MvccOptions past)
+      : CrossShardWorkload(world, "past", std::move(options)), past_(past) {}
 
  private:
-  struct Sight {
+  struct Observation {
     std::int64_t at_ms = 0;
     std::string seen;
   };
@@ -43,8 +43,8 @@ class PastWorkload final : public SpreadWorkload {
   // The text of the reply says all that was found.
   void read_at(std::size_t at, std::int64_t at_ms, Client::OnReply then);
 
-  const PastOptions past_;
-  std::vector<Sight> sights_;
+  const MvccOptions past_;
+  std::vector<Observation> observations_;
   std::uint64_t values_ = 0;
 };
 

@@ -12,18 +12,18 @@ constexpr std::int64_t kRivalGapUsMax = 1500;
 
 }  // namespace
 
-RivalWorkload::RivalWorkload(World& world, SpreadOptions options, std::uint32_t depth,
-                             std::uint32_t flush_one_in)
-    : SpreadWorkload(world, "own", std::move(options)),
+ContentionWorkload::ContentionWorkload(World& world, CrossShardOptions options, std::uint32_t depth,
+                                       std::uint32_t flush_one_in)
+    : CrossShardWorkload(world, "own", std::move(options)),
       depth_(depth),
       flush_one_in_(flush_one_in),
       owners_(options_.clients + 1) {}
 
-RivalWorkload::Key RivalWorkload::key_of(std::size_t owner, std::size_t place) const {
+ContentionWorkload::Key ContentionWorkload::key_of(std::size_t owner, std::size_t place) const {
   return key_at(place, fmt::format(".{}.{}", owner + 1, owners_[owner].generation));
 }
 
-void RivalWorkload::act(std::size_t at) {
+void ContentionWorkload::act(std::size_t at) {
   if (at % 2 == 1) {
     claim(at);
     return;
@@ -32,7 +32,7 @@ void RivalWorkload::act(std::size_t at) {
   trickle(at, depth_);
 }
 
-void RivalWorkload::claim(std::size_t at) {
+void ContentionWorkload::claim(std::size_t at) {
   const std::size_t place = prng_.below(options_.keys);
   const Key one = key_of(at - 1, place);
   const Key other = key_of(at - 1, other_than(place));
@@ -43,7 +43,7 @@ void RivalWorkload::claim(std::size_t at) {
        });
 }
 
-void RivalWorkload::trickle(std::size_t at, std::uint32_t left) {
+void ContentionWorkload::trickle(std::size_t at, std::uint32_t left) {
   if (!is_connected(at)) {
     end_commands(at, left);
     return;
@@ -56,7 +56,7 @@ void RivalWorkload::trickle(std::size_t at, std::uint32_t left) {
   }
 }
 
-void RivalWorkload::send_one(std::size_t at) {
+void ContentionWorkload::send_one(std::size_t at) {
   const std::size_t place = prng_.below(options_.keys);
   const Key one = key_of(at, place);
   const Key other = key_of(at, other_than(place));
@@ -89,8 +89,8 @@ void RivalWorkload::send_one(std::size_t at) {
   }
 }
 
-void RivalWorkload::on_reply(std::size_t at, const std::vector<Command>& steps,
-                             const Reply& reply) {
+void ContentionWorkload::on_reply(std::size_t at, const std::vector<Command>& steps,
+                                  const Reply& reply) {
   Owner& owner = owners_[at];
   owner.is_in_doubt = owner.is_in_doubt || reply.outcome == Outcome::unknown;
   if (reply.outcome == Outcome::ok && !owner.is_in_doubt) {
@@ -101,7 +101,7 @@ void RivalWorkload::on_reply(std::size_t at, const std::vector<Command>& steps,
   end_commands(at, 1);
 }
 
-void RivalWorkload::follow(Owner& owner, const Command& step, const Reply& answer) {
+void ContentionWorkload::follow(Owner& owner, const Command& step, const Reply& answer) {
   const std::string& name = step.words.front();
   if (name == "FLUSHDB") {
     owner.values.clear();
@@ -122,7 +122,7 @@ void RivalWorkload::follow(Owner& owner, const Command& step, const Reply& answe
   }
 }
 
-void RivalWorkload::end_commands(std::size_t at, std::uint32_t count) {
+void ContentionWorkload::end_commands(std::size_t at, std::uint32_t count) {
   Owner& owner = owners_[at];
   owner.open -= count;
   if (owner.open > 0) {
@@ -134,7 +134,7 @@ void RivalWorkload::end_commands(std::size_t at, std::uint32_t count) {
   next(at);
 }
 
-void RivalWorkload::read_all(std::size_t at) {
+void ContentionWorkload::read_all(std::size_t at) {
   for (std::size_t owner = 0; owner < options_.clients; owner += 2) {
     for (std::size_t place = 0; place < options_.keys; ++place) {
       const Key key = key_of(owner, place);

@@ -15,10 +15,10 @@
 
 namespace ostraka::sim::internal {
 
-class RivalWorkload final : public SpreadWorkload {
+class ContentionWorkload final : public CrossShardWorkload {
  public:
-  RivalWorkload(World& world, SpreadOptions options, std::uint32_t depth,
-                std::uint32_t flush_one_in);
+  ContentionWorkload(World& world, CrossShardOptions options, std::uint32_t depth,
+                     std::uint32_t flush_one_in);
 
  private:
   struct Owner {

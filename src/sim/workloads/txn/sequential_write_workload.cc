@@ -41,25 +41,25 @@ void ChainWorkload::fix(std::size_t at) {
   codec::CommandBuilder command;
   for (const std::uint32_t database :
        std::set(options_.databases.begin(), options_.databases.end())) {
-    command.add({.code = codec::OpCode::fix_moment,
+    command.add({.code = codec::OpCode::choose_snapshot_timestamp,
                  .keyspace = keyspace_of({.database = database, .name = {}}),
                  .number = kFixedForMs});
   }
-  ask_router(
-      std::move(command), [this, at, before = links_](const base::Result<std::string>& results) {
-        const auto fixed = codec::read_fixed_moment(results.value_or(std::string()));
-        if (!fixed.has_value()) {
-          next(at);
-          return;
-        }
-        // Seals hold up the writer: it gets its turn before the reads, which must not see it.
-        client(at).executor().run_at(
-            world_.now() + base::Duration::milliseconds(options_.think_ms_max * 10),
-            [this, at,
-             look = Look{.moment = fixed->moment, .links_min = before, .links_max = links_ + 1}] {
-              read_on(at, look);
-            });
-      });
+  ask_router(std::move(command), [this, at,
+                                  before = links_](const base::Result<std::string>& results) {
+    const auto fixed = codec::read_snapshot_timestamp(results.value_or(std::string()));
+    if (!fixed.has_value()) {
+      next(at);
+      return;
+    }
+    // Seals hold up the writer: it gets its turn before the reads, which must not see it.
+    client(at).executor().run_at(
+        world_.now() + base::Duration::milliseconds(options_.think_ms_max * 10),
+        [this, at,
+         look = Look{.timestamp = fixed->timestamp, .links_min = before, .links_max = links_ + 1}] {
+          read_on(at, look);
+        });
+  });
 }
 
 void ChainWorkload::read_on(std::size_t at, Look look) {
@@ -70,7 +70,8 @@ void ChainWorkload::read_on(std::size_t at, Look look) {
   }
   const Key key = key_at(look.rounds.size());
   codec::CommandBuilder command;
-  command.add({.code = codec::OpCode::as_of, .keyspace = keyspace_of(key), .number = look.moment});
+  command.add(
+      {.code = codec::OpCode::as_of, .keyspace = keyspace_of(key), .number = look.timestamp});
   command.add({.code = codec::OpCode::get, .keyspace = keyspace_of(key), .key = key.name});
   ask_router(std::move(command), [this, at, so_far = std::move(look)](
                                      const base::Result<std::string>& results) mutable {
@@ -81,8 +82,8 @@ void ChainWorkload::read_on(std::size_t at, Look look) {
     codec::ResultReader reader(*results);
     codec::ResultValue value;
     if (!reader.take(value) || value.kind == codec::ValueKind::failure || !reader.take(value)) {
-      world_.fail(fmt::format("I-X5: the fixed moment {} cannot be read: failure {}", so_far.moment,
-                              value.integer));
+      world_.fail(fmt::format("I-X5: the fixed moment {} cannot be read: failure {}",
+                              so_far.timestamp, value.integer));
       return;
     }
     so_far.rounds.push_back(value.bytes.size());
@@ -99,12 +100,12 @@ void ChainWorkload::check(const Look& look) {
   if (!is_whole || links < look.links_min || links > look.links_max) {
     world_.fail(
         fmt::format("I-X5: the fixed moment {} has the rounds {}, not the first {} to {} writes",
-                    look.moment, fmt::join(look.rounds, " "), look.links_min, look.links_max));
+                    look.timestamp, fmt::join(look.rounds, " "), look.links_min, look.links_max));
   }
 }
 
 std::string ChainWorkload::judge() {
-  return looks_ == 0 ? "I-X5: no moment was fixed and read" : SpreadWorkload::judge();
+  return looks_ == 0 ? "I-X5: no moment was fixed and read" : CrossShardWorkload::judge();
 }
 
 }  // namespace ostraka::sim::internal

@@ -16,15 +16,15 @@
 
 namespace ostraka::sim::internal {
 
-class ChainWorkload : public SpreadWorkload {
+class ChainWorkload : public CrossShardWorkload {
  public:
-  ChainWorkload(World& world, SpreadOptions options)
-      : SpreadWorkload(world, "chain", std::move(options)) {}
+  ChainWorkload(World& world, CrossShardOptions options)
+      : CrossShardWorkload(world, "chain", std::move(options)) {}
   [[nodiscard]] std::string judge() override;
 
  protected:
   struct Look {
-    codec::Moment moment = 0;
+    codec::Timestamp timestamp = 0;
     std::uint64_t links_min = 0;
     std::uint64_t links_max = 0;
     std::vector<std::uint64_t> rounds = {};  // of the keys that were read so far

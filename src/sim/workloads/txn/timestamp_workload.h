@@ -15,10 +15,10 @@
 
 namespace ostraka::sim::internal {
 
-class MomentWorkload final : public SpreadWorkload {
+class SnapshotWorkload final : public CrossShardWorkload {
  public:
-  MomentWorkload(World& world, SpreadOptions options, std::int64_t ahead_ms_max)
-      : SpreadWorkload(world, "moment", std::move(options)),
+  SnapshotWorkload(World& world, CrossShardOptions options, std::int64_t ahead_ms_max)
+      : CrossShardWorkload(world, "moment", std::move(options)),
         ahead_ms_max_(ahead_ms_max),
         latest_(options_.keys) {}
   [[nodiscard]] std::string judge() override;
@@ -26,10 +26,10 @@ class MomentWorkload final : public SpreadWorkload {
  private:
   void act(std::size_t at) override;
   void read_all(std::size_t at) override { act(at); }
-  void check(std::size_t place, codec::Moment before, codec::Moment told);
+  void check(std::size_t place, codec::Timestamp before, codec::Timestamp told);
 
   const std::int64_t ahead_ms_max_;
-  std::vector<codec::Moment> latest_;  // that was told, by place
+  std::vector<codec::Timestamp> latest_;  // that was told, by place
 };
 
 }  // namespace ostraka::sim::internal

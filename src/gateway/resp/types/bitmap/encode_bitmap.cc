@@ -1,7 +1,7 @@
 // Commands on the bits of strings.
+#include "codec/resp/resp_number.h"
 #include "codec/types/bitmap.h"
 #include "codec/types/collection.h"
-#include "codec/resp/resp_number.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 
@@ -90,19 +90,19 @@ bool read_overflow(base::ByteView word, BitField::Overflow& overflow) {
 }
 
 // How many words a subcommand of BITFIELD takes; 0: there is none, or they are not all there.
-std::size_t read_change(Arguments words, BitField& field) {
+std::size_t read_change(Arguments args, BitField& field) {
   struct Row {
     std::string_view name;
     BitField::Change change;
-    std::size_t words;
+    std::size_t args;
   };
   constexpr Row kRows[] = {{"get", BitField::Change::none, 3},
                            {"set", BitField::Change::set, 4},
                            {"incrby", BitField::Change::increment, 4}};
   for (const Row& row : kRows) {
-    if (equals_ignoring_case(words[0], row.name) && words.size() >= row.words) {
+    if (equals_ignoring_case(args[0], row.name) && args.size() >= row.args) {
       field.change = row.change;
-      return row.words;
+      return row.args;
     }
   }
   return 0;
@@ -113,33 +113,33 @@ struct Fields {
   bool writes = false;
 };
 
-bool read_fields(const EncodeContext& context, Arguments words, Fields& fields, Plan& plan) {
+bool read_fields(const EncodeContext& context, Arguments args, Fields& fields, Plan& plan) {
   BitField::Overflow overflow = BitField::Overflow::wrap;
-  while (!words.empty()) {
-    if (words.size() > 1 && equals_ignoring_case(words[0], "overflow")) {
-      if (!read_overflow(words[1], overflow)) {
+  while (!args.empty()) {
+    if (args.size() > 1 && equals_ignoring_case(args[0], "overflow")) {
+      if (!read_overflow(args[1], overflow)) {
         return plan.fail("ERR Invalid OVERFLOW type specified");
       }
-      words = words.subspan(2);
+      args = args.subspan(2);
       continue;
     }
     BitField field{.overflow = overflow};
-    const std::size_t taken = read_change(words, field);
+    const std::size_t taken = read_change(args, field);
     if (taken == 0) {
       return plan.fail(text::kSyntax);
     }
-    if (!read_type(words[1], field)) {
+    if (!read_type(args[1], field)) {
       return plan.fail(kFieldType);
     }
     const bool writes = field.change != BitField::Change::none;
     const auto offset =
-        parse_offset(words[2], writes ? bits_of(context) : codec::kBitsMax, field.width);
+        parse_offset(args[2], writes ? bits_of(context) : codec::kBitsMax, field.width);
     if (!offset) {
       return plan.fail(kOffset);
     }
     field.offset = *offset;
     if (writes) {
-      const auto value = codec::parse_resp_integer(words[3]);
+      const auto value = codec::parse_resp_integer(args[3]);
       if (!value) {
         return plan.fail(text::kNotInteger);
       }
@@ -147,66 +147,66 @@ bool read_fields(const EncodeContext& context, Arguments words, Fields& fields, 
     }
     codec::append_field(fields.list, field);
     fields.writes = fields.writes || writes;
-    words = words.subspan(taken);
+    args = args.subspan(taken);
   }
   return true;
 }
 
 }  // namespace
 
-bool encode_setbit(const EncodeContext& context, Arguments words, Plan& plan) {
-  const auto offset = parse_offset(words[2], bits_of(context));
+bool encode_setbit(const EncodeContext& context, Arguments args, Plan& plan) {
+  const auto offset = parse_offset(args[2], bits_of(context));
   if (!offset) {
     return plan.fail(kOffset);
   }
-  if (words[3] != "0" && words[3] != "1") {
+  if (args[3] != "0" && args[3] != "1") {
     return plan.fail("ERR bit is not an integer or out of range");
   }
   plan.add({.code = OpCode::set_bit,
             .keyspace = context.keyspace,
-            .flags = words[3] == "1" ? codec::kBitOne : 0,
+            .flags = args[3] == "1" ? codec::kBitOne : 0,
             .number = static_cast<std::int64_t>(*offset),
-            .key = words[1]});
+            .key = args[1]});
   return true;
 }
 
-bool encode_getbit(const EncodeContext& context, Arguments words, Plan& plan) {
-  const auto offset = parse_offset(words[2], codec::kBitsMax);
+bool encode_getbit(const EncodeContext& context, Arguments args, Plan& plan) {
+  const auto offset = parse_offset(args[2], codec::kBitsMax);
   if (!offset) {
     return plan.fail(kOffset);
   }
   plan.add({.code = OpCode::get_bit,
             .keyspace = context.keyspace,
             .number = static_cast<std::int64_t>(*offset),
-            .key = words[1]});
+            .key = args[1]});
   return true;
 }
 
-bool encode_bitcount(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_bitcount(const EncodeContext& context, Arguments args, Plan& plan) {
   Operation count{
-      .code = OpCode::count_bits, .keyspace = context.keyspace, .number2 = -1, .key = words[1]};
-  if (words.size() > 2) {
-    if (words.size() == 3 || words.size() > 5) {
-      return refuse_if_present(context, words[1], text::kSyntax, 0, plan);
+      .code = OpCode::count_bits, .keyspace = context.keyspace, .number2 = -1, .key = args[1]};
+  if (args.size() > 2) {
+    if (args.size() == 3 || args.size() > 5) {
+      return refuse_if_present(context, args[1], text::kSyntax, 0, plan);
     }
-    const auto start = codec::parse_resp_integer(words[2]);
-    const auto end = codec::parse_resp_integer(words[3]);
+    const auto start = codec::parse_resp_integer(args[2]);
+    const auto end = codec::parse_resp_integer(args[3]);
     if (!start || !end) {
-      return refuse_if_present(context, words[1], text::kNotInteger, 0, plan);
+      return refuse_if_present(context, args[1], text::kNotInteger, 0, plan);
     }
     count.number = *start;
     count.number2 = *end;
     const bool is_inverted = *start < 0 && *end < 0 && *start > *end;  // the unit is not looked at
-    if (words.size() == 5 && !read_unit(words[4], count.flags) && !is_inverted) {
-      return refuse_if_present(context, words[1], text::kSyntax, 0, plan);
+    if (args.size() == 5 && !read_unit(args[4], count.flags) && !is_inverted) {
+      return refuse_if_present(context, args[1], text::kSyntax, 0, plan);
     }
   }
   plan.add(count);
   return true;
 }
 
-bool encode_bitpos(const EncodeContext& context, Arguments words, Plan& plan) {
-  const auto bit = codec::parse_resp_integer(words[2]);
+bool encode_bitpos(const EncodeContext& context, Arguments args, Plan& plan) {
+  const auto bit = codec::parse_resp_integer(args[2]);
   if (!bit) {
     return plan.fail(text::kNotInteger);
   }
@@ -215,28 +215,28 @@ bool encode_bitpos(const EncodeContext& context, Arguments words, Plan& plan) {
   }
   const std::int64_t if_absent = *bit == 1 ? -1 : 0;
   const auto refuse = [&](std::string_view error) {
-    return refuse_if_present(context, words[1], error, if_absent, plan);
+    return refuse_if_present(context, args[1], error, if_absent, plan);
   };
   Operation find{.code = OpCode::find_bit,
                  .keyspace = context.keyspace,
                  .flags = *bit == 1 ? codec::kBitOne : 0,
                  .number2 = -1,
-                 .key = words[1]};
-  if (words.size() > 6) {
+                 .key = args[1]};
+  if (args.size() > 6) {
     return refuse(text::kSyntax);
   }
-  if (words.size() > 3) {
-    const auto start = codec::parse_resp_integer(words[3]);
+  if (args.size() > 3) {
+    const auto start = codec::parse_resp_integer(args[3]);
     if (!start) {
       return refuse(text::kNotInteger);
     }
     find.number = *start;
   }
-  if (words.size() == 6 && !read_unit(words[5], find.flags)) {
+  if (args.size() == 6 && !read_unit(args[5], find.flags)) {
     return refuse(text::kSyntax);
   }
-  if (words.size() > 4) {
-    const auto end = codec::parse_resp_integer(words[4]);
+  if (args.size() > 4) {
+    const auto end = codec::parse_resp_integer(args[4]);
     if (!end) {
       return refuse(text::kNotInteger);
     }
@@ -248,36 +248,36 @@ bool encode_bitpos(const EncodeContext& context, Arguments words, Plan& plan) {
   return true;
 }
 
-bool encode_bitop(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_bitop(const EncodeContext& context, Arguments args, Plan& plan) {
   std::uint32_t flags = 0;
-  if (equals_ignoring_case(words[1], "or")) {
+  if (equals_ignoring_case(args[1], "or")) {
     flags = codec::kBitsOr;
-  } else if (equals_ignoring_case(words[1], "xor")) {
+  } else if (equals_ignoring_case(args[1], "xor")) {
     flags = codec::kBitsXor;
-  } else if (equals_ignoring_case(words[1], "not")) {
+  } else if (equals_ignoring_case(args[1], "not")) {
     flags = codec::kBitsNot;
-  } else if (!equals_ignoring_case(words[1], "and")) {
+  } else if (!equals_ignoring_case(args[1], "and")) {
     return plan.fail(text::kSyntax);
   }
-  if (flags == codec::kBitsNot && words.size() != 4) {
+  if (flags == codec::kBitsNot && args.size() != 4) {
     return plan.fail("ERR BITOP NOT must be called with a single source key.");
   }
   std::string sources;
-  for (const base::ByteView key : words.subspan(3)) {
+  for (const base::ByteView key : args.subspan(3)) {
     codec::append_item(sources, key);
   }
   plan.add({.code = OpCode::combine_bits,
             .keyspace = context.keyspace,
             .flags = flags,
-            .key = words[2],
+            .key = args[2],
             .value = sources});
   return true;
 }
 
 // BITFIELD, BITFIELD_RO
-bool encode_bitfield(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_bitfield(const EncodeContext& context, Arguments args, Plan& plan) {
   Fields fields;
-  if (!read_fields(context, words.subspan(2), fields, plan)) {
+  if (!read_fields(context, args.subspan(2), fields, plan)) {
     return false;
   }
   if (fields.writes && context.command == CommandId::bitfield_ro) {
@@ -285,7 +285,7 @@ bool encode_bitfield(const EncodeContext& context, Arguments words, Plan& plan) 
   }
   plan.add({.code = fields.writes ? OpCode::write_fields : OpCode::read_fields,
             .keyspace = context.keyspace,
-            .key = words[1],
+            .key = args[1],
             .value = fields.list});
   return true;
 }

@@ -4,8 +4,8 @@
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/types/geo/geo.h"
-#include "gateway/resp/types/geo/geo_search.h"
 #include "gateway/resp/types/geo/geo_arguments.h"
+#include "gateway/resp/types/geo/geo_search.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -46,25 +46,25 @@ std::uint32_t score_option(base::ByteView word) {
 
 }  // namespace
 
-bool encode_geoadd(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_geoadd(const EncodeContext& context, Arguments args, Plan& plan) {
   std::uint32_t flags = 0;
   std::size_t first = 2;
-  for (; first < words.size(); ++first) {
-    const std::uint32_t option = score_option(words[first]);
+  for (; first < args.size(); ++first) {
+    const std::uint32_t option = score_option(args[first]);
     if (option == 0) {
       break;
     }
     flags |= option;
   }
   constexpr std::uint32_t kBoth = codec::kScoreIfAbsent | codec::kScoreIfPresent;
-  const Arguments members = words.subspan(first);
+  const Arguments members = args.subspan(first);
   if (members.empty() || members.size() % 3 != 0 || (flags & kBoth) == kBoth) {
     return plan.fail(text::kSyntax);
   }
   std::string scored;
   for (std::size_t i = 0; i < members.size(); i += 3) {
-    GeoPlace place;
-    const std::string error = read_place(members[i], members[i + 1], place);
+    GeoPoint place;
+    const std::string error = parse_geo_point(members[i], members[i + 1], place);
     if (!error.empty()) {
       return plan.fail(error);
     }
@@ -77,37 +77,37 @@ bool encode_geoadd(const EncodeContext& context, Arguments words, Plan& plan) {
   plan.add({.code = OpCode::sorted_put,
             .keyspace = context.keyspace,
             .flags = flags,
-            .key = words[1],
+            .key = args[1],
             .value = scored});
   return true;
 }
 
 // GEOPOS, GEOHASH
-bool encode_geo_members(const EncodeContext& context, Arguments words, Plan& plan) {
-  plan.add_note(context.keyspace, words[1],
-                context.command == CommandId::geopos ? Note::geo_places : Note::geo_hashes);
-  add_scores_of(context, words[1], words.subspan(2), plan);
+bool encode_geo_members(const EncodeContext& context, Arguments args, Plan& plan) {
+  plan.add_note(context.keyspace, args[1],
+                context.command == CommandId::geopos ? Note::geo_positions : Note::geo_hashes);
+  add_scores_of(context, args[1], args.subspan(2), plan);
   return true;
 }
 
-bool encode_geodist(const EncodeContext& context, Arguments words, Plan& plan) {
-  if (words.size() > 5) {
+bool encode_geodist(const EncodeContext& context, Arguments args, Plan& plan) {
+  if (args.size() > 5) {
     return plan.fail(text::kSyntax);
   }
-  if (words.size() == 5 && !parse_unit(words[4])) {
+  if (args.size() == 5 && !parse_unit(args[4])) {
     return plan.fail(kUnknownUnit);
   }
-  plan.add_note(context.keyspace, words[1], Note::geo_distance,
-                words.size() == 5 ? words[4] : base::ByteView("m"));
-  add_scores_of(context, words[1], words.subspan(2, 2), plan);
+  plan.add_note(context.keyspace, args[1], Note::geo_distance,
+                args.size() == 5 ? args[4] : base::ByteView("m"));
+  add_scores_of(context, args[1], args.subspan(2, 2), plan);
   return true;
 }
 
 // A search around a place that is given, without STORE: the others take steps (job_geo.cc).
-bool encode_geo_search(const EncodeContext& context, Arguments words, Plan& plan) {
-  const base::ByteView key = words[source_of(context.command)];
+bool encode_geo_search(const EncodeContext& context, Arguments args, Plan& plan) {
+  const base::ByteView key = args[source_of(context.command)];
   GeoSearch search;
-  const std::string error = read_geo_search(context.command, words, GeoSource(), search);
+  const std::string error = read_geo_search(context.command, args, GeoSource(), search);
   if (!error.empty()) {  // Redis looks at the type of the key first
     plan.add({.code = OpCode::refuse,
               .keyspace = context.keyspace,

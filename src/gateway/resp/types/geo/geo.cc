@@ -79,7 +79,7 @@ struct Cell {
   friend bool operator==(const Cell&, const Cell&) = default;
 };
 
-Cell cell_of(GeoPlace place, unsigned steps) {
+Cell cell_of(GeoPoint place, unsigned steps) {
   return {.steps = steps,
           .column = fixed_of(place.longitude, kLongitudeMax, steps),
           .row = fixed_of(place.latitude, kLatitudeMax, steps)};
@@ -94,7 +94,7 @@ struct Bounds {
 
 // Meridians come nearer to each other towards the poles, so the far edge is the one that counts.
 Bounds bounds_of(const GeoShape& shape) {
-  const GeoPlace center = shape.center;
+  const GeoPoint center = shape.center;
   const double half_height = shape.is_box ? shape.height / 2 : shape.radius;
   const double half_width = shape.is_box ? shape.width / 2 : shape.radius;
   const double up = degrees(half_height / kEarthRadius);
@@ -133,9 +133,9 @@ double distance_along_meridian(double latitude, double other) {
 
 }  // namespace
 
-double score_of(GeoPlace place) { return cell_of(place, kStepsMax).scores().first; }
+double score_of(GeoPoint place) { return cell_of(place, kStepsMax).scores().first; }
 
-GeoPlace place_of(double score) {
+GeoPoint place_of(double score) {
   constexpr double kEnd = 18446744073709551616.0;  // 2^64: scores may be any number
   const std::uint64_t bits =
       score >= 0 && score < kEnd ? static_cast<std::uint64_t>(score) : std::uint64_t{0};
@@ -144,7 +144,7 @@ GeoPlace place_of(double score) {
           .latitude = std::clamp((cell.south() + cell.north()) / 2, -kLatitudeMax, kLatitudeMax)};
 }
 
-std::string geohash_of(GeoPlace place) {
+std::string geohash_of(GeoPoint place) {
   constexpr std::string_view kLetters = "0123456789bcdefghjkmnpqrstuvwxyz";
   constexpr double kPole = 90;  // elsewhere a geohash goes up to the poles
   constexpr unsigned kLetterBits = 5;
@@ -160,7 +160,7 @@ std::string geohash_of(GeoPlace place) {
   return text;
 }
 
-double distance_between(GeoPlace a, GeoPlace b) {
+double distance_between(GeoPoint a, GeoPoint b) {
   const double half_longitude = std::sin((radians(b.longitude) - radians(a.longitude)) / 2);
   if (half_longitude == 0) {
     return distance_along_meridian(a.latitude, b.latitude);
@@ -173,10 +173,10 @@ double distance_between(GeoPlace a, GeoPlace b) {
   return 2.0 * kEarthRadius * std::asin(std::sqrt(square));
 }
 
-std::optional<double> distance_inside(const GeoShape& shape, GeoPlace place) {
-  const GeoPlace center = shape.center;
+std::optional<double> distance_inside(const GeoShape& shape, GeoPoint place) {
+  const GeoPoint center = shape.center;
   if (shape.is_box) {
-    const GeoPlace abeam{.longitude = center.longitude, .latitude = place.latitude};
+    const GeoPoint abeam{.longitude = center.longitude, .latitude = place.latitude};
     if (distance_along_meridian(place.latitude, center.latitude) > shape.height / 2 ||
         distance_between(place, abeam) > shape.width / 2) {
       return std::nullopt;

@@ -14,23 +14,23 @@ namespace ostraka::gateway::resp {
 inline constexpr double kLongitudeMax = 180;
 inline constexpr double kLatitudeMax = 85.05112878;
 
-struct GeoPlace {
+struct GeoPoint {
   double longitude = 0;
   double latitude = 0;
 };
 
 // Requires a place within the bounds above.
-[[nodiscard]] double score_of(GeoPlace place);
+[[nodiscard]] double score_of(GeoPoint place);
 // The middle of the smallest cell.
-[[nodiscard]] GeoPlace place_of(double score);
+[[nodiscard]] GeoPoint place_of(double score);
 // The usual text of 11 characters, the last of which is always 0.
-[[nodiscard]] std::string geohash_of(GeoPlace place);
+[[nodiscard]] std::string geohash_of(GeoPoint place);
 // In metres.
-[[nodiscard]] double distance_between(GeoPlace a, GeoPlace b);
+[[nodiscard]] double distance_between(GeoPoint a, GeoPoint b);
 
 // A circle, or a box with edges along the meridians and parallels; lengths in metres.
 struct GeoShape {
-  GeoPlace center;
+  GeoPoint center;
   bool is_box = false;
   double radius = 0;
   double width = 0;
@@ -38,7 +38,7 @@ struct GeoShape {
 };
 
 // How far from the centre; nothing: outside.
-[[nodiscard]] std::optional<double> distance_inside(const GeoShape& shape, GeoPlace place);
+[[nodiscard]] std::optional<double> distance_inside(const GeoShape& shape, GeoPoint place);
 
 // [first, end)
 struct ScoreRange {

@@ -21,7 +21,7 @@ std::string print_fixed(double number, int digits) {
 
 }  // namespace
 
-std::string read_place(base::ByteView longitude, base::ByteView latitude, GeoPlace& place) {
+std::string parse_geo_point(base::ByteView longitude, base::ByteView latitude, GeoPoint& place) {
   const auto x = parse_score(longitude);
   const auto y = x ? parse_score(latitude) : std::nullopt;
   if (!x || !y) {
@@ -55,7 +55,7 @@ std::string print_distance(double distance) {
   return print_fixed(distance, kDigits);
 }
 
-void write_place(GeoPlace place, codec::RespWriter& reply) {
+void write_geo_point(GeoPoint place, codec::RespWriter& reply) {
   reply.array(2);
   reply.number(print_float(place.longitude));
   reply.number(print_float(place.latitude));

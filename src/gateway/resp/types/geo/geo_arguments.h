@@ -14,14 +14,14 @@
 namespace ostraka::gateway::resp {
 
 // Longitude and latitude. An error reply, or nothing.
-[[nodiscard]] std::string read_place(base::ByteView longitude, base::ByteView latitude,
-                                     GeoPlace& place);
+[[nodiscard]] std::string parse_geo_point(base::ByteView longitude, base::ByteView latitude,
+                                          GeoPoint& place);
 // Metres of a unit; nothing: unknown.
 [[nodiscard]] std::optional<double> parse_unit(base::ByteView word);
 inline constexpr std::string_view kUnknownUnit =
     "ERR unsupported unit provided. please use M, KM, FT, MI";
 
 [[nodiscard]] std::string print_distance(double distance);
-void write_place(GeoPlace place, codec::RespWriter& reply);
+void write_geo_point(GeoPoint place, codec::RespWriter& reply);
 
 }  // namespace ostraka::gateway::resp

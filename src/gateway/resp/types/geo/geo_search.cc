@@ -31,7 +31,7 @@ double read_double(base::Reader& in) { return std::bit_cast<double>(in.u64()); }
 
 // The members of one range that lie inside; false: the result is none of a range.
 bool add_found(const GeoSearch& search, const ResultValue& range, ResultReader& results,
-               std::vector<GeoFound>& found) {
+               std::vector<GeoMatch>& found) {
   ResultValue name;
   ResultValue score;
   for (std::int64_t i = 0; i + 1 < range.integer; i += 2) {
@@ -39,7 +39,7 @@ bool add_found(const GeoSearch& search, const ResultValue& range, ResultReader& 
         score.kind != ValueKind::bytes || score.bytes.size() != codec::kScoreBytes) {
       return false;
     }
-    GeoFound member{.name = name.bytes, .score = codec::decode_score(score.bytes)};
+    GeoMatch member{.name = name.bytes, .score = codec::decode_score(score.bytes)};
     member.place = place_of(member.score);
     const std::optional<double> distance = distance_inside(search.shape, member.place);
     if (distance) {
@@ -51,7 +51,7 @@ bool add_found(const GeoSearch& search, const ResultValue& range, ResultReader& 
   return range.integer % 2 == 0;
 }
 
-void put_in_order(const GeoSearch& search, std::vector<GeoFound>& found) {
+void put_in_order(const GeoSearch& search, std::vector<GeoMatch>& found) {
   const auto count = static_cast<std::uint64_t>(search.count);
   const bool is_limited = count != 0 && count < found.size();
   if (search.any && is_limited) {
@@ -59,7 +59,7 @@ void put_in_order(const GeoSearch& search, std::vector<GeoFound>& found) {
   }
   const bool descends = search.order == GeoSearch::Order::farthest;
   if (search.order != GeoSearch::Order::none) {
-    std::ranges::sort(found, [descends](const GeoFound& a, const GeoFound& b) {
+    std::ranges::sort(found, [descends](const GeoMatch& a, const GeoMatch& b) {
       if (a.distance != b.distance) {
         return descends ? a.distance > b.distance : a.distance < b.distance;
       }
@@ -93,10 +93,11 @@ codec::Operation range_between(model::KeyspaceId keyspace, base::ByteView key,
           .value = bounds};
 }
 
-std::optional<std::vector<GeoFound>> find_places(const GeoSearch& search, std::uint32_t operations,
-                                                 ResultReader& results,
-                                                 std::optional<codec::Failure>& failure) {
-  std::vector<GeoFound> found;
+std::optional<std::vector<GeoMatch>> find_geo_matches(const GeoSearch& search,
+                                                      std::uint32_t operations,
+                                                      ResultReader& results,
+                                                      std::optional<codec::Failure>& failure) {
+  std::vector<GeoMatch> found;
   ResultValue range;
   std::uint64_t looked_at = 0;
   for (std::uint32_t i = 0; i < operations; ++i) {
@@ -118,12 +119,12 @@ std::optional<std::vector<GeoFound>> find_places(const GeoSearch& search, std::u
   return found;
 }
 
-void write_places(const GeoSearch& search, const std::vector<GeoFound>& found,
-                  codec::RespWriter& reply) {
+void write_geo_matches(const GeoSearch& search, const std::vector<GeoMatch>& found,
+                       codec::RespWriter& reply) {
   const std::size_t details = (search.with_distance ? 1U : 0U) + (search.with_hash ? 1U : 0U) +
-                              (search.with_place ? 1U : 0U);
+                              (search.with_coordinates ? 1U : 0U);
   reply.array(found.size());
-  for (const GeoFound& member : found) {
+  for (const GeoMatch& member : found) {
     if (details != 0) {
       reply.array(1 + details);
     }
@@ -134,8 +135,8 @@ void write_places(const GeoSearch& search, const std::vector<GeoFound>& found,
     if (search.with_hash) {
       reply.integer(static_cast<std::int64_t>(member.score));
     }
-    if (search.with_place) {
-      write_place(member.place, reply);
+    if (search.with_coordinates) {
+      write_geo_point(member.place, reply);
     }
   }
 }
@@ -146,7 +147,7 @@ std::string encode_geo_search(const GeoSearch& search) {
   out.u8(static_cast<std::uint8_t>(
       static_cast<unsigned>(search.order) | (search.any ? kAny : 0) |
       (search.with_distance ? kDistance : 0) | (search.with_hash ? kHash : 0) |
-      (search.with_place ? kPlace : 0) | (search.shape.is_box ? kBox : 0)));
+      (search.with_coordinates ? kPlace : 0) | (search.shape.is_box ? kBox : 0)));
   out.i64(search.count);
   for (const double number :
        {search.unit, search.shape.center.longitude, search.shape.center.latitude,
@@ -163,7 +164,7 @@ bool decode_geo_search(base::ByteView encoded, GeoSearch& search) {
   search.any = (options & kAny) != 0;
   search.with_distance = (options & kDistance) != 0;
   search.with_hash = (options & kHash) != 0;
-  search.with_place = (options & kPlace) != 0;
+  search.with_coordinates = (options & kPlace) != 0;
   search.shape.is_box = (options & kBox) != 0;
   search.count = in.i64();
   for (double* const number :

@@ -6,8 +6,8 @@
 
 #include "base/bytes.h"
 #include "codec/command/operation.h"
-#include "codec/resp/resp_writer.h"
 #include "codec/command/result_value.h"
+#include "codec/resp/resp_writer.h"
 #include "gateway/resp/command_table.h"
 #include "gateway/resp/types/geo/geo.h"
 #include "model/ids.h"
@@ -31,7 +31,7 @@ struct GeoSearch {
   bool any = false;        // the first ones that are found, not the nearest ones
   bool with_distance = false;
   bool with_hash = false;
-  bool with_place = false;
+  bool with_coordinates = false;
   // STORE, STOREDIST
   std::optional<base::ByteView> destination;
   bool stores_distance = false;
@@ -47,12 +47,12 @@ struct GeoSource {
 // Which of the words is the sorted set.
 [[nodiscard]] std::size_t source_of(CommandId command);
 // The members that may be centres; none: the words alone say all.
-[[nodiscard]] std::vector<base::ByteView> centers_in(CommandId command, Arguments words);
+[[nodiscard]] std::vector<base::ByteView> centers_in(CommandId command, Arguments args);
 // Whether nothing may come between the steps of the search: it stores, or is part of a transaction
 // and reads its centre first.
-[[nodiscard]] bool geo_has_joined_steps(Arguments words, bool in_transaction);
+[[nodiscard]] bool geo_has_joined_steps(Arguments args, bool in_transaction);
 // An error reply, or nothing.
-[[nodiscard]] std::string read_geo_search(CommandId command, Arguments words,
+[[nodiscard]] std::string read_geo_search(CommandId command, Arguments args,
                                           const GeoSource& source, GeoSearch& search);
 
 // The bounds of each range of scores that has to be read, and the operation that does it.
@@ -60,21 +60,21 @@ struct GeoSource {
 [[nodiscard]] codec::Operation range_between(model::KeyspaceId keyspace, base::ByteView key,
                                              base::ByteView bounds);
 
-struct GeoFound {
+struct GeoMatch {
   base::ByteView name;
   double score = 0;
-  GeoPlace place = {};
+  GeoPoint place = {};
   double distance = 0;   // in metres
   std::size_t rank = 0;  // among those that were found
 };
 // What lies inside, in the order of the reply. Reads the results of all operations; nothing: they
 // do not fit. `failure` gets the first one.
-[[nodiscard]] std::optional<std::vector<GeoFound>> find_places(
+[[nodiscard]] std::optional<std::vector<GeoMatch>> find_geo_matches(
     const GeoSearch& search, std::uint32_t operations, codec::ResultReader& results,
     std::optional<codec::Failure>& failure);
 
-void write_places(const GeoSearch& search, const std::vector<GeoFound>& found,
-                  codec::RespWriter& reply);
+void write_geo_matches(const GeoSearch& search, const std::vector<GeoMatch>& found,
+                       codec::RespWriter& reply);
 
 // What a reply needs to know of a search that does not store, for the operation `note`.
 [[nodiscard]] std::string encode_geo_search(const GeoSearch& search);

@@ -1,8 +1,8 @@
 // What the words of GEOSEARCH, GEORADIUS and their relatives ask for.
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/command/errors.h"
-#include "gateway/resp/types/geo/geo_search.h"
 #include "gateway/resp/types/geo/geo_arguments.h"
+#include "gateway/resp/types/geo/geo_search.h"
 #include "gateway/resp/types/zset/score_text.h"
 
 #include <cstddef>
@@ -26,8 +26,8 @@ bool may_store(CommandId command) {
 // Goes through the words once; the first thing that is wrong is the error.
 class Words {
  public:
-  Words(CommandId command, Arguments words, const GeoSource* source, GeoSearch& search)
-      : command_(command), words_(words), source_(source), search_(search) {}
+  Words(CommandId command, Arguments args, const GeoSource* source, GeoSearch& search)
+      : command_(command), args_(args), source_(source), search_(search) {}
 
   // Without a source only centers() counts.
   std::string read() {
@@ -41,22 +41,22 @@ class Words {
     error_ = error;
     return false;
   }
-  [[nodiscard]] std::size_t left() const { return words_.size() - at_ - 1; }
+  [[nodiscard]] std::size_t left() const { return args_.size() - at_ - 1; }
   [[nodiscard]] bool is(std::string_view option) const {
-    return equals_ignoring_case(words_[at_], option);
+    return equals_ignoring_case(args_[at_], option);
   }
 
   bool read_center(std::size_t at) {
-    error_ = read_place(words_[at], words_[at + 1], search_.shape.center);
+    error_ = parse_geo_point(args_[at], args_[at + 1], search_.shape.center);
     return error_.empty();
   }
 
   bool read_member(std::size_t at) {
-    centers_.push_back(words_[at]);
+    centers_.push_back(args_[at]);
     if (source_ == nullptr || !source_->is_present) {
       return true;
     }
-    const auto known = source_->scores.find(words_[at]);
+    const auto known = source_->scores.find(args_[at]);
     if (known == source_->scores.end() || !known->second) {
       return fail("ERR could not decode requested zset member");
     }
@@ -65,13 +65,13 @@ class Words {
   }
 
   bool read_unit(std::size_t at) {
-    const auto unit = parse_unit(words_[at]);
+    const auto unit = parse_unit(args_[at]);
     search_.unit = unit.value_or(1);
     return unit ? true : fail(kUnknownUnit);
   }
 
   bool read_radius(std::size_t at) {
-    const auto radius = parse_score(words_[at]);
+    const auto radius = parse_score(args_[at]);
     if (!radius) {
       return fail("ERR need numeric radius");
     }
@@ -86,11 +86,11 @@ class Words {
   }
 
   bool read_box(std::size_t at) {
-    const auto width = parse_score(words_[at]);
+    const auto width = parse_score(args_[at]);
     if (!width) {
       return fail("ERR need numeric width");
     }
-    const auto height = parse_score(words_[at + 1]);
+    const auto height = parse_score(args_[at + 1]);
     if (!height) {
       return fail("ERR need numeric height");
     }
@@ -111,7 +111,7 @@ class Words {
     if (is_search(command_)) {
       at_ = source_of(command_) + 1;
       if (command_ == CommandId::geosearchstore) {
-        search_.destination = words_[1];
+        search_.destination = args_[1];
       }
       return true;
     }
@@ -125,7 +125,7 @@ class Words {
   }
 
   bool read_count() {
-    const auto count = codec::parse_resp_integer(words_[at_ + 1]);
+    const auto count = codec::parse_resp_integer(args_[at_ + 1]);
     if (!count) {
       return fail(text::kNotInteger);
     }
@@ -144,7 +144,7 @@ class Words {
     } else if (is("withhash")) {
       search_.with_hash = true;
     } else if (is("withcoord")) {
-      search_.with_place = true;
+      search_.with_coordinates = true;
     } else if (is("any")) {
       search_.any = true;
     } else if (is("asc")) {
@@ -179,13 +179,13 @@ class Words {
     return fail(text::kSyntax);
   }
 
-  bool pass(std::size_t words) {
-    at_ += words;
+  bool pass(std::size_t args) {
+    at_ += args;
     return true;
   }
 
   bool read_options() {
-    for (; at_ < words_.size(); ++at_) {
+    for (; at_ < args_.size(); ++at_) {
       if (read_flag()) {
         continue;
       }
@@ -195,7 +195,7 @@ class Words {
         }
       } else if (may_store(command_) && left() >= 1 && (is("store") || is("storedist"))) {
         search_.stores_distance = is("storedist");
-        search_.destination = words_[++at_];
+        search_.destination = args_[++at_];
       } else if (!is_search(command_)) {
         return fail(text::kSyntax);
       } else if (!read_shape()) {
@@ -206,8 +206,9 @@ class Words {
   }
 
   bool judge() {
-    const std::string name(words_[0]);
-    if (search_.destination && (search_.with_distance || search_.with_hash || search_.with_place)) {
+    const std::string name(args_[0]);
+    if (search_.destination &&
+        (search_.with_distance || search_.with_hash || search_.with_coordinates)) {
       return fail(std::string(command_ == CommandId::geosearchstore
                                   ? "ERR GEOSEARCHSTORE"
                                   : "ERR STORE option in GEORADIUS") +
@@ -229,7 +230,7 @@ class Words {
   }
 
   CommandId command_;
-  Arguments words_;
+  Arguments args_;
   const GeoSource* source_;
   GeoSearch& search_;
   std::size_t at_ = 0;
@@ -245,23 +246,23 @@ class Words {
 
 std::size_t source_of(CommandId command) { return command == CommandId::geosearchstore ? 2 : 1; }
 
-std::vector<base::ByteView> centers_in(CommandId command, Arguments words) {
+std::vector<base::ByteView> centers_in(CommandId command, Arguments args) {
   GeoSearch search;
-  Words reader(command, words, nullptr, search);
+  Words reader(command, args, nullptr, search);
   static_cast<void>(reader.read());
   return reader.centers();
 }
 
-bool geo_has_joined_steps(Arguments words, bool in_transaction) {
+bool geo_has_joined_steps(Arguments args, bool in_transaction) {
   GeoSearch search;
-  Words reader(find_command(words[0])->id, words, nullptr, search);
+  Words reader(find_command(args[0])->id, args, nullptr, search);
   static_cast<void>(reader.read());
   return search.destination.has_value() || (in_transaction && !reader.centers().empty());
 }
 
-std::string read_geo_search(CommandId command, Arguments words, const GeoSource& source,
+std::string read_geo_search(CommandId command, Arguments args, const GeoSource& source,
                             GeoSearch& search) {
-  return Words(command, words, &source, search).read();
+  return Words(command, args, &source, search).read();
 }
 
 }  // namespace ostraka::gateway::resp

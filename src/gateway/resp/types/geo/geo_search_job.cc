@@ -1,12 +1,12 @@
 // GEOSEARCH and its relatives around a member of the sorted set, and those that store what they
 // find: the first reads the members, the second what lies around them, if they are still where they
 // were. What stores runs where the shard is led, so nothing comes between its steps.
-#include "codec/types/collection.h"
 #include "codec/command/write_reason.h"
+#include "codec/types/collection.h"
 #include "codec/types/score.h"
 #include "gateway/resp/command/errors.h"
-#include "gateway/resp/types/geo/geo_search.h"
 #include "gateway/resp/command/job.h"
+#include "gateway/resp/types/geo/geo_search.h"
 
 #include <string>
 #include <utility>
@@ -24,13 +24,13 @@ constexpr std::uint32_t kSortedSet = codec::flags_for(codec::DataType::sorted_se
 
 class GeoSearchJob final : public Job {
  public:
-  JobNext start(JobContext& context, Arguments words) override {
+  JobNext start(JobContext& context, Arguments args) override {
     keyspace_ = context.client.database.keyspace;
-    command_ = find_command(words[0])->id;
-    texts_.assign(words.begin(), words.end());
-    words_.assign(texts_.begin(), texts_.end());
-    key_ = words_[source_of(command_)];
-    centers_ = centers_in(command_, words_);
+    command_ = find_command(args[0])->id;
+    texts_.assign(args.begin(), args.end());
+    args_.assign(texts_.begin(), texts_.end());
+    key_ = args_[source_of(command_)];
+    centers_ = centers_in(command_, args_);
     return ask_for_centers(context);
   }
 
@@ -115,7 +115,7 @@ class GeoSearchJob final : public Job {
 
   JobNext search(JobContext& context) {
     search_ = {};
-    const std::string error = read_geo_search(command_, words_, source_, search_);
+    const std::string error = read_geo_search(command_, args_, source_, search_);
     if (!error.empty()) {
       return fail(context, error);
     }
@@ -134,16 +134,16 @@ class GeoSearchJob final : public Job {
 
   JobNext finish(JobContext& context, ResultReader& results) {
     std::optional<codec::Failure> failure;
-    const auto found = find_places(search_, ranges_, results, failure);
+    const auto found = find_geo_matches(search_, ranges_, results, failure);
     if (!found || failure) {
       return fail(context, failure ? failure_reply(*failure) : text::kBadResults);
     }
     return answer(context, *found);
   }
 
-  JobNext answer(JobContext& context, const std::vector<GeoFound>& found) {
+  JobNext answer(JobContext& context, const std::vector<GeoMatch>& found) {
     if (!search_.destination) {
-      write_places(search_, found, context.reply);
+      write_geo_matches(search_, found, context.reply);
       return JobNext::done;
     }
     step_ = Step::store;
@@ -156,7 +156,7 @@ class GeoSearchJob final : public Job {
     if (!found.empty()) {
       const bool is_search = command_ == CommandId::geosearchstore;
       std::string members;
-      for (const GeoFound& member : found) {
+      for (const GeoMatch& member : found) {
         const double score =
             search_.stores_distance ? member.distance / search_.unit : member.score;
         codec::append_item(members, codec::encode_score(score));
@@ -175,7 +175,7 @@ class GeoSearchJob final : public Job {
   CommandId command_ = CommandId::geosearch;
   model::KeyspaceId keyspace_;
   std::vector<std::string> texts_;
-  std::vector<base::ByteView> words_;  // of texts_
+  std::vector<base::ByteView> args_;  // of texts_
   base::ByteView key_;
   std::vector<base::ByteView> centers_;
   Step step_ = Step::centers;

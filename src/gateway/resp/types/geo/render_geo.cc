@@ -1,10 +1,10 @@
 // Replies of GEO commands.
 #include "codec/types/score.h"
 #include "gateway/resp/command/errors.h"
-#include "gateway/resp/types/geo/geo.h"
-#include "gateway/resp/types/geo/geo_search.h"
-#include "gateway/resp/types/geo/geo_arguments.h"
 #include "gateway/resp/command/plan.h"
+#include "gateway/resp/types/geo/geo.h"
+#include "gateway/resp/types/geo/geo_arguments.h"
+#include "gateway/resp/types/geo/geo_search.h"
 
 #include <optional>
 
@@ -17,7 +17,7 @@ using codec::ResultValue;
 using codec::ValueKind;
 
 // A score, or nil where there is no such member.
-bool next_place(ResultReader& results, std::optional<GeoPlace>& place) {
+bool next_place(ResultReader& results, std::optional<GeoPoint>& place) {
   ResultValue score;
   if (!results.take(score)) {
     return false;
@@ -31,7 +31,7 @@ bool next_place(ResultReader& results, std::optional<GeoPlace>& place) {
 
 bool write_members(Note note, std::int64_t members, ResultReader& results, RespWriter& reply) {
   reply.array(static_cast<std::size_t>(members));
-  std::optional<GeoPlace> place;
+  std::optional<GeoPoint> place;
   for (std::int64_t i = 0; i < members; ++i) {
     if (!next_place(results, place)) {
       return false;
@@ -39,7 +39,7 @@ bool write_members(Note note, std::int64_t members, ResultReader& results, RespW
     if (note == Note::geo_hashes) {
       place ? reply.bulk(geohash_of(*place)) : reply.null();
     } else if (place) {
-      write_place(*place, reply);
+      write_geo_point(*place, reply);
     } else {
       reply.null_array();
     }
@@ -50,8 +50,8 @@ bool write_members(Note note, std::int64_t members, ResultReader& results, RespW
 // `unit` is the word of the command.
 bool write_distance(base::ByteView unit, std::int64_t members, ResultReader& results,
                     RespWriter& reply) {
-  std::optional<GeoPlace> from;
-  std::optional<GeoPlace> to;
+  std::optional<GeoPoint> from;
+  std::optional<GeoPoint> to;
   const std::optional<double> metres = parse_unit(unit);
   if (members != 2 || !metres || !next_place(results, from) || !next_place(results, to)) {
     return false;
@@ -71,14 +71,14 @@ bool write_search(base::ByteView asked, std::uint32_t ranges, ResultReader& resu
   if (!decode_geo_search(asked, search)) {
     return false;
   }
-  const auto found = find_places(search, ranges, results, failure);
+  const auto found = find_geo_matches(search, ranges, results, failure);
   if (!found) {
     return false;
   }
   if (failure) {
     reply.error(failure_reply(*failure));
   } else {
-    write_places(search, *found, reply);
+    write_geo_matches(search, *found, reply);
   }
   return true;
 }

@@ -1,8 +1,8 @@
 // Fields of hashes that expire: HEXPIRE, HTTL and their kind as in Redis 7.4; HGETEX, HSETEX and
 // HGETDEL as in 8.0.
+#include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
 #include "codec/types/field_expiry.h"
-#include "codec/resp/resp_number.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 
@@ -42,7 +42,7 @@ const FieldTime* field_time_named(base::ByteView word) {
 
 // `FIELDS count ...` at the end of a command, and what Redis says of a bad count there.
 struct FieldList {
-  std::size_t words_each = 1;
+  std::size_t arguments_each = 1;
   std::string_view not_positive = "ERR Number of fields must be a positive integer";
   std::string_view another = "ERR The `numfields` parameter must match the number of arguments";
 };
@@ -50,10 +50,10 @@ struct FieldList {
 // Reads the words of one command into its operation. The first mistake is the one that is told.
 class FieldCommand {
  public:
-  FieldCommand(const EncodeContext& context, Arguments words, codec::OpCode code)
+  FieldCommand(const EncodeContext& context, Arguments args, codec::OpCode code)
       : context_(context),
-        words_(words),
-        operation_{.code = code, .keyspace = context.keyspace, .key = words[1]} {}
+        args_(args),
+        operation_{.code = code, .keyspace = context.keyspace, .key = args[1]} {}
 
   void add_flags(std::uint32_t flags) { operation_.flags |= flags; }
   [[nodiscard]] bool has_any(std::uint32_t flags) const { return (operation_.flags & flags) != 0; }
@@ -74,25 +74,25 @@ class FieldCommand {
     } else if (*number > (kFieldTimeMax - (time.from_now ? context_.now_ms : 0)) / unit) {
       refuse(invalid_expire(spec_of(context_.command).name));
     } else {
-      operation_.deadline_ms = *number * unit;
-      add_flags(codec::kFieldTimed | (time.from_now ? codec::kFieldFromNow : 0));
+      operation_.expiry_ms = *number * unit;
+      add_flags(codec::kFieldSetsExpiry | (time.from_now ? codec::kFieldFromNow : 0));
     }
   }
 
   void read_fields(std::size_t at, const FieldList& form = {}) {
-    if (at + 1 >= words_.size() || !equals_ignoring_case(words_[at], "fields")) {
+    if (at + 1 >= args_.size() || !equals_ignoring_case(args_[at], "fields")) {
       refuse("ERR Mandatory argument FIELDS is missing or not at the right position");
       return;
     }
-    const Arguments rest = words_.subspan(at + 2);
-    const std::int64_t count = codec::parse_resp_integer(words_[at + 1]).value_or(0);
+    const Arguments rest = args_.subspan(at + 2);
+    const std::int64_t count = codec::parse_resp_integer(args_[at + 1]).value_or(0);
     if (count < 1) {
       refuse(form.not_positive);
-    } else if (static_cast<std::size_t>(count) * form.words_each != rest.size()) {
+    } else if (static_cast<std::size_t>(count) * form.arguments_each != rest.size()) {
       refuse(form.another);
     }
     for (std::size_t i = 0; i < rest.size() && mistake_.empty(); ++i) {
-      if (i % form.words_each == 0 && rest[i].size() > kElementNameMax) {
+      if (i % form.arguments_each == 0 && rest[i].size() > kElementNameMax) {
         refuse(text::kNameTooLong);
       }
       codec::append_item(list_, rest[i]);
@@ -113,7 +113,7 @@ class FieldCommand {
 
  private:
   const EncodeContext& context_;
-  Arguments words_;
+  Arguments args_;
   codec::Operation operation_;
   std::string list_;
   std::string mistake_;
@@ -121,17 +121,17 @@ class FieldCommand {
 
 }  // namespace
 
-bool encode_hexpire(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_hexpire(const EncodeContext& context, Arguments args, Plan& plan) {
   constexpr std::pair<std::string_view, std::uint32_t> kConditions[] = {
       {"nx", codec::kExpireIfNone},
       {"xx", codec::kExpireIfSome},
       {"gt", codec::kExpireIfGreater},
       {"lt", codec::kExpireIfLess}};
-  FieldCommand command(context, words, codec::OpCode::field_expire);
-  command.read_time(words[2], *std::ranges::find(kFieldTimes, context.command, &FieldTime::setter));
+  FieldCommand command(context, args, codec::OpCode::field_expire);
+  command.read_time(args[2], *std::ranges::find(kFieldTimes, context.command, &FieldTime::setter));
   std::size_t fields_at = 3;
   for (const auto& [name, flag] : kConditions) {
-    if (equals_ignoring_case(words[3], name)) {
+    if (equals_ignoring_case(args[3], name)) {
       command.add_flags(flag);
       ++fields_at;
     }
@@ -141,75 +141,75 @@ bool encode_hexpire(const EncodeContext& context, Arguments words, Plan& plan) {
   return command.add_to(plan);
 }
 
-bool encode_httl(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_httl(const EncodeContext& context, Arguments args, Plan& plan) {
   const FieldTime& time = *std::ranges::find(kFieldTimes, context.command, &FieldTime::getter);
-  FieldCommand command(context, words, codec::OpCode::field_deadlines);
+  FieldCommand command(context, args, codec::OpCode::field_expiries);
   command.add_flags((time.in_seconds ? codec::kFieldSeconds : 0) |
                     (time.from_now ? codec::kFieldFromNow : 0));
   command.read_fields(2);
   return command.add_to(plan);
 }
 
-bool encode_hpersist(const EncodeContext& context, Arguments words, Plan& plan) {
-  FieldCommand command(context, words, codec::OpCode::field_expire);
+bool encode_hpersist(const EncodeContext& context, Arguments args, Plan& plan) {
+  FieldCommand command(context, args, codec::OpCode::field_expire);
   command.read_fields(2);
   return command.add_to(plan);
 }
 
 // As HGETEX with PXAT 0.
-bool encode_hgetdel(const EncodeContext& context, Arguments words, Plan& plan) {
-  FieldCommand command(context, words, codec::OpCode::field_expire);
-  command.add_flags(codec::kFieldValues | codec::kFieldTimed);
+bool encode_hgetdel(const EncodeContext& context, Arguments args, Plan& plan) {
+  FieldCommand command(context, args, codec::OpCode::field_expire);
+  command.add_flags(codec::kFieldValues | codec::kFieldSetsExpiry);
   command.read_fields(2);
   return command.add_to(plan);
 }
 
-bool encode_hgetex(const EncodeContext& context, Arguments words, Plan& plan) {
-  const FieldTime* const time = field_time_named(words[2]);
-  if (time == nullptr && !equals_ignoring_case(words[2], "persist")) {
-    FieldCommand read(context, words, codec::OpCode::element_get);
+bool encode_hgetex(const EncodeContext& context, Arguments args, Plan& plan) {
+  const FieldTime* const time = field_time_named(args[2]);
+  if (time == nullptr && !equals_ignoring_case(args[2], "persist")) {
+    FieldCommand read(context, args, codec::OpCode::element_get);
     read.add_flags(codec::flags_for(codec::DataType::hash));
     read.read_fields(2);
     return read.add_to(plan);
   }
-  FieldCommand command(context, words, codec::OpCode::field_expire);
+  FieldCommand command(context, args, codec::OpCode::field_expire);
   command.add_flags(codec::kFieldValues);
   if (time != nullptr) {
-    command.read_time(words[3], *time);
+    command.read_time(args[3], *time);
   }
   command.read_fields(time != nullptr ? 4 : 3);
   return command.add_to(plan);
 }
 
 // Of this one alone Redis tells mistakes before it looks at the key.
-bool encode_hsetex(const EncodeContext& context, Arguments words, Plan& plan) {
-  FieldCommand command(context, words, codec::OpCode::field_put);
+bool encode_hsetex(const EncodeContext& context, Arguments args, Plan& plan) {
+  FieldCommand command(context, args, codec::OpCode::field_put);
   std::size_t at = 2;
-  for (; at < words.size() && !equals_ignoring_case(words[at], "fields"); ++at) {
-    const FieldTime* const time = field_time_named(words[at]);
-    const bool if_absent = equals_ignoring_case(words[at], "fnx");
-    if (if_absent || equals_ignoring_case(words[at], "fxx")) {
+  for (; at < args.size() && !equals_ignoring_case(args[at], "fields"); ++at) {
+    const FieldTime* const time = field_time_named(args[at]);
+    const bool if_absent = equals_ignoring_case(args[at], "fnx");
+    if (if_absent || equals_ignoring_case(args[at], "fxx")) {
       if (command.has_any(codec::kSetIfAbsent | codec::kSetIfPresent)) {
         command.refuse("ERR Only one of FXX or FNX arguments can be specified");
       }
       command.add_flags(if_absent ? codec::kSetIfAbsent : codec::kSetIfPresent);
-    } else if (time == nullptr && !equals_ignoring_case(words[at], "keepttl")) {
+    } else if (time == nullptr && !equals_ignoring_case(args[at], "keepttl")) {
       constexpr std::size_t kShownMax = 128;
-      command.refuse("ERR unknown argument: " + std::string(words[at].substr(0, kShownMax)));
-    } else if (command.has_any(codec::kFieldTimed | codec::kSetKeepDeadline)) {
+      command.refuse("ERR unknown argument: " + std::string(args[at].substr(0, kShownMax)));
+    } else if (command.has_any(codec::kFieldSetsExpiry | codec::kSetKeepTtl)) {
       command.refuse("ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified");
     } else if (time == nullptr) {
-      command.add_flags(codec::kSetKeepDeadline);
-    } else if (++at < words.size()) {
-      command.read_time(words[at], *time);
+      command.add_flags(codec::kSetKeepTtl);
+    } else if (++at < args.size()) {
+      command.read_time(args[at], *time);
     }
   }
   const std::string arity = wrong_arity("hsetex");
-  if (at + 1 >= words.size()) {
+  if (at + 1 >= args.size()) {
     command.refuse(arity);
   }
   command.read_fields(
-      at, {.words_each = 2, .not_positive = "ERR invalid number of fields", .another = arity});
+      at, {.arguments_each = 2, .not_positive = "ERR invalid number of fields", .another = arity});
   return command.mistake().empty() ? command.add_to(plan) : plan.fail(command.mistake());
 }
 

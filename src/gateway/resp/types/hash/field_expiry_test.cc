@@ -64,7 +64,7 @@ TEST_F(ExpiringFields, AFieldGoesAtItsMillisecondAndTheKeyWithTheLast) {
   EXPECT_EQ(ask("RPUSH h x"), ":1\r\n");
 }
 
-TEST_F(ExpiringFields, SumsKeepADeadlineAndANewValueDoesNot) {
+TEST_F(ExpiringFields, SumsKeepAnExpiryAndANewValueDoesNot) {
   ask("HEXPIRE h 10 FIELDS 3 a b c");
   ask("HSET h a 5");
   ask("HINCRBY h b 1");
@@ -97,7 +97,7 @@ TEST_F(ExpiringFields, AWatchedHashChangesWhenAFieldExpires) {
   }
 }
 
-TEST_F(ExpiringFields, ValuesAndDeadlinesInOneCommand) {
+TEST_F(ExpiringFields, ValuesAndExpiriesInOneCommand) {
   EXPECT_EQ(ask("HSETEX h FNX EX 5 FIELDS 2 d 4 a 0"), ":0\r\n");
   EXPECT_EQ(ask("HSETEX h EX 5 FXX FIELDS 2 a 7 b 8"), ":1\r\n");
   EXPECT_EQ(ask("HSETEX h KEEPTTL FIELDS 1 a 9"), ":1\r\n");
@@ -108,7 +108,7 @@ TEST_F(ExpiringFields, ValuesAndDeadlinesInOneCommand) {
   EXPECT_EQ(ask("HGETDEL h FIELDS 2 a a"), "*2\r\n$1\r\n9\r\n$-1\r\n");
 }
 
-TEST_F(ExpiringFields, DeadlinesGoWithTheValue) {
+TEST_F(ExpiringFields, ExpiriesGoWithTheValue) {
   ask("HEXPIRE h 10 FIELDS 1 a");
   ask("HEXPIRE h 20 FIELDS 1 b");
   const std::string payload = strings("DUMP h").at(0);

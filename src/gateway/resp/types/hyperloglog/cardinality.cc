@@ -9,7 +9,7 @@ namespace ostraka::gateway::resp {
 namespace {
 
 constexpr unsigned kIndexBits = 14;
-static_assert(codec::kRegisters == std::size_t{1} << kIndexBits);
+static_assert(codec::kHllRegisters == std::size_t{1} << kIndexBits);
 constexpr std::size_t kRankMax = 64 - kIndexBits + 1;
 constexpr std::uint64_t kSeed = 0xadc83b19;
 
@@ -69,17 +69,17 @@ double tau(double x) {
 
 }  // namespace
 
-codec::RegisterMark mark_of(base::ByteView element) {
+codec::HllUpdate mark_of(base::ByteView element) {
   const std::uint64_t hash = hash_of(element);
   // The highest rank ends the search in a hash that has only zeros left.
   const std::uint64_t rest = hash >> kIndexBits | std::uint64_t{1} << (kRankMax - 1);
-  return {.index = static_cast<std::uint16_t>(hash % codec::kRegisters),
+  return {.index = static_cast<std::uint16_t>(hash % codec::kHllRegisters),
           .rank = static_cast<std::uint8_t>(std::countr_zero(rest) + 1)};
 }
 
-std::int64_t estimate_cardinality(const RankCounts& counts) {
+std::int64_t estimate_cardinality(const RegisterHistogram& counts) {
   constexpr double kAlpha = 0.721347520444481703680;  // 1 / (2 ln 2)
-  constexpr auto kCount = static_cast<double>(codec::kRegisters);
+  constexpr auto kCount = static_cast<double>(codec::kHllRegisters);
   double sum = kCount * tau((kCount - static_cast<double>(counts[kRankMax])) / kCount);
   for (std::size_t rank = kRankMax - 1; rank > 0; --rank) {
     sum += static_cast<double>(counts[rank]);

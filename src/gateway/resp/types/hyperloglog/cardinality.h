@@ -12,10 +12,10 @@
 
 namespace ostraka::gateway::resp {
 
-[[nodiscard]] codec::RegisterMark mark_of(base::ByteView element);
+[[nodiscard]] codec::HllUpdate mark_of(base::ByteView element);
 
 // How many registers have each rank.
-using RankCounts = std::array<std::int64_t, codec::kRegisterRanks>;
-[[nodiscard]] std::int64_t estimate_cardinality(const RankCounts& counts);
+using RegisterHistogram = std::array<std::int64_t, codec::kHllRanks>;
+[[nodiscard]] std::int64_t estimate_cardinality(const RegisterHistogram& counts);
 
 }  // namespace ostraka::gateway::resp

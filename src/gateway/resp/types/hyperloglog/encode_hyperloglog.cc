@@ -1,8 +1,8 @@
 // PFADD, PFCOUNT, PFMERGE. Elements are hashed here, once, so the log has three bytes of each.
 #include "codec/types/collection.h"
 #include "codec/types/hyperloglog.h"
-#include "gateway/resp/types/hyperloglog/cardinality.h"
 #include "gateway/resp/command/encoders.h"
+#include "gateway/resp/types/hyperloglog/cardinality.h"
 
 #include <string>
 
@@ -12,36 +12,33 @@ namespace {
 using codec::OpCode;
 
 // An operation on the first key and those behind it.
-bool add_union(const EncodeContext& context, Arguments words, OpCode code, Plan& plan) {
+bool add_union(const EncodeContext& context, Arguments args, OpCode code, Plan& plan) {
   std::string others;
-  for (const base::ByteView key : words.subspan(2)) {
+  for (const base::ByteView key : args.subspan(2)) {
     codec::append_item(others, key);
   }
-  plan.add({.code = code, .keyspace = context.keyspace, .key = words[1], .value = others});
+  plan.add({.code = code, .keyspace = context.keyspace, .key = args[1], .value = others});
   return true;
 }
 
 }  // namespace
 
-bool encode_pfadd(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_pfadd(const EncodeContext& context, Arguments args, Plan& plan) {
   std::string marks;
-  for (const base::ByteView element : words.subspan(2)) {
-    codec::append_mark(marks, mark_of(element));
+  for (const base::ByteView element : args.subspan(2)) {
+    codec::append_hll_update(marks, mark_of(element));
   }
-  plan.add({.code = OpCode::raise_registers,
-            .keyspace = context.keyspace,
-            .key = words[1],
-            .value = marks});
+  plan.add({.code = OpCode::hll_add, .keyspace = context.keyspace, .key = args[1], .value = marks});
   return true;
 }
 
-bool encode_pfcount(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_pfcount(const EncodeContext& context, Arguments args, Plan& plan) {
   plan.render_as(Render::cardinality);
-  return add_union(context, words, OpCode::register_ranks, plan);
+  return add_union(context, args, OpCode::hll_histogram, plan);
 }
 
-bool encode_pfmerge(const EncodeContext& context, Arguments words, Plan& plan) {
-  return add_union(context, words, OpCode::merge_registers, plan);
+bool encode_pfmerge(const EncodeContext& context, Arguments args, Plan& plan) {
+  return add_union(context, args, OpCode::hll_merge, plan);
 }
 
 }  // namespace ostraka::gateway::resp

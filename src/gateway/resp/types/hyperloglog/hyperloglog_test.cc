@@ -17,11 +17,11 @@ using testing::World;
 class HyperLogLogCommands : public ::testing::Test {
  protected:
   std::string add(const std::string& key, int first, int end) {
-    std::vector<std::string> words = {"PFADD", key};
+    std::vector<std::string> args = {"PFADD", key};
     for (int i = first; i < end; ++i) {
-      words.push_back("element:" + std::to_string(i));
+      args.push_back("element:" + std::to_string(i));
     }
-    return client->command(words);
+    return client->command(args);
   }
   World world;
   std::unique_ptr<Client> client = world.connect();

@@ -18,9 +18,9 @@ class Dumps : public ::testing::Test {
  protected:
   std::string restore(const std::string& key, const std::string& payload,
                       const std::vector<std::string>& options = {}) {
-    std::vector<std::string> words = {"RESTORE", key, "0", payload};
-    words.insert(words.end(), options.begin(), options.end());
-    return client->command(words);
+    std::vector<std::string> args = {"RESTORE", key, "0", payload};
+    args.insert(args.end(), options.begin(), options.end());
+    return client->command(args);
   }
   // The integer 10, as Redis 7.0 writes it.
   const std::string ten{"\x00\xc0\x0a\x0a\x00\x6e\x9f\x57\x45\x0e\xae\x63\xbb", 13};

@@ -1,12 +1,12 @@
 // DUMP and RESTORE: a value as Redis writes it. The value is read and written by the operations of
 // its type.
-#include "codec/types/collection.h"
 #include "codec/command/write_reason.h"
 #include "codec/resp/resp_number.h"
+#include "codec/types/collection.h"
 #include "codec/types/stream.h"
-#include "gateway/resp/types/stream/dump_stream.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
+#include "gateway/resp/types/stream/dump_stream.h"
 #include "rdb/encoding.h"
 #include "rdb/value.h"
 
@@ -47,20 +47,20 @@ constexpr Read kReads[] = {
     {DataType::string, OpCode::get, 0, 0},
     {DataType::list, OpCode::list_range, 0, -1},
     {DataType::hash, OpCode::element_all,
-     codec::flags_for(DataType::hash, kPairs | codec::kElementDeadlines), 0},
+     codec::flags_for(DataType::hash, kPairs | codec::kElementExpiries), 0},
     {DataType::set, OpCode::element_all, codec::flags_for(DataType::set, codec::kElementNames), 0},
     {DataType::sorted_set, OpCode::sorted_range, kPairs, -1},
 };
 
 struct DumpedValue final : rdb::Visitor {
   void on_item(std::string item) override { items.push_back(std::move(item)); }
-  void on_deadline(std::int64_t ms) override { base::Writer(deadlines).i64(ms); }
+  void on_expiry(std::int64_t ms) override { base::Writer(expiries).i64(ms); }
   void on_entry(rdb::StreamEntry entry) override { entries.push_back(std::move(entry)); }
   void on_stream(rdb::StreamState rest) override { state = std::move(rest); }
 
   DataType type = DataType::string;
   std::vector<std::string> items;
-  std::string deadlines;  // of fields, as field_put takes them
+  std::string expiries;  // of fields, as field_put takes them
   std::vector<rdb::StreamEntry> entries;
   rdb::StreamState state;
 };
@@ -106,21 +106,21 @@ bool read_number(base::ByteView word, std::int64_t max, std::string_view refusal
   return options.error.empty();
 }
 
-RestoreOptions read_restore_options(Arguments words) {
+RestoreOptions read_restore_options(Arguments args) {
   constexpr std::int64_t kFrequencyMax = 255;
   constexpr std::int64_t kIdleMax = std::int64_t{1} << 62;
   RestoreOptions options;
-  for (std::size_t i = 0; i < words.size() && options.error.empty(); ++i) {
-    const bool has_value = i + 1 < words.size();
-    if (equals_ignoring_case(words[i], "replace")) {
+  for (std::size_t i = 0; i < args.size() && options.error.empty(); ++i) {
+    const bool has_value = i + 1 < args.size();
+    if (equals_ignoring_case(args[i], "replace")) {
       options.replaces = true;
-    } else if (equals_ignoring_case(words[i], "absttl")) {
+    } else if (equals_ignoring_case(args[i], "absttl")) {
       options.is_absolute = true;
-    } else if (has_value && equals_ignoring_case(words[i], "idletime")) {
+    } else if (has_value && equals_ignoring_case(args[i], "idletime")) {
       static_cast<void>(
-          read_number(words[++i], kIdleMax, "ERR Invalid IDLETIME value, must be >= 0", options));
-    } else if (has_value && equals_ignoring_case(words[i], "freq")) {
-      static_cast<void>(read_number(words[++i], kFrequencyMax,
+          read_number(args[++i], kIdleMax, "ERR Invalid IDLETIME value, must be >= 0", options));
+    } else if (has_value && equals_ignoring_case(args[i], "freq")) {
+      static_cast<void>(read_number(args[++i], kFrequencyMax,
                                     "ERR Invalid FREQ value, must be >= 0 and <= 255", options));
     } else {
       options.error = text::kSyntax;
@@ -158,9 +158,9 @@ std::string plan_value(const DumpedValue& value, Operation& put, std::string& li
     put.code = OpCode::list_push;
   } else if (value.type == DataType::sorted_set) {
     put.code = OpCode::sorted_put;
-  } else if (!value.deadlines.empty()) {
+  } else if (!value.expiries.empty()) {
     put.code = OpCode::field_put;
-    put.key2 = value.deadlines;
+    put.key2 = value.expiries;
   } else {
     put.code = OpCode::element_put;
     put.flags = codec::flags_for(value.type);
@@ -169,7 +169,8 @@ std::string plan_value(const DumpedValue& value, Operation& put, std::string& li
 }
 
 // A value whose time has passed is never there: nobody may hear of it.
-void plan_past(const EncodeContext& context, base::ByteView key, bool replaces, Plan& plan) {
+void plan_historical_read(const EncodeContext& context, base::ByteView key, bool replaces,
+                          Plan& plan) {
   const OpCode code = replaces ? OpCode::remove : OpCode::exists;
   plan.add({.code = code, .keyspace = context.keyspace, .key = key});
   if (!replaces) {  // a guard of RESTORE has something behind it
@@ -183,7 +184,7 @@ void plan_past(const EncodeContext& context, base::ByteView key, bool replaces, 
 bool dump_items(DataType type, const ResultValue& value, ResultReader& results,
                 std::optional<std::string>& payload) {
   std::vector<base::ByteView> items;
-  std::vector<std::int64_t> deadlines;
+  std::vector<std::int64_t> expiries;
   if (value.kind == ValueKind::bytes) {
     items.push_back(value.bytes);
   }
@@ -195,44 +196,44 @@ bool dump_items(DataType type, const ResultValue& value, ResultReader& results,
     if (item.kind == ValueKind::bytes) {
       items.push_back(item.bytes);
     } else if (item.kind == ValueKind::integer && items.size() >= 2) {
-      deadlines.resize(items.size() / 2);
-      deadlines.back() = item.integer;
+      expiries.resize(items.size() / 2);
+      expiries.back() = item.integer;
     } else {
       return false;
     }
   }
   if (!items.empty()) {
     payload =
-        type == DataType::hash ? rdb::write_hash(items, deadlines) : rdb::write_value(type, items);
+        type == DataType::hash ? rdb::write_hash(items, expiries) : rdb::write_value(type, items);
   }
   return true;
 }
 
 }  // namespace
 
-bool encode_dump(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_dump(const EncodeContext& context, Arguments args, Plan& plan) {
   for (const Read& read : kReads) {
     plan.add({.code = read.code,
               .keyspace = context.keyspace,
               .flags = read.flags,
               .number2 = read.last,
-              .key = words[1]});
+              .key = args[1]});
   }
   plan.add({.code = OpCode::stream_info,
             .keyspace = context.keyspace,
             .flags = codec::kStreamFull,
-            .key = words[1]});
+            .key = args[1]});
   plan.render_as(Render::dumped);
   return true;
 }
 
-bool encode_restore(const EncodeContext& context, Arguments words, Plan& plan) {
-  const RestoreOptions options = read_restore_options(words.subspan(4));
+bool encode_restore(const EncodeContext& context, Arguments args, Plan& plan) {
+  const RestoreOptions options = read_restore_options(args.subspan(4));
   if (!options.error.empty()) {
     return plan.fail(options.error);
   }
   std::string error;
-  const auto ttl = codec::parse_resp_integer(words[2]);
+  const auto ttl = codec::parse_resp_integer(args[2]);
   if (!ttl) {
     error = text::kNotInteger;
   } else if (*ttl < 0) {
@@ -240,9 +241,9 @@ bool encode_restore(const EncodeContext& context, Arguments words, Plan& plan) {
   }
   DumpedValue value;
   if (error.empty()) {
-    error = read_payload(words[3], value);
+    error = read_payload(args[3], value);
   }
-  Operation put{.keyspace = context.keyspace, .key = words[1]};
+  Operation put{.keyspace = context.keyspace, .key = args[1]};
   std::string list;
   if (error.empty()) {
     error = plan_value(value, put, list);
@@ -251,13 +252,13 @@ bool encode_restore(const EncodeContext& context, Arguments words, Plan& plan) {
     return plan.fail(error);
   }
   if (!error.empty()) {  // unless the key is there, which is the first thing that Redis says
-    plan.add({.code = OpCode::exists, .keyspace = context.keyspace, .key = words[1]});
-    plan.add({.code = OpCode::note, .keyspace = context.keyspace, .key = words[1], .value = error});
+    plan.add({.code = OpCode::exists, .keyspace = context.keyspace, .key = args[1]});
+    plan.add({.code = OpCode::note, .keyspace = context.keyspace, .key = args[1], .value = error});
     plan.render_as(Render::restored);
     return true;
   }
   if (options.is_absolute && *ttl != 0 && *ttl <= context.now_ms) {
-    plan_past(context, words[1], options.replaces, plan);
+    plan_historical_read(context, args[1], options.replaces, plan);
     return true;
   }
   put.value = list;
@@ -266,10 +267,10 @@ bool encode_restore(const EncodeContext& context, Arguments words, Plan& plan) {
   plan.add({.code = options.replaces ? OpCode::remove : OpCode::set_if_absent_all,
             .keyspace = context.keyspace,
             .number2 = options.replaces ? kPart : 0,
-            .key = words[1]});
+            .key = args[1]});
   const bool is_stream = value.type == DataType::stream;
   if (is_stream) {
-    plan_stream(context, words[1], value.entries, value.state, plan);
+    plan_stream(context, args[1], value.entries, value.state, plan);
   } else {
     plan.add(put);
   }
@@ -277,8 +278,8 @@ bool encode_restore(const EncodeContext& context, Arguments words, Plan& plan) {
     plan.add({.code = options.is_absolute ? OpCode::expire_at : OpCode::expire_in,
               .keyspace = context.keyspace,
               .number2 = kPart,
-              .deadline_ms = *ttl,
-              .key = words[1]});
+              .expiry_ms = *ttl,
+              .key = args[1]});
   }
   plan.render_as(!options.replaces ? Render::restored
                  : is_stream       ? Render::replaced
@@ -286,8 +287,8 @@ bool encode_restore(const EncodeContext& context, Arguments words, Plan& plan) {
   return true;
 }
 
-bool restore_has_joined_steps(Arguments words, bool in_transaction) {
-  return in_transaction && !read_restore_options(words.subspan(4)).replaces;
+bool restore_has_joined_steps(Arguments args, bool in_transaction) {
+  return in_transaction && !read_restore_options(args.subspan(4)).replaces;
 }
 
 bool render_dumped(ResultReader& results, codec::RespWriter& reply) {
@@ -325,8 +326,8 @@ bool render_dumped(ResultReader& results, codec::RespWriter& reply) {
     return true;
   }
   if (payload) {
-    rdb::append_footer(*payload, rdb::has_deadlines(static_cast<std::uint8_t>(payload->front()))
-                                     ? rdb::kVersionWithDeadlines
+    rdb::append_footer(*payload, rdb::has_expiries(static_cast<std::uint8_t>(payload->front()))
+                                     ? rdb::kVersionWithFieldExpiry
                                      : rdb::kVersion);
     reply.bulk(*payload);
   } else {
@@ -338,12 +339,12 @@ bool render_dumped(ResultReader& results, codec::RespWriter& reply) {
 namespace {
 
 // With all that is in it.
-bool next_whole(ResultReader& results, ResultValue& value) {
+bool next_complete_value(ResultReader& results, ResultValue& value) {
   const auto more = results.next(value);
   bool ok = more.has_value() && *more;
   ResultValue child;
   for (std::int64_t i = 0; ok && value.kind == ValueKind::array && i < value.integer; ++i) {
-    ok = next_whole(results, child);
+    ok = next_complete_value(results, child);
   }
   return ok;
 }
@@ -358,7 +359,7 @@ bool render_restored(Render render, std::uint32_t operations, ResultReader& resu
   ResultValue value;
   std::string_view error;
   for (std::uint32_t i = 0; i < operations && error.empty(); ++i) {
-    if (!next_whole(results, value)) {
+    if (!next_complete_value(results, value)) {
       return false;
     }
     // A guard that fails ends the command: nothing is behind it.

@@ -1,11 +1,11 @@
 #include "codec/cluster/position.h"
 #include "codec/resp/resp_number.h"
 #include "codec/txn/transaction.h"
-#include "gateway/resp/database/databases.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/consistency/leaderless_commands.h"
 #include "gateway/resp/database/colocation.h"
+#include "gateway/resp/database/databases.h"
 
 namespace ostraka::gateway::resp {
 namespace {
@@ -13,8 +13,8 @@ namespace {
 using codec::OpCode;
 using codec::Operation;
 
-bool add_each(const EncodeContext& context, Arguments words, OpCode code, Plan& plan) {
-  for (const base::ByteView key : words.subspan(1)) {
+bool add_each(const EncodeContext& context, Arguments args, OpCode code, Plan& plan) {
+  for (const base::ByteView key : args.subspan(1)) {
     plan.add({.code = code, .keyspace = context.keyspace, .key = key});
   }
   plan.render_as(Render::sum);
@@ -51,73 +51,75 @@ bool read_expire_flags(Arguments options, std::uint32_t& flags, Plan& plan) {
 
 }  // namespace
 
-bool encode_remove(const EncodeContext& context, Arguments words, Plan& plan) {
-  return add_each(context, words, OpCode::remove, plan);
+bool encode_remove(const EncodeContext& context, Arguments args, Plan& plan) {
+  return add_each(context, args, OpCode::remove, plan);
 }
 
-bool encode_exists(const EncodeContext& context, Arguments words, Plan& plan) {
-  return add_each(context, words, OpCode::exists, plan);
+bool encode_exists(const EncodeContext& context, Arguments args, Plan& plan) {
+  return add_each(context, args, OpCode::exists, plan);
 }
 
-bool encode_type(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_type(const EncodeContext& context, Arguments args, Plan& plan) {
   const bool any_type = has_collections(context.server);
   plan.add({.code = any_type ? OpCode::type_of : OpCode::exists,
             .keyspace = context.keyspace,
-            .key = words[1]});
+            .key = args[1]});
   plan.render_as(any_type ? Render::type_name : Render::type);
   return true;
 }
 
-bool encode_rename(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_rename(const EncodeContext& context, Arguments args, Plan& plan) {
   const bool if_absent = context.command == CommandId::renamenx;
   plan.add({.code = OpCode::rename,
             .keyspace = context.keyspace,
             .flags = if_absent ? codec::kRenameIfAbsent : 0,
-            .key = words[1],
-            .key2 = words[2]});
+            .key = args[1],
+            .key2 = args[2]});
   return true;
 }
 
-bool encode_copy(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_copy(const EncodeContext& context, Arguments args, Plan& plan) {
   std::uint32_t flags = 0;
-  ChosenDatabase destination{.keyspace = context.keyspace, .partition = context.partition};
-  for (std::size_t i = 3; i < words.size(); ++i) {
-    if (equals_ignoring_case(words[i], "replace")) {
+  SelectedDatabase destination{.keyspace = context.keyspace, .partition = context.partition};
+  for (std::size_t i = 3; i < args.size(); ++i) {
+    if (equals_ignoring_case(args[i], "replace")) {
       flags |= codec::kCopyReplace;
-    } else if (equals_ignoring_case(words[i], "db") && i + 1 < words.size()) {
-      const DatabaseChoice choice = choose_database(context.server, words[++i]);
+    } else if (equals_ignoring_case(args[i], "db") && i + 1 < args.size()) {
+      const DatabaseChoice choice = choose_database(context.server, args[++i]);
       if (!choice) {
-        return plan.fail(choice.error() == text::kNoSelect ? text::kNoCopy : choice.error());
+        return plan.fail(choice.error() == text::kNoSelect ? text::kCopyUnsupported
+                                                           : choice.error());
       }
       destination = *choice;
     } else {
       return plan.fail(text::kSyntax);
     }
   }
-  if (destination.keyspace == context.keyspace && words[1] == words[2]) {
+  if (destination.keyspace == context.keyspace && args[1] == args[2]) {
     return plan.fail(text::kSameObject);
   }
   if (destination.is_leaderless()) {
     return plan.fail(kNoLeaderlessTransaction);
   }
-  const bool is_cut = destination.is_cut() || context.partition != model::Partition::whole;
-  if (destination.keyspace != context.keyspace && is_cut && !spans_shards(context.server)) {
-    return plan.fail(text::kCopyApart);
+  const bool is_sharded =
+      destination.is_sharded() || context.partition != model::Partition::unsharded;
+  if (destination.keyspace != context.keyspace && is_sharded && !spans_shards(context.server)) {
+    return plan.fail(text::kCopyCrossShard);
   }
   plan.add({.code = OpCode::copy,
             .keyspace = context.keyspace,
             .keyspace2 = destination.keyspace,
             .flags = flags,
-            .key = words[1],
-            .key2 = words[2]});
+            .key = args[1],
+            .key2 = args[2]});
   return true;
 }
 
-bool encode_move(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_move(const EncodeContext& context, Arguments args, Plan& plan) {
   if (context.server.options.cluster != nullptr) {
     return plan.fail("ERR MOVE is not allowed in cluster mode");
   }
-  const DatabaseChoice choice = choose_database(context.server, words[2]);
+  const DatabaseChoice choice = choose_database(context.server, args[2]);
   if (!choice) {
     return plan.fail(choice.error());
   }
@@ -127,25 +129,25 @@ bool encode_move(const EncodeContext& context, Arguments words, Plan& plan) {
   if (choice->is_leaderless()) {
     return plan.fail(kNoLeaderlessTransaction);
   }
-  const bool is_cut = choice->is_cut() || context.partition != model::Partition::whole;
-  if (is_cut && !spans_shards(context.server)) {
+  const bool is_sharded = choice->is_sharded() || context.partition != model::Partition::unsharded;
+  if (is_sharded && !spans_shards(context.server)) {
     return plan.fail("CROSSSLOT MOVE works among databases 0 to 15 only");
   }
   plan.add({.code = OpCode::copy,
             .keyspace = context.keyspace,
             .keyspace2 = choice->keyspace,
             .flags = codec::kCopyMove,
-            .key = words[1],
-            .key2 = words[1]});
+            .key = args[1],
+            .key2 = args[1]});
   return true;
 }
 
-bool encode_swapdb(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_swapdb(const EncodeContext& context, Arguments args, Plan& plan) {
   if (context.server.options.cluster != nullptr) {
     return plan.fail("ERR SWAPDB is not allowed in cluster mode");
   }
-  const DatabaseChoice first = choose_database(context.server, words[1]);
-  const DatabaseChoice second = choose_database(context.server, words[2]);
+  const DatabaseChoice first = choose_database(context.server, args[1]);
+  const DatabaseChoice second = choose_database(context.server, args[2]);
   if (!first && first.error() == text::kNotInteger) {
     return plan.fail("ERR invalid first DB index");
   }
@@ -158,7 +160,7 @@ bool encode_swapdb(const EncodeContext& context, Arguments words, Plan& plan) {
   if (first->is_leaderless() || second->is_leaderless()) {
     return plan.fail(kNoLeaderlessTransaction);
   }
-  if ((first->is_cut() || second->is_cut()) && !spans_shards(context.server)) {
+  if ((first->is_sharded() || second->is_sharded()) && !spans_shards(context.server)) {
     return plan.fail("ERR SWAPDB works among databases 0 to 15 only");
   }
   plan.add(
@@ -166,12 +168,12 @@ bool encode_swapdb(const EncodeContext& context, Arguments words, Plan& plan) {
   return true;
 }
 
-bool encode_expire(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_expire(const EncodeContext& context, Arguments args, Plan& plan) {
   std::uint32_t flags = 0;
-  if (!read_expire_flags(words.subspan(3), flags, plan)) {
+  if (!read_expire_flags(args.subspan(3), flags, plan)) {
     return false;
   }
-  const auto number = codec::parse_resp_integer(words[2]);
+  const auto number = codec::parse_resp_integer(args[2]);
   if (!number) {
     return plan.fail(text::kNotInteger);
   }
@@ -180,28 +182,28 @@ bool encode_expire(const EncodeContext& context, Arguments words, Plan& plan) {
   const bool relative =
       context.command == CommandId::expire || context.command == CommandId::pexpire;
   const auto deadline =
-      deadline_from(*number, seconds ? TimeUnit::seconds : TimeUnit::milliseconds,
-                    relative ? TimeBase::relative : TimeBase::absolute, context.now_ms);
+      expiry_from(*number, seconds ? TimeUnit::seconds : TimeUnit::milliseconds,
+                  relative ? TimeBase::relative : TimeBase::absolute, context.now_ms);
   if (!deadline) {
     return plan.fail(invalid_expire(spec_of(context.command).name));
   }
   plan.add({.code = relative ? OpCode::expire_in : OpCode::expire_at,
             .keyspace = context.keyspace,
             .flags = flags,
-            .deadline_ms = *deadline,
-            .key = words[1]});
+            .expiry_ms = *deadline,
+            .key = args[1]});
   return true;
 }
 
-bool encode_persist(const EncodeContext& context, Arguments words, Plan& plan) {
-  plan.add({.code = OpCode::persist, .keyspace = context.keyspace, .key = words[1]});
+bool encode_persist(const EncodeContext& context, Arguments args, Plan& plan) {
+  plan.add({.code = OpCode::persist, .keyspace = context.keyspace, .key = args[1]});
   return true;
 }
 
-bool encode_ttl(const EncodeContext& context, Arguments words, Plan& plan) {
-  plan.add({.code = OpCode::deadline, .keyspace = context.keyspace, .key = words[1]});
+bool encode_ttl(const EncodeContext& context, Arguments args, Plan& plan) {
+  plan.add({.code = OpCode::expiry_of, .keyspace = context.keyspace, .key = args[1]});
   if (context.command == CommandId::expiretime) {
-    plan.render_as(Render::deadline_s);
+    plan.render_as(Render::expiry_s);
     return true;
   }
   if (context.command == CommandId::pexpiretime) {
@@ -212,11 +214,11 @@ bool encode_ttl(const EncodeContext& context, Arguments words, Plan& plan) {
   return true;
 }
 
-bool encode_object(const EncodeContext& context, Arguments words, Plan& plan) {
-  Operation operation{.code = OpCode::get, .keyspace = context.keyspace, .key = words[2]};
+bool encode_object(const EncodeContext& context, Arguments args, Plan& plan) {
+  Operation operation{.code = OpCode::get, .keyspace = context.keyspace, .key = args[2]};
   if (context.command == CommandId::object_encoding) {
     if (has_collections(context.server)) {
-      plan.add({.code = OpCode::encoding_of, .keyspace = context.keyspace, .key = words[2]});
+      plan.add({.code = OpCode::encoding_of, .keyspace = context.keyspace, .key = args[2]});
     }
     plan.render_as(Render::encoding);
   } else if (context.command == CommandId::object_refcount) {
@@ -230,14 +232,14 @@ bool encode_object(const EncodeContext& context, Arguments words, Plan& plan) {
   return true;
 }
 
-bool encode_memory_usage(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_memory_usage(const EncodeContext& context, Arguments args, Plan& plan) {
   constexpr std::int64_t kSamplesUsual = 5;
   std::int64_t samples = kSamplesUsual;
-  for (std::size_t i = 3; i < words.size(); i += 2) {
-    if (!equals_ignoring_case(words[i], "samples") || i + 1 == words.size()) {
+  for (std::size_t i = 3; i < args.size(); i += 2) {
+    if (!equals_ignoring_case(args[i], "samples") || i + 1 == args.size()) {
       return plan.fail(text::kSyntax);
     }
-    const auto number = codec::parse_resp_integer(words[i + 1]);
+    const auto number = codec::parse_resp_integer(args[i + 1]);
     if (!number) {
       return plan.fail(text::kNotInteger);
     }
@@ -246,10 +248,8 @@ bool encode_memory_usage(const EncodeContext& context, Arguments words, Plan& pl
     }
     samples = *number;
   }
-  plan.add({.code = OpCode::memory_of,
-            .keyspace = context.keyspace,
-            .number = samples,
-            .key = words[2]});
+  plan.add(
+      {.code = OpCode::memory_of, .keyspace = context.keyspace, .number = samples, .key = args[2]});
   return true;
 }
 
@@ -261,15 +261,15 @@ bool encode_randomkey(const EncodeContext& context, Arguments /*words*/, Plan& p
 }
 
 // A scan of the state machine takes an empty pattern for none; Redis' matches the empty key only.
-bool encode_keys(const EncodeContext& context, Arguments words, Plan& plan) {
-  const base::ByteView pattern = words[1];
+bool encode_keys(const EncodeContext& context, Arguments args, Plan& plan) {
+  const base::ByteView pattern = args[1];
   std::string empty_key;
   if (pattern.empty()) {
     codec::append_position(empty_key, context.partition, {});
   }
   plan.add({.code = OpCode::scan,
             .keyspace = context.keyspace,
-            .number = codec::kAllAtOnce,
+            .number = codec::kAllKeysAtOnce,
             .key = empty_key,
             .key2 = pattern.empty() ? empty_key + '\0' : std::string(),
             .value = pattern == "*" ? base::ByteView() : pattern});
@@ -278,18 +278,18 @@ bool encode_keys(const EncodeContext& context, Arguments words, Plan& plan) {
 }
 
 bool encode_dbsize(const EncodeContext& context, Arguments /*words*/, Plan& plan) {
-  const bool is_cut = context.partition != model::Partition::whole;
+  const bool is_sharded = context.partition != model::Partition::unsharded;
   plan.add({.code = OpCode::count,
             .keyspace = context.keyspace,
-            .number = is_cut ? codec::kAllAtOnce : 0});
+            .number = is_sharded ? codec::kAllKeysAtOnce : 0});
   plan.render_as(Render::total);
   return true;
 }
 
-bool encode_flush(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_flush(const EncodeContext& context, Arguments args, Plan& plan) {
   const bool known_option =
-      words.size() == 1 || (words.size() == 2 && (equals_ignoring_case(words[1], "async") ||
-                                                  equals_ignoring_case(words[1], "sync")));
+      args.size() == 1 || (args.size() == 2 && (equals_ignoring_case(args[1], "async") ||
+                                                equals_ignoring_case(args[1], "sync")));
   if (!known_option) {
     return plan.fail(text::kSyntax);
   }

@@ -1,8 +1,8 @@
 // SORT of the elements of a key alone; what takes steps is in job_sort.cc.
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
-#include "gateway/resp/types/key/sorting.h"
 #include "gateway/resp/database/colocation.h"
+#include "gateway/resp/types/key/sorting.h"
 
 #include <cstddef>
 #include <string>
@@ -10,25 +10,25 @@
 
 namespace ostraka::gateway::resp {
 
-bool encode_sort(const EncodeContext& context, Arguments words, Plan& plan) {
-  Sorting sorting;
+bool encode_sort(const EncodeContext& context, Arguments args, Plan& plan) {
+  SortOptions sorting;
   const bool has_any_key =
-      context.partition == model::Partition::whole || spans_shards(context.server);
-  const std::string error = read_sorting(words, has_any_key, sorting);
+      context.partition == model::Partition::unsharded || spans_shards(context.server);
+  const std::string error = parse_sort_options(args, has_any_key, sorting);
   if (!error.empty()) {
     return plan.fail(error);
   }
-  plan.add_note(context.keyspace, words[1], Note::sorted, encode_sorting(sorting));
+  plan.add_note(context.keyspace, args[1], Note::sorted, encode_sort_options(sorting));
   for (std::size_t read = 0; read < kSortReads; ++read) {
-    plan.add(read_to_sort(read, context.keyspace, words[1]));
+    plan.add(read_to_sort(read, context.keyspace, args[1]));
   }
   return true;
 }
 
 bool render_sorted(base::ByteView details, codec::ResultReader& results, codec::RespWriter& reply) {
-  Sorting sorting;
+  SortOptions sorting;
   SortSource source;
-  if (!decode_sorting(details, sorting) || !read_elements(results, source)) {
+  if (!decode_sort_options(details, sorting) || !read_elements(results, source)) {
     return false;
   }
   if (source.failure) {

@@ -2,8 +2,8 @@
 // the other, whatever shards it is cut into. They see every key that was there all the time; keys
 // that come or go meanwhile may or may not be seen.
 #include "codec/cluster/position.h"
-#include "codec/resp/resp_number.h"
 #include "codec/command/result_value.h"
+#include "codec/resp/resp_number.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/job.h"
 #include "gateway/resp/types/key/scan_range.h"
@@ -24,7 +24,7 @@ constexpr std::int64_t kKeysPerCall = 1000;
 constexpr std::int64_t kCountedPerCall = 2000;
 
 // What both have in common: the keyspace, or one slot of it, in steps.
-class WalkJob : public Job {
+class FullScanJob : public Job {
  protected:
   // False: there is nothing to see.
   bool begin(const JobContext& context) {
@@ -56,7 +56,7 @@ class WalkJob : public Job {
   }
 
   // Behind what a call has seen; false: that was all.
-  bool go_on(const JobContext& context, const ResultValue& continuation) {
+  bool proceed(const JobContext& context, const ResultValue& continuation) {
     if (continuation.kind == ValueKind::bytes) {
       part_.begin = continuation.bytes;
       return true;
@@ -74,28 +74,28 @@ class WalkJob : public Job {
 
  private:
   bool go_to(const JobContext& context, base::ByteView position) {
-    auto part = walk_from(context.server, position);
-    part_ = part.value_or(WalkPart());
+    auto part = scan_from(context.server, position);
+    part_ = part.value_or(ScanPart());
     return part.has_value();
   }
 
   model::KeyspaceId keyspace_;
-  WalkPart part_;
+  ScanPart part_;
   bool is_only_part_ = false;
 };
 
-class KeysJob : public WalkJob {
+class KeysJob : public FullScanJob {
  public:
-  JobNext start(JobContext& context, Arguments words) override {
+  JobNext start(JobContext& context, Arguments args) override {
     bool has_part = begin(context);
-    if (words[1].empty()) {
+    if (args[1].empty()) {
       // A scan takes no pattern for every key, and Redis' empty one matches the empty key only.
       std::string position;
       codec::append_position(position, context.client.database.partition, {});
       only(position, position + '\0');
       has_part = true;
-    } else if (words[1] != "*") {
-      pattern_ = words[1];
+    } else if (args[1] != "*") {
+      pattern_ = args[1];
     }
     return has_part ? ask(context) : finish(context);
   }
@@ -122,7 +122,7 @@ class KeysJob : public WalkJob {
       context.reply.error("ERR the reply is larger than a client may be sent, use SCAN");
       return JobNext::done;
     }
-    return count_ < count_max_ && go_on(context, continuation) ? ask(context) : finish(context);
+    return count_ < count_max_ && proceed(context, continuation) ? ask(context) : finish(context);
   }
 
   [[nodiscard]] std::size_t held_bytes() const override { return listed_.size(); }
@@ -152,12 +152,12 @@ class KeysJob : public WalkJob {
 
 class GetkeysinslotJob final : public KeysJob {
  public:
-  JobNext start(JobContext& context, Arguments words) override {
+  JobNext start(JobContext& context, Arguments args) override {
     constexpr std::string_view kBadRange = "ERR Invalid slot or number of keys";
-    if (!begin_slot(context, words[2], kBadRange)) {
+    if (!begin_slot(context, args[2], kBadRange)) {
       return JobNext::done;
     }
-    const auto count = codec::parse_resp_integer(words[3]);
+    const auto count = codec::parse_resp_integer(args[3]);
     if (!count || *count < 0) {
       context.reply.error(count ? kBadRange : text::kNotInteger);
       return JobNext::done;
@@ -167,7 +167,7 @@ class GetkeysinslotJob final : public KeysJob {
   }
 };
 
-class DbsizeJob : public WalkJob {
+class DbsizeJob : public FullScanJob {
  public:
   JobNext start(JobContext& context, Arguments /*words*/) override {
     return begin(context) ? ask(context) : finish(context);
@@ -187,7 +187,7 @@ class DbsizeJob : public WalkJob {
       return JobNext::done;
     }
     total_ += value.integer;
-    return go_on(context, continuation) ? ask(context) : finish(context);
+    return proceed(context, continuation) ? ask(context) : finish(context);
   }
 
  protected:
@@ -207,8 +207,8 @@ class DbsizeJob : public WalkJob {
 
 class CountkeysinslotJob final : public DbsizeJob {
  public:
-  JobNext start(JobContext& context, Arguments words) override {
-    return begin_slot(context, words[2], "ERR Invalid slot") ? ask(context) : JobNext::done;
+  JobNext start(JobContext& context, Arguments args) override {
+    return begin_slot(context, args[2], "ERR Invalid slot") ? ask(context) : JobNext::done;
   }
 };
 

@@ -87,8 +87,8 @@ std::optional<DecodedCursor> decode_cursor(std::uint64_t cursor) {
 
 // In a long cursor the flag is the highest bit of an anchor's number, and lies above the length of
 // a direct cursor.
-std::uint64_t disguise_cursor(std::uint64_t cursor) {
-  const std::uint64_t flag = format_of(cursor).disguise_flag;
+std::uint64_t obfuscate_cursor(std::uint64_t cursor) {
+  const std::uint64_t flag = format_of(cursor).obfuscated_flag;
   return cursor == 0 || cursor == flag ? cursor : cursor ^ flag;
 }
 

@@ -25,7 +25,7 @@ struct CursorFormat {
   std::size_t tail_bytes_max;
   unsigned anchor_bits;
   std::uint64_t anchored_flag;
-  std::uint64_t disguise_flag;  // see disguise_cursor()
+  std::uint64_t obfuscated_flag;  // see obfuscate_cursor()
 
   [[nodiscard]] constexpr std::uint32_t anchor_numbers() const { return 1U << anchor_bits; }
 };
@@ -35,13 +35,13 @@ inline constexpr CursorFormat kShortCursors{.direct_bytes_max = 6,
                                             .tail_bytes_max = 3,
                                             .anchor_bits = 25,
                                             .anchored_flag = std::uint64_t{1} << 51U,
-                                            .disguise_flag = std::uint64_t{1} << 52U};
+                                            .obfuscated_flag = std::uint64_t{1} << 52U};
 // From 2^56 upwards, so the two formats cannot be confused. The only one that older releases read.
 inline constexpr CursorFormat kLongCursors{.direct_bytes_max = 7,
                                            .tail_bytes_max = 4,
                                            .anchor_bits = 28,
                                            .anchored_flag = std::uint64_t{1} << 62U,
-                                           .disguise_flag = std::uint64_t{1} << 59U};
+                                           .obfuscated_flag = std::uint64_t{1} << 59U};
 
 // Requires low < high. The shortest prefix of `high` that is greater than `low`.
 [[nodiscard]] base::ByteView separator_of(base::ByteView low, base::ByteView high);
@@ -61,7 +61,7 @@ struct DecodedCursor {
 
 // There and back. What has been through it once is no cursor, or names an anchor that nobody has
 // stored; 0 stays.
-[[nodiscard]] std::uint64_t disguise_cursor(std::uint64_t cursor);
+[[nodiscard]] std::uint64_t obfuscate_cursor(std::uint64_t cursor);
 
 // The anchor that a long separator should get: its bytes but the last few.
 [[nodiscard]] base::ByteView anchor_of(base::ByteView separator);

@@ -1,14 +1,14 @@
 // SCAN: one page of keys in the order of their positions, and a cursor that every node can go on
 // from (scan_cursor.h).
 #include "base/glob.h"
-#include "codec/types/collection.h"
 #include "codec/cluster/position.h"
-#include "codec/resp/resp_number.h"
 #include "codec/command/result_value.h"
+#include "codec/resp/resp_number.h"
+#include "codec/types/collection.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/job.h"
-#include "gateway/resp/types/key/scan_cursor.h"
 #include "gateway/resp/command/version_gates.h"
+#include "gateway/resp/types/key/scan_cursor.h"
 #include "gateway/resp/types/key/scan_range.h"
 
 #include <algorithm>
@@ -54,15 +54,15 @@ std::string anchor_key(std::uint32_t number) {
 
 class ScanJob final : public Job {
  public:
-  JobNext start(JobContext& context, Arguments words) override {
+  JobNext start(JobContext& context, Arguments args) override {
     database_ = context.client.database;
     format_ = has_short_cursors(context.server) ? kShortCursors : kLongCursors;
-    const auto number = codec::parse_resp_unsigned(words[1]);
+    const auto number = codec::parse_resp_unsigned(args[1]);
     const auto cursor = number ? decode_cursor(in_own_order(context, *number)) : std::nullopt;
     if (!cursor) {
       return fail(context, "ERR invalid cursor");
     }
-    if (!read_options(context, words)) {
+    if (!read_options(context, args)) {
       return JobNext::done;
     }
     from_ = cursor->tail;
@@ -97,7 +97,7 @@ class ScanJob final : public Job {
 
   // A cursor just handed out by another node must be found.
   bool needs_latest() const override { return phase_ == Phase::resolving; }
-  bool calls_beside_open() const override { return phase_ != Phase::paging; }
+  bool bypasses_interactive_txn() const override { return phase_ != Phase::paging; }
 
  private:
   enum class Phase : std::uint8_t { resolving, paging, storing };
@@ -111,23 +111,23 @@ class ScanJob final : public Job {
   [[nodiscard]] std::uint64_t in_own_order(const JobContext& context, std::uint64_t cursor) const {
     const bool differs = database_.partition == model::Partition::slots &&
                          database_.number < kDatabases && context.server.options.cluster == nullptr;
-    return differs ? disguise_cursor(cursor) : cursor;
+    return differs ? obfuscate_cursor(cursor) : cursor;
   }
 
   // False: answered.
-  bool read_options(JobContext& context, Arguments words) {
-    for (std::size_t i = 2; i < words.size(); i += 2) {
-      if (i + 1 == words.size()) {
+  bool read_options(JobContext& context, Arguments args) {
+    for (std::size_t i = 2; i < args.size(); i += 2) {
+      if (i + 1 == args.size()) {
         context.reply.error(text::kSyntax);
         return false;
       }
-      const base::ByteView value = words[i + 1];
-      if (equals_ignoring_case(words[i], "match")) {
+      const base::ByteView value = args[i + 1];
+      if (equals_ignoring_case(args[i], "match")) {
         pattern_ = value;
         has_pattern_ = true;
-      } else if (equals_ignoring_case(words[i], "type")) {
+      } else if (equals_ignoring_case(args[i], "type")) {
         choose_type(context.server, value);
-      } else if (equals_ignoring_case(words[i], "count")) {
+      } else if (equals_ignoring_case(args[i], "count")) {
         const auto count = codec::parse_resp_integer(value);
         if (!count || *count < 1) {
           context.reply.error(count ? text::kSyntax : text::kNotInteger);
@@ -167,7 +167,7 @@ class ScanJob final : public Job {
   }
 
   JobNext ask_page(JobContext& context) {
-    auto part = walk_from(context.server, from_);
+    auto part = scan_from(context.server, from_);
     if (!part) {
       return finish(context, 0);
     }
@@ -211,11 +211,11 @@ class ScanJob final : public Job {
     if (!fits || (!next_one.empty() && last >= next_one)) {
       return fail(context, text::kBadResults);
     }
-    const auto rest = next_one.empty() ? std::nullopt : walk_from(context.server, next_one);
+    const auto rest = next_one.empty() ? std::nullopt : scan_from(context.server, next_one);
     if (!rest) {
       return finish(context, 0);
     }
-    if (database_.is_cut() && keys.integer == 0) {
+    if (database_.is_sharded() && keys.integer == 0) {
       from_ = rest->begin;
       separator_ = from_;
       return ++empty_pages_ < kEmptyPagesMax ? ask_page(context) : hand_out(context);
@@ -275,13 +275,13 @@ class ScanJob final : public Job {
     context.call.add({.code = codec::OpCode::set,
                       .keyspace = kCursorKeyspace,
                       .flags = codec::kSetIfAbsent | codec::kSetGet,
-                      .deadline_ms = lives_until_,
+                      .expiry_ms = lives_until_,
                       .key = key,
                       .value = anchor_});
     context.call.add({.code = codec::OpCode::expire_at,
                       .keyspace = kCursorKeyspace,
                       .flags = codec::kExpireIfGreater,
-                      .deadline_ms = lives_until_,
+                      .expiry_ms = lives_until_,
                       .key = key});
     return JobNext::call;
   }
@@ -312,7 +312,7 @@ class ScanJob final : public Job {
   }
 
   Phase phase_ = Phase::paging;
-  ChosenDatabase database_;
+  SelectedDatabase database_;
   CursorFormat format_ = kLongCursors;  // of the cursor that is handed out
   bool has_pattern_ = false;
   std::string pattern_;

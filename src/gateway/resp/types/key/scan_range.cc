@@ -18,9 +18,9 @@ std::uint16_t slot_at(base::ByteView position) {
 
 }  // namespace
 
-std::optional<WalkPart> walk_from(const ServerContext& server, base::ByteView position) {
+std::optional<ScanPart> scan_from(const ServerContext& server, base::ByteView position) {
   if (server.options.cluster == nullptr) {
-    return WalkPart{.begin = std::string(position), .end = {}};
+    return ScanPart{.begin = std::string(position), .end = {}};
   }
   const SlotMap& map = server.options.cluster->slots();
   const SlotRange* const end = map.ranges.data() + map.ranges.size();
@@ -31,7 +31,7 @@ std::optional<WalkPart> walk_from(const ServerContext& server, base::ByteView po
     return std::nullopt;
   }
   const SlotRange* const behind = std::find_if_not(first, end, is_own);
-  return WalkPart{.begin = std::max(std::string(position), codec::slot_begin(first->first)),
+  return ScanPart{.begin = std::max(std::string(position), codec::slot_begin(first->first)),
                   .end = codec::slot_begin((behind - 1)->last + 1U)};
 }
 

@@ -11,13 +11,13 @@
 namespace ostraka::gateway::resp {
 
 // Positions (codec/cluster/position.h) of [begin, end); an empty end: to the last one.
-struct WalkPart {
+struct ScanPart {
   std::string begin;
   std::string end;
 };
 
 // Where a walk goes on that has seen everything in front of a position; none: it is over.
-[[nodiscard]] std::optional<WalkPart> walk_from(const ServerContext& server,
+[[nodiscard]] std::optional<ScanPart> scan_from(const ServerContext& server,
                                                 base::ByteView position);
 
 }  // namespace ostraka::gateway::resp

@@ -2,8 +2,8 @@
 // asked.
 #include "base/hash.h"
 #include "base/prng.h"
-#include "gateway/resp/types/key/scan_cursor.h"
 #include "gateway/resp/testing/test_world.h"
+#include "gateway/resp/types/key/scan_cursor.h"
 
 #include <gtest/gtest.h>
 
@@ -89,9 +89,9 @@ TEST(ScanCursor, DecodingIsTheInverseOfEncoding) {
     for (const std::uint64_t cursor : {direct, anchored}) {
       EXPECT_LT(cursor, std::uint64_t{1} << 63U);
       EXPECT_EQ(cursor < kExactInADouble, is_short);
-      EXPECT_EQ(disguise_cursor(cursor) < kExactInADouble, is_short);
-      EXPECT_EQ(disguise_cursor(disguise_cursor(cursor)), cursor);
-      EXPECT_FALSE(is_short && decode_cursor(disguise_cursor(cursor)).has_value());
+      EXPECT_EQ(obfuscate_cursor(cursor) < kExactInADouble, is_short);
+      EXPECT_EQ(obfuscate_cursor(obfuscate_cursor(cursor)), cursor);
+      EXPECT_FALSE(is_short && decode_cursor(obfuscate_cursor(cursor)).has_value());
       const auto decoded = decode_cursor(cursor);
       ASSERT_TRUE(decoded.has_value());
       EXPECT_EQ(decoded->anchor, cursor == direct ? std::nullopt : std::optional(number));

@@ -1,11 +1,11 @@
 // SORT with other keys (BY, GET) or STORE: reads the elements, what they are sorted by, and what is
 // got for them. It runs where the shard is led, so all of it is of one moment.
-#include "codec/types/collection.h"
 #include "codec/command/write_reason.h"
+#include "codec/types/collection.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/job.h"
-#include "gateway/resp/types/key/sorting.h"
 #include "gateway/resp/database/colocation.h"
+#include "gateway/resp/types/key/sorting.h"
 
 #include <cstdint>
 #include <optional>
@@ -67,17 +67,17 @@ class Lookups {
 
 class SortJob final : public Job {
  public:
-  JobNext start(JobContext& context, Arguments words) override {
+  JobNext start(JobContext& context, Arguments args) override {
     keyspace_ = context.client.database.keyspace;
-    texts_.assign(words.begin(), words.end());
-    words_.assign(texts_.begin(), texts_.end());
-    const bool has_any_key = !context.client.database.is_cut() || spans_shards(context.server);
-    const std::string error = read_sorting(words_, has_any_key, sorting_);
+    texts_.assign(args.begin(), args.end());
+    args_.assign(texts_.begin(), texts_.end());
+    const bool has_any_key = !context.client.database.is_sharded() || spans_shards(context.server);
+    const std::string error = parse_sort_options(args_, has_any_key, sorting_);
     if (!error.empty()) {
       return fail(context, error);
     }
     for (std::size_t read = 0; read < kSortReads; ++read) {
-      context.call.add(read_to_sort(read, keyspace_, words_[1]));
+      context.call.add(read_to_sort(read, keyspace_, args_[1]));
     }
     return JobNext::call;
   }
@@ -211,8 +211,8 @@ class SortJob final : public Job {
 
   model::KeyspaceId keyspace_;
   std::vector<std::string> texts_;
-  std::vector<base::ByteView> words_;  // of texts_
-  Sorting sorting_;
+  std::vector<base::ByteView> args_;  // of texts_
+  SortOptions sorting_;
   Step step_ = Step::elements;
   Lookups lookups_;
   SortSource source_;

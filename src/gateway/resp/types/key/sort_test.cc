@@ -15,13 +15,13 @@ using testing::Client;
 using testing::strings_of;
 using testing::World;
 
-class Sorting : public ::testing::Test {
+class SortOptions : public ::testing::Test {
  protected:
   struct Step {
     const char* command;
     const char* reply;
   };
-  Sorting() { client->command("RPUSH l 3 10 1 2"); }
+  SortOptions() { client->command("RPUSH l 3 10 1 2"); }
   void play(std::initializer_list<Step> steps) {
     for (const Step& step : steps) {
       EXPECT_EQ(client->command(step.command), step.reply) << step.command;
@@ -34,7 +34,7 @@ class Sorting : public ::testing::Test {
   std::unique_ptr<Client> client = world.connect();
 };
 
-TEST_F(Sorting, ElementsOfAKey) {
+TEST_F(SortOptions, ElementsOfAKey) {
   expect("SORT l", {"1", "2", "3", "10"});
   expect("SORT_RO l DESC LIMIT 1 2", {"3", "2"});
   expect("SORT l ALPHA", {"1", "10", "2", "3"});
@@ -54,7 +54,7 @@ TEST_F(Sorting, ElementsOfAKey) {
         {"SORT text", "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n"}});
 }
 
-TEST_F(Sorting, OtherKeysSayTheOrderAndTheAnswer) {
+TEST_F(SortOptions, OtherKeysSayTheOrderAndTheAnswer) {
   client->command("MSET w1 30 w2 20 w3 10 name1 one name2 two");
   client->command("HSET h1 name uno");
   expect("SORT l BY w*", {"10", "3", "2", "1"});
@@ -66,7 +66,7 @@ TEST_F(Sorting, OtherKeysSayTheOrderAndTheAnswer) {
         {"SORT l GET #", "-ERR GET option of SORT denied in cluster mode.\r\n"}});
 }
 
-TEST_F(Sorting, TheResultIsStoredAsAList) {
+TEST_F(SortOptions, TheResultIsStoredAsAList) {
   play({{"SORT l STORE d", ":4\r\n"}, {"TYPE d", "+list\r\n"}});
   expect("LRANGE d 0 -1", {"1", "2", "3", "10"});
   play({{"SORT l GET none* LIMIT 0 1 STORE d", ":1\r\n"},
@@ -76,7 +76,7 @@ TEST_F(Sorting, TheResultIsStoredAsAList) {
         {"COMMAND GETKEYS SORT a BY store GET x STORE b", "*2\r\n$1\r\na\r\n$1\r\nb\r\n"}});
 }
 
-TEST_F(Sorting, ATransactionSeesWhatItWrote) {
+TEST_F(SortOptions, ATransactionSeesWhatItWrote) {
   play({{"MULTI", "+OK\r\n"},
         {"RPUSH l 0", "+QUEUED\r\n"},
         {"SORT l LIMIT 0 1", "+QUEUED\r\n"},

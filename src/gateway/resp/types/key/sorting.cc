@@ -1,7 +1,7 @@
 #include "gateway/resp/types/key/sorting.h"
 
-#include "codec/types/collection.h"
 #include "codec/resp/resp_number.h"
+#include "codec/types/collection.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 
@@ -32,14 +32,14 @@ std::optional<double> parse_weight(const std::string& text) {
                                                                : std::optional(weight);
 }
 
-struct Weighed {
+struct WeightedItem {
   SortItem item;
   std::size_t rank = 0;  // in the key
   double score = 0;
 };
 
 // Negative, 0, positive.
-int compare_texts(const Sorting& sorting, const SortItem& a, const SortItem& b) {
+int compare_texts(const SortOptions& sorting, const SortItem& a, const SortItem& b) {
   if (!sorting.by) {
     return a.element.compare(b.element);
   }
@@ -49,7 +49,7 @@ int compare_texts(const Sorting& sorting, const SortItem& a, const SortItem& b) 
   return a.weight->compare(*b.weight);
 }
 
-int compare(const Sorting& sorting, const Weighed& a, const Weighed& b) {
+int compare(const SortOptions& sorting, const WeightedItem& a, const WeightedItem& b) {
   if (sorting.alpha) {
     return compare_texts(sorting, a.item, b.item);
   }
@@ -60,8 +60,8 @@ int compare(const Sorting& sorting, const Weighed& a, const Weighed& b) {
 }
 
 // False: something is no number.
-bool weigh(const Sorting& sorting, std::vector<Weighed>& items) {
-  for (Weighed& weighed : items) {
+bool weigh(const SortOptions& sorting, std::vector<WeightedItem>& items) {
+  for (WeightedItem& weighed : items) {
     const SortItem& item = weighed.item;
     if (sorting.by && !item.weight) {
       continue;
@@ -75,7 +75,7 @@ bool weigh(const Sorting& sorting, std::vector<Weighed>& items) {
   return true;
 }
 
-std::vector<std::string> cut(const Sorting& sorting, std::vector<Weighed> items) {
+std::vector<std::string> cut(const SortOptions& sorting, std::vector<WeightedItem> items) {
   const auto size = static_cast<std::int64_t>(items.size());
   const std::int64_t first = std::clamp<std::int64_t>(sorting.first, 0, size);
   const std::int64_t count =
@@ -89,11 +89,11 @@ std::vector<std::string> cut(const Sorting& sorting, std::vector<Weighed> items)
 
 }  // namespace
 
-std::string read_sorting(Arguments words, bool may_look_at_others, Sorting& sorting) {
-  const bool may_store = !equals_ignoring_case(words[0], "sort_ro");
-  for (std::size_t i = 2; i < words.size(); ++i) {
-    const std::size_t left = words.size() - i - 1;
-    const auto is = [word = words[i]](std::string_view option) {
+std::string parse_sort_options(Arguments args, bool may_look_at_others, SortOptions& sorting) {
+  const bool may_store = !equals_ignoring_case(args[0], "sort_ro");
+  for (std::size_t i = 2; i < args.size(); ++i) {
+    const std::size_t left = args.size() - i - 1;
+    const auto is = [word = args[i]](std::string_view option) {
       return equals_ignoring_case(word, option);
     };
     if (is("asc") || is("desc")) {
@@ -101,8 +101,8 @@ std::string read_sorting(Arguments words, bool may_look_at_others, Sorting& sort
     } else if (is("alpha")) {
       sorting.alpha = true;
     } else if (is("limit") && left >= 2) {
-      const auto first = codec::parse_resp_integer(words[i + 1]);
-      const auto count = codec::parse_resp_integer(words[i + 2]);
+      const auto first = codec::parse_resp_integer(args[i + 1]);
+      const auto count = codec::parse_resp_integer(args[i + 2]);
       if (!first || !count) {
         return std::string(text::kNotInteger);
       }
@@ -110,9 +110,9 @@ std::string read_sorting(Arguments words, bool may_look_at_others, Sorting& sort
       sorting.count = *count;
       i += 2;
     } else if (may_store && is("store") && left >= 1) {
-      sorting.destination = words[++i];
+      sorting.destination = args[++i];
     } else if (is("by") && left >= 1) {
-      const base::ByteView pattern = words[++i];
+      const base::ByteView pattern = args[++i];
       const bool has_place = pattern.find('*') != base::ByteView::npos;
       if (has_place && !may_look_at_others) {
         return "ERR BY" + std::string(kNoOtherKeys);
@@ -123,7 +123,7 @@ std::string read_sorting(Arguments words, bool may_look_at_others, Sorting& sort
       if (!may_look_at_others) {
         return "ERR GET" + std::string(kNoOtherKeys);
       }
-      sorting.gets.push_back(words[++i]);
+      sorting.gets.push_back(args[++i]);
     } else {
       return std::string(text::kSyntax);
     }
@@ -131,12 +131,12 @@ std::string read_sorting(Arguments words, bool may_look_at_others, Sorting& sort
   return {};
 }
 
-bool sort_has_joined_steps(Arguments words, bool /*in_transaction*/) {
-  Sorting sorting;
-  return read_sorting(words, true, sorting).empty() && !sorting.is_plain();
+bool sort_has_joined_steps(Arguments args, bool /*in_transaction*/) {
+  SortOptions sorting;
+  return parse_sort_options(args, true, sorting).empty() && !sorting.is_plain();
 }
 
-std::string encode_sorting(const Sorting& sorting) {
+std::string encode_sort_options(const SortOptions& sorting) {
   std::string encoded;
   base::Writer out(encoded);
   out.u8(static_cast<std::uint8_t>((sorting.descending ? kDescending : 0) |
@@ -146,7 +146,7 @@ std::string encode_sorting(const Sorting& sorting) {
   return encoded;
 }
 
-bool decode_sorting(base::ByteView encoded, Sorting& sorting) {
+bool decode_sort_options(base::ByteView encoded, SortOptions& sorting) {
   base::Reader in(encoded);
   const std::uint8_t flags = in.u8();
   sorting.descending = (flags & kDescending) != 0;
@@ -206,14 +206,15 @@ bool read_elements(codec::ResultReader& results, SortSource& source) {
   return true;
 }
 
-std::optional<std::vector<std::string>> sort_elements(const Sorting& sorting, SortSource source) {
-  Sorting order = sorting;
+std::optional<std::vector<std::string>> sort_elements(const SortOptions& sorting,
+                                                      SortSource source) {
+  SortOptions order = sorting;
   if (sorting.keeps && source.is_set) {
     order.keeps = false;
     order.alpha = true;
     order.by.reset();
   }
-  std::vector<Weighed> items;
+  std::vector<WeightedItem> items;
   items.reserve(source.items.size());
   for (SortItem& item : source.items) {
     items.push_back({.item = std::move(item), .rank = items.size()});
@@ -227,7 +228,7 @@ std::optional<std::vector<std::string>> sort_elements(const Sorting& sorting, So
   if (!order.alpha && !weigh(order, items)) {
     return std::nullopt;
   }
-  std::ranges::sort(items, [&order](const Weighed& a, const Weighed& b) {
+  std::ranges::sort(items, [&order](const WeightedItem& a, const WeightedItem& b) {
     const int difference = order.descending ? compare(order, b, a) : compare(order, a, b);
     return difference != 0 ? difference < 0 : a.rank < b.rank;
   });

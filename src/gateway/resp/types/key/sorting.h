@@ -20,7 +20,7 @@ namespace ostraka::gateway::resp {
 inline constexpr std::string_view kNoNumber =
     "ERR One or more scores can't be converted into double";
 
-struct Sorting {
+struct SortOptions {
   bool descending = false;
   bool alpha = false;  // as text, else as numbers
   bool keeps = false;  // BY a name without '*': in the order of the key
@@ -35,12 +35,13 @@ struct Sorting {
 };
 
 // An error reply, or nothing. Where keys lie in shards others cannot be looked at.
-[[nodiscard]] std::string read_sorting(Arguments words, bool may_look_at_others, Sorting& sorting);
+[[nodiscard]] std::string parse_sort_options(Arguments args, bool may_look_at_others,
+                                             SortOptions& sorting);
 // Whether it looks at other keys, or stores.
-[[nodiscard]] bool sort_has_joined_steps(Arguments words, bool in_transaction);
+[[nodiscard]] bool sort_has_joined_steps(Arguments args, bool in_transaction);
 // Of a plain one, for the operation `note`.
-[[nodiscard]] std::string encode_sorting(const Sorting& sorting);
-[[nodiscard]] bool decode_sorting(base::ByteView encoded, Sorting& sorting);
+[[nodiscard]] std::string encode_sort_options(const SortOptions& sorting);
+[[nodiscard]] bool decode_sort_options(base::ByteView encoded, SortOptions& sorting);
 
 struct SortItem {
   std::string element;
@@ -60,7 +61,7 @@ inline constexpr std::size_t kSortReads = 3;
 [[nodiscard]] bool read_elements(codec::ResultReader& results, SortSource& source);
 
 // The elements in the order of the reply; nothing: one of them, or its weight, is no number.
-[[nodiscard]] std::optional<std::vector<std::string>> sort_elements(const Sorting& sorting,
+[[nodiscard]] std::optional<std::vector<std::string>> sort_elements(const SortOptions& sorting,
                                                                     SortSource source);
 
 // Where the value of a pattern is for one element: a key, or a field of a hash. None: nowhere.

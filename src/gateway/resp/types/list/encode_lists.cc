@@ -1,6 +1,6 @@
 // Lists. Where Redis looks at the key before it looks at a number, so does this.
-#include "codec/types/collection.h"
 #include "codec/resp/resp_number.h"
+#include "codec/types/collection.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 
@@ -25,9 +25,9 @@ std::optional<std::uint32_t> side_in(base::ByteView word, std::uint32_t left) {
   return equals_ignoring_case(word, "right") ? std::optional(0U) : std::nullopt;
 }
 
-bool read_span(Arguments words, Operation& operation, Plan& plan) {
-  const auto start = codec::parse_resp_integer(words[2]);
-  const auto stop = codec::parse_resp_integer(words[3]);
+bool read_span(Arguments args, Operation& operation, Plan& plan) {
+  const auto start = codec::parse_resp_integer(args[2]);
+  const auto stop = codec::parse_resp_integer(args[3]);
   if (!start || !stop) {
     return plan.fail(text::kNotInteger);
   }
@@ -50,36 +50,36 @@ bool read_from(std::int64_t least, base::ByteView word, std::int64_t& number,
 }  // namespace
 
 // LPUSH, LPUSHX, RPUSH, RPUSHX
-bool encode_list_push(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_list_push(const EncodeContext& context, Arguments args, Plan& plan) {
   const CommandId command = context.command;
   const bool left = command == CommandId::lpush || command == CommandId::lpushx;
   const bool if_present = command == CommandId::lpushx || command == CommandId::rpushx;
   std::string items;
-  for (const base::ByteView word : words.subspan(2)) {
+  for (const base::ByteView word : args.subspan(2)) {
     codec::append_item(items, word);
   }
   plan.add({.code = OpCode::list_push,
             .keyspace = context.keyspace,
             .flags = (left ? codec::kListLeft : 0) | (if_present ? codec::kListIfPresent : 0),
-            .key = words[1],
+            .key = args[1],
             .value = items});
   return true;
 }
 
 // LPOP, RPOP
-bool encode_list_pop(const EncodeContext& context, Arguments words, Plan& plan) {
-  if (words.size() > 3) {
+bool encode_list_pop(const EncodeContext& context, Arguments args, Plan& plan) {
+  if (args.size() > 3) {
     return plan.fail(wrong_arity(spec_of(context.command).name));
   }
   Operation pop{.code = OpCode::list_pop,
                 .keyspace = context.keyspace,
                 .flags = context.command == CommandId::lpop ? codec::kListLeft : 0,
-                .key = words[1]};
-  if (words.size() == 2) {
-    pop.flags |= codec::kElementAlone;
+                .key = args[1]};
+  if (args.size() == 2) {
+    pop.flags |= codec::kElementSingle;
   } else {
     constexpr std::string_view kRefusal = "ERR value is out of range, must be positive";
-    if (!read_from(0, words[2], pop.number, kRefusal, plan)) {
+    if (!read_from(0, args[2], pop.number, kRefusal, plan)) {
       return false;
     }
     plan.render_as(Render::popped);
@@ -88,63 +88,63 @@ bool encode_list_pop(const EncodeContext& context, Arguments words, Plan& plan) 
   return true;
 }
 
-bool encode_llen(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_llen(const EncodeContext& context, Arguments args, Plan& plan) {
   plan.add({.code = OpCode::element_count,
             .keyspace = context.keyspace,
             .flags = codec::flags_for(DataType::list),
-            .key = words[1]});
+            .key = args[1]});
   return true;
 }
 
-bool encode_lrange(const EncodeContext& context, Arguments words, Plan& plan) {
-  Operation range{.code = OpCode::list_range, .keyspace = context.keyspace, .key = words[1]};
-  if (!read_span(words, range, plan)) {
+bool encode_lrange(const EncodeContext& context, Arguments args, Plan& plan) {
+  Operation range{.code = OpCode::list_range, .keyspace = context.keyspace, .key = args[1]};
+  if (!read_span(args, range, plan)) {
     return false;
   }
   plan.add(range);
   return true;
 }
 
-bool encode_ltrim(const EncodeContext& context, Arguments words, Plan& plan) {
-  Operation trim{.code = OpCode::list_trim, .keyspace = context.keyspace, .key = words[1]};
-  if (!read_span(words, trim, plan)) {
+bool encode_ltrim(const EncodeContext& context, Arguments args, Plan& plan) {
+  Operation trim{.code = OpCode::list_trim, .keyspace = context.keyspace, .key = args[1]};
+  if (!read_span(args, trim, plan)) {
     return false;
   }
   plan.add(trim);
   return true;
 }
 
-bool encode_lindex(const EncodeContext& context, Arguments words, Plan& plan) {
-  const auto index = codec::parse_resp_integer(words[2]);
+bool encode_lindex(const EncodeContext& context, Arguments args, Plan& plan) {
+  const auto index = codec::parse_resp_integer(args[2]);
   plan.add({.code = OpCode::list_index,
             .keyspace = context.keyspace,
             .number = index.value_or(0),
-            .key = words[1]});
+            .key = args[1]});
   plan.render_as(index ? Render::value : Render::not_integer_if_present);
   return true;
 }
 
-bool encode_lset(const EncodeContext& context, Arguments words, Plan& plan) {
-  const auto index = codec::parse_resp_integer(words[2]);
+bool encode_lset(const EncodeContext& context, Arguments args, Plan& plan) {
+  const auto index = codec::parse_resp_integer(args[2]);
   if (!index) {
     plan.render_as(Render::list_set_refused);
-    return encode_llen(context, words, plan);
+    return encode_llen(context, args, plan);
   }
   plan.add({.code = OpCode::list_set,
             .keyspace = context.keyspace,
             .number = *index,
-            .key = words[1],
-            .value = words[3]});
+            .key = args[1],
+            .value = args[3]});
   plan.render_as(Render::list_set);
   return true;
 }
 
 // LMOVE, RPOPLPUSH
-bool encode_lmove(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_lmove(const EncodeContext& context, Arguments args, Plan& plan) {
   std::uint32_t flags = codec::kListToLeft;
   if (context.command == CommandId::lmove) {
-    const auto from = side_in(words[3], codec::kListLeft);
-    const auto to = side_in(words[4], codec::kListToLeft);
+    const auto from = side_in(args[3], codec::kListLeft);
+    const auto to = side_in(args[4], codec::kListToLeft);
     if (!from || !to) {
       return plan.fail(text::kSyntax);
     }
@@ -153,52 +153,52 @@ bool encode_lmove(const EncodeContext& context, Arguments words, Plan& plan) {
   plan.add({.code = OpCode::list_move,
             .keyspace = context.keyspace,
             .flags = flags,
-            .key = words[1],
-            .key2 = words[2]});
+            .key = args[1],
+            .key2 = args[2]});
   return true;
 }
 
-bool encode_lrem(const EncodeContext& context, Arguments words, Plan& plan) {
-  const auto count = codec::parse_resp_integer(words[2]);
+bool encode_lrem(const EncodeContext& context, Arguments args, Plan& plan) {
+  const auto count = codec::parse_resp_integer(args[2]);
   if (!count) {
     return plan.fail(text::kNotInteger);
   }
   plan.add({.code = OpCode::list_remove,
             .keyspace = context.keyspace,
             .number = *count,
-            .key = words[1],
-            .value = words[3]});
+            .key = args[1],
+            .value = args[3]});
   return true;
 }
 
-bool encode_linsert(const EncodeContext& context, Arguments words, Plan& plan) {
-  const bool in_front = equals_ignoring_case(words[2], "before");
-  if (!in_front && !equals_ignoring_case(words[2], "after")) {
+bool encode_linsert(const EncodeContext& context, Arguments args, Plan& plan) {
+  const bool in_front = equals_ignoring_case(args[2], "before");
+  if (!in_front && !equals_ignoring_case(args[2], "after")) {
     return plan.fail(text::kSyntax);
   }
   plan.add({.code = OpCode::list_insert,
             .keyspace = context.keyspace,
             .flags = in_front ? codec::kListLeft : 0,
-            .key = words[1],
-            .key2 = words[3],
-            .value = words[4]});
+            .key = args[1],
+            .key2 = args[3],
+            .value = args[4]});
   return true;
 }
 
-bool encode_lpos(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_lpos(const EncodeContext& context, Arguments args, Plan& plan) {
   Operation find{.code = OpCode::list_find,
                  .keyspace = context.keyspace,
-                 .flags = codec::kElementAlone,
+                 .flags = codec::kElementSingle,
                  .number = 1,
-                 .key = words[1],
-                 .value = words[2]};
+                 .key = args[1],
+                 .value = args[2]};
   std::int64_t looks_max = 0;
-  for (std::size_t i = 3; i < words.size(); i += 2) {
-    if (i + 1 == words.size()) {
+  for (std::size_t i = 3; i < args.size(); i += 2) {
+    if (i + 1 == args.size()) {
       return plan.fail(text::kSyntax);
     }
-    if (equals_ignoring_case(words[i], "rank")) {
-      if (!read_from(-kMax, words[i + 1], find.number, text::kNotInteger, plan)) {
+    if (equals_ignoring_case(args[i], "rank")) {
+      if (!read_from(-kMax, args[i + 1], find.number, text::kNotInteger, plan)) {
         return false;
       }
       if (find.number == 0) {
@@ -206,13 +206,13 @@ bool encode_lpos(const EncodeContext& context, Arguments words, Plan& plan) {
             "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or "
             "use negative to start from the end of the list");
       }
-    } else if (equals_ignoring_case(words[i], "count")) {
-      if (!read_from(0, words[i + 1], find.number2, "ERR COUNT can't be negative", plan)) {
+    } else if (equals_ignoring_case(args[i], "count")) {
+      if (!read_from(0, args[i + 1], find.number2, "ERR COUNT can't be negative", plan)) {
         return false;
       }
       find.flags = 0;
-    } else if (equals_ignoring_case(words[i], "maxlen")) {
-      if (!read_from(0, words[i + 1], looks_max, "ERR MAXLEN can't be negative", plan)) {
+    } else if (equals_ignoring_case(args[i], "maxlen")) {
+      if (!read_from(0, args[i + 1], looks_max, "ERR MAXLEN can't be negative", plan)) {
         return false;
       }
     } else {
@@ -225,40 +225,40 @@ bool encode_lpos(const EncodeContext& context, Arguments words, Plan& plan) {
   return true;
 }
 
-bool encode_lmpop(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_lmpop(const EncodeContext& context, Arguments args, Plan& plan) {
   std::int64_t keys = 0;
-  if (!read_from(1, words[1], keys, "ERR numkeys should be greater than 0", plan)) {
+  if (!read_from(1, args[1], keys, "ERR numkeys should be greater than 0", plan)) {
     return false;
   }
-  if (static_cast<std::uint64_t>(keys) >= words.size() - 2) {
+  if (static_cast<std::uint64_t>(keys) >= args.size() - 2) {
     return plan.fail(text::kSyntax);
   }
   const std::size_t behind = 2 + static_cast<std::size_t>(keys);
-  const auto side = side_in(words[behind], codec::kListLeft);
+  const auto side = side_in(args[behind], codec::kListLeft);
   if (!side) {
     return plan.fail(text::kSyntax);
   }
   std::int64_t count = 1;
-  if (words.size() > behind + 1) {
-    if (words.size() < behind + 3 || !equals_ignoring_case(words[behind + 1], "count")) {
+  if (args.size() > behind + 1) {
+    if (args.size() < behind + 3 || !equals_ignoring_case(args[behind + 1], "count")) {
       return plan.fail(text::kSyntax);
     }
-    if (!read_from(1, words[behind + 2], count, "ERR count should be greater than 0", plan)) {
+    if (!read_from(1, args[behind + 2], count, "ERR count should be greater than 0", plan)) {
       return false;
     }
-    if (words.size() > behind + 3) {
+    if (args.size() > behind + 3) {
       return plan.fail(text::kSyntax);
     }
   }
   std::string others;
-  for (const base::ByteView key : words.subspan(3, behind - 3)) {
+  for (const base::ByteView key : args.subspan(3, behind - 3)) {
     codec::append_item(others, key);
   }
   plan.add({.code = OpCode::list_pop_any,
             .keyspace = context.keyspace,
             .flags = *side,
             .number = count,
-            .key = words[2],
+            .key = args[2],
             .value = others});
   plan.render_as(Render::popped);
   return true;

@@ -1,5 +1,5 @@
-#include "codec/types/collection.h"
 #include "codec/resp/resp_number.h"
+#include "codec/types/collection.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 
@@ -12,9 +12,9 @@ using codec::DataType;
 using codec::flags_for;
 using codec::OpCode;
 
-std::string list_of(Arguments words) {
+std::string list_of(Arguments args) {
   std::string list;
-  for (const base::ByteView word : words) {
+  for (const base::ByteView word : args) {
     codec::append_item(list, word);
   }
   return list;
@@ -30,18 +30,18 @@ std::uint32_t combination_of(CommandId command) {
 
 }  // namespace
 
-bool encode_sadd(const EncodeContext& context, Arguments words, Plan& plan) {
-  return add_element_operation(context, words, 1, {.code = OpCode::element_put}, plan);
+bool encode_sadd(const EncodeContext& context, Arguments args, Plan& plan) {
+  return add_element_operation(context, args, 1, {.code = OpCode::element_put}, plan);
 }
 
-bool encode_spop(const EncodeContext& context, Arguments words, Plan& plan) {
-  std::uint32_t flags = codec::kElementAlone;
+bool encode_spop(const EncodeContext& context, Arguments args, Plan& plan) {
+  std::uint32_t flags = codec::kElementSingle;
   std::int64_t count = 0;
-  if (words.size() > 3) {
+  if (args.size() > 3) {
     return plan.fail(text::kSyntax);
   }
-  if (words.size() == 3) {
-    const auto number = codec::parse_resp_integer(words[2]);
+  if (args.size() == 3) {
+    const auto number = codec::parse_resp_integer(args[2]);
     if (!number || *number < 0) {
       return plan.fail("ERR value is out of range, must be positive");
     }
@@ -54,71 +54,71 @@ bool encode_spop(const EncodeContext& context, Arguments words, Plan& plan) {
             .flags = flags_for(DataType::set, flags),
             .number = count,
             .number2 = static_cast<std::int64_t>(context.random),
-            .key = words[1]});
+            .key = args[1]});
   return true;
 }
 
-bool encode_smove(const EncodeContext& context, Arguments words, Plan& plan) {
-  if (words[3].size() > kElementNameMax) {
+bool encode_smove(const EncodeContext& context, Arguments args, Plan& plan) {
+  if (args[3].size() > kElementNameMax) {
     return plan.fail(text::kNameTooLong);
   }
   plan.add({.code = OpCode::set_move,
             .keyspace = context.keyspace,
-            .key = words[1],
-            .key2 = words[2],
-            .value = words[3]});
+            .key = args[1],
+            .key2 = args[2],
+            .value = args[3]});
   return true;
 }
 
 // SINTER, SUNION, SDIFF
-bool encode_set_combine(const EncodeContext& context, Arguments words, Plan& plan) {
-  const std::string others = list_of(words.subspan(2));
+bool encode_set_combine(const EncodeContext& context, Arguments args, Plan& plan) {
+  const std::string others = list_of(args.subspan(2));
   plan.add({.code = OpCode::set_combine,
             .keyspace = context.keyspace,
             .flags = combination_of(context.command),
-            .key = words[1],
+            .key = args[1],
             .value = others});
   plan.render_as(Render::set);
   return true;
 }
 
 // SINTERSTORE, SUNIONSTORE, SDIFFSTORE
-bool encode_set_store(const EncodeContext& context, Arguments words, Plan& plan) {
-  const std::string sources = list_of(words.subspan(2));
+bool encode_set_store(const EncodeContext& context, Arguments args, Plan& plan) {
+  const std::string sources = list_of(args.subspan(2));
   plan.add({.code = OpCode::set_store,
             .keyspace = context.keyspace,
             .flags = combination_of(context.command),
-            .key = words[1],
+            .key = args[1],
             .value = sources});
   return true;
 }
 
-bool encode_sintercard(const EncodeContext& context, Arguments words, Plan& plan) {
-  const auto keys = codec::parse_resp_integer(words[1]);
+bool encode_sintercard(const EncodeContext& context, Arguments args, Plan& plan) {
+  const auto keys = codec::parse_resp_integer(args[1]);
   if (!keys || *keys < 1) {
     return plan.fail("ERR numkeys should be greater than 0");
   }
-  if (static_cast<std::uint64_t>(*keys) > words.size() - 2) {
+  if (static_cast<std::uint64_t>(*keys) > args.size() - 2) {
     return plan.fail("ERR Number of keys can't be greater than number of args");
   }
   const auto count = static_cast<std::size_t>(*keys);
   std::int64_t limit = 0;
-  for (std::size_t i = 2 + count; i < words.size(); i += 2) {
-    if (!equals_ignoring_case(words[i], "limit") || i + 1 == words.size()) {
+  for (std::size_t i = 2 + count; i < args.size(); i += 2) {
+    if (!equals_ignoring_case(args[i], "limit") || i + 1 == args.size()) {
       return plan.fail(text::kSyntax);
     }
-    const auto number = codec::parse_resp_integer(words[i + 1]);
+    const auto number = codec::parse_resp_integer(args[i + 1]);
     if (!number || *number < 0) {
       return plan.fail("ERR LIMIT can't be negative");
     }
     limit = *number;
   }
-  const std::string others = list_of(words.subspan(3, count - 1));
+  const std::string others = list_of(args.subspan(3, count - 1));
   plan.add({.code = OpCode::set_combine,
             .keyspace = context.keyspace,
             .flags = codec::kCombineCount,
             .number = limit,
-            .key = words[2],
+            .key = args[2],
             .value = others});
   return true;
 }

@@ -1,7 +1,7 @@
 #include "gateway/resp/types/stream/dump_stream.h"
 
-#include "codec/types/collection.h"
 #include "codec/command/operation.h"
+#include "codec/types/collection.h"
 #include "codec/types/stream.h"
 #include "gateway/resp/types/stream/stream_arguments.h"
 
@@ -120,7 +120,7 @@ void plan_group(const EncodeContext& context, base::ByteView key, const rdb::Str
               .flags = codec::kClaimIdsOnly | codec::kClaimForce | codec::kClaimTime |
                        codec::kClaimDelivered,
               .number2 = static_cast<std::int64_t>(entry.times),
-              .deadline_ms = entry.delivered_ms,
+              .expiry_ms = entry.delivered_ms,
               .key = key,
               .key2 = who,
               .value = id});

@@ -1,7 +1,7 @@
 // Groups of consumers. Where Redis looks for the group before it looks at an argument, so does
 // this.
-#include "codec/types/collection.h"
 #include "codec/resp/resp_number.h"
+#include "codec/types/collection.h"
 #include "codec/types/stream.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
@@ -36,48 +36,48 @@ bool refuse(const EncodeContext& context, const Group& group, std::uint32_t flag
 }
 
 // MKSTREAM and ENTRIESREAD.
-bool read_group_options(const EncodeContext& context, Arguments words, Operation& operation,
+bool read_group_options(const EncodeContext& context, Arguments args, Operation& operation,
                         Plan& plan) {
   const bool creates = context.command == CommandId::xgroup_create;
-  for (std::size_t i = 5; i < words.size(); ++i) {
-    if (creates && equals_ignoring_case(words[i], "mkstream")) {
+  for (std::size_t i = 5; i < args.size(); ++i) {
+    if (creates && equals_ignoring_case(args[i], "mkstream")) {
       operation.flags = codec::kStreamMake;
-    } else if (i + 1 < words.size() && equals_ignoring_case(words[i], "entriesread")) {
-      const auto read = codec::parse_resp_integer(words[++i]);
+    } else if (i + 1 < args.size() && equals_ignoring_case(args[i], "entriesread")) {
+      const auto read = codec::parse_resp_integer(args[++i]);
       if (!read || *read < -1) {
         return plan.fail(read ? "ERR value for ENTRIESREAD must be positive or -1"
                               : text::kNotInteger);
       }
       operation.number = *read;
     } else {
-      return plan.fail(wrong_subcommand(words));
+      return plan.fail(wrong_subcommand(args));
     }
   }
   return true;
 }
 
 // CREATE, SETID
-bool encode_group_id(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_group_id(const EncodeContext& context, Arguments args, Plan& plan) {
   const bool creates = context.command == CommandId::xgroup_create;
   Operation operation{.code = creates ? OpCode::stream_group_create : OpCode::stream_group_set,
                       .keyspace = context.keyspace,
                       .number = -1,
-                      .key = words[2],
-                      .key2 = words[3]};
-  if (!read_group_options(context, words, operation, plan)) {
+                      .key = args[2],
+                      .key2 = args[3]};
+  if (!read_group_options(context, args, operation, plan)) {
     return false;
   }
   std::string id;
-  if (words[4] != "$") {
-    std::optional<StreamId> given = parse_stream_id(words[4]);
-    if (!creates && (words[4] == "-" || words[4] == "+")) {
-      given = words[4] == "-" ? StreamId() : codec::kStreamIdMax;
+  if (args[4] != "$") {
+    std::optional<StreamId> given = parse_stream_id(args[4]);
+    if (!creates && (args[4] == "-" || args[4] == "+")) {
+      given = args[4] == "-" ? StreamId() : codec::kStreamIdMax;
     }
     if (!given) {
       const std::uint32_t needed = !creates               ? codec::kStreamGroupNeeded
                                    : operation.flags == 0 ? codec::kStreamNeeded
                                                           : 0;
-      return refuse(context, {.key = words[2], .name = words[3]}, needed, kBadStreamId, plan);
+      return refuse(context, {.key = args[2], .name = args[3]}, needed, kBadStreamId, plan);
     }
     id = codec::encode_stream_id(*given);
   }
@@ -88,16 +88,16 @@ bool encode_group_id(const EncodeContext& context, Arguments words, Plan& plan) 
 
 }  // namespace
 
-bool encode_xgroup(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_xgroup(const EncodeContext& context, Arguments args, Plan& plan) {
   const CommandId id = context.command;
   const bool names_consumer =
       id == CommandId::xgroup_createconsumer || id == CommandId::xgroup_delconsumer;
-  if (words[3].size() > kElementNameMax || (names_consumer && words[4].size() > kElementNameMax)) {
+  if (args[3].size() > kElementNameMax || (names_consumer && args[4].size() > kElementNameMax)) {
     return plan.fail(text::kNameTooLong);
   }
   plan.render_as(Render::stream_group);
   if (id == CommandId::xgroup_create || id == CommandId::xgroup_setid) {
-    return encode_group_id(context, words, plan);
+    return encode_group_id(context, args, plan);
   }
   OpCode code = OpCode::stream_group_remove;
   if (names_consumer) {
@@ -106,67 +106,67 @@ bool encode_xgroup(const EncodeContext& context, Arguments words, Plan& plan) {
   }
   plan.add({.code = code,
             .keyspace = context.keyspace,
-            .key = words[2],
-            .key2 = words[3],
-            .value = names_consumer ? words[4] : base::ByteView()});
+            .key = args[2],
+            .key2 = args[3],
+            .value = names_consumer ? args[4] : base::ByteView()});
   return true;
 }
 
-bool encode_xack(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_xack(const EncodeContext& context, Arguments args, Plan& plan) {
   plan.render_as(Render::stream);
   std::string ids;
-  for (const base::ByteView word : words.subspan(3)) {
+  for (const base::ByteView word : args.subspan(3)) {
     const std::optional<StreamId> id = parse_stream_id(word);
     if (!id) {
-      return refuse(context, {.key = words[1], .name = words[2]},
+      return refuse(context, {.key = args[1], .name = args[2]},
                     codec::kStreamGroupNeeded | codec::kStreamOrZero, kBadStreamId, plan);
     }
     codec::append_stream_id(ids, *id);
   }
   plan.add({.code = OpCode::stream_acknowledge,
             .keyspace = context.keyspace,
-            .key = words[1],
-            .key2 = words[2],
+            .key = args[1],
+            .key2 = args[2],
             .value = ids});
   return true;
 }
 
-bool encode_xpending(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_xpending(const EncodeContext& context, Arguments args, Plan& plan) {
   Operation pending{.code = OpCode::stream_pending,
                     .keyspace = context.keyspace,
-                    .key = words[1],
-                    .key2 = words[2]};
+                    .key = args[1],
+                    .key2 = args[2]};
   plan.render_as(Render::stream);
-  if (words.size() == 3) {
+  if (args.size() == 3) {
     plan.add(pending);
     return true;
   }
-  if (words.size() < 6 || words.size() > 9) {
+  if (args.size() < 6 || args.size() > 9) {
     return plan.fail(text::kSyntax);
   }
   std::size_t at = 3;
-  if (equals_ignoring_case(words[3], "idle")) {
-    const auto idle = codec::parse_resp_integer(words[4]);
-    if (!idle || words.size() < 8) {
+  if (equals_ignoring_case(args[3], "idle")) {
+    const auto idle = codec::parse_resp_integer(args[4]);
+    if (!idle || args.size() < 8) {
       return plan.fail(idle ? text::kSyntax : text::kNotInteger);
     }
     pending.number2 = *idle;
     at = 5;
   }
-  const auto count = codec::parse_resp_integer(words[at + 2]);
+  const auto count = codec::parse_resp_integer(args[at + 2]);
   if (!count) {
     return plan.fail(text::kNotInteger);
   }
-  const auto first = parse_interval_end(words[at], IntervalEnd::first, plan);
+  const auto first = parse_interval_end(args[at], IntervalEnd::first, plan);
   const auto last =
-      first ? parse_interval_end(words[at + 1], IntervalEnd::last, plan) : std::nullopt;
+      first ? parse_interval_end(args[at + 1], IntervalEnd::last, plan) : std::nullopt;
   if (!last) {
     return false;
   }
   std::string list;
   codec::append_item(list, codec::encode_stream_id(*first) + codec::encode_stream_id(*last));
-  if (at + 3 < words.size()) {
-    codec::append_item(list, words[at + 3]);
+  if (at + 3 < args.size()) {
+    codec::append_item(list, args[at + 3]);
   }
   pending.number = *count;
   pending.value = list;
@@ -177,35 +177,35 @@ bool encode_xpending(const EncodeContext& context, Arguments words, Plan& plan) 
 namespace {
 
 // IDLE, TIME, RETRYCOUNT, FORCE, JUSTID and LASTID. Gives an error, or nothing.
-std::string read_claim_options(Arguments words, std::size_t at, Operation& claim,
+std::string read_claim_options(Arguments args, std::size_t at, Operation& claim,
                                std::optional<StreamId>& last) {
-  for (; at < words.size(); ++at) {
-    const bool has_more = at + 1 < words.size();
-    if (equals_ignoring_case(words[at], "force")) {
+  for (; at < args.size(); ++at) {
+    const bool has_more = at + 1 < args.size();
+    if (equals_ignoring_case(args[at], "force")) {
       claim.flags |= codec::kClaimForce;
       continue;
     }
-    if (equals_ignoring_case(words[at], "justid")) {
+    if (equals_ignoring_case(args[at], "justid")) {
       claim.flags |= codec::kClaimIdsOnly;
       continue;
     }
-    const bool is_idle = equals_ignoring_case(words[at], "idle");
-    const bool is_time = equals_ignoring_case(words[at], "time");
-    const bool is_count = equals_ignoring_case(words[at], "retrycount");
-    const bool is_last = equals_ignoring_case(words[at], "lastid");
+    const bool is_idle = equals_ignoring_case(args[at], "idle");
+    const bool is_time = equals_ignoring_case(args[at], "time");
+    const bool is_count = equals_ignoring_case(args[at], "retrycount");
+    const bool is_last = equals_ignoring_case(args[at], "lastid");
     if (!has_more || !(is_idle || is_time || is_count || is_last)) {
-      const base::ByteView printed = words[at].substr(0, words[at].find('\0'));
+      const base::ByteView printed = args[at].substr(0, args[at].find('\0'));
       return "ERR Unrecognized XCLAIM option '" + std::string(printed) + "'";
     }
     ++at;
     if (is_last) {
-      last = parse_stream_id(words[at]);
+      last = parse_stream_id(args[at]);
       if (!last) {
         return std::string(kBadStreamId);
       }
       continue;
     }
-    const auto number = codec::parse_resp_integer(words[at]);
+    const auto number = codec::parse_resp_integer(args[at]);
     if (!number) {
       const std::string_view name = is_idle ? "IDLE" : is_time ? "TIME" : "RETRYCOUNT";
       return "ERR Invalid " + std::string(name) + " option argument for XCLAIM";
@@ -217,7 +217,7 @@ std::string read_claim_options(Arguments words, std::size_t at, Operation& claim
     } else {
       claim.flags &= ~(codec::kClaimIdle | codec::kClaimTime);
       claim.flags |= is_idle ? codec::kClaimIdle : codec::kClaimTime;
-      claim.deadline_ms = *number;
+      claim.expiry_ms = *number;
     }
   }
   return {};
@@ -225,10 +225,10 @@ std::string read_claim_options(Arguments words, std::size_t at, Operation& claim
 
 }  // namespace
 
-bool encode_xclaim(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_xclaim(const EncodeContext& context, Arguments args, Plan& plan) {
   plan.render_as(Render::stream);
-  Operation claim{.code = OpCode::stream_claim, .keyspace = context.keyspace, .key = words[1]};
-  const auto idle = codec::parse_resp_integer(words[4]);
+  Operation claim{.code = OpCode::stream_claim, .keyspace = context.keyspace, .key = args[1]};
+  const auto idle = codec::parse_resp_integer(args[4]);
   std::string error;
   std::string ids;
   std::optional<StreamId> last;
@@ -237,25 +237,25 @@ bool encode_xclaim(const EncodeContext& context, Arguments words, Plan& plan) {
   } else {
     claim.number = *idle;
     std::size_t at = 5;
-    for (; at < words.size(); ++at) {
-      const std::optional<StreamId> id = parse_stream_id(words[at]);
+    for (; at < args.size(); ++at) {
+      const std::optional<StreamId> id = parse_stream_id(args[at]);
       if (!id) {
         break;
       }
       codec::append_stream_id(ids, *id);
     }
-    error = read_claim_options(words, at, claim, last);
+    error = read_claim_options(args, at, claim, last);
   }
   if (!error.empty()) {
-    return refuse(context, {.key = words[1], .name = words[2]}, codec::kStreamGroupNeeded, error,
+    return refuse(context, {.key = args[1], .name = args[2]}, codec::kStreamGroupNeeded, error,
                   plan);
   }
-  if (words[3].size() > kElementNameMax) {
+  if (args[3].size() > kElementNameMax) {
     return plan.fail(text::kNameTooLong);
   }
   std::string who;
-  codec::append_item(who, words[2]);
-  codec::append_item(who, words[3]);
+  codec::append_item(who, args[2]);
+  codec::append_item(who, args[3]);
   if (last) {
     codec::append_item(who, codec::encode_stream_id(*last));
   }
@@ -265,14 +265,14 @@ bool encode_xclaim(const EncodeContext& context, Arguments words, Plan& plan) {
   return true;
 }
 
-bool encode_xautoclaim(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_xautoclaim(const EncodeContext& context, Arguments args, Plan& plan) {
   constexpr std::int64_t kDefaultCount = 100;
   constexpr std::int64_t kCountMax = std::numeric_limits<std::int64_t>::max() / 16;
-  const auto idle = codec::parse_resp_integer(words[4]);
+  const auto idle = codec::parse_resp_integer(args[4]);
   if (!idle) {
     return plan.fail("ERR Invalid min-idle-time argument for XAUTOCLAIM");
   }
-  const auto first = parse_interval_end(words[5], IntervalEnd::first, plan);
+  const auto first = parse_interval_end(args[5], IntervalEnd::first, plan);
   if (!first) {
     return false;
   }
@@ -280,26 +280,26 @@ bool encode_xautoclaim(const EncodeContext& context, Arguments words, Plan& plan
                   .keyspace = context.keyspace,
                   .number = *idle,
                   .number2 = kDefaultCount,
-                  .key = words[1]};
-  for (std::size_t i = 6; i < words.size(); ++i) {
-    if (i + 1 < words.size() && equals_ignoring_case(words[i], "count")) {
-      const auto count = codec::parse_resp_integer(words[++i]);
+                  .key = args[1]};
+  for (std::size_t i = 6; i < args.size(); ++i) {
+    if (i + 1 < args.size() && equals_ignoring_case(args[i], "count")) {
+      const auto count = codec::parse_resp_integer(args[++i]);
       if (!count || *count < 1 || *count > kCountMax) {
         return plan.fail("ERR COUNT must be > 0");
       }
       claim.number2 = *count;
-    } else if (equals_ignoring_case(words[i], "justid")) {
+    } else if (equals_ignoring_case(args[i], "justid")) {
       claim.flags = codec::kClaimIdsOnly;
     } else {
       return plan.fail(text::kSyntax);
     }
   }
-  if (words[3].size() > kElementNameMax) {
+  if (args[3].size() > kElementNameMax) {
     return plan.fail(text::kNameTooLong);
   }
   std::string who;
-  codec::append_item(who, words[2]);
-  codec::append_item(who, words[3]);
+  codec::append_item(who, args[2]);
+  codec::append_item(who, args[3]);
   codec::append_item(who, codec::encode_stream_id(*first));
   claim.key2 = who;
   plan.add(claim);

@@ -11,36 +11,37 @@ namespace ostraka::gateway::resp {
 namespace {
 
 using codec::OpCode;
-using codec::StreamMark;
+using codec::StreamStart;
 
 // From where on a stream is read. What is wrong with the word is said when its stream's turn comes.
 std::string mark_of(base::ByteView word, bool of_group) {
   if (word == "$") {
-    return of_group ? codec::make_mark(
-                          StreamMark::refusal,
+    return of_group ? codec::make_stream_start(
+                          StreamStart::refusal,
                           "ERR The $ ID is meaningless in the context of XREADGROUP: you want to "
                           "read the history of this consumer by specifying a proper ID, or use the "
                           "> ID to get new messages. The $ ID would just return an empty result "
                           "set.")
-                    : codec::make_mark(StreamMark::newest);
+                    : codec::make_stream_start(StreamStart::newest);
   }
   if (word == ">") {
-    return of_group ? codec::make_mark(StreamMark::group)
-                    : codec::make_mark(StreamMark::refusal,
-                                       "ERR The > ID can be specified only when calling XREADGROUP "
-                                       "using the GROUP <group> <consumer> option.");
+    return of_group ? codec::make_stream_start(StreamStart::group)
+                    : codec::make_stream_start(
+                          StreamStart::refusal,
+                          "ERR The > ID can be specified only when calling XREADGROUP "
+                          "using the GROUP <group> <consumer> option.");
   }
   const auto id = parse_stream_id(word);
   if (!id) {
-    return codec::make_mark(StreamMark::refusal, kBadStreamId);
+    return codec::make_stream_start(StreamStart::refusal, kBadStreamId);
   }
   return of_group && *id == codec::kStreamIdMax
-             ? codec::make_mark(StreamMark::group)  // as Redis takes it
-             : codec::make_mark(StreamMark::behind, codec::encode_stream_id(*id));
+             ? codec::make_stream_start(StreamStart::group)  // as Redis takes it
+             : codec::make_stream_start(StreamStart::behind, codec::encode_stream_id(*id));
 }
 
-bool encode(const EncodeContext& context, Arguments words, bool peeks, Plan& plan) {
-  const auto reading = parse_stream_reading(context.command, words, plan);
+bool encode(const EncodeContext& context, Arguments args, bool peeks, Plan& plan) {
+  const auto reading = parse_xread_options(context.command, args, plan);
   if (!reading) {
     return false;
   }
@@ -57,20 +58,20 @@ bool encode(const EncodeContext& context, Arguments words, bool peeks, Plan& pla
   std::string others;
   for (std::size_t i = 0; i < reading->keys; ++i) {
     const std::size_t at = reading->first_key + i;
-    const std::string mark = mark_of(words[at + reading->keys], of_group);
-    peeks = peeks || (of_group && mark.front() == static_cast<char>(StreamMark::refusal));
+    const std::string mark = mark_of(args[at + reading->keys], of_group);
+    peeks = peeks || (of_group && mark.front() == static_cast<char>(StreamStart::refusal));
     codec::append_item(marks, mark);
     if (i > 0) {
-      codec::append_item(others, words[at]);
+      codec::append_item(others, args[at]);
     }
   }
   const OpCode read = of_group ? OpCode::stream_read_group : OpCode::stream_read;
   plan.add({.code = peeks ? OpCode::stream_peek : read,
             .keyspace = context.keyspace,
-            .flags = (reading->no_pending ? codec::kStreamNoPending : 0) |
+            .flags = (reading->no_pending ? codec::kStreamNoAck : 0) |
                      (of_group && peeks ? codec::kStreamOfGroup : 0),
             .number = reading->count,
-            .key = words[reading->first_key],
+            .key = args[reading->first_key],
             .key2 = marks,
             .value = others});
   plan.render_as(Render::stream_read);
@@ -79,12 +80,12 @@ bool encode(const EncodeContext& context, Arguments words, bool peeks, Plan& pla
 
 }  // namespace
 
-bool encode_xread(const EncodeContext& context, Arguments words, Plan& plan) {
-  return encode(context, words, false, plan);
+bool encode_xread(const EncodeContext& context, Arguments args, Plan& plan) {
+  return encode(context, args, false, plan);
 }
 
-bool encode_stream_peek(const EncodeContext& context, Arguments words, Plan& plan) {
-  return encode(context, words, true, plan);
+bool encode_stream_peek(const EncodeContext& context, Arguments args, Plan& plan) {
+  return encode(context, args, true, plan);
 }
 
 }  // namespace ostraka::gateway::resp

@@ -1,7 +1,7 @@
 // Streams without their groups. Where Redis looks at the key before it looks at an id, so does
 // this.
-#include "codec/types/collection.h"
 #include "codec/resp/resp_number.h"
+#include "codec/types/collection.h"
 #include "codec/types/stream.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
@@ -22,7 +22,7 @@ using codec::StreamId;
 constexpr std::int64_t kTrimmedAtOnce = 10'000;
 
 // MAXLEN, MINID, LIMIT and NOMKSTREAM, as XADD and XTRIM have them.
-struct Trimming {
+struct TrimOptions {
   std::uint32_t flags = 0;
   std::int64_t length = 0;
   std::int64_t limit = 0;
@@ -32,28 +32,28 @@ struct Trimming {
   [[nodiscard]] bool trims() const {
     return (flags & (codec::kStreamTrimLength | codec::kStreamTrimId)) != 0;
   }
-  [[nodiscard]] bool is_nearly() const { return (flags & codec::kStreamTrimNearly) != 0; }
+  [[nodiscard]] bool is_nearly() const { return (flags & codec::kStreamTrimApproximate) != 0; }
 };
 
 // The word at `at` is MAXLEN or MINID, and something follows; `at` becomes the last word of it.
-bool read_bound(Arguments words, std::size_t& at, Trimming& trimming, Plan& plan) {
+bool read_bound(Arguments args, std::size_t& at, TrimOptions& trimming, Plan& plan) {
   if (trimming.trims()) {
     return plan.fail(
         "ERR syntax error, MAXLEN and MINID options at the same time are not compatible");
   }
-  const bool by_length = equals_ignoring_case(words[at], "maxlen");
+  const bool by_length = equals_ignoring_case(args[at], "maxlen");
   ++at;
-  if (at + 1 < words.size() && (words[at] == "~" || words[at] == "=")) {
-    trimming.flags |= words[at] == "~" ? codec::kStreamTrimNearly : 0;
+  if (at + 1 < args.size() && (args[at] == "~" || args[at] == "=")) {
+    trimming.flags |= args[at] == "~" ? codec::kStreamTrimApproximate : 0;
     ++at;
   }
   if (!by_length) {
-    const std::optional<StreamId> id = parse_stream_id(words[at]);
+    const std::optional<StreamId> id = parse_stream_id(args[at]);
     trimming.flags |= codec::kStreamTrimId;
     trimming.lowest = id.value_or(StreamId());
     return id.has_value() || plan.fail(kBadStreamId);
   }
-  const auto length = codec::parse_resp_integer(words[at]);
+  const auto length = codec::parse_resp_integer(args[at]);
   if (!length) {
     return plan.fail(text::kNotInteger);
   }
@@ -62,7 +62,7 @@ bool read_bound(Arguments words, std::size_t& at, Trimming& trimming, Plan& plan
   return *length >= 0 || plan.fail("ERR The MAXLEN argument must be >= 0.");
 }
 
-bool read_limit(base::ByteView word, Trimming& trimming, Plan& plan) {
+bool read_limit(base::ByteView word, TrimOptions& trimming, Plan& plan) {
   const auto limit = codec::parse_resp_integer(word);
   if (!limit) {
     return plan.fail(text::kNotInteger);
@@ -73,19 +73,19 @@ bool read_limit(base::ByteView word, Trimming& trimming, Plan& plan) {
 }
 
 // Options from the third word on, up to `at`: the first word that is none.
-bool read_trimming(Arguments words, bool adds, std::size_t& at, Trimming& trimming, Plan& plan) {
-  for (; at < words.size(); ++at) {
-    const bool has_more = at + 1 < words.size();
+bool read_trimming(Arguments args, bool adds, std::size_t& at, TrimOptions& trimming, Plan& plan) {
+  for (; at < args.size(); ++at) {
+    const bool has_more = at + 1 < args.size();
     if (has_more &&
-        (equals_ignoring_case(words[at], "maxlen") || equals_ignoring_case(words[at], "minid"))) {
-      if (!read_bound(words, at, trimming, plan)) {
+        (equals_ignoring_case(args[at], "maxlen") || equals_ignoring_case(args[at], "minid"))) {
+      if (!read_bound(args, at, trimming, plan)) {
         return false;
       }
-    } else if (has_more && equals_ignoring_case(words[at], "limit")) {
-      if (!read_limit(words[++at], trimming, plan)) {
+    } else if (has_more && equals_ignoring_case(args[at], "limit")) {
+      if (!read_limit(args[++at], trimming, plan)) {
         return false;
       }
-    } else if (adds && equals_ignoring_case(words[at], "nomkstream")) {
+    } else if (adds && equals_ignoring_case(args[at], "nomkstream")) {
       trimming.flags |= codec::kStreamIfPresent;
     } else {
       return true;
@@ -94,7 +94,7 @@ bool read_trimming(Arguments words, bool adds, std::size_t& at, Trimming& trimmi
   return true;
 }
 
-bool judge(Trimming& trimming, bool adds, Plan& plan) {
+bool judge(TrimOptions& trimming, bool adds, Plan& plan) {
   if (trimming.limit != 0 && !trimming.trims()) {
     return plan.fail(
         "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy");
@@ -111,7 +111,7 @@ bool judge(Trimming& trimming, bool adds, Plan& plan) {
   return true;
 }
 
-void add_trimming(const Trimming& trimming, std::string& key2, Operation& operation) {
+void add_trimming(const TrimOptions& trimming, std::string& key2, Operation& operation) {
   if ((trimming.flags & codec::kStreamTrimId) != 0) {
     codec::append_stream_id(key2, trimming.lowest);
   }
@@ -123,17 +123,17 @@ void add_trimming(const Trimming& trimming, std::string& key2, Operation& operat
 
 }  // namespace
 
-bool encode_xadd(const EncodeContext& context, Arguments words, Plan& plan) {
-  Trimming trimming;
+bool encode_xadd(const EncodeContext& context, Arguments args, Plan& plan) {
+  TrimOptions trimming;
   std::size_t at = 2;
-  if (!read_trimming(words, true, at, trimming, plan)) {
+  if (!read_trimming(args, true, at, trimming, plan)) {
     return false;
   }
-  Operation add{.code = OpCode::stream_add, .keyspace = context.keyspace, .key = words[1]};
+  Operation add{.code = OpCode::stream_add, .keyspace = context.keyspace, .key = args[1]};
   std::string key2;
   std::optional<StreamId> id;
-  if (at < words.size() && words[at] != "*") {
-    base::ByteView word = words[at];
+  if (at < args.size() && args[at] != "*") {
+    base::ByteView word = args[at];
     if (word.ends_with("-*") && word.find('-') == word.size() - 2) {
       word.remove_suffix(2);
       add.flags = codec::kStreamMakeNumber;
@@ -147,14 +147,14 @@ bool encode_xadd(const EncodeContext& context, Arguments words, Plan& plan) {
   if (!judge(trimming, true, plan)) {
     return false;
   }
-  if (at + 2 >= words.size() || (words.size() - at) % 2 == 0) {
+  if (at + 2 >= args.size() || (args.size() - at) % 2 == 0) {
     return plan.fail(wrong_arity("xadd"));
   }
   if (id == StreamId() && add.flags == 0) {
     return plan.fail("ERR The ID specified in XADD must be greater than 0-0");
   }
   std::string fields;
-  for (const base::ByteView word : words.subspan(at + 1)) {
+  for (const base::ByteView word : args.subspan(at + 1)) {
     codec::append_item(fields, word);
   }
   add_trimming(trimming, key2, add);
@@ -163,42 +163,42 @@ bool encode_xadd(const EncodeContext& context, Arguments words, Plan& plan) {
   return true;
 }
 
-bool encode_xtrim(const EncodeContext& context, Arguments words, Plan& plan) {
-  Trimming trimming;
+bool encode_xtrim(const EncodeContext& context, Arguments args, Plan& plan) {
+  TrimOptions trimming;
   std::size_t at = 2;
-  if (!read_trimming(words, false, at, trimming, plan)) {
+  if (!read_trimming(args, false, at, trimming, plan)) {
     return false;
   }
-  if (at < words.size()) {
+  if (at < args.size()) {
     return plan.fail(text::kSyntax);
   }
   if (!judge(trimming, false, plan)) {
     return false;
   }
-  Operation trim{.code = OpCode::stream_trim, .keyspace = context.keyspace, .key = words[1]};
+  Operation trim{.code = OpCode::stream_trim, .keyspace = context.keyspace, .key = args[1]};
   std::string key2;
   add_trimming(trimming, key2, trim);
   plan.add(trim);
   return true;
 }
 
-bool encode_xlen(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_xlen(const EncodeContext& context, Arguments args, Plan& plan) {
   plan.add({.code = OpCode::element_count,
             .keyspace = context.keyspace,
             .flags = codec::flags_for(codec::DataType::stream),
-            .key = words[1]});
+            .key = args[1]});
   return true;
 }
 
-bool encode_xdel(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_xdel(const EncodeContext& context, Arguments args, Plan& plan) {
   std::string ids;
-  for (const base::ByteView word : words.subspan(2)) {
+  for (const base::ByteView word : args.subspan(2)) {
     const std::optional<StreamId> id = parse_stream_id(word);
     if (!id) {
       plan.add({.code = OpCode::stream_refuse,
                 .keyspace = context.keyspace,
                 .flags = codec::kStreamNeeded | codec::kStreamOrZero,
-                .key = words[1],
+                .key = args[1],
                 .value = kBadStreamId});
       plan.render_as(Render::stream);
       return true;
@@ -206,27 +206,27 @@ bool encode_xdel(const EncodeContext& context, Arguments words, Plan& plan) {
     codec::append_stream_id(ids, *id);
   }
   plan.add(
-      {.code = OpCode::stream_remove, .keyspace = context.keyspace, .key = words[1], .value = ids});
+      {.code = OpCode::stream_remove, .keyspace = context.keyspace, .key = args[1], .value = ids});
   return true;
 }
 
 // XRANGE, XREVRANGE
-bool encode_xrange(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_xrange(const EncodeContext& context, Arguments args, Plan& plan) {
   const bool reverse = context.command == CommandId::xrevrange;
-  const auto first = parse_interval_end(words[reverse ? 3 : 2], IntervalEnd::first, plan);
+  const auto first = parse_interval_end(args[reverse ? 3 : 2], IntervalEnd::first, plan);
   if (!first) {
     return false;
   }
-  const auto last = parse_interval_end(words[reverse ? 2 : 3], IntervalEnd::last, plan);
+  const auto last = parse_interval_end(args[reverse ? 2 : 3], IntervalEnd::last, plan);
   if (!last) {
     return false;
   }
   std::int64_t count = 0;
-  for (std::size_t i = 4; i < words.size(); i += 2) {
-    if (!equals_ignoring_case(words[i], "count") || i + 1 == words.size()) {
+  for (std::size_t i = 4; i < args.size(); i += 2) {
+    if (!equals_ignoring_case(args[i], "count") || i + 1 == args.size()) {
       return plan.fail(text::kSyntax);
     }
-    const auto given = codec::parse_resp_integer(words[i + 1]);
+    const auto given = codec::parse_resp_integer(args[i + 1]);
     if (!given) {
       return plan.fail(text::kNotInteger);
     }
@@ -237,32 +237,32 @@ bool encode_xrange(const EncodeContext& context, Arguments words, Plan& plan) {
             .keyspace = context.keyspace,
             .flags = reverse ? codec::kStreamReverse : 0,
             .number = count,
-            .key = words[1],
+            .key = args[1],
             .key2 = ends});
   plan.render_as(Render::stream);
   return true;
 }
 
-bool encode_xsetid(const EncodeContext& context, Arguments words, Plan& plan) {
-  const std::optional<StreamId> id = parse_stream_id(words[2]);
+bool encode_xsetid(const EncodeContext& context, Arguments args, Plan& plan) {
+  const std::optional<StreamId> id = parse_stream_id(args[2]);
   if (!id) {
     return plan.fail(kBadStreamId);
   }
-  Operation set{.code = OpCode::stream_set_id, .keyspace = context.keyspace, .key = words[1]};
+  Operation set{.code = OpCode::stream_set_id, .keyspace = context.keyspace, .key = args[1]};
   std::string ids = codec::encode_stream_id(*id);
-  for (std::size_t i = 3; i < words.size(); i += 2) {
-    if (i + 1 == words.size()) {
+  for (std::size_t i = 3; i < args.size(); i += 2) {
+    if (i + 1 == args.size()) {
       return plan.fail(text::kSyntax);
     }
-    if (equals_ignoring_case(words[i], "entriesadded")) {
-      const auto added = codec::parse_resp_integer(words[i + 1]);
+    if (equals_ignoring_case(args[i], "entriesadded")) {
+      const auto added = codec::parse_resp_integer(args[i + 1]);
       if (!added || *added < 0) {
         return plan.fail(added ? "ERR entries_added must be positive" : text::kNotInteger);
       }
       set.flags = codec::kStreamSetAdded;
       set.number = *added;
-    } else if (equals_ignoring_case(words[i], "maxdeletedid")) {
-      const std::optional<StreamId> removed = parse_stream_id(words[i + 1]);
+    } else if (equals_ignoring_case(args[i], "maxdeletedid")) {
+      const std::optional<StreamId> removed = parse_stream_id(args[i + 1]);
       if (!removed || *id < *removed) {
         return plan.fail(removed ? "ERR The ID specified in XSETID is smaller than the provided "
                                    "max_deleted_entry_id"
@@ -280,27 +280,27 @@ bool encode_xsetid(const EncodeContext& context, Arguments words, Plan& plan) {
 }
 
 // XINFO STREAM, GROUPS, CONSUMERS
-bool encode_xinfo(const EncodeContext& context, Arguments words, Plan& plan) {
-  Operation info{.code = OpCode::stream_info, .keyspace = context.keyspace, .key = words[2]};
+bool encode_xinfo(const EncodeContext& context, Arguments args, Plan& plan) {
+  Operation info{.code = OpCode::stream_info, .keyspace = context.keyspace, .key = args[2]};
   if (context.command == CommandId::xinfo_groups) {
     info.code = OpCode::stream_groups;
     plan.render_as(Render::stream_groups);
   } else if (context.command == CommandId::xinfo_consumers) {
     info.code = OpCode::stream_consumers;
-    info.key2 = words[3];
+    info.key2 = args[3];
     plan.render_as(Render::stream_consumers);
   } else {
     plan.render_as(Render::stream_info);
   }
   std::string error;
-  if (info.code == OpCode::stream_info && words.size() > 3) {
+  if (info.code == OpCode::stream_info && args.size() > 3) {
     constexpr std::int64_t kDefaultCount = 10;
     info.flags = codec::kStreamFull;
     info.number = kDefaultCount;
-    const bool counts = words.size() == 6 && equals_ignoring_case(words[4], "count");
-    const auto count = counts ? codec::parse_resp_integer(words[5]) : std::nullopt;
-    if (!equals_ignoring_case(words[3], "full") || (words.size() != 4 && !counts)) {
-      error = wrong_subcommand(words);
+    const bool counts = args.size() == 6 && equals_ignoring_case(args[4], "count");
+    const auto count = counts ? codec::parse_resp_integer(args[5]) : std::nullopt;
+    if (!equals_ignoring_case(args[3], "full") || (args.size() != 4 && !counts)) {
+      error = wrong_subcommand(args);
     } else if (counts && !count) {
       error = text::kNotInteger;
     } else if (count && *count >= 0) {
@@ -311,7 +311,7 @@ bool encode_xinfo(const EncodeContext& context, Arguments words, Plan& plan) {
     info = {.code = OpCode::stream_refuse,
             .keyspace = context.keyspace,
             .flags = codec::kStreamNeeded,
-            .key = words[2],
+            .key = args[2],
             .value = error};
   }
   plan.add(info);

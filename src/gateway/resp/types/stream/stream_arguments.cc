@@ -24,7 +24,7 @@ std::optional<std::uint64_t> parse_number(base::ByteView word) {
   return codec::parse_resp_unsigned(word.substr(zeros));
 }
 
-bool read_timeout(base::ByteView word, StreamReading& reading, Plan& plan) {
+bool read_timeout(base::ByteView word, XreadOptions& reading, Plan& plan) {
   const auto ms = codec::parse_resp_integer(word);
   if (!ms) {
     return plan.fail("ERR timeout is not an integer or out of range");
@@ -38,7 +38,7 @@ bool read_timeout(base::ByteView word, StreamReading& reading, Plan& plan) {
   return true;
 }
 
-bool read_count(base::ByteView word, StreamReading& reading, Plan& plan) {
+bool read_count(base::ByteView word, XreadOptions& reading, Plan& plan) {
   const auto count = codec::parse_resp_integer(word);
   if (!count) {
     return plan.fail(text::kNotInteger);
@@ -83,35 +83,35 @@ std::optional<StreamId> parse_interval_end(base::ByteView word, IntervalEnd end,
   return next;
 }
 
-std::optional<StreamReading> parse_stream_reading(CommandId id, Arguments words, Plan& plan) {
-  StreamReading reading;
+std::optional<XreadOptions> parse_xread_options(CommandId id, Arguments args, Plan& plan) {
+  XreadOptions reading;
   const bool of_group = id == CommandId::xreadgroup;
   const auto fail = [&plan](std::string_view error) {
     plan.fail(error);
     return std::nullopt;
   };
   std::size_t i = 1;
-  for (; i < words.size() && reading.first_key == 0; ++i) {
-    const std::size_t more = words.size() - i - 1;
-    if (equals_ignoring_case(words[i], "block") && more > 0) {
-      if (!read_timeout(words[++i], reading, plan)) {
+  for (; i < args.size() && reading.first_key == 0; ++i) {
+    const std::size_t more = args.size() - i - 1;
+    if (equals_ignoring_case(args[i], "block") && more > 0) {
+      if (!read_timeout(args[++i], reading, plan)) {
         return std::nullopt;
       }
-    } else if (equals_ignoring_case(words[i], "count") && more > 0) {
-      if (!read_count(words[++i], reading, plan)) {
+    } else if (equals_ignoring_case(args[i], "count") && more > 0) {
+      if (!read_count(args[++i], reading, plan)) {
         return std::nullopt;
       }
-    } else if (equals_ignoring_case(words[i], "streams") && more > 0) {
+    } else if (equals_ignoring_case(args[i], "streams") && more > 0) {
       reading.first_key = i + 1;
-    } else if (equals_ignoring_case(words[i], "group") && more >= 2) {
+    } else if (equals_ignoring_case(args[i], "group") && more >= 2) {
       if (!of_group) {
         return fail(
             "ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.");
       }
-      reading.group = words[i + 1];
-      reading.consumer = words[i + 2];
+      reading.group = args[i + 1];
+      reading.consumer = args[i + 2];
       i += 2;
-    } else if (equals_ignoring_case(words[i], "noack")) {
+    } else if (equals_ignoring_case(args[i], "noack")) {
       if (!of_group) {
         return fail(
             "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.");
@@ -124,7 +124,7 @@ std::optional<StreamReading> parse_stream_reading(CommandId id, Arguments words,
   if (reading.first_key == 0) {
     return fail(text::kSyntax);
   }
-  if ((words.size() - reading.first_key) % 2 != 0) {
+  if ((args.size() - reading.first_key) % 2 != 0) {
     return fail(
         "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be "
         "specified.");
@@ -132,18 +132,18 @@ std::optional<StreamReading> parse_stream_reading(CommandId id, Arguments words,
   if (of_group && !reading.group) {
     return fail("ERR Missing GROUP option for XREADGROUP");
   }
-  reading.keys = (words.size() - reading.first_key) / 2;
+  reading.keys = (args.size() - reading.first_key) / 2;
   return reading;
 }
 
-bool may_wait_for_streams(Arguments words) {
-  for (std::size_t i = 1; i < words.size() && !equals_ignoring_case(words[i], "streams"); ++i) {
-    if (equals_ignoring_case(words[i], "block")) {
+bool may_wait_for_streams(Arguments args) {
+  for (std::size_t i = 1; i < args.size() && !equals_ignoring_case(args[i], "streams"); ++i) {
+    if (equals_ignoring_case(args[i], "block")) {
       return true;
     }
-    if (equals_ignoring_case(words[i], "group")) {
+    if (equals_ignoring_case(args[i], "group")) {
       i += 2;
-    } else if (equals_ignoring_case(words[i], "count")) {
+    } else if (equals_ignoring_case(args[i], "count")) {
       ++i;
     }
   }

@@ -6,8 +6,8 @@
 #include "base/bytes.h"
 #include "base/time.h"
 #include "codec/types/stream.h"
-#include "gateway/resp/command_table.h"
 #include "gateway/resp/command/plan.h"
+#include "gateway/resp/command_table.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -27,7 +27,7 @@ enum class IntervalEnd : std::uint8_t { first, last };
 [[nodiscard]] std::optional<codec::StreamId> parse_interval_end(base::ByteView word,
                                                                 IntervalEnd end, Plan& plan);
 
-struct StreamReading {
+struct XreadOptions {
   std::int64_t count = 0;               // 0: not said
   std::optional<base::Duration> block;  // zero: for ever
   std::optional<base::ByteView> group;
@@ -37,9 +37,9 @@ struct StreamReading {
   std::size_t keys = 0;  // each with an id, which stand behind all of them
 };
 // Nothing: the plan has the error.
-[[nodiscard]] std::optional<StreamReading> parse_stream_reading(CommandId id, Arguments words,
-                                                                Plan& plan);
+[[nodiscard]] std::optional<XreadOptions> parse_xread_options(CommandId id, Arguments args,
+                                                              Plan& plan);
 // Whether BLOCK is among the options.
-[[nodiscard]] bool may_wait_for_streams(Arguments words);
+[[nodiscard]] bool may_wait_for_streams(Arguments args);
 
 }  // namespace ostraka::gateway::resp

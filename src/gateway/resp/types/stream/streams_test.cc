@@ -23,8 +23,8 @@ std::string read_of(const std::string& key, const std::string& entries, int coun
 class Streams : public ::testing::Test {
  protected:
   // Sent, and nothing has come back.
-  void block(Client& client, const std::string& words) {
-    EXPECT_EQ(client.command(words), "") << words;
+  void block(Client& client, const std::string& args) {
+    EXPECT_EQ(client.command(args), "") << args;
   }
   std::string later(Client& client) {
     world_.settle();

@@ -1,12 +1,12 @@
 // INCRBYFLOAT and HINCRBYFLOAT: reads, computes here, and writes the text under the guard that the
 // key, or the field, has not changed; the log never carries a computation with fractions.
-#include "codec/types/collection.h"
-#include "codec/command/write_reason.h"
 #include "codec/command/result_value.h"
+#include "codec/command/write_reason.h"
+#include "codec/types/collection.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
-#include "gateway/resp/types/string/float_text.h"
 #include "gateway/resp/command/job.h"
+#include "gateway/resp/types/string/float_text.h"
 
 #include <cmath>
 #include <optional>
@@ -23,19 +23,19 @@ using codec::ValueKind;
 // A key that holds a number, or a field of a hash that does.
 class IncrbyfloatJob final : public Job {
  public:
-  JobNext start(JobContext& context, Arguments words) override {
+  JobNext start(JobContext& context, Arguments args) override {
     keyspace_ = context.client.database.keyspace;
-    key_ = words[1];
-    increment_ = parse_float(words.back());
-    if (words.size() > 3) {
-      field_ = words[2];
+    key_ = args[1];
+    increment_ = parse_float(args.back());
+    if (args.size() > 3) {
+      field_ = args[2];
       if (!increment_) {
         return fail(context, text::kNotFloat);
       }
       if (std::isinf(*increment_)) {
         return fail(context, text::kInfinite);
       }
-      if (words[2].size() > kElementNameMax) {
+      if (args[2].size() > kElementNameMax) {
         return fail(context, text::kNameTooLong);
       }
     }
@@ -100,7 +100,7 @@ class IncrbyfloatJob final : public Job {
                       .key = key_});
     context.call.add({.code = codec::OpCode::set,
                       .keyspace = keyspace_,
-                      .flags = codec::kSetKeepDeadline,
+                      .flags = codec::kSetKeepTtl,
                       .number2 = reason_of_sum(context.server),
                       .key = key_,
                       .value = sum_});
@@ -145,7 +145,7 @@ void add_field_read(model::KeyspaceId keyspace, base::ByteView key, base::ByteVi
   codec::append_item(name, field);
   call.add({.code = codec::OpCode::element_get,
             .keyspace = keyspace,
-            .flags = codec::flags_for(codec::DataType::hash, codec::kElementAlone),
+            .flags = codec::flags_for(codec::DataType::hash, codec::kElementSingle),
             .key = key,
             .value = name});
 }
@@ -167,7 +167,7 @@ void add_field_write(model::KeyspaceId keyspace, base::ByteView key, base::ByteV
   codec::append_item(pair, value);
   call.add({.code = codec::OpCode::element_put,
             .keyspace = keyspace,
-            .flags = codec::flags_for(codec::DataType::hash, codec::kElementDeadlines),
+            .flags = codec::flags_for(codec::DataType::hash, codec::kElementExpiries),
             .number2 = codec::because(codec::Reason::hincrbyfloat),
             .key = key,
             .value = pair});

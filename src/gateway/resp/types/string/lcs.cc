@@ -57,16 +57,16 @@ bool decode(base::ByteView encoded, Wanted& wanted) {
   return in.finished();
 }
 
-void read_lcs_options(Arguments words, Wanted& wanted) {
-  for (std::size_t i = 0; i < words.size(); ++i) {
-    if (equals_ignoring_case(words[i], "idx")) {
+void read_lcs_options(Arguments args, Wanted& wanted) {
+  for (std::size_t i = 0; i < args.size(); ++i) {
+    if (equals_ignoring_case(args[i], "idx")) {
       wanted.matches = true;
-    } else if (equals_ignoring_case(words[i], "len")) {
+    } else if (equals_ignoring_case(args[i], "len")) {
       wanted.length = true;
-    } else if (equals_ignoring_case(words[i], "withmatchlen")) {
+    } else if (equals_ignoring_case(args[i], "withmatchlen")) {
       wanted.match_lengths = true;
-    } else if (equals_ignoring_case(words[i], "minmatchlen") && i + 1 < words.size()) {
-      const auto number = codec::parse_resp_integer(words[++i]);
+    } else if (equals_ignoring_case(args[i], "minmatchlen") && i + 1 < args.size()) {
+      const auto number = codec::parse_resp_integer(args[++i]);
       if (!number) {
         wanted.error = text::kNotInteger;
         return;
@@ -179,11 +179,11 @@ void write_matches(const Wanted& wanted, std::vector<Match> matches, std::uint32
 
 }  // namespace
 
-bool encode_lcs(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_lcs(const EncodeContext& context, Arguments args, Plan& plan) {
   Wanted wanted{.table_bytes_max = context.value_bytes_max};
-  read_lcs_options(words.subspan(3), wanted);
-  plan.add_note(context.keyspace, words[1], Note::common_text, encode(wanted));
-  for (const base::ByteView key : words.subspan(1, 2)) {
+  read_lcs_options(args.subspan(3), wanted);
+  plan.add_note(context.keyspace, args[1], Note::common_text, encode(wanted));
+  for (const base::ByteView key : args.subspan(1, 2)) {
     plan.add({.code = OpCode::get, .keyspace = context.keyspace, .key = key});
   }
   return true;

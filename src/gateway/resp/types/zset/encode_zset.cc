@@ -1,6 +1,6 @@
 // Commands on one sorted set, beside those that encode_collections.cc has for all types.
-#include "codec/types/collection.h"
 #include "codec/resp/resp_number.h"
+#include "codec/types/collection.h"
 #include "codec/types/score.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
@@ -157,15 +157,15 @@ struct RangeOptions {
 };
 
 // ZRANGE and ZRANGESTORE say what kind of range it is; the others have it in their names.
-bool read_range_options(CommandId command, Arguments words, RangeOptions& options, Plan& plan) {
+bool read_range_options(CommandId command, Arguments args, RangeOptions& options, Plan& plan) {
   const bool stores = command == CommandId::zrangestore;
   const bool chooses = stores || command == CommandId::zrange;
-  for (std::size_t i = 0; i < words.size(); ++i) {
-    if (!stores && equals_ignoring_case(words[i], "withscores")) {
+  for (std::size_t i = 0; i < args.size(); ++i) {
+    if (!stores && equals_ignoring_case(args[i], "withscores")) {
       options.flags |= codec::kElementValues;
-    } else if (equals_ignoring_case(words[i], "limit") && i + 2 < words.size()) {
-      const auto offset = codec::parse_resp_integer(words[i + 1]);
-      const auto count = codec::parse_resp_integer(words[i + 2]);
+    } else if (equals_ignoring_case(args[i], "limit") && i + 2 < args.size()) {
+      const auto offset = codec::parse_resp_integer(args[i + 1]);
+      const auto count = codec::parse_resp_integer(args[i + 2]);
       if (!offset || !count) {
         return plan.fail(text::kNotInteger);
       }
@@ -173,13 +173,13 @@ bool read_range_options(CommandId command, Arguments words, RangeOptions& option
       options.count = *count;
       i += 2;
     } else if (chooses && (options.flags & codec::kSortedReverse) == 0 &&
-               equals_ignoring_case(words[i], "rev")) {
+               equals_ignoring_case(args[i], "rev")) {
       options.flags |= codec::kSortedReverse;
     } else if (chooses && (options.flags & kHasBounds) == 0 &&
-               equals_ignoring_case(words[i], "bylex")) {
+               equals_ignoring_case(args[i], "bylex")) {
       options.flags |= codec::kSortedByName;
     } else if (chooses && (options.flags & kHasBounds) == 0 &&
-               equals_ignoring_case(words[i], "byscore")) {
+               equals_ignoring_case(args[i], "byscore")) {
       options.flags |= codec::kSortedByScore;
     } else {
       return plan.fail(text::kSyntax);
@@ -197,17 +197,17 @@ bool read_range_options(CommandId command, Arguments words, RangeOptions& option
 
 }  // namespace
 
-bool encode_zadd(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_zadd(const EncodeContext& context, Arguments args, Plan& plan) {
   std::uint32_t flags = context.command == CommandId::zincrby ? codec::kScoreIncrement : 0;
   std::size_t first = 2;
-  for (; first < words.size(); ++first) {
-    const std::uint32_t option = score_option(words[first]);
+  for (; first < args.size(); ++first) {
+    const std::uint32_t option = score_option(args[first]);
     if (option == 0) {
       break;
     }
     flags |= option;
   }
-  const std::size_t items = words.size() - first;
+  const std::size_t items = args.size() - first;
   if (items == 0 || items % 2 != 0) {
     return plan.fail(text::kSyntax);
   }
@@ -215,21 +215,21 @@ bool encode_zadd(const EncodeContext& context, Arguments words, Plan& plan) {
     return plan.fail(refusal);
   }
   std::string members;
-  for (std::size_t i = first; i < words.size(); i += 2) {
-    const auto score = parse_score(words[i]);
+  for (std::size_t i = first; i < args.size(); i += 2) {
+    const auto score = parse_score(args[i]);
     if (!score) {
       return plan.fail(text::kNotFloat);
     }
-    if (words[i + 1].size() > kElementNameMax) {
+    if (args[i + 1].size() > kElementNameMax) {
       return plan.fail(text::kNameTooLong);
     }
     codec::append_item(members, codec::encode_score(*score));
-    codec::append_item(members, words[i + 1]);
+    codec::append_item(members, args[i + 1]);
   }
   plan.add({.code = OpCode::sorted_put,
             .keyspace = context.keyspace,
             .flags = flags,
-            .key = words[1],
+            .key = args[1],
             .value = members});
   if ((flags & codec::kScoreIncrement) != 0) {
     plan.render_as(Render::score);
@@ -238,11 +238,11 @@ bool encode_zadd(const EncodeContext& context, Arguments words, Plan& plan) {
 }
 
 // ZRANGE, ZRANGEBYSCORE, ZRANGEBYLEX, their reverse forms, and ZRANGESTORE
-bool encode_zrange(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_zrange(const EncodeContext& context, Arguments args, Plan& plan) {
   const bool stores = context.command == CommandId::zrangestore;
   const std::size_t key = stores ? 2 : 1;
   RangeOptions options{.flags = codec::kElementNames | range_of(context.command)};
-  if (!read_range_options(context.command, words.subspan(key + 3), options, plan)) {
+  if (!read_range_options(context.command, args.subspan(key + 3), options, plan)) {
     return false;
   }
   Operation range{.code = stores ? OpCode::sorted_range_store : OpCode::sorted_range,
@@ -250,13 +250,13 @@ bool encode_zrange(const EncodeContext& context, Arguments words, Plan& plan) {
                   .flags = options.flags,
                   .number = options.offset.value_or(0),
                   .number2 = options.count,
-                  .key = words[key]};
+                  .key = args[key]};
   std::string bounds;
-  if (!set_range(words[key + 1], words[key + 2], range, bounds, plan)) {
+  if (!set_range(args[key + 1], args[key + 2], range, bounds, plan)) {
     return false;
   }
   if (stores) {
-    range.key2 = words[1];
+    range.key2 = args[1];
   } else if ((options.flags & codec::kElementValues) != 0) {
     plan.render_as(Render::scored);
   }
@@ -265,38 +265,38 @@ bool encode_zrange(const EncodeContext& context, Arguments words, Plan& plan) {
 }
 
 // ZCOUNT, ZLEXCOUNT, ZREMRANGEBYRANK, ZREMRANGEBYSCORE, ZREMRANGEBYLEX
-bool encode_zcount(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_zcount(const EncodeContext& context, Arguments args, Plan& plan) {
   const bool removes = is_write(context.command);
   Operation range{.code = removes ? OpCode::sorted_remove : OpCode::sorted_range,
                   .keyspace = context.keyspace,
                   .flags = range_of(context.command),
                   .number2 = -1,
-                  .key = words[1]};
+                  .key = args[1]};
   std::string bounds;
-  if (!set_range(words[2], words[3], range, bounds, plan)) {
+  if (!set_range(args[2], args[3], range, bounds, plan)) {
     return false;
   }
   plan.add(range);
   return true;
 }
 
-bool encode_zrank(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_zrank(const EncodeContext& context, Arguments args, Plan& plan) {
   plan.add({.code = OpCode::sorted_rank,
             .keyspace = context.keyspace,
             .flags = context.command == CommandId::zrevrank ? codec::kSortedReverse : 0,
-            .key = words[1],
-            .key2 = words[2]});
+            .key = args[1],
+            .key2 = args[2]});
   return true;
 }
 
 // ZPOPMIN, ZPOPMAX
-bool encode_zpop(const EncodeContext& context, Arguments words, Plan& plan) {
-  if (words.size() > 3) {
+bool encode_zpop(const EncodeContext& context, Arguments args, Plan& plan) {
+  if (args.size() > 3) {
     return plan.fail(text::kSyntax);
   }
   std::int64_t count = 1;
-  if (words.size() == 3) {
-    const auto number = codec::parse_resp_integer(words[2]);
+  if (args.size() == 3) {
+    const auto number = codec::parse_resp_integer(args[2]);
     if (!number || *number < 0) {
       return plan.fail("ERR value is out of range, must be positive");
     }
@@ -308,8 +308,8 @@ bool encode_zpop(const EncodeContext& context, Arguments words, Plan& plan) {
             .flags = kWithScores | (from_end ? codec::kSortedReverse : 0),
             .number = count == 0 ? 1 : 0,  // from 1 to 0: none
             .number2 = count == 0 ? 0 : count - 1,
-            .key = words[1]});
-  plan.render_as(words.size() == 3 ? Render::scored : Render::scored_one);
+            .key = args[1]});
+  plan.render_as(args.size() == 3 ? Render::scored : Render::scored_one);
   return true;
 }
 

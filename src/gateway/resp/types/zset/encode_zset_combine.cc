@@ -1,6 +1,6 @@
 // Commands on several sorted sets: ZUNION, ZINTER, ZDIFF, their STORE forms, ZINTERCARD, ZMPOP.
-#include "codec/types/collection.h"
 #include "codec/resp/resp_number.h"
+#include "codec/types/collection.h"
 #include "codec/types/score.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
@@ -14,9 +14,9 @@ namespace {
 
 using codec::OpCode;
 
-std::string list_of(Arguments words) {
+std::string list_of(Arguments args) {
   std::string list;
-  for (const base::ByteView word : words) {
+  for (const base::ByteView word : args) {
     codec::append_item(list, word);
   }
   return list;
@@ -51,9 +51,9 @@ bool read_aggregate(base::ByteView word, Combine& combine) {
   return true;
 }
 
-bool read_weights(Arguments words, Combine& combine, Plan& plan) {
+bool read_weights(Arguments args, Combine& combine, Plan& plan) {
   combine.weights.clear();
-  for (const base::ByteView word : words) {
+  for (const base::ByteView word : args) {
     const auto weight = parse_score(word);
     if (!weight) {
       return plan.fail("ERR weight value is not a float");
@@ -63,28 +63,28 @@ bool read_weights(Arguments words, Combine& combine, Plan& plan) {
   return true;
 }
 
-bool read_combine_options(CommandId command, Arguments words, std::size_t keys, Combine& combine,
+bool read_combine_options(CommandId command, Arguments args, std::size_t keys, Combine& combine,
                           Plan& plan) {
   const bool counts = (combine.flags & codec::kCombineCount) != 0;
   const bool has_weights = !counts && (combine.flags & codec::kCombineDifference) == 0;
   std::size_t i = 0;
-  while (i < words.size()) {
-    const std::size_t left = words.size() - i;
-    if (has_weights && left > keys && equals_ignoring_case(words[i], "weights")) {
-      if (!read_weights(words.subspan(i + 1, keys), combine, plan)) {
+  while (i < args.size()) {
+    const std::size_t left = args.size() - i;
+    if (has_weights && left > keys && equals_ignoring_case(args[i], "weights")) {
+      if (!read_weights(args.subspan(i + 1, keys), combine, plan)) {
         return false;
       }
       i += 1 + keys;
-    } else if (has_weights && left > 1 && equals_ignoring_case(words[i], "aggregate")) {
-      if (!read_aggregate(words[i + 1], combine)) {
+    } else if (has_weights && left > 1 && equals_ignoring_case(args[i], "aggregate")) {
+      if (!read_aggregate(args[i + 1], combine)) {
         return plan.fail(text::kSyntax);
       }
       i += 2;
-    } else if (!counts && !is_write(command) && equals_ignoring_case(words[i], "withscores")) {
+    } else if (!counts && !is_write(command) && equals_ignoring_case(args[i], "withscores")) {
       combine.flags |= codec::kCombineScores;
       i += 1;
-    } else if (counts && left > 1 && equals_ignoring_case(words[i], "limit")) {
-      const auto limit = codec::parse_resp_integer(words[i + 1]);
+    } else if (counts && left > 1 && equals_ignoring_case(args[i], "limit")) {
+      const auto limit = codec::parse_resp_integer(args[i + 1]);
       if (!limit || *limit < 0) {
         return plan.fail("ERR LIMIT can't be negative");
       }
@@ -99,10 +99,10 @@ bool read_combine_options(CommandId command, Arguments words, std::size_t keys, 
 
 }  // namespace
 
-bool encode_zcombine(const EncodeContext& context, Arguments words, Plan& plan) {
+bool encode_zcombine(const EncodeContext& context, Arguments args, Plan& plan) {
   const bool stores = is_write(context.command);
   const std::size_t first = stores ? 3 : 2;
-  const auto number = codec::parse_resp_integer(words[first - 1]);
+  const auto number = codec::parse_resp_integer(args[first - 1]);
   if (!number) {
     return plan.fail(text::kNotInteger);
   }
@@ -110,21 +110,21 @@ bool encode_zcombine(const EncodeContext& context, Arguments words, Plan& plan) 
     return plan.fail("ERR at least 1 input key is needed for '" +
                      std::string(spec_of(context.command).name) + "' command");
   }
-  if (static_cast<std::uint64_t>(*number) > words.size() - first) {
+  if (static_cast<std::uint64_t>(*number) > args.size() - first) {
     return plan.fail(text::kSyntax);
   }
   const auto keys = static_cast<std::size_t>(*number);
   Combine combine{.flags = combination_of(context.command)};
-  if (!read_combine_options(context.command, words.subspan(first + keys), keys, combine, plan)) {
+  if (!read_combine_options(context.command, args.subspan(first + keys), keys, combine, plan)) {
     return false;
   }
   const std::string list =
-      stores ? list_of(words.subspan(first, keys)) : list_of(words.subspan(first + 1, keys - 1));
+      stores ? list_of(args.subspan(first, keys)) : list_of(args.subspan(first + 1, keys - 1));
   plan.add({.code = stores ? OpCode::sorted_combine_store : OpCode::sorted_combine,
             .keyspace = context.keyspace,
             .flags = combine.flags,
             .number = combine.limit,
-            .key = stores ? words[1] : words[first],
+            .key = stores ? args[1] : args[first],
             .key2 = combine.weights,
             .value = list});
   if ((combine.flags & codec::kCombineScores) != 0) {
@@ -133,21 +133,21 @@ bool encode_zcombine(const EncodeContext& context, Arguments words, Plan& plan) 
   return true;
 }
 
-bool encode_zmpop(const EncodeContext& context, Arguments words, Plan& plan) {
-  const auto number = codec::parse_resp_integer(words[1]);
+bool encode_zmpop(const EncodeContext& context, Arguments args, Plan& plan) {
+  const auto number = codec::parse_resp_integer(args[1]);
   if (!number || *number < 1) {
     return plan.fail("ERR numkeys should be greater than 0");
   }
-  if (static_cast<std::uint64_t>(*number) >= words.size() - 2) {
+  if (static_cast<std::uint64_t>(*number) >= args.size() - 2) {
     return plan.fail(text::kSyntax);
   }
   const auto keys = static_cast<std::size_t>(*number);
-  const base::ByteView end = words[2 + keys];
+  const base::ByteView end = args[2 + keys];
   const bool from_end = equals_ignoring_case(end, "max");
   if (!from_end && !equals_ignoring_case(end, "min")) {
     return plan.fail(text::kSyntax);
   }
-  const Arguments options = words.subspan(3 + keys);
+  const Arguments options = args.subspan(3 + keys);
   std::int64_t count = 1;
   if (!options.empty()) {
     if (options.size() == 1 || !equals_ignoring_case(options[0], "count")) {
@@ -162,12 +162,12 @@ bool encode_zmpop(const EncodeContext& context, Arguments words, Plan& plan) {
     }
     count = *given;
   }
-  const std::string others = list_of(words.subspan(3, keys - 1));
+  const std::string others = list_of(args.subspan(3, keys - 1));
   plan.add({.code = OpCode::sorted_take,
             .keyspace = context.keyspace,
             .flags = from_end ? codec::kSortedReverse : 0,
             .number = count,
-            .key = words[2],
+            .key = args[2],
             .value = others});
   plan.render_as(Render::scored_of_key);
   return true;

@@ -88,12 +88,12 @@ TEST_F(SortedSetCommands, NoNameOutsideTheRangeIsGivenOrRemovedWhateverTheScores
 }
 
 TEST_F(SortedSetCommands, OfALargeOneEveryIndexIsFound) {
-  std::vector<std::string> words = {"ZADD", "z"};
+  std::vector<std::string> args = {"ZADD", "z"};
   for (int i = 0; i < 2000; ++i) {
-    words.push_back(std::to_string(i));
-    words.push_back("m" + std::to_string(i));
+    args.push_back(std::to_string(i));
+    args.push_back("m" + std::to_string(i));
   }
-  EXPECT_EQ(client->command(words), ":2000\r\n");
+  EXPECT_EQ(client->command(args), ":2000\r\n");
   expect("ZRANGE z 1500 1501", {"m1500", "m1501"});
   expect("ZREVRANGEBYSCORE z 999 0 LIMIT 500 1", {"m499"});
   play({{"ZRANK z m1234", ":1234\r\n"}, {"ZCOUNT z 100 (1900", ":1800\r\n"}});
