@@ -2,8 +2,7 @@
 consumers of a stream's group, with python3-redis.
 
 Every job is done, and none twice. Clients speak to the nodes that stay: what was on its way to a
-client of the killed node may be lost with it, unless it was moved (docs/redis.md, Commands that
-wait).
+client of the killed node may be lost with it, unless it was moved (docs/redis/blocking.md).
 """
 
 import sys

@@ -1,6 +1,6 @@
 """What Ostraka answers otherwise than Redis 7.0, on purpose.
 
-Each entry has a name, which docs/redis.md explains, and says which differences it covers. The
+Each entry has a name, which docs/redis/differences.md explains, and says what it covers. The
 differential test accepts nothing else.
 """
 

@@ -12,7 +12,7 @@ from differential import Pair
 from resp_client import Connection
 
 END = b"__keyevent@0__:end"
-# Commands that tell other events than Redis, on purpose: docs/redis.md, "events".
+# Commands that tell other events than Redis, on purpose: docs/redis/differences.md, "events".
 DIFFERENT = {b"xreadgroup", b"xclaim", b"xautoclaim"}
 
 
