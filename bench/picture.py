@@ -33,7 +33,7 @@ def rules(scheme):
 STYLE = f"""
 text {{ font: 12px system-ui, sans-serif; }}
 .title {{ font-size: 16px; font-weight: 600; }} .head {{ font-weight: 600; }}
-.void {{ opacity: 0.4; }} path {{ fill: none; stroke-width: 1.5; }}
+path {{ fill: none; stroke-width: 1.5; }}
 {rules(0)}
 @media (prefers-color-scheme: dark) {{
 {rules(1)}
@@ -67,21 +67,20 @@ def figure(value, unit):
 
 
 def bars(drawing, x, values, unit):
-    """One bar for each (system, value, void), the longest over the whole room."""
-    longest = max((v for _, v, _ in values), default=0) or 1
+    """One bar for each (system, value), the longest over the whole room."""
+    longest = max((v for _, v in values), default=0) or 1
     room = HALF - NAME_WIDTH - FIGURE_WIDTH
-    for i, (name, value, void) in enumerate(values):
+    for i, (name, value) in enumerate(values):
         y = drawing.y + ROW_HEAD + i * BAR_STEP
         drawing.text(x, y + BAR - 2, name, "faint")
-        kind = f"{name} void" if void else name
-        drawing.add(f'<rect class="{kind}" x="{x + NAME_WIDTH:.1f}" y="{y:.1f}" rx="2" '
+        drawing.add(f'<rect class="{name}" x="{x + NAME_WIDTH:.1f}" y="{y:.1f}" rx="2" '
                     f'width="{max(room * value / longest, 1):.1f}" height="{BAR}"/>')
         drawing.text(x + NAME_WIDTH + room * value / longest + 6, y + BAR - 2,
-                     figure(value, unit) + (" (void)" if void else ""))
+                     figure(value, unit))
 
 
-def bar_rows(drawing, results, void, row_texts):
-    drawing.text(MARGIN, drawing.y, "Operations a second (longer is better)", "ink head")
+def bar_rows(drawing, results, row_texts):
+    drawing.text(MARGIN, drawing.y, "Operations per second (longer is better)", "ink head")
     drawing.text(MARGIN + HALF + GAP, drawing.y, "99th percentile of latency (shorter is better)",
                  "ink head")
     drawing.y += 14
@@ -94,12 +93,12 @@ def bar_rows(drawing, results, void, row_texts):
         drawing.text(MARGIN + HALF + GAP, drawing.y + 12, row_texts[row], "faint")
         for x, field, unit in ((MARGIN, "throughput", "/s"),
                                (MARGIN + HALF + GAP, "p99_ms", " ms")):
-            bars(drawing, x, [(name, report.median(loads[name], field), (row, name) in void)
+            bars(drawing, x, [(name, report.median(loads[name], field))
                               for name in SYSTEMS if name in loads], unit)
         drawing.y += ROW_HEAD + len(loads) * BAR_STEP + ROW_GAP
 
 
-def gap_rows(drawing, results, void, row_texts):
+def gap_rows(drawing, results, row_texts):
     """The median of the longest gaps."""
     rows = [r for r in row_texts if r in results and r in report.EVENTS]
     if not rows:
@@ -109,8 +108,8 @@ def gap_rows(drawing, results, void, row_texts):
                  "(shorter is better)", "ink head")
     drawing.y += 14
     for row in rows:
-        gaps = [(name, report.median(report.flat_events(results[row][name]), "gap_ms"),
-                 (row, name) in void) for name in SYSTEMS if name in results[row]]
+        gaps = [(name, report.median(report.flat_events(results[row][name]), "gap_ms"))
+                for name in SYSTEMS if name in results[row]]
         drawing.text(MARGIN, drawing.y + 12, row_texts[row])
         bars(drawing, MARGIN, [g for g in gaps if g[1] is not None], " ms")
         drawing.y += ROW_HEAD + len(gaps) * BAR_STEP + ROW_GAP
@@ -171,18 +170,17 @@ def legend(drawing, systems):
 
 def svg(record, row_texts):
     """The whole picture as text."""
-    results, drawing = record["rows"], Drawing()
-    void = report.void_rows(results)
-    title = f"Ostraka compared, {record['date']}"
+    results, drawing = report.valid_rows(record["rows"]), Drawing()
+    title = f"Ostraka benchmark, {record['date'].split()[0]}, commit {record['commit']}"
     drawing.text(MARGIN, drawing.y + 8, title, "ink title")
     drawing.text(MARGIN, drawing.y + 28,
-                 f"{record['cpu']}, {record['cores']} cores, Linux {record['kernel']}; commit "
-                 f"{record['commit']}; all nodes and the client on this machine, "
+                 f"{record['cpu']}, {record['cores']} cores, Linux {record['kernel']}; "
+                 "all servers and the client on one machine, "
                  f"{report.seconds_a_row(record)}", "faint")
     drawing.y += 54
     legend(drawing, [n for n in SYSTEMS if any(n in row for row in results.values())])
-    bar_rows(drawing, results, void, row_texts)
-    gap_rows(drawing, results, void, row_texts)
+    bar_rows(drawing, results, row_texts)
+    gap_rows(drawing, results, row_texts)
     charts = [("timeline", "p999_ms", "99.9th percentile of each second"),
               *((row, "max_ms", "longest latency of each second")
                 for row in ("failover", "stopped", "transfer", "overload"))]

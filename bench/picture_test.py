@@ -33,9 +33,10 @@ class Picture(unittest.TestCase):
         for text in ("2,000/s", "500/s", "1 ms", "4 ms", "SET, 64 clients", "etcd"):
             self.assertIn(text, words(root))
 
-    def test_void_is_said(self):
+    def test_void_figures_are_left_out(self):
         root = draw({"set64": {"ostraka": [load()], "etcd": [load(client=11.0)]}})
-        self.assertIn("1,000/s (void)", words(root))
+        self.assertIn("ostraka", words(root))
+        self.assertNotIn("etcd", words(root))
         self.assertNotIn("zookeeper", words(root))
 
     def test_every_kind_of_row_can_be_drawn(self):

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""What the copies of a leaderless keyspace send to become equal: the second part of "Kinds of
-replication" in docs/benchmarks.md. Three nodes in network namespaces of their own, so it needs
+"""Measures the traffic and time of anti-entropy repair in a leaderless keyspace; see "Kinds of
+replication" in docs/benchmarks.md. Each of three nodes has its own network namespace, so this needs
 root, `ip` and `nft`. Bytes are those of all packets between the nodes, as the kernel counts them.
 
-  partition  one node is cut off, both sides write, and the partition is healed
-  equal      a comparison of copies that are equal
+  partition  one node is partitioned, both sides write, and the partition heals
+  equal      a comparison of replicas that are already equal
 """
 import argparse
 import contextlib

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
-"""Figures of the kinds of replication, beside a keyspace with consensus on the same nodes and the
-peers that are installed: what docs/benchmarks.md tells under that name. Needs a machine that does
-nothing else. What repair sends is measured by repair.py.
+"""Compares the kinds of replication on the same nodes, and the other systems that are installed;
+see "Kinds of replication" in docs/benchmarks.md. Needs an idle machine. repair.py measures repair.
 
   many   SET of 64 clients
   one    SET of one client

@@ -22,6 +22,7 @@ FIGURES = {**{row: {"gap": "gap_ms"} for row in EVENTS},
 BORROWED = {"getstale64": ("redis", "get64")}  # a peer that has no such row, and its own in place
 TABLE_BEGIN = "<!-- bench/compare --table: begin -->"
 TABLE_END = "<!-- bench/compare --table: end -->"
+HEADLINE_ROWS = ("get64", "set1", "set64", "set64p16", "failover")  # of the README
 VERDICTS = {True: "met", False: "NOT MET", None: "no figure"}
 
 
@@ -75,6 +76,14 @@ def void_rows(results):
     return {(row, name): reasons
             for row, systems in results.items() for name, reports in systems.items()
             if (reasons := void_reasons(row, name, reports))}
+
+
+def valid_rows(results):
+    """The results without what is void, and without rows of which nothing is left."""
+    void = void_rows(results)
+    kept = {row: {name: reports for name, reports in systems.items() if (row, name) not in void}
+            for row, systems in results.items()}
+    return {row: systems for row, systems in kept.items() if systems}
 
 
 def ratio(ours, theirs):
@@ -204,12 +213,12 @@ def summary(results, row_texts, targets):
 
 def cell(row, reports):
     if not reports:
-        return ""
+        return "–"
     if row in EVENTS:
         events = flat_events(reports)
         worst = max(e["gap_ms"] for e in events)
-        return (f"{median(events, 'gap_ms'):.0f} ms, worst {worst:.0f}, of {len(events)}; "
-                f"lost {sum(e['lost'] for e in events)}")
+        return (f"writes pause {median(events, 'gap_ms'):,.0f} ms (median of {len(events)}, "
+                f"worst {worst:,.0f} ms); {sum(e['lost'] for e in events)} lost")
     if row == "idle":
         return (f"{median(reports, 'resident_mb'):.0f} MB, "
                 f"{median(reports, 'cpu_percent'):.1f} % of a core")
@@ -223,7 +232,7 @@ def cell(row, reports):
         return reshape.text(reports[0])
     if row == "overload":
         first = reports[0]
-        return (f"{100 * first['goodput_share']:.0f} % of {first['capacity']:,.0f}/s, back after "
+        return (f"{100 * first['goodput_share']:.0f} % of {first['capacity']:,.0f}/s, recovered in "
                 f"{text(first['back_seconds'], 0)} s")
     if row == "timeline":
         return (f"p99.9 {median(reports, 'p999_ms'):.1f} ms, worst second "
@@ -237,17 +246,17 @@ def cell(row, reports):
     return f"{median(reports, 'throughput'):,.0f}/s, p99 {median(reports, 'p99_ms'):.1f} ms"
 
 
-TITLES = {"ostraka": "Ostraka", "etcd": "etcd", "zookeeper": "ZooKeeper",
-          "redis": "Redis, one server", "multi-paxos": "Multi-Paxos", "zab": "ZAB"}
+TITLES = {"ostraka": "Ostraka, 3 nodes", "etcd": "etcd, 3 nodes", "zookeeper": "ZooKeeper, 3 nodes",
+          "redis": "Redis, 1 server", "multi-paxos": "Multi-Paxos", "zab": "ZAB"}
 
 
 SAME_MACHINE = ("cpu", "cores", "memory_gb", "kernel", "disk")
 
 
 def joined(records):
-    """One record of several of one machine: of different rows, or more runs of the same, which
-    must be equally long; ValueError when they do not go together. What was judged in them is to be
-    judged anew."""
+    """One record of several of one machine and commit: of different rows, or more runs of the
+    same, which must be equally long; ValueError when they do not go together. What was judged in
+    them is to be judged anew."""
     first, found, failed = records[0], {}, {}
     parts = [part for record in records for part in record.get("parts") or [
         {"rows": list(record["rows"]), "date": record["date"], "commit": record["commit"],
@@ -257,6 +266,8 @@ def joined(records):
         differs = [name for name in SAME_MACHINE if record[name] != first[name]]
         if differs:
             raise ValueError(f"records of two machines: {', '.join(differs)}")
+        if record["commit"] != first["commit"]:
+            raise ValueError(f"records of two commits: {first['commit']}, {record['commit']}")
         for row, systems in record["rows"].items():
             found.setdefault(row, {})
             for name, reports in systems.items():
@@ -267,7 +278,7 @@ def joined(records):
         lengths = {part["arguments"]["seconds"] for part in parts if row in part["rows"]}
         if len(lengths) > 1:
             raise ValueError(f"runs of {' and '.join(f'{s:g}' for s in sorted(lengths))} s: {row}")
-    return {**first, "commit": ", ".join(dict.fromkeys(part["commit"] for part in parts)),
+    return {**first,
             "versions": {k: v for r in records for k, v in r["versions"].items()},
             "settings": {k: v for r in records for k, v in r["settings"].items()},
             "rows": found, "failed": failed, "parts": parts}
@@ -275,45 +286,52 @@ def joined(records):
 
 def seconds_a_row(record):
     seconds = sorted({part["arguments"]["seconds"] for part in record.get("parts", [record])})
-    return f"{' to '.join(f'{s:g}' for s in dict.fromkeys((seconds[0], seconds[-1])))} s a row"
+    return f"{' to '.join(f'{s:g}' for s in dict.fromkeys((seconds[0], seconds[-1])))} s per row"
 
 
 def shape(record):
-    """Seconds and runs of the rows; of which rows where they differ."""
+    """Seconds and runs of the rows of loads; of which rows where they differ."""
     rows_of = {}
-    for row in record["rows"]:
-        parts = [part["arguments"] for part in record.get("parts", [])
-                 if row in part["rows"]] or [record["arguments"]]
-        runs = sum(arguments["runs"] for arguments in parts)
-        told = (f"{parts[0]['seconds']:.0f} s a row, "
-                f"{'one run' if runs == 1 else f'median of {runs}'}")
-        rows_of.setdefault(told, []).append(row)
+    for row, systems in record["rows"].items():
+        if row in OWN_SHAPE or row == "elections":
+            continue
+        arguments = next((part["arguments"] for part in record.get("parts", [])
+                          if row in part["rows"]), record["arguments"])
+        counts = sorted({len(reports) for reports in systems.values()})
+        runs = ("one run" if counts == [1] else
+                f"median of {' or '.join(map(str, counts))} runs")
+        rows_of.setdefault(f"{arguments['seconds']:g} s per row, {runs}", []).append(row)
     if len(rows_of) == 1:
         return next(iter(rows_of))
     return "; ".join(f"{', '.join(rows)}: {told}" for told, rows in rows_of.items())
 
 
-def table(record, row_texts):
-    """Markdown of what was recorded, with date and machine; nothing that was not."""
-    results, void = record["rows"], void_rows(record["rows"])
+def caption(record):
+    loads = shape(record)
+    return (f"Measured on {record['date'].split()[0]} at commit {record['commit']}. "
+            f"Machine: {record['cpu']}, {record['cores']} cores, {record['memory_gb']} GB of "
+            f"memory, Linux {record['kernel']}, data on {record['disk'].split(' (')[0]}. "
+            "All servers and the client share this machine. "
+            f"Versions: {'; '.join(record['versions'].values())}. "
+            f"Data: {record['arguments']['keys']:,} keys of 16 bytes, values of 256 bytes." +
+            (f" Loads: {loads}." if loads else ""))
+
+
+def table(record, row_texts, headline=False):
+    """Markdown of the valid figures, with date, commit and machine. `headline`: for the README,
+    with fewer rows and without ratios."""
+    results = {row: systems for row, systems in valid_rows(record["rows"]).items()
+               if row in HEADLINE_ROWS or not headline}
     systems = [name for name in TITLES if any(name in row for row in results.values())]
-    known, ours = ratios(results), results and "ostraka" in systems
-    lines = [f"{record['date']}, commit {record['commit']}: {record['cpu']}, {record['cores']} "
-             f"cores, {record['memory_gb']} GB, Linux {record['kernel']}, data on "
-             f"{record['disk'].split(' (')[0]}; {'; '.join(record['versions'].values())}. "
-             f"Keys of 16 and values of 256 bytes, {record['arguments']['keys']:,} keys, "
-             f"{shape(record)}.", "",
-             "| | " + " | ".join(TITLES[name] for name in systems) +
-             (" | Ostraka against them |" if ours else " |"),
-             "|---|" + "---|" * (len(systems) + bool(ours))]
+    known, compared = ratios(results), "ostraka" in systems and not headline
+    heads = ["Workload", *(TITLES[name] for name in systems), *["Ostraka ÷ other"] * compared]
+    lines = [caption({**record, "rows": results}), "", f"| {' | '.join(heads)} |",
+             "|" + "---|" * len(heads)]
     for row in [r for r in row_texts if r in results]:
-        cells = [cell(row, results[row].get(name)) + (" (void)" if (row, name) in void else "")
-                 for name in systems]
-        if ours:
-            against = [f"{TITLES[n].split(',')[0]} {text(next(iter(f.values())))}"
-                       for n, f in known.get(row, {}).items()
-                       if (row, n) not in void and (row, "ostraka") not in void]
-            cells.append(", ".join(against))
+        cells = [cell(row, results[row].get(name)) for name in systems]
+        if compared:
+            cells.append(", ".join(f"{TITLES[n].split(',')[0]} {text(next(iter(f.values())))}"
+                                   for n, f in known.get(row, {}).items()) or "–")
         lines.append(f"| {row_texts[row]} | " + " | ".join(cells) + " |")
     return "\n".join(lines) + "\n"
 

@@ -264,15 +264,28 @@ class Table(unittest.TestCase):
         text = report.table(record(results), TEXTS)
         self.assertIn("| SET, 64 clients | 2,000/s, p99 1.0 ms | 500/s, p99 1.0 ms | etcd 4.00 |",
                       text)
-        self.assertIn("| GET linearizable, 64 clients | 3,000/s, p99 1.0 ms |  |  |", text)
-        self.assertIn("2026-01-02", text)
+        self.assertIn("| GET linearizable, 64 clients | 3,000/s, p99 1.0 ms | – | – |", text)
+        self.assertIn("on 2026-01-02 at commit abc. Machine: A & B <CPU>, 2 cores", text)
         self.assertNotIn("Redis", text)
         self.assertNotIn("SET, 1 client", text)
 
-    def test_void_figures_are_marked_and_not_compared(self):
-        results = {"set64": {"ostraka": [load(2000.0)], "etcd": [load(500.0, client=11.0)]}}
+    def test_void_figures_are_left_out(self):
+        results = {"set64": {"ostraka": [load(2000.0)], "etcd": [load(500.0, client=11.0)]},
+                   "get64": {"ostraka": [load(errors=1)]}}
         text = report.table(record(results), TEXTS)
-        self.assertIn("| 500/s, p99 1.0 ms (void) |  |", text)
+        self.assertIn("| SET, 64 clients | 2,000/s, p99 1.0 ms | – |\n", text)
+        self.assertNotIn("GET", text)
+
+    def test_the_readme_has_the_headline_rows_without_ratios(self):
+        results = {"set64": {"ostraka": [load(2000.0)], "etcd": [load(500.0)]},
+                   "set256": {"ostraka": [load()]}}
+        text = report.table(record(results), TEXTS, headline=True)
+        self.assertTrue(text.endswith("clients | 2,000/s, p99 1.0 ms | 500/s, p99 1.0 ms |\n"))
+        self.assertNotIn("256 clients", text)
+
+    def test_systems_measured_one_after_the_other_are_one_run(self):
+        parts = [record({"set1": {name: [load()]}}) for name in ("ostraka", "redis")]
+        self.assertEqual(report.shape(report.joined(parts)), "60 s per row, one run")
 
     def test_has_a_cell_for_every_kind_of_row(self):
         results = {row: {"ostraka": [one]} for row, one in EVERY_KIND.items()}
@@ -281,19 +294,19 @@ class Table(unittest.TestCase):
         self.assertEqual({line.count("|") for line in lines[2:]}, {4})
 
     def test_of_rows_measured_one_after_the_other(self):
-        writes = record({"set64": {"ostraka": [load(2000.0)], "etcd": [load(500.0)]}})
+        writes = record({"set64": {"ostraka": [load(2000.0)] * 3, "etcd": [load(500.0)] * 3}})
         reads = record({"get64": {"ostraka": [load(3000.0)]}})
         reads["arguments"] = {"keys": 1_000_000, "seconds": 20.0, "runs": 1}
         reads["failed"] = {"etcd": ["slow"]}
         one = report.joined([writes, reads])
         self.assertEqual(one["failed"], {"etcd": ["slow"]})
         self.assertEqual(report.shape(one),
-                         "set64: 60 s a row, median of 3; get64: 20 s a row, one run")
-        self.assertEqual(report.seconds_a_row(one), "20 to 60 s a row")
+                         "set64: 60 s per row, median of 3 runs; get64: 20 s per row, one run")
+        self.assertEqual(report.seconds_a_row(one), "20 to 60 s per row")
         text = report.table(one, TEXTS)
         self.assertIn("| SET, 64 clients | 2,000/s, p99 1.0 ms | 500/s, p99 1.0 ms | etcd 4.00 |",
                       text)
-        self.assertIn("| GET linearizable, 64 clients | 3,000/s, p99 1.0 ms |  |  |", text)
+        self.assertIn("| GET linearizable, 64 clients | 3,000/s, p99 1.0 ms | – | – |", text)
         again = report.joined([one, record({"big": {"ostraka": [big()]}})])
         self.assertEqual([part["rows"] for part in again["parts"]], [["set64"], ["get64"], ["big"]])
 
@@ -302,13 +315,15 @@ class Table(unittest.TestCase):
         for one in runs:
             one["arguments"] = {"keys": 1_000_000, "seconds": 60.0, "runs": 1}
         text = report.table(report.joined(runs), TEXTS)
-        self.assertIn("60 s a row, median of 3.", text)
+        self.assertIn("60 s per row, median of 3 runs.", text)
         self.assertIn("| SET, 64 clients | 30/s,", text)
 
     def test_two_machines_and_runs_of_different_length_are_not_joined(self):
         one, other = record({"set64": {}}), record({"get64": {}})
         other["cpu"] = "another"
         self.assertRaisesRegex(ValueError, "two machines: cpu", report.joined, [one, other])
+        self.assertRaisesRegex(ValueError, "two commits", report.joined,
+                               [one, {**one, "commit": "def"}])
         longer = record({"set64": {}})
         longer["arguments"] = {"keys": 1_000_000, "seconds": 90.0, "runs": 1}
         self.assertRaisesRegex(ValueError, "60 and 90 s: set64", report.joined, [one, longer])

@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
-"""Figures of keyspaces in shards that no peer has: what docs/benchmarks.md tells under "Shards",
-beside the rows `reshape` and `growth` of bench/compare. Needs a machine that does nothing else.
+"""Measures sharded keyspaces; see "Shards" in docs/benchmarks.md. The rows `reshape` and `growth`
+of bench/compare also cover them. Needs an idle machine.
 
-  hop      what a client saves that asks the leader, at its --redis-cluster address
+  hop      a forwarded command against one sent to the leader's --redis-cluster address
   host     one node against two on this machine
-  hot      a zipfian load on one shard, before and after the cluster has spread it
-  window   how long after its acknowledgement a write is missing at a follower, at 70 % load
-  idle     what 1,000 shards cost that nobody uses, and the start of a node with them
-  busy     database 0 and a keyspace of one shard against database 0 of another program
+  hot      a zipfian load on one shard, before and after the cluster has split and spread it
+  window   how long an acknowledged write takes to become visible at a follower, at 70 % load
+  idle     the cost of 1,000 idle shards, and the startup time of a node with them
+  busy     database 0 and a one-shard keyspace against database 0 of another build
 """
 import argparse
 import contextlib

@@ -366,7 +366,11 @@ class Etcd(System):
                 metric(text, "etcd_disk_backend_commit_duration_seconds_count"))
 
     def member_elections(self, i):
-        return metric(fetch(self.ports[i], "/metrics"), "etcd_server_leader_changes_seen_total")
+        # Not etcd_server_leader_changes_seen_total: a restart resets that counter, so the highest
+        # count need not grow when the member that has it is killed.
+        url = f"http://127.0.0.1:{self.ports[i]}/v3/maintenance/status"
+        with urllib.request.urlopen(url, data=b"{}", timeout=5) as answer:
+            return int(json.load(answer)["raftTerm"])
 
     version = staticmethod(lambda: first_line(["etcd", "--version"]))
 

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""Figures of transactions over shards: what docs/benchmarks.md tells under that name. Needs a
-machine that does nothing else.
+"""Measures cross-shard transactions; see "Transactions over shards" in docs/benchmarks.md. Needs an
+idle machine.
 
-  mset    of two keys in two shards against two keys in one
-  mget    the same, and of ten keys in ten shards
+  mset    MSET of two keys in two shards against two keys in one shard
+  mget    the same for MGET, and ten keys in ten shards
   bank    64 clients move money between 20 accounts in 5 shards
-  past    what history costs a SET; writers beside readers of ten shards at each level
-  wait    what a commit wait costs
+  past    the cost of MVCC history for SET; writers with readers of ten shards at each level
+  wait    the cost of a commit wait
 """
 import argparse
 import random
