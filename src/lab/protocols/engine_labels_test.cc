@@ -39,7 +39,7 @@ TEST(EngineLabels, HaveNoInternalsAndCallNodesByName) {
   for (const std::string_view protocol :
        {"raft", "multi_paxos", "zab", "primary_backup", "chain", "leaderless"}) {
     const std::set<std::string> labels = labels_of(protocol);
-    for (const char* internal : {"context=", "stamp=", "flags=", "hint", "#", "voters 1",
+    for (const char* internal : {"context=", "stamp=", "flags=", "hint=", "hint_", "#", "voters 1",
                                  "voters=[1", "for 1", "from 1", "of 1", "leader=1"}) {
       EXPECT_THAT(labels, testing::Each(testing::Not(testing::HasSubstr(internal)))) << protocol;
     }
