@@ -19,6 +19,7 @@ constexpr double kLane = 90;  // between process lines
 constexpr double kPixelsMin = 800;
 constexpr double kPixelsMax = 16'000;
 constexpr double kPixelsPerEvent = 14;
+constexpr double kPixelsPerLetter = 8;  // generous, since the viewer chooses the font
 
 constexpr std::string_view kStyle =
     "text{font:13px sans-serif;fill:#1b1f24}.small{font-size:11px;fill:#444c56}"
@@ -30,7 +31,15 @@ constexpr std::string_view kStyle =
     ".cross{stroke:#cf222e;stroke-width:2.4}.label{font-size:11px;fill:#0550ae}"
     ".event{fill:#57606a}.note{fill:#fff;stroke:#8250df;stroke-width:2}"
     ".output{fill:#1a7f37;stroke:#fff}.proof{fill:none;stroke:#cf222e;stroke-width:3}"
-    ".cut{fill:#cf222e;opacity:.08}";
+    ".cut{fill:#cf222e;opacity:.08}.verdict-violated{font-weight:700;fill:#cf222e}"
+    ".verdict-open{font-style:italic;fill:#8a5a00}";
+
+std::string verdict_line(const Judgement& judgement) {
+  const char* sign = judgement.verdict == Verdict::violated ? "✕" : "?";
+  return fmt::format("{} {}: {}{}{}", judgement.verdict == Verdict::held ? "✓" : sign,
+                     judgement.name, name_of(judgement.verdict),
+                     judgement.sentence.empty() ? "" : ". ", judgement.sentence);
+}
 
 class Drawing {
  public:
@@ -69,6 +78,15 @@ class Drawing {
     return kTop + kLane * static_cast<double>(record_.processes.size() - 1);
   }
 
+  // SVG does not wrap text, so a long verdict widens the picture.
+  [[nodiscard]] double total_width() const {
+    double widest = width_ + kRight;
+    for (const Judgement& each : record_.properties) {
+      widest = std::max(widest, kPixelsPerLetter * static_cast<double>(verdict_line(each).size()));
+    }
+    return kLeft + widest;
+  }
+
   void open() {
     const double height = bottom() + 70 + 20 * static_cast<double>(record_.properties.size());
     out_ += fmt::format(
@@ -76,7 +94,7 @@ class Drawing {
         R"(height="{1:.0f}"><style>{2}</style><defs><marker id="head" viewBox="0 0 8 8" refX="8" )"
         R"(refY="4" markerWidth="8" markerHeight="8" orient="auto"><path d="M0 0 8 4 0 8z" )"
         R"(fill="#0969da"/></marker></defs><rect width="100%" height="100%" fill="#fff"/>)",
-        kLeft + width_ + kRight, height, kStyle);
+        total_width(), height, kStyle);
     out_ += fmt::format("\n<title>{}</title>\n", escape(command_of(record_)));
     text(16, 24, "",
          fmt::format("{}, {}: {}", record_.title, record_.scenario, record_.scenario_title));
@@ -216,9 +234,7 @@ class Drawing {
   void draw_verdicts() {
     double at_y = bottom() + 60;
     for (const Judgement& each : record_.properties) {
-      text(kLeft, at_y, "",
-           fmt::format("{}: {}{}{}", each.name, name_of(each.verdict),
-                       each.sentence.empty() ? "" : ". ", each.sentence));
+      text(kLeft, at_y, fmt::format("verdict-{}", name_of(each.verdict)), verdict_line(each));
       at_y += 20;
     }
   }
