@@ -90,7 +90,7 @@ double Histogram::mean() const {
 }
 
 std::uint64_t Histogram::quantile(double quantile) const {
-  OSTRAKA_ASSERT(quantile >= 0.0 && quantile <= 1.0, "a quantile is a share");
+  OSTRAKA_ASSERT(quantile >= 0.0 && quantile <= 1.0, "a quantile is between 0 and 1");
   if (count_ == 0) {
     return 0;
   }

@@ -83,7 +83,7 @@ std::size_t ReplicaChoice::next(std::uint64_t source) {
     case ChoicePolicy::two_by_latency:
       return next_by_latency();
   }
-  OSTRAKA_UNREACHABLE("a policy");
+  OSTRAKA_UNREACHABLE("unknown replica selection policy");
 }
 
 // Everybody gets credit by weight, and the one that is chosen pays for all: so a heavy one comes

@@ -33,7 +33,7 @@ std::optional<std::string> LogRateLimiter::admit(base::Instant now, std::string_
   at->next = now + at->pause;
   return suppressed == 0
              ? std::string(line)
-             : std::string(line) + " (and " + std::to_string(suppressed) + " times before)";
+             : std::string(line) + " (and " + std::to_string(suppressed) + " earlier occurrences)";
 }
 
 void RateLimitedLog::write(LogLevel level, std::string_view line) {

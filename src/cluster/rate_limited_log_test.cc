@@ -22,7 +22,7 @@ TEST(LogRateLimiter, ALineOfALoopComesOnceAndThenRarely) {
   ASSERT_GE(written.size(), 3U);
   EXPECT_LE(written.size(), 12U);
   EXPECT_EQ(written[0], "again");
-  EXPECT_EQ(written[1], "again (and 199 times before)");
+  EXPECT_EQ(written[1], "again (and 199 earlier occurrences)");
   EXPECT_EQ(guard.admit(now, "something else"), "something else");
 }
 

@@ -21,18 +21,20 @@ void append_reactor_metrics(std::span<const ReactorStats> reactors, base::Metric
     }
   };
   each([&](const ReactorStats& r, const auto& labels) {
-    out.counter({"ostraka_reactor_turns_total", "Turns of the event loop."}, r.turns, labels);
+    out.counter({"ostraka_reactor_turns_total", "Event loop iterations."}, r.turns, labels);
   });
   each([&](const ReactorStats& r, const auto& labels) {
-    out.counter({"ostraka_reactor_slow_turns_total", "Turns longer than 1 ms."}, r.slow_turns,
-                labels);
+    out.counter({"ostraka_reactor_slow_turns_total", "Event loop iterations longer than 1 ms."},
+                r.slow_turns, labels);
   });
   each([&](const ReactorStats& r, const auto& labels) {
-    out.gauge({"ostraka_reactor_longest_turn_seconds", "The longest turn since the start."},
+    out.gauge({"ostraka_reactor_longest_turn_seconds",
+               "Longest event loop iteration since the node started."},
               seconds(r.longest_turn), labels);
   });
   each([&](const ReactorStats& r, const auto& labels) {
-    out.counter({"ostraka_reactor_busy_seconds_total", "Time in turns, without waiting."},
+    out.counter({"ostraka_reactor_busy_seconds_total",
+                 "Time spent in event loop iterations, excluding waits."},
                 seconds(r.busy), labels);
   });
   each([&](const ReactorStats& r, const auto& labels) {

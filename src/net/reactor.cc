@@ -82,7 +82,8 @@ std::unique_ptr<port::Timer> Reactor::make_timer(port::Closure on_fire) {
 
 void Reactor::run_blocking(unsigned lane, port::Closure job, port::Closure done) {
   assert_owner();
-  OSTRAKA_ASSERT(ring_ == nullptr || !ring_->is_busy(lane), "a lane with writes has nothing else");
+  OSTRAKA_ASSERT(ring_ == nullptr || !ring_->is_busy(lane),
+                 "a lane used for writes runs no other jobs");
   pool_.submit(lane, [this, run = std::move(job), then = std::move(done)]() mutable {
     run();
     run = {};

@@ -18,7 +18,8 @@ template <class Server>
     OSTRAKA_TRY(server.start(plain));
   }
   if (!secure.empty()) {
-    OSTRAKA_ASSERT(environment.secure_network != nullptr, "its user asked for TLS");
+    OSTRAKA_ASSERT(environment.secure_network != nullptr,
+                   "a TLS listener needs TLS to be configured");
     OSTRAKA_ASSIGN(secure_at, server.listen(*environment.secure_network, secure));
   }
   return {};

@@ -64,7 +64,7 @@ base::Status Survivor::Impl::open(EngineFactory open_engine, const std::string& 
     return {};
   }
   if (!state.has_value()) {
-    return base::fail(base::ErrorCode::not_found, "no member's data is here");
+    return base::fail(base::ErrorCode::not_found, "the directory holds no member's data");
   }
   identity_ = state->identity;
   OSTRAKA_ASSIGN(const protocol::Engine* const known,
@@ -113,11 +113,10 @@ base::Status Survivor::Impl::examine(const protocol::Engine& engine) {
         fmt::format("'{}' was removed from its cluster; recover a member of it", origin_.name));
   }
   if (decides_alone && members.size() == 1 && report_.barred.empty()) {
-    return base::fail(
-        base::ErrorCode::invalid_argument,
-        fmt::format("'{}' is the only member of its cluster and needs no other: start "
-                    "it with 'ostraka server'",
-                    origin_.name));
+    return base::fail(base::ErrorCode::invalid_argument,
+                      fmt::format("'{}' is the only member of its cluster and needs no recovery: "
+                                  "start it with 'ostraka server'",
+                                  origin_.name));
   }
   self_ = *self;
   self_.incarnation = next_.incarnation;
@@ -133,8 +132,8 @@ base::Status Survivor::Impl::examine(const protocol::Engine& engine) {
 void Survivor::Impl::recover(OnDone on_done) {
   if (report_.contributes) {
     on_done(base::fail(base::ErrorCode::invalid_argument,
-                       "this directory was given up for a contribution: run the command with "
-                       "--contribute, then start the server with --join"));
+                       "this directory is being prepared to contribute its replicas: run the "
+                       "command with --contribute, then start the server with --join"));
     return;
   }
   if (report_.applied) {
@@ -158,7 +157,7 @@ void Survivor::Impl::recover(OnDone on_done) {
 void Survivor::Impl::contribute(OnDone on_done) {
   if (report_.applied) {
     on_done(base::fail(base::ErrorCode::invalid_argument,
-                       "this directory is being made a cluster of its own: run the command "
+                       "this directory is being recovered as a new cluster: run the command "
                        "without --contribute"));
     return;
   }

@@ -17,9 +17,10 @@ void append_peer_metrics(std::span<const PeerConnectionStatus> peers, base::Metr
        [](const PeerConnectionStatus& peer) { return peer.connected ? 1.0 : 0.0; });
   each({"ostraka_peer_queued_bytes", "Bytes queued for the peer."},
        [](const PeerConnectionStatus& peer) { return static_cast<double>(peer.queued_bytes); });
-  each({"ostraka_peer_round_trip_seconds", "The last ping."}, [](const PeerConnectionStatus& peer) {
-    return static_cast<double>(peer.round_trip.as_nanoseconds()) / 1e9;
-  });
+  each({"ostraka_peer_round_trip_seconds", "Round-trip time of the last ping."},
+       [](const PeerConnectionStatus& peer) {
+         return static_cast<double>(peer.round_trip.as_nanoseconds()) / 1e9;
+       });
 }
 
 }  // namespace ostraka::peer

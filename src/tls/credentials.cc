@@ -54,15 +54,15 @@ int refuse_passphrase(char* /*room*/, int /*size*/, int /*for_writing*/, void* /
 base::Status use_certificate(SSL_CTX& context, const NamedFile& file) {
   OSTRAKA_TRY(check_readable(file));
   if (SSL_CTX_use_certificate_chain_file(&context, file.path.c_str()) != 1) {
-    return bad(file, "holds no certificate in PEM: " + internal::take_openssl_error());
+    return bad(file, "contains no PEM certificate: " + internal::take_openssl_error());
   }
   const X509& own = *SSL_CTX_get0_certificate(&context);
   if (X509_cmp_current_time(X509_get0_notAfter(&own)) < 0) {
-    return bad(file,
-               "the certificate ended on " + date_of(internal::time_of(*X509_get0_notAfter(&own))));
+    return bad(file, "the certificate expired on " +
+                         date_of(internal::time_of(*X509_get0_notAfter(&own))));
   }
   if (X509_cmp_current_time(X509_get0_notBefore(&own)) > 0) {
-    return bad(file, "the certificate does not count before " +
+    return bad(file, "the certificate is not valid before " +
                          date_of(internal::time_of(*X509_get0_notBefore(&own))));
   }
   return {};
@@ -78,8 +78,8 @@ base::Status use_key(SSL_CTX& context, const NamedFile& file, const NamedFile& c
   if (key == nullptr) {
     const bool is_locked = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_BAD_PASSWORD_READ;
     const std::string reason = internal::take_openssl_error();
-    return bad(file, is_locked ? "is locked by a passphrase: give one without"
-                               : "holds no private key in PEM: " + reason);
+    return bad(file, is_locked ? "is protected by a passphrase: use an unencrypted key"
+                               : "contains no PEM private key: " + reason);
   }
   if (X509_check_private_key(SSL_CTX_get0_certificate(&context), key.get()) != 1 ||
       SSL_CTX_use_PrivateKey(&context, key.get()) != 1) {
@@ -96,7 +96,7 @@ base::Status use_ca_certificates(SSL_CTX& context, const NamedFile& file) {
   STACK_OF(X509_NAME)* const names = SSL_load_client_CA_file(file.path.c_str());
   if (names == nullptr || X509_STORE_load_file(store, file.path.c_str()) != 1) {
     sk_X509_NAME_pop_free(names, &X509_NAME_free);
-    return bad(file, "holds no certificate in PEM: " + internal::take_openssl_error());
+    return bad(file, "contains no PEM certificate: " + internal::take_openssl_error());
   }
   SSL_CTX_set_client_CA_list(&context, names);  // so that clients know which of theirs to show
   STACK_OF(X509_OBJECT)* const all = X509_STORE_get0_objects(store);

@@ -44,11 +44,11 @@ TEST(Credentials, NameTheFileThatIsWrong) {
   EXPECT_THAT(error_message(wrong), HasSubstr("--tls-cert-file /nowhere/node.crt: cannot be read"));
   wrong = good;
   wrong.certificate.path = good.key.path;
-  EXPECT_THAT(error_message(wrong), HasSubstr("holds no certificate"));
+  EXPECT_THAT(error_message(wrong), HasSubstr("contains no PEM certificate"));
   wrong = good;
   wrong.key.path = good.certificate.path;
   EXPECT_THAT(error_message(wrong),
-              AllOf(HasSubstr("--tls-key-file"), HasSubstr("holds no private key")));
+              AllOf(HasSubstr("--tls-key-file"), HasSubstr("contains no PEM private key")));
   wrong = good;
   wrong.key.path = authority.issue({.name = "other"}).key.path;
   EXPECT_THAT(error_message(wrong),
@@ -56,15 +56,15 @@ TEST(Credentials, NameTheFileThatIsWrong) {
   wrong = good;
   wrong.ca_certificates.path = good.key.path;
   EXPECT_THAT(error_message(wrong),
-              AllOf(HasSubstr("--tls-ca-cert-file"), HasSubstr("holds no certificate")));
+              AllOf(HasSubstr("--tls-ca-cert-file"), HasSubstr("contains no PEM certificate")));
 }
 
 TEST(Credentials, CountOnlyInTheirTime) {
   TestCa authority("ca");
   EXPECT_THAT(error_message(authority.issue({.ends_in_seconds = -60})),
-              HasSubstr("the certificate ended on 2"));
+              HasSubstr("the certificate expired on 2"));
   EXPECT_THAT(error_message(authority.issue({.begins_in_seconds = 600})),
-              HasSubstr("does not count before 2"));
+              HasSubstr("is not valid before 2"));
 }
 
 TEST(Credentials, AFileThatIsHalfWrittenIsRefused) {

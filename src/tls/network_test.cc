@@ -115,7 +115,7 @@ TEST_F(TlsNetwork, AServerOfAnotherCaOrHostIsNotTrusted) {
   serve({});
   EXPECT_EQ(call(load(stranger.issue())), nullptr);
   EXPECT_EQ(failure.code, base::ErrorCode::unauthenticated);
-  EXPECT_THAT(failure.context, HasSubstr("is not believed"));
+  EXPECT_THAT(failure.context, HasSubstr("is not trusted"));
   server_credentials = load(authority.issue({.name = "elsewhere", .alternative_names = "DNS:n9"}));
   EXPECT_EQ(call(load(authority.issue())), nullptr);
   EXPECT_THAT(failure.context, HasSubstr("IP address mismatch"));
@@ -140,8 +140,8 @@ TEST_F(TlsNetwork, AClientMustPresentACertificateOfTheCa) {
     EXPECT_EQ(got.code, base::ErrorCode::unauthenticated);
   }
   ASSERT_THAT(log, SizeIs(2));
-  EXPECT_THAT(log[0], HasSubstr("shows no certificate"));
-  EXPECT_THAT(log[1], HasSubstr("is not believed"));
+  EXPECT_THAT(log[0], HasSubstr("presented no certificate"));
+  EXPECT_THAT(log[1], HasSubstr("is not trusted"));
   EXPECT_THAT(accepted, IsEmpty());
 }
 

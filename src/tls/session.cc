@@ -89,7 +89,7 @@ int verify_mode(PeerVerification proof) {
     case PeerVerification::of_node:
       return SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
   }
-  OSTRAKA_UNREACHABLE("every kind of proof is handled");
+  OSTRAKA_UNREACHABLE("every authentication mode is handled");
 }
 
 // Words for what people meet; the library's own for the rest.
@@ -101,11 +101,11 @@ base::Error translate(int reason, const std::string& text) {
       return {base::ErrorCode::malformed, "the other side does not speak TLS"};
     case SSL_R_UNSUPPORTED_PROTOCOL:
     case SSL_R_TLSV1_ALERT_PROTOCOL_VERSION:
-      return {base::ErrorCode::malformed,
-              "both sides have no version of TLS from 1.2 on in common; the system's OpenSSL "
-              "policy may allow only 1.3"};
+      return {
+          base::ErrorCode::malformed,
+          "no common TLS version (1.2 or later); the system's OpenSSL policy may allow only 1.3"};
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-      return {base::ErrorCode::unauthenticated, "the other side shows no certificate"};
+      return {base::ErrorCode::unauthenticated, "the other side presented no certificate"};
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
       return {base::ErrorCode::unauthenticated, "the other side asks for a certificate"};
     case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
@@ -119,7 +119,7 @@ base::Error translate(int reason, const std::string& text) {
     case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
     case SSL_R_TLSV1_ALERT_ACCESS_DENIED:
       return {base::ErrorCode::unauthenticated,
-              "the other side does not believe this certificate (" + text + ")"};
+              "the other side does not trust this certificate (" + text + ")"};
     default:
       return {base::ErrorCode::malformed, "TLS: " + text};
   }
@@ -195,14 +195,14 @@ base::Status Session::handshake() {
 }
 
 base::Status Session::send(base::ByteView plain, std::string& cipher) {
-  OSTRAKA_ASSERT(established_, "nothing is said before both sides know each other");
+  OSTRAKA_ASSERT(established_, "no data is sent before the handshake completes");
   *wire_ = {.incoming = {}, .outgoing = &cipher};
   ERR_clear_error();
   std::size_t taken = 0;
   if (!plain.empty() && SSL_write_ex(ssl_.get(), plain.data(), plain.size(), &taken) != 1) {
     return std::unexpected(failure());
   }
-  OSTRAKA_ASSERT(taken == plain.size(), "memory takes everything");
+  OSTRAKA_ASSERT(taken == plain.size(), "a memory BIO accepts every write");
   return {};
 }
 
@@ -225,7 +225,7 @@ base::Error Session::failure() const {
                                               : "; its extendedKeyUsage must include serverAuth";
     }
     return {base::ErrorCode::unauthenticated,
-            "the other side's certificate is not believed: " + cause};
+            "the other side's certificate is not trusted: " + cause};
   }
   return translate(reason, text);
 }

@@ -82,7 +82,7 @@ void Coordinator::tell(LockScope scope, codec::Resolution resolution, std::strin
   OSTRAKA_ASSERT(!resolution.commits || !resolution.only_if_expired,
                  "an expired lease never commits a transaction");
   OSTRAKA_ASSERT(scope == LockScope::shards || who.size() == codec::kTransactionIdBytes,
-                 "a release names its transaction");
+                 "a resolve step names its transaction");
   struct Kept {
     std::string who;
     std::vector<codec::QualifiedKey> keys;

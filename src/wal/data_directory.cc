@@ -19,7 +19,7 @@ constexpr const char* kBarName = "BARRED";
 constexpr const char* kNextName = "IDENTITY.next";
 // Programs that do not know of changes find a barred directory.
 constexpr const char* kBeingChanged =
-    "this directory is being recovered, and that was interrupted: run 'ostraka recover' again";
+    "the recovery of this directory was interrupted: run 'ostraka recover' again";
 constexpr std::uint64_t kBarBytesMax = 4096;
 constexpr std::uint64_t kMagic = 0x5249444b'5254534fULL;  // "OSTRKDIR"
 constexpr std::uint16_t kVersion = 1;

@@ -53,7 +53,7 @@ base::Result<std::unique_ptr<Wal>> Wal::open(port::FileSystem& files, port::Exec
                    LogStream::open({files, executor, options, number, tell_once}));
     for (const model::ShardId shard : stream->shards()) {
       if (!wal->by_shard_.emplace(shard, stream.get()).second) {
-        return base::fail(base::ErrorCode::corruption, "a shard lies in two log streams");
+        return base::fail(base::ErrorCode::corruption, "a shard is in two log streams");
       }
     }
     wal->streams_.push_back(std::move(stream));

@@ -77,7 +77,7 @@ def check_contradiction(cluster):
     node.start(wait=False)
     assert node.process.wait(20) == 1, node.last_line()
     line = node.last_line()
-    assert "--cluster names other members" in line and "n2=" in line, line
+    assert "--cluster differs from the stored membership" in line and "n2=" in line, line
     assert "empty" not in line and "delete" not in line, line
     print(f"  {line}")
 

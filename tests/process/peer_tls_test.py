@@ -89,7 +89,7 @@ def check_join(cluster: Cluster, authority: Authority, foreign: Authority) -> No
     node = cluster.add_node("n4")
     start = len(asked.output())
     ask_to_join(node, asked, foreign.issue("n4-foreign", "DNS:n4"), authority)
-    wait_until(lambda: b"is not believed" in asked.output(start), 20, "it is not believed")
+    wait_until(lambda: b"is not trusted" in asked.output(start), 20, "it is not trusted")
     node.kill()  # it would ask again and again
     for names, reason in ((["DNS:n2", "IP:127.0.0.1"], "that of n2, not of n4"),
                           (["DNS:n5"], "neither n4 nor 127.0.0.1")):
@@ -130,7 +130,7 @@ def main() -> None:
         check_move(cluster, authority)
         print(f"  moved in {time.monotonic() - began:.1f} s")
         foreign = Authority(folder, "foreign")
-        check_refused(cluster, foreign.issue("n3-foreign", "DNS:n3"), authority, "is not believed")
+        check_refused(cluster, foreign.issue("n3-foreign", "DNS:n3"), authority, "is not trusted")
         check_refused(cluster, authority.issue("n2-again", "DNS:n2", "IP:127.0.0.1"), authority,
                       "that of n2, not of n3")
         check_refused(cluster, authority.issue("client", "DNS:n3", purpose="clientAuth"), authority,

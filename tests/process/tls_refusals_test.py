@@ -27,7 +27,7 @@ def revoke(node, authority, certificate):
 
 def check_certificates(node, port, authority):
     for certificate, reason in (
-            (None, "shows no certificate"),
+            (None, "presented no certificate"),
             (Authority(authority.folder, "foreign"), "self-signed certificate"),
             (authority.issue("past", days=-1), "certificate has expired"),
             (authority.issue("future", from_day=1), "certificate is not yet valid"),
@@ -65,7 +65,7 @@ def check_revoked(node, port, authority):
 def check_versions(node, port, good):
     assert Caller(good, ssl.TLSVersion.TLSv1_2).is_served(port)
     with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
-        expect_refusal(node, port, Caller(good, ssl.TLSVersion.TLSv1), "no version of TLS from 1.2")
+        expect_refusal(node, port, Caller(good, ssl.TLSVersion.TLSv1), "no common TLS version")
         assert not Caller(good, ssl.TLSVersion.TLSv1_1).is_served(port)
     for address in (port, node.peer):
         start = len(node.output())

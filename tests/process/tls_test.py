@@ -60,7 +60,7 @@ def check_clients(cluster: Cluster, ports: list[int], authority: Authority,
 
 def check_foreigners(node: Node, port: int, authority: Authority, foreign: Authority) -> None:
     stranger = foreign.issue("stranger")
-    for certificate, reason in ((None, "shows no certificate"), (stranger, "is not believed")):
+    for certificate, reason in ((None, "presented no certificate"), (stranger, "is not trusted")):
         try:
             client(port, authority, certificate).ping()
         except (redis.ConnectionError, OSError):
@@ -153,7 +153,7 @@ def check_refusals(folder: pathlib.Path, authority: Authority) -> None:
     expect_refusal([*own, "--tls-cert-file", str(good.cert), "--tls-key-file", str(other.key)],
                    usage, "--tls-key-file", "is not the key of the certificate", "good.crt")
     expect_refusal([*own, *shown(authority.issue("past", days=-1), authority)], usage,
-                   "past.crt", "ended on")
+                   "past.crt", "expired on")
 
 
 def main() -> None:

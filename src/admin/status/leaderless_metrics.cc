@@ -19,26 +19,26 @@ constexpr LeaderlessCounter kLeaderlessCounters[] = {
      &Counters::reads},
     {{"ostraka_leaderless_writes_total", "Writes of one key that this node coordinated"},
      &Counters::writes},
-    {{"ostraka_leaderless_sloppy_reads_total", "Reads whose quorum counted stand-ins"},
+    {{"ostraka_leaderless_sloppy_reads_total", "Reads whose quorum included fallback replicas"},
      &Counters::sloppy_reads},
-    {{"ostraka_leaderless_sloppy_writes_total", "Writes whose quorum counted stand-ins"},
+    {{"ostraka_leaderless_sloppy_writes_total", "Writes whose quorum included fallback replicas"},
      &Counters::sloppy_writes},
-    {{"ostraka_leaderless_forwarded_total", "Requests passed on to an owner of their key"},
+    {{"ostraka_leaderless_forwarded_total", "Requests forwarded to an owner of their key"},
      &Counters::forwarded},
-    {{"ostraka_leaderless_without_quorum_total", "Requests that too few copies answered"},
+    {{"ostraka_leaderless_without_quorum_total", "Requests that did not reach a quorum"},
      &Counters::without_quorum},
-    {{"ostraka_leaderless_read_repairs_total", "Reads that found copies to differ"},
+    {{"ostraka_leaderless_read_repairs_total", "Reads that found differing replicas"},
      &Counters::read_repairs},
     {{"ostraka_leaderless_overwritten_total",
-      "Values that lost here to a last writer who had not seen them"},
+      "Values overwritten here by a concurrent write (last writer wins)"},
      &Counters::overwritten},
-    {{"ostraka_leaderless_repair_rounds_total", "Comparisons with another node that have ended"},
+    {{"ostraka_leaderless_repair_rounds_total", "Completed anti-entropy rounds with another node"},
      &Counters::repair_rounds},
-    {{"ostraka_leaderless_repair_bytes_total", "Bytes of their questions and answers"},
+    {{"ostraka_leaderless_repair_bytes_total", "Bytes of anti-entropy requests and responses"},
      &Counters::repair_bytes},
-    {{"ostraka_leaderless_repair_records_total", "Records that they have fetched"},
+    {{"ostraka_leaderless_repair_records_total", "Records fetched by anti-entropy repair"},
      &Counters::repair_records},
-    {{"ostraka_leaderless_handed_off_total", "Records given to their owners and forgotten here"},
+    {{"ostraka_leaderless_handed_off_total", "Records handed off to their owners and deleted here"},
      &Counters::handed_off},
     {{"ostraka_leaderless_collected_total", "Tombstones removed here"}, &Counters::collected}};
 
@@ -48,24 +48,26 @@ struct LeaderlessGauge {
 };
 constexpr LeaderlessGauge kLeaderlessGauges[] = {
     {{"ostraka_leaderless_unrepaired_seconds",
-      "This node has all that the other owners had so long ago"},
+      "Time since this node was last known to be in sync with all other owners"},
      [](const KeyspaceStatus& each) {
        return std::optional(static_cast<double>(each.unrepaired.as_milliseconds()) / 1000);
      }},
-    {{"ostraka_leaderless_stray_partitions", "Partitions of other owners that have records here"},
+    {{"ostraka_leaderless_stray_partitions",
+      "Partitions of other owners with records here that await handoff"},
      [](const KeyspaceStatus& each) {
        return std::optional(static_cast<double>(each.partitions_with_hints));
      }},
     {{"ostraka_leaderless_ring_changing", "1 while nodes enter or leave the ring"},
      [](const KeyspaceStatus& each) { return std::optional(each.is_changing ? 1.0 : 0.0); }},
     {{"ostraka_leaderless_loss_window_seconds",
-      "A write can lose to one that it has not seen and that was made so long before it"},
+      "Longest time by which a write can follow a concurrent write and still lose to it"},
      [](const KeyspaceStatus& each) {
        return each.loss_window.has_value()
                   ? std::optional(static_cast<double>(each.loss_window->ms) / 1000)
                   : std::nullopt;
      }},
-    {{"ostraka_leaderless_unmeasured_clocks", "Members whose clocks were not read lately for that"},
+    {{"ostraka_leaderless_unmeasured_clocks",
+      "Members whose clock offset was not measured recently for the loss window"},
      [](const KeyspaceStatus& each) {
        return each.loss_window.has_value()
                   ? std::optional(static_cast<double>(each.loss_window->unmeasured.size()))
@@ -83,11 +85,13 @@ void add_leaderless_metrics(const leaderless::Status& status, const router::Shar
     out.counter(counter.family, status.counters.*counter.value);
   }
   for (const auto& [state, count] : status.members) {
-    out.gauge({"ostraka_leaderless_members", "Members that this node holds alive, suspect or dead"},
-              static_cast<double>(count), std::array{base::MetricLabel{"state", state}});
+    out.gauge(
+        {"ostraka_leaderless_members", "Members that this node considers alive, suspect or dead"},
+        static_cast<double>(count), std::array{base::MetricLabel{"state", state}});
   }
-  out.gauge({"ostraka_leaderless_probe_slowdown", "Above 0 while this node misses answers"},
-            status.probe_slowdown);
+  out.gauge(
+      {"ostraka_leaderless_probe_slowdown", "Above 0 while this node misses replies to its probes"},
+      status.probe_slowdown);
   for (const LeaderlessGauge& gauge : kLeaderlessGauges) {
     for (const KeyspaceStatus& keyspace : status.keyspaces) {
       const model::KeyspaceRecord* const record = names.keyspace(keyspace.id);

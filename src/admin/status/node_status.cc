@@ -65,14 +65,16 @@ void replica_metrics(const NodeFacts& facts, MetricsText& out) {
   gauge(out, "ostraka_raft_last_index", "Last index of the log here", raft.last_index.value());
   gauge(out, "ostraka_raft_lag_entries", "Committed entries not applied here",
         raft.commit >= status.applied ? raft.commit - status.applied : 0);
-  gauge(out, "ostraka_raft_lease_valid", "1 when linearizable reads need no message now",
+  gauge(out, "ostraka_raft_lease_valid",
+        "1 while the leader lease is valid, so linearizable reads need no round trip",
         status.lease_valid ? 1.0 : 0.0);
   gauge(out, "ostraka_log_time_ahead_seconds", "Log time minus the wall clock of this node",
         static_cast<double>(status.log_time_ahead.as_milliseconds()) / 1000);
   gauge(out, "ostraka_disk_full", "1 while the log cannot grow", status.disk_full ? 1.0 : 0.0);
-  gauge(out, "ostraka_disk_slow", "1 while writes of the log take too long to lead",
+  gauge(out, "ostraka_disk_slow", "1 while log writes are too slow for this node to lead",
         status.leader_health.slow ? 1.0 : 0.0);
-  gauge(out, "ostraka_data_damaged", "1 from finding damaged data until all of it is replaced",
+  gauge(out, "ostraka_data_damaged",
+        "1 from the detection of damaged data until all of it is replaced",
         status.leader_health.damaged ? 1.0 : 0.0);
   for (const protocol::PeerStatus& peer : raft.peers) {
     const std::string id = fmt::format("{}", peer.id.value());
@@ -83,7 +85,8 @@ void replica_metrics(const NodeFacts& facts, MetricsText& out) {
   for (const replica::PeerClock& clock : status.clocks) {
     const std::string id = fmt::format("{}", clock.id.value());
     const base::MetricLabel label{"peer", id};
-    out.gauge({"ostraka_peer_clock_differs", "1 when its promises do not count for a lease here"},
+    out.gauge({"ostraka_peer_clock_differs",
+               "1 when the peer's clock rate differs too much for its lease grants to be used"},
               clock.differs ? 1.0 : 0.0, {&label, 1});
   }
 }
@@ -101,22 +104,25 @@ void shared_gauge(MetricsText& out, std::string_view name, std::string_view help
 }
 
 void per_replica_metrics(const NodeFacts& facts, MetricsText& out) {
-  gauge(out, "ostraka_shard_copies", "Shards of keyspaces with a copy here", facts.shards.replicas);
+  gauge(out, "ostraka_shard_copies", "Keyspace shards with a replica on this node",
+        facts.shards.replicas);
   gauge(out, "ostraka_replicas_kept", "Unassigned replicas kept here because they may be the last",
         std::uint64_t{facts.kept.size()});
-  gauge(out, "ostraka_shards_led", "Of these, led by this node", facts.shards.led);
-  gauge(out, "ostraka_shards_asleep", "Of these, not used lately", facts.shards.quiesced);
-  gauge(out, "ostraka_shards_without_leader", "Shards of the cluster of which no leader is heard",
+  gauge(out, "ostraka_shards_led", "Keyspace shards led by this node", facts.shards.led);
+  gauge(out, "ostraka_shards_asleep", "Keyspace shards that are quiesced on this node",
+        facts.shards.quiesced);
+  gauge(out, "ostraka_shards_without_leader", "Shards of the cluster with no known leader",
         facts.shards.without_leader);
-  gauge(out, "ostraka_shards_under_replicated", "Shards of the cluster with too few copies",
+  gauge(out, "ostraka_shards_under_replicated", "Shards of the cluster with too few replicas",
         facts.shards.under_replicated);
-  gauge(out, "ostraka_shards_short_of_backups", "Shards of the cluster that lack a backup or link",
+  gauge(out, "ostraka_shards_short_of_backups",
+        "Shards of the cluster that lack a backup or a chain member",
         facts.shards.short_of_backups);
-  counter(out, "ostraka_lost_writes_total", "Writes that this node took and a takeover has lost",
+  counter(out, "ostraka_lost_writes_total", "Writes accepted by this node and lost in a failover",
           facts.shards.lost_writes);
   if (const auto& counts = facts.counts) {
     const replica::Counters* const replica = &counts->replica;
-    counter(out, "ostraka_raft_resent_bytes_total", "Entry payload sent to a peer once more",
+    counter(out, "ostraka_raft_resent_bytes_total", "Entry payload bytes resent to a peer",
             counts->resent_bytes);
     counter(out, "ostraka_commands_proposed_total", "Commands accepted by the leader here",
             replica->commands);
@@ -128,31 +134,32 @@ void per_replica_metrics(const NodeFacts& facts, MetricsText& out) {
             replica->messages_sent);
     counter(out, "ostraka_peer_messages_dropped_total",
             "Replication messages that could not be sent", replica->messages_dropped);
-    counter(out, "ostraka_peer_messages_refused_total",
-            "Replication messages received that no correct peer sends", replica->messages_refused);
+    counter(out, "ostraka_peer_messages_refused_total", "Invalid replication messages received",
+            replica->messages_refused);
     for (const auto& [kind, count] : {std::pair{"lease", replica->lease_reads},
                                       {"barrier", replica->barrier_reads},
                                       {"local", replica->local_reads}}) {
       const base::MetricLabel label{"kind", kind};
-      out.counter({"ostraka_reads_total", "Reads served by the copies here"}, count, {&label, 1});
+      out.counter({"ostraka_reads_total", "Reads served by the replicas on this node"}, count,
+                  {&label, 1});
     }
     counter(out, "ostraka_sleeping_reads_total",
-            "Of the reads by a lease, those that left their shard asleep", replica->quiesced_reads);
+            "Lease reads that did not wake their quiesced shard", replica->quiesced_reads);
     counter(out, "ostraka_expiry_reads_total",
-            "Reads that waited for the log to end a key whose time was just over",
+            "Reads that waited for the log to expire a key whose TTL had just elapsed",
             replica->expiry_reads);
-    counter(out, "ostraka_refused_total", "Commands and reads refused by the copies here",
-            replica->refused);
-    counter(out, "ostraka_scripts_total", "Scripts run here, some of them more than once",
+    counter(out, "ostraka_refused_total",
+            "Commands and reads rejected by the replicas on this node", replica->refused);
+    counter(out, "ostraka_scripts_total", "Script runs on this node, including reruns",
             replica->scripts);
-    counter(out, "ostraka_scripts_ended_total", "Scripts that were ended before their end",
+    counter(out, "ostraka_scripts_ended_total", "Scripts aborted before completion",
             replica->scripts_ended);
     counter(out, "ostraka_leadership_handed_over_total",
-            "Times that this node, unfit to lead, offered leadership to another",
+            "Leadership transfers started because this node was unfit to lead",
             replica->handed_over);
     counter(out, "ostraka_record_cache_hits_total", "Records found in memory", counts->cache_hits);
-    counter(out, "ostraka_record_cache_misses_total", "Keys looked for in the engine",
-            counts->cache_misses);
+    counter(out, "ostraka_record_cache_misses_total",
+            "Record cache misses looked up in the storage engine", counts->cache_misses);
   }
 }
 
@@ -162,7 +169,8 @@ void storage_metrics(const NodeFacts& facts, MetricsText& out) {
     counter(out, "ostraka_log_bytes_written_total", "Bytes written to the log", log->bytes_written);
     gauge(out, "ostraka_log_segments", "Segment files of the log", log->segments);
     gauge(out, "ostraka_log_live_bytes", "Bytes of log segments on disk", log->live_bytes);
-    gauge(out, "ostraka_log_queued_bytes", "Appended and not durable", log->queued_bytes);
+    gauge(out, "ostraka_log_queued_bytes", "Bytes appended to the log and not yet durable",
+          log->queued_bytes);
   }
   if (const auto& store = facts.store) {
     counter(out, "ostraka_checkpoints_total", "Checkpoints of the engine", store->checkpoints);
@@ -171,73 +179,76 @@ void storage_metrics(const NodeFacts& facts, MetricsText& out) {
             store->snapshots_installed);
     counter(out, "ostraka_data_replaced_total", "Times that damaged data was replaced",
             store->repairs);
-    gauge(out, "ostraka_clock_fenced", "1 while this node uses another time than its clock's",
+    gauge(out, "ostraka_clock_fenced",
+          "1 while this node's clock is fenced and a corrected time is used",
           store->clock.is_fenced() ? 1.0 : 0.0);
-    gauge(out, "ostraka_clock_correction_seconds", "The time that is used minus this node's clock",
+    gauge(out, "ostraka_clock_correction_seconds", "Corrected time minus this node's clock",
           static_cast<double>(store->clock.correction_ms) / 1000);
-    counter(out, "ostraka_scrub_bytes_total", "Stored data read to find damage",
-            store->scrub.bytes);
-    counter(out, "ostraka_scrub_passes_total", "Times that all stored data was read",
+    counter(out, "ostraka_scrub_bytes_total", "Bytes read by the scrubber", store->scrub.bytes);
+    counter(out, "ostraka_scrub_passes_total", "Completed scrub passes over all stored data",
             store->scrub.passes);
-    counter(out, "ostraka_scrub_damages_total", "Damage found by reading", store->scrub.damages);
-    gauge(out, "ostraka_engine_memory_bytes", "Written and not flushed",
+    counter(out, "ostraka_scrub_damages_total", "Corruptions found by the scrubber",
+            store->scrub.damages);
+    gauge(out, "ostraka_engine_memory_bytes", "Bytes in memtables, not yet flushed",
           store->engine.memory_bytes);
     gauge(out, "ostraka_engine_disk_bytes", "Tables and large values on disk",
           store->engine.disk_bytes);
     gauge(out, "ostraka_engine_estimated_keys", "Keys, estimated", store->engine.estimated_keys);
-    gauge(out, "ostraka_proposal_bytes", "Commands accepted and not applied",
+    gauge(out, "ostraka_proposal_bytes", "Bytes of commands accepted and not yet applied",
           store->shared.proposals);
     gauge(out, "ostraka_log_cache_bytes", "Log payloads kept in memory", store->shared.log_cache);
-    gauge(out, "ostraka_record_cache_bytes", "Memory that keeps records for reads",
+    gauge(out, "ostraka_record_cache_bytes", "Memory used by the record cache",
           store->shared.records);
-    shared_gauge(out, "ostraka_shared_bytes", "Held by all shards of this node together",
+    shared_gauge(out, "ostraka_shared_bytes", "Memory held by all shards of this node together",
                  store->shared);
-    shared_gauge(out, "ostraka_shared_limit_bytes", "What they may hold together",
-                 store->shared_max);
+    shared_gauge(out, "ostraka_shared_limit_bytes",
+                 "Limit on the memory held by all shards of this node together", store->shared_max);
   }
 }
 
 void router_metrics(const NodeFacts& facts, MetricsText& out) {
   if (const auto& router = facts.router) {
     const router::RouterCounters& counters = router->counters;
-    gauge(out, "ostraka_router_calls_in_flight", "Calls of clients of this node",
+    gauge(out, "ostraka_router_calls_in_flight", "Client calls in flight on this node",
           router->calls_in_flight);
-    gauge(out, "ostraka_router_bytes_in_flight", "Bytes of these calls", router->bytes_in_flight);
+    gauge(out, "ostraka_router_bytes_in_flight", "Bytes of client calls in flight on this node",
+          router->bytes_in_flight);
     counter(out, "ostraka_router_writes_total", "Write commands of clients of this node",
             counters.writes);
     counter(out, "ostraka_router_reads_total", "Read commands of clients of this node",
             counters.reads);
-    counter(out, "ostraka_router_busy_total", "Calls refused at a bound", counters.busy);
+    counter(out, "ostraka_router_busy_total", "Calls rejected because a limit was reached",
+            counters.busy);
     counter(out, "ostraka_router_forwarded_total", "Commands and reads sent to the leader",
             counters.forwarded);
-    counter(out, "ostraka_router_served_total", "Commands and reads taken from other nodes",
+    counter(out, "ostraka_router_served_total", "Commands and reads forwarded here by other nodes",
             counters.served);
-    counter(out, "ostraka_router_resends_total", "Unacknowledged suffixes sent again",
+    counter(out, "ostraka_router_resends_total", "Times that unacknowledged commands were resent",
             counters.resends);
     counter(out, "ostraka_router_unknown_outcomes_total",
             "Writes that ended with an unknown outcome", counters.unknown_outcomes);
-    counter(out, "ostraka_router_deadlines_total", "Calls that ended at their deadline",
-            counters.deadlines);
+    counter(out, "ostraka_router_deadlines_total", "Calls that timed out", counters.deadlines);
     counter(out, "ostraka_router_transactions_total",
-            "Transactions over shards committed for clients of this node", counters.transactions);
-    counter(out, "ostraka_router_conflicts_total", "Tries that another one was in the way of",
-            counters.conflicts);
-    counter(out, "ostraka_router_turned_away_total",
-            "Commands that a shard turned away, and that went again", counters.turned_away);
+            "Cross-shard transactions committed for clients of this node", counters.transactions);
+    counter(out, "ostraka_router_conflicts_total",
+            "Transaction attempts that conflicted with another transaction", counters.conflicts);
+    counter(out, "ostraka_router_turned_away_total", "Commands retried after a lock conflict",
+            counters.turned_away);
     counter(out, "ostraka_router_settled_total",
-            "Transactions ended here in place of the node that had begun them", counters.settled);
+            "Transactions recovered here on behalf of their coordinator", counters.settled);
   }
   peer::append_peer_metrics(facts.peers, out);
 }
 
 void memory_metrics(const gateway::ClientMemory::Status& memory, MetricsText& out) {
   gauge(out, "ostraka_client_memory_bytes",
-        "Half-received requests, replies not taken, queued transactions", memory.used_bytes);
-  gauge(out, "ostraka_client_memory_limit_bytes", "What --client-memory-mb allows for these",
+        "Memory of partial requests, unsent replies and queued transactions", memory.used_bytes);
+  gauge(out, "ostraka_client_memory_limit_bytes", "Client memory limit set by --client-memory-mb",
         memory.limit_bytes);
-  gauge(out, "ostraka_client_memory_waiting", "Connections not read for want of it",
+  gauge(out, "ostraka_client_memory_waiting", "Connections paused at the client memory limit",
         memory.waiting);
-  counter(out, "ostraka_client_memory_cut_total", "Connections cut for want of it", memory.cut);
+  counter(out, "ostraka_client_memory_cut_total", "Connections closed at the client memory limit",
+          memory.cut);
 }
 
 void command_metrics(const gateway::resp::Statistics& redis, MetricsText& out) {
@@ -246,7 +257,7 @@ void command_metrics(const gateway::resp::Statistics& redis, MetricsText& out) {
           redis.connections_accepted);
   counter(out, "ostraka_redis_connections_refused_total", "Connections refused at the limit",
           redis.connections_refused);
-  counter(out, "ostraka_redis_connections_cut_total", "Connections cut at a limit",
+  counter(out, "ostraka_redis_connections_cut_total", "Connections closed for exceeding a limit",
           redis.connections_dropped);
   counter(out, "ostraka_redis_error_replies_total", "Replies that are errors", redis.error_replies);
   counter(out, "ostraka_redis_bytes_in_total", "Bytes received from clients", redis.bytes_in);
@@ -274,8 +285,8 @@ void command_metrics(const gateway::resp::Statistics& redis, MetricsText& out) {
     }
     const base::MetricLabel label{"command", spec.name};
     out.histogram(
-        {"ostraka_redis_command_seconds", "From the parsed request to the finished reply"}, buckets,
-        static_cast<double>(latency.sum()) / 1e9, latency.count(), {&label, 1});
+        {"ostraka_redis_command_seconds", "Time from the parsed request to the finished reply"},
+        buckets, static_cast<double>(latency.sum()) / 1e9, latency.count(), {&label, 1});
   }
 }
 
@@ -437,11 +448,12 @@ std::string cluster_status_json(const std::string& leader, const std::vector<Nod
 void add_metrics(const NodeFacts& facts, base::MetricsText& out) {
   const std::array<base::MetricLabel, 2> labels{{{"version", facts.version}, {"node", facts.name}}};
   out.gauge({"ostraka_build_info", "1; version and node are in the labels"}, 1.0, labels);
-  gauge(out, "ostraka_cluster_version", "What is written and sent: that of the cluster's log",
+  gauge(out, "ostraka_cluster_version",
+        "Active cluster version, which selects the stored and wire formats",
         std::uint64_t{facts.cluster_version.value()});
-  gauge(out, "ostraka_cluster_version_known", "The highest that this program knows",
+  gauge(out, "ostraka_cluster_version_known", "Highest cluster version that this binary supports",
         std::uint64_t{facts.version_known.value()});
-  gauge(out, "ostraka_uptime_seconds", "Since the start of the node", facts.uptime_seconds);
+  gauge(out, "ostraka_uptime_seconds", "Time since the node started", facts.uptime_seconds);
   if (facts.replica.has_value()) {
     replica_metrics(facts, out);
   }
@@ -452,7 +464,7 @@ void add_metrics(const NodeFacts& facts, base::MetricsText& out) {
     command_metrics(*facts.redis, out);
     memory_metrics(facts.client_memory, out);
   }
-  gauge(out, "ostraka_disk_free_bytes", "Free on the file system of the data directory",
+  gauge(out, "ostraka_disk_free_bytes", "Free space on the file system of the data directory",
         facts.free_disk_bytes);
   gauge(out, "ostraka_process_resident_bytes", "Resident memory", facts.process.resident_bytes);
   out.counter({"ostraka_process_cpu_seconds_total", "User and system time"},

@@ -166,20 +166,21 @@ void DivergedReplicas::finish() {
   lost_writes_ += work.lost.count;
   const std::string loss =
       work.lost.count == 0
-          ? std::string("the copy here is ahead of its primary's log")
-          : fmt::format("a takeover has lost {} writes from entry {} on, which are kept in {}",
+          ? std::string("the local replica is ahead of its primary's log")
+          : fmt::format("a failover lost {} writes from entry {} on, which are saved in {}",
                         work.lost.count, work.lost.from.value(), file_of(work.shard, work.lost));
   parts_.log.write(LogLevel::warning,
-                   fmt::format("shard {}: {}; the copy is replaced", work.shard.value(), loss));
+                   fmt::format("shard {}: {}; the replica is replaced", work.shard.value(), loss));
   parts_.store.delete_keyspace_shard(work.shard);
   on_deleted_();
 }
 
 void DivergedReplicas::give_up(const base::Error& error) {
-  parts_.log.write(LogLevel::warning,
-                   fmt::format("shard {}: writes that a takeover has lost cannot be put aside yet, "
-                               "and the copy here waits: {}",
-                               work_->shard.value(), error.to_string()));
+  parts_.log.write(
+      LogLevel::warning,
+      fmt::format(
+          "shard {}: writes lost in a failover cannot be saved yet, so the local replica waits: {}",
+          work_->shard.value(), error.to_string()));
   work_.reset();
   again_at_ = parts_.executor.now() + kDivergedRetryDelay;
 }

@@ -102,9 +102,11 @@ bool ReplicaManager::open(model::ShardId shard,
   if (opened.error().code == base::ErrorCode::not_found) {
     return false;
   }
-  parts_.log.write(LogLevel::error,
-                   fmt::format("the copy of shard {} here stays closed: {}; the others serve it",
-                               shard.value(), opened.error().to_string()));
+  parts_.log.write(
+      LogLevel::error,
+      fmt::format(
+          "the local replica of shard {} stays closed: {}; the other replicas serve the shard",
+          shard.value(), opened.error().to_string()));
   return true;
 }
 
@@ -185,7 +187,7 @@ bool ReplicaManager::is_salvaged(model::ShardId shard) const {
 void ReplicaManager::release(model::ShardId shard,
                              const std::map<model::ShardId, Kept>& kept_before) {
   replica::Replica* copy = parts_.store.find(shard);
-  OSTRAKA_ASSERT(shard != model::kMetaShard, "every member keeps the home shard");
+  OSTRAKA_ASSERT(shard != model::kMetaShard, "every member has a replica of the meta shard");
   SurplusReplica surplus{.shard = shard, .is_open = copy != nullptr};
   if (copy != nullptr) {
     const kv::StateMachine& state = copy->state_machine();
@@ -203,10 +205,9 @@ void ReplicaManager::release(model::ShardId shard,
   }
   std::string reason = reason_to_keep(surplus, directory_, parts_.self.node, parts_.report_of);
   if (reason.empty()) {
-    parts_.log.write(LogLevel::info,
-                     fmt::format("deleting the copy of shard {}: others hold it now, or its "
-                                 "keyspace was dropped",
-                                 shard.value()));
+    parts_.log.write(LogLevel::info, fmt::format("deleting the replica of shard {}: it has moved "
+                                                 "to other nodes, or its keyspace was dropped",
+                                                 shard.value()));
     parts_.store.delete_keyspace_shard(shard);
     stateless_.erase(shard);
     return;

@@ -19,7 +19,7 @@ constexpr std::uint64_t kStepBytesCharged = 64U << 10;
 LocalChecksums::LocalChecksums(port::Executor& executor, const ConsistencyOptions& options)
     : executor_(executor), options_(options), timer_(executor.make_timer([this] { tick(); })) {
   OSTRAKA_ASSERT(options.background_bytes_per_second > 0 && options.requested_bytes_per_second > 0,
-                 "checksums are computed at some rate");
+                 "the checksum rate is positive");
 }
 
 void LocalChecksums::on_check_entry(model::ShardId shard, model::LogIndex index,

@@ -137,7 +137,7 @@ void MergeController::merge(model::ShardId left, model::ShardId right) {
       (backoff != backoffs_.end() && parts_.executor.now() < backoff->second.until)) {
     return;
   }
-  parts_.log.write(LogLevel::info, fmt::format("shard {}: to be merged into shard {}",
+  parts_.log.write(LogLevel::info, fmt::format("shard {}: will be merged into shard {}",
                                                right.value(), left.value()));
   merging_[right] = left;
   ShardStep step{.kind = ShardStepKind::merge, .shard = right, .nodes = {}};
@@ -178,7 +178,7 @@ void MergeController::on_frozen(model::ShardId left, model::ShardId right,
 void MergeController::end(model::ShardId left, model::ShardId right, const base::Status& status) {
   merging_.erase(right);
   if (status.has_value()) {
-    parts_.log.write(LogLevel::info, fmt::format("shard {}: has the keys of shard {} now",
+    parts_.log.write(LogLevel::info, fmt::format("shard {}: has absorbed the keys of shard {}",
                                                  left.value(), right.value()));
     return;
   }

@@ -141,7 +141,7 @@ void RingController::look(const model::Directory& directory) {
       const Layout layout = leaderless::decode_layout(keyspace.ring).value_or(Layout());
       parts_.log.write(LogLevel::info,
                        fmt::format("keyspace {}: its ring {} {} nodes", keyspace.name,
-                                   layout.is_changing() ? "is to have" : "has",
+                                   layout.is_changing() ? "will have" : "has",
                                    layout.nodes(layout.next).size()));
       change.put(keyspace);
     }

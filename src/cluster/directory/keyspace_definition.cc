@@ -301,7 +301,7 @@ base::Status resolve_pipeline_order(model::KeyspaceRecord& record, model::Cluste
 NewKeyspace add_keyspace(model::Directory& directory, const KeyspaceDefinition& definition,
                          const std::vector<std::vector<model::ReplicaNode>>& initial_members) {
   OSTRAKA_ASSERT(initial_members.size() == definition.split_points.size() + 1,
-                 "founders for each shard");
+                 "each shard has initial members");
   NewKeyspace added{.record = definition.record, .shards = {}};
   added.record.id = directory.next_keyspace;
   directory.next_keyspace = model::KeyspaceId(directory.next_keyspace.value() + 1);

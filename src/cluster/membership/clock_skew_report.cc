@@ -43,22 +43,23 @@ void ClockSkewMonitor::look(const replica::ClockFenceStatus& fence) {
                "this node's clock agrees with the other members' and is used again");
     return;
   }
-  log_.write(LogLevel::warning,
-             fmt::format("this node's clock is fenced: it is {:.1f} s {} {}, which leaderless "
-                         "keyspaces and shards with one copy use instead: check its time service",
-                         static_cast<double>(std::abs(fence.correction_ms)) / 1000,
-                         fence.correction_ms < 0 ? "ahead of" : "behind",
-                         fence.standing == replica::ClockTrust::fenced
-                             ? "the time of a majority of the members"
-                             : "the time from before its step"));
+  log_.write(
+      LogLevel::warning,
+      fmt::format("this node's clock is fenced: it is {:.1f} s {} {}, which leaderless keyspaces "
+                  "and shards with one replica use instead: check its time service",
+                  static_cast<double>(std::abs(fence.correction_ms)) / 1000,
+                  fence.correction_ms < 0 ? "ahead of" : "behind",
+                  fence.standing == replica::ClockTrust::fenced
+                      ? "the time of a majority of the members"
+                      : "the time before the clock jumped"));
 }
 
 // Both sides of such a pair find it out, and say so.
 void ClockSkewMonitor::check_peer(const replica::PeerClock& clock) {
   if (clock.differs && differing_.insert(clock.id).second) {
     log_.write(LogLevel::warning,
-               fmt::format("the clock of {} runs {:.1f} % {} than this node's: neither relies on "
-                           "the other's promises for its lease, reads may need a quorum",
+               fmt::format("the clock of {} runs {:.1f} % {} than this node's: neither node uses "
+                           "the other's lease grants, so reads may need a quorum",
                            name_of_(clock.id),
                            static_cast<double>(std::abs(clock.parts_per_million)) / 10'000,
                            clock.parts_per_million > 0 ? "faster" : "slower"));
@@ -75,9 +76,10 @@ void ClockSkewMonitor::check_log_time(base::Duration ahead) {
     log_.write(
         LogLevel::warning,
         ahead > base::Duration()
-            ? fmt::format("this node's clock is {:.1f} s behind log time, by which keys expire: if "
-                          "all clocks are, log time runs 5 % slower until they have caught up",
-                          seconds(size))
+            ? fmt::format(
+                  "this node's clock is {:.1f} s behind log time, by which keys expire: if all "
+                  "clocks are behind, log time runs 5 % slower until they have caught up",
+                  seconds(size))
             : fmt::format("this node's clock is {:.1f} s ahead of log time, by which keys expire, "
                           "and of a majority's clocks: check its time service",
                           seconds(size)));

@@ -52,7 +52,7 @@ TEST_F(ClockSkewMonitorTest, AFenceIsToldOnceAndWhenItIsOver) {
   EXPECT_THAT(look_at(fenced, -2500), ElementsAre(HasSubstr("2.5 s ahead of the time of a major")));
   EXPECT_THAT(look_at(fenced, -2600), IsEmpty());
   EXPECT_THAT(look_at(trusted, 0), ElementsAre(HasSubstr("is used again")));
-  EXPECT_THAT(look_at(suspect, 7000), ElementsAre(HasSubstr("7.0 s behind the time from before")));
+  EXPECT_THAT(look_at(suspect, 7000), ElementsAre(HasSubstr("7.0 s behind the time before")));
 }
 
 TEST_F(ClockSkewMonitorTest, AClockAheadOfTheOthersIsTold) {

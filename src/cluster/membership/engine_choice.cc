@@ -28,16 +28,16 @@ base::Result<const protocol::Engine*> engine_of_directory(std::uint8_t stored,
   const protocol::Engine* engine = protocol::find_engine(stored);
   if (engine == nullptr) {
     return base::fail(base::ErrorCode::format_unknown,
-                      fmt::format("the data directory was made with the replication engine {}; "
-                                  "this program has {}",
+                      fmt::format("the data directory was created with the replication engine {}; "
+                                  "this binary supports {}",
                                   name_of(stored), protocol::engine_names()));
   }
   if (!asked.empty() && asked != engine->name) {
-    return base::fail(base::ErrorCode::identity_mismatch,
-                      fmt::format("the data directory was made with the replication engine {}, "
-                                  "--engine says {}: a cluster keeps its engine, leave --engine "
-                                  "out",
-                                  engine->name, asked));
+    return base::fail(
+        base::ErrorCode::identity_mismatch,
+        fmt::format("the data directory was created with the replication engine {}, but --engine "
+                    "is {}: a cluster cannot change its engine, omit --engine",
+                    engine->name, asked));
   }
   return engine;
 }

@@ -122,9 +122,8 @@ std::string contradiction(const std::vector<InitialMember>& given, model::Cluste
   if (members.size() == given.size() && std::ranges::all_of(members, is_given)) {
     return {};
   }
-  return "--cluster names other members than the membership stored here, which is " +
-         describe(members) +
-         ": name these, with their present addresses, or leave --cluster out; members are changed "
+  return "--cluster differs from the stored membership, which is " + describe(members) +
+         ": list these members with their current addresses, or omit --cluster; change members "
          "with 'ostraka member'";
 }
 

@@ -80,10 +80,10 @@ void ClusterVersionUpgrade::hear(const model::Configuration& members) {
 void ClusterVersionUpgrade::announce(model::ClusterVersion version) {
   in_force_ = version;
   parts_.transport.set_cluster_version(version);
-  parts_.log.write(LogLevel::info,
-                   fmt::format("the cluster is at version {}: programs that do not know it are "
-                               "refused",
-                               version.value()));
+  parts_.log.write(
+      LogLevel::info,
+      fmt::format("the cluster is at version {}: binaries that do not support it are refused",
+                  version.value()));
 }
 
 void ClusterVersionUpgrade::await(model::ClusterVersion next) {
@@ -99,8 +99,8 @@ void ClusterVersionUpgrade::await(model::ClusterVersion next) {
           : fmt::format("raised in {} minutes", wait_timeout->as_milliseconds() / 60'000);
   if (due_ > parts_.executor.now()) {
     parts_.log.write(LogLevel::info,
-                     fmt::format("every member knows cluster version {}: {}; until then the "
-                                 "release before can come back",
+                     fmt::format("every member supports cluster version {}: {}; until then a "
+                                 "rollback to the previous release is possible",
                                  next.value(), when));
   }
 }

@@ -93,7 +93,7 @@ VoterChange spread_voters(VoterCandidates members) {
 void move_member(model::NodeId node, std::vector<model::Member>& from,
                  std::vector<model::Member>& to) {
   const auto member = std::ranges::find(from, node, &model::Member::id);
-  OSTRAKA_ASSERT(member != from.end(), "the member has the role that it leaves");
+  OSTRAKA_ASSERT(member != from.end(), "a member's role changes from its current role");
   to.insert(std::ranges::lower_bound(to, node, {}, &model::Member::id), *member);
   from.erase(member);
 }

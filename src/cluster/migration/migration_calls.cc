@@ -91,7 +91,7 @@ base::Result<DirectoryChange> MigrationRun::change_of(const ReadDirectory& now, 
     return change;
   }
   OSTRAKA_ASSERT(targets_meta_shard(phase_) != progress_.is_rolled_back,
-                 "a database's shards are dropped only when the home shard serves it");
+                 "a database's shards are dropped only when the meta shard serves it");
   change.remove(sharded_);
   for (const model::ShardRecord& shard : now.directory.shards) {
     if (shard.bounds.keyspace == sharded_) {
@@ -105,7 +105,7 @@ void MigrationRun::set_fences(model::KeyspaceId keyspace, codec::FenceState stat
                               std::uint64_t round,
                               std::function<void(const MigrationFences&)> then) {
   OSTRAKA_ASSERT(progress_.epoch != 0 && progress_.attempt != 0,
-                 "a run claims its epoch in the directory before it changes a gate");
+                 "a run records its epoch in the directory before it changes a migration fence");
   const codec::FenceRequest order{.state = state,
                                   .epoch = progress_.epoch,
                                   .attempt = progress_.attempt,
@@ -135,7 +135,7 @@ void MigrationRun::on_fence(const std::shared_ptr<FenceScan>& scan, const std::s
     fail(outdated());
     return;
   }
-  OSTRAKA_ASSERT(scan->open_calls > 0, "each gate answers once");
+  OSTRAKA_ASSERT(scan->open_calls > 0, "each migration fence answers once");
   MigrationFences& all = scan->fences;
   all.is_any_open = all.is_any_open || report->state == codec::FenceState::open;
   all.is_any_spoiled = all.is_any_spoiled || report->is_invalidated;

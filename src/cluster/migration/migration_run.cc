@@ -180,7 +180,7 @@ void MigrationRun::open_target() {
 void MigrationRun::vacate_meta_shard() {
   OSTRAKA_ASSERT(
       phase_ == MigrationPhase::serving || (targets_meta_shard(phase_) && progress_.is_rolled_back),
-      "the home shard drops a database only when its own shards serve it");
+      "the meta shard drops a database only when its own shards serve it");
   set_fences(meta_shard(), FenceState::vacated, 0, [this](const MigrationFences& /*home*/) {
     phase_ = MigrationPhase::serving;
     write(Writing::end, [this] { has_ended_ = true; });

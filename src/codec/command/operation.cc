@@ -109,7 +109,8 @@ constexpr std::array<bool, 256> kIsKnown = [] {
 bool is_known(std::uint8_t code) { return kIsKnown[code]; }
 
 void CommandBuilder::add(const Operation& operation) {
-  OSTRAKA_ASSERT(is_known(static_cast<std::uint8_t>(operation.code)), "an operation that exists");
+  OSTRAKA_ASSERT(is_known(static_cast<std::uint8_t>(operation.code)),
+                 "the operation code is known");
   base::Writer writer(body_);
   if (body_.empty()) {
     body_.reserve(kFieldsBytesUsual + operation.key.size() + operation.value.size());
@@ -149,7 +150,7 @@ void CommandBuilder::add(const Operation& operation) {
 }
 
 void CommandBuilder::add_all(base::ByteView command) {
-  OSTRAKA_ASSERT(!body_.empty(), "behind a first operation");
+  OSTRAKA_ASSERT(!body_.empty(), "a first operation precedes this one");
   base::Reader in(command);
   in.u8();
   count_ += read_u32(in);

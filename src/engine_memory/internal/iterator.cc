@@ -89,24 +89,24 @@ void Iterator::seek_last() {
 }
 
 void Iterator::next() {
-  OSTRAKA_ASSERT(value_ != nullptr, "moved an iterator that stands on nothing");
+  OSTRAKA_ASSERT(value_ != nullptr, "moved an invalid iterator");
   const std::scoped_lock lock(state_->mutex);
   settle_forward(std::next(at_));
 }
 
 void Iterator::prev() {
-  OSTRAKA_ASSERT(value_ != nullptr, "moved an iterator that stands on nothing");
+  OSTRAKA_ASSERT(value_ != nullptr, "moved an invalid iterator");
   const std::scoped_lock lock(state_->mutex);
   settle_backward(at_);
 }
 
 base::ByteView Iterator::key() const {
-  OSTRAKA_ASSERT(valid(), "read an iterator that stands on nothing");
+  OSTRAKA_ASSERT(valid(), "read an invalid iterator");
   return at_->first;
 }
 
 base::ByteView Iterator::value() const {
-  OSTRAKA_ASSERT(valid(), "read an iterator that stands on nothing");
+  OSTRAKA_ASSERT(valid(), "read an invalid iterator");
   return *value_;
 }
 

@@ -76,7 +76,7 @@ void Iterator::seek(base::ByteView key) {
 void Iterator::seek_first() { seek(lower_); }
 
 void Iterator::seek_last() {
-  OSTRAKA_ASSERT(!yields_at_tombstones_, "gaps are shown forwards only");
+  OSTRAKA_ASSERT(!yields_at_tombstones_, "gaps are reported only in forward iteration");
   if (native_ != nullptr && !empty_range_) {
     native_->SeekToLast();
   }
@@ -86,7 +86,7 @@ void Iterator::next() {
   if (native_ == nullptr) {
     return;
   }
-  OSTRAKA_ASSERT(valid(), "moved an iterator that stands on nothing");
+  OSTRAKA_ASSERT(valid(), "moved an invalid iterator");
   if (gap_.has_value()) {
     seek(passed_);
     return;
@@ -101,20 +101,20 @@ void Iterator::next() {
 }
 
 void Iterator::prev() {
-  OSTRAKA_ASSERT(!yields_at_tombstones_, "gaps are shown forwards only");
+  OSTRAKA_ASSERT(!yields_at_tombstones_, "gaps are reported only in forward iteration");
   if (native_ != nullptr) {
-    OSTRAKA_ASSERT(valid(), "moved an iterator that stands on nothing");
+    OSTRAKA_ASSERT(valid(), "moved an invalid iterator");
     native_->Prev();
   }
 }
 
 base::ByteView Iterator::key() const {
-  OSTRAKA_ASSERT(valid(), "read an iterator that stands on nothing");
+  OSTRAKA_ASSERT(valid(), "read an invalid iterator");
   return gap_.has_value() ? base::ByteView(*gap_) : view(native_->key());
 }
 
 base::ByteView Iterator::value() const {
-  OSTRAKA_ASSERT(valid() && !is_gap(), "read an iterator that stands on nothing");
+  OSTRAKA_ASSERT(valid() && !is_gap(), "read an invalid iterator");
   return view(native_->value());
 }
 

@@ -65,7 +65,7 @@ class RunMemtable final : public rocksdb::MemTableRep {
         // Zeroes that take no memory before they are used.
         buckets_(static_cast<const char**>(std::calloc(buckets, sizeof(const char*)))),
         mask_(buckets - 1) {
-    OSTRAKA_ASSERT(buckets_ != nullptr, "memory for a hash table");
+    OSTRAKA_ASSERT(buckets_ != nullptr, "out of memory for a hash table");
   }
 
   // Before each entry lies the one that was first in its bucket.

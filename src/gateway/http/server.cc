@@ -16,8 +16,8 @@ void append_own_metrics(const ServerStats& stats, base::MetricsText& out) {
   out.gauge({"ostraka_up", "1 while the process serves this page."}, 1);
   out.gauge({"ostraka_http_connections", "Open connections of the HTTP server."},
             static_cast<double>(stats.connections));
-  out.counter({"ostraka_http_requests_total", "HTTP requests taken."}, stats.requests);
-  out.counter({"ostraka_http_refused_total", "Clients shown out."}, stats.refused);
+  out.counter({"ostraka_http_requests_total", "HTTP requests received."}, stats.requests);
+  out.counter({"ostraka_http_refused_total", "HTTP clients rejected."}, stats.refused);
 }
 
 }  // namespace

@@ -46,7 +46,7 @@ ClientMemory::ClientMemory(port::Executor& executor, std::size_t limit_bytes)
       timer_(executor.make_timer([this] { relieve(); })) {}
 
 ClientMemory::~ClientMemory() {
-  OSTRAKA_ASSERT(shares_.empty() && waiting_.empty(), "the shares go before the budget");
+  OSTRAKA_ASSERT(shares_.empty() && waiting_.empty(), "the shares are destroyed before the budget");
 }
 
 ClientMemory::Status ClientMemory::status() const {

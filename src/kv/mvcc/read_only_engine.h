@@ -47,7 +47,7 @@ class ReadOnlyEngine : public port::Engine {
   [[nodiscard]] port::Engine& engine() const { return engine_; }
 
  private:
-  [[noreturn]] static void never() { OSTRAKA_UNREACHABLE("the past is only read"); }
+  [[noreturn]] static void never() { OSTRAKA_UNREACHABLE("historical state is read-only"); }
 
   port::Engine& engine_;
 };

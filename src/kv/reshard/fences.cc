@@ -76,7 +76,8 @@ const MigrationFence* MigrationFences::find(model::KeyspaceId keyspace) const {
 
 void MigrationFences::set(model::KeyspaceId keyspace, const MigrationFence& fence) {
   if (const MigrationFence* const before = find(keyspace)) {
-    OSTRAKA_ASSERT(fence.epoch >= before->epoch, "a gate never returns to an older epoch");
+    OSTRAKA_ASSERT(fence.epoch >= before->epoch,
+                   "a migration fence never returns to an older epoch");
     OSTRAKA_ASSERT(!fence.admits_clients() || (before->state != codec::FenceState::closed &&
                                                before->state != codec::FenceState::vacated),
                    "a closed source serves again only after it was refilled");

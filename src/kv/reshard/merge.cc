@@ -19,7 +19,7 @@ namespace {
 void freeze(ShardState& state, const codec::ShardMerge& merge, model::LogIndex index) {
   // The neighbour adopts write intents, but could not take over a lock on the whole shard.
   OSTRAKA_ASSERT(!state.meta.extent.frozen() && !state.locks.shard_lock().has_value(),
-                 "only a serving, unsealed shard is frozen");
+                 "only a serving, unlocked shard is frozen");
   MergeRecord now = state.meta.merge;
   now.freeze = {.left = merge.other, .left_epoch = merge.epoch, .at = index, .absorbed = false};
   state.set_merge(now);

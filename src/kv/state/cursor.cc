@@ -91,7 +91,7 @@ void Cursor::settle() {
 }
 
 void Cursor::advance() {
-  OSTRAKA_ASSERT(valid(), "moved a cursor that stands on nothing");
+  OSTRAKA_ASSERT(valid(), "moved an invalid cursor");
   if (source_ == Source::engine || source_ == Source::both) {
     step_engine();
   }

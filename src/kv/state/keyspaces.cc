@@ -95,7 +95,7 @@ void Keyspaces::flush(model::ShardId shard, model::KeyspaceId keyspace, port::Wr
   const model::KeyspaceId stored = stored_as(keyspace);
   KeyspaceState& state = states_[stored];
   OSTRAKA_ASSERT(state.generation != std::numeric_limits<std::uint32_t>::max(),
-                 "four thousand million flushes");
+                 "the flush counter overflowed");
   ++state.generation;
   store(shard, stored, batch);
 }

@@ -327,7 +327,7 @@ base::Result<TxnParticipant::DryRunWrites> TxnParticipant::dry_run(Command opera
     const auto prepared =
         std::ranges::lower_bound(tried.keys, operation.key, {}, &DryRunWrites::Key::key);
     OSTRAKA_ASSERT(prepared != tried.keys.end() && prepared->key == operation.key,
-                   "every key of a stage gets a write intent");
+                   "every key of a prepare step gets a write intent");
     auto& [key, writes, result_value_bytes] = *prepared;
     result_value_bytes += more_bytes;
     if (codec::is_read(operation.code) || codec::is_guard(operation.code)) {
@@ -446,7 +446,7 @@ base::Status TxnParticipant::commit(Command command, model::LogIndex version, Wr
   }
   OSTRAKA_ASSERT(*timestamp == codec::kUnorderedTimestamp ||
                      *timestamp >= MvccState::bounded(step.latest_prepare),
-                 "a commit is not earlier than any of its stages");
+                 "a commit is not earlier than any of its prepare steps");
   out.ok();
   out.integer(*timestamp);
   OSTRAKA_TRY(perform_timed(operations, version, out));

@@ -53,7 +53,7 @@ base::Status TxnParticipant::shard_lock(Command command, model::LogIndex version
 
 base::Status TxnParticipant::end_shard_lock(const codec::UnlockShardStep& step, base::ByteView id,
                                             model::LogIndex version) {
-  OSTRAKA_ASSERT(state_.locks.shard_lock().has_value(), "only a sealed shard is unsealed");
+  OSTRAKA_ASSERT(state_.locks.shard_lock().has_value(), "only a locked shard is unlocked");
   const bool empties = !state_.locks.shard_lock()->writes.empty();
   state_.locks.set_shard_lock(*state_.buffer.batch, std::nullopt);
   state_.awaited.note_all();

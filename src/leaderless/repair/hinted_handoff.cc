@@ -146,7 +146,7 @@ void HintedHandoff::conclude() {
     return;
   }
   OSTRAKA_ASSERT(!keyspace->owners.has(over.partition, context_.self()),
-                 "an owner never gives its records away");
+                 "an owner never hands off its records");
   OSTRAKA_ASSERT(!over.taken_by.empty(), "a hint is deleted only when an owner has it");
   // Its next write to one of these keys would not have its earlier ones before it.
   keyspace->writer.actors[over.partition] = context_.new_actor();

@@ -33,7 +33,7 @@ std::string leaf_begin(std::uint32_t leaf) {
 }
 
 void MerkleTree::flip(std::uint32_t leaf, std::uint64_t hash) {
-  OSTRAKA_ASSERT(leaf < kLeaves, "a leaf of the tree");
+  OSTRAKA_ASSERT(leaf < kLeaves, "the index is a leaf of the tree");
   std::unique_ptr<Part>& part = parts_[leaf / kLeavesOfPartition];
   if (part == nullptr) {
     part = std::make_unique<Part>();

@@ -379,7 +379,7 @@ base::Result<bool> Coordinator::write(Run& run, Keyspace& keyspace) {
     return base::fail(base::ErrorCode::malformed, "the record that this write would leave");
   }
   OSTRAKA_ASSERT(run.record.highest_timestamp() >= writing.dot.stamp,
-                 "the record has the stamp of this write, so its actor never uses it again");
+                 "the record has the version of this write, so its actor never uses it again");
   keyspace.writer.last = run.record.highest_timestamp();
   run.kept.bytes = encode(run.record);
   OSTRAKA_TRY(context_.local_store.put(keyspace.id(), operation.key, run.kept.bytes));

@@ -122,7 +122,7 @@ void Coordinator::on_forwarded_answer(At at, const Message& answer) {
 
 void Coordinator::on_coordinator_lost(At at) {
   Forwarding& forwarding = at->second.forwarding;
-  OSTRAKA_ASSERT(at->second.phase == Phase::forwarded, "only a forwarded request has one");
+  OSTRAKA_ASSERT(at->second.phase == Phase::forwarded, "only a forwarded request has a lease");
   forwarding.is_lost = true;
   if (!forwarding.may_have_written) {
     begin(at);  // under a new identifier, so the old attempt never gets a lease

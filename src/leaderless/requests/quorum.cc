@@ -53,7 +53,7 @@ void Quorum::seat(const Owners& owners, std::uint32_t partition, router::Consist
 }
 
 void Quorum::add_group(Nodes nodes, std::size_t needed) {
-  OSTRAKA_ASSERT(needed > 0, "a quorum of nobody would acknowledge what no replica has");
+  OSTRAKA_ASSERT(needed > 0, "an empty quorum would acknowledge a write that no replica has");
   participants_.reserve(nodes.size());
   for (const model::NodeId node : nodes) {
     Participant* const known = find(node);

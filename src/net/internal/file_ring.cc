@@ -44,7 +44,7 @@ FileRing::~FileRing() {
 
 bool FileRing::submit(unsigned lane, port::DurableWrite& write, port::Closure& done) {
   OSTRAKA_ASSERT(lane < kLanesMax, "lanes are small numbers");
-  OSTRAKA_ASSERT(!is_busy(lane), "one write a lane at a time");
+  OSTRAKA_ASSERT(!is_busy(lane), "one write per lane at a time");
   if (refused_) {
     return false;
   }
@@ -53,7 +53,7 @@ bool FileRing::submit(unsigned lane, port::DurableWrite& write, port::Closure& d
     return false;
   }
   io_uring_sqe* const entry = io_uring_get_sqe(&ring_);
-  OSTRAKA_ASSERT(entry != nullptr, "the ring has a place for each lane");
+  OSTRAKA_ASSERT(entry != nullptr, "the ring has a slot for each lane");
   io_uring_prep_write(entry, direct->descriptor, direct->buffer.get(),
                       static_cast<unsigned>(direct->bytes), direct->offset);
   io_uring_sqe_set_data64(entry, lane);
@@ -72,11 +72,11 @@ bool FileRing::submit(unsigned lane, port::DurableWrite& write, port::Closure& d
 FileRing::Ended FileRing::take_ended() {
   io_uring_cqe* entry = nullptr;
   const int result = io_uring_peek_cqe(&ring_, &entry);
-  OSTRAKA_ASSERT(result == 0, "asked for what has not ended");
+  OSTRAKA_ASSERT(result == 0, "asked for the result of an unfinished write");
   const auto lane = static_cast<unsigned>(io_uring_cqe_get_data64(entry));
   const std::int64_t written = entry->res;
   io_uring_cqe_seen(&ring_, entry);
-  OSTRAKA_ASSERT(lane < kLanesMax && is_busy(lane), "only writes in flight end");
+  OSTRAKA_ASSERT(lane < kLanesMax && is_busy(lane), "only writes in flight complete");
   Flight flight = std::move(*flights_[lane]);
   flights_[lane].reset();
   --in_flight_;

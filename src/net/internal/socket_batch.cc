@@ -25,9 +25,9 @@ base::Result<std::unique_ptr<SocketBatch>> SocketBatch::open() {
 SocketBatch::~SocketBatch() { io_uring_queue_exit(&ring_); }
 
 io_uring_sqe* SocketBatch::next_entry() {
-  OSTRAKA_ASSERT(calls_ < kCallsMax && !refused_, "more calls than a run takes");
+  OSTRAKA_ASSERT(calls_ < kCallsMax && !refused_, "more calls than fit in a batch");
   io_uring_sqe* const entry = io_uring_get_sqe(&ring_);
-  OSTRAKA_ASSERT(entry != nullptr, "the ring has a place for each call");
+  OSTRAKA_ASSERT(entry != nullptr, "the ring has a slot for each call");
   return entry;
 }
 

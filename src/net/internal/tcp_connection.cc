@@ -117,7 +117,7 @@ void TcpConnection::on_sent(int result) {
 
 // `code`: errno, 0 when all is well.
 void TcpConnection::after_send(int code, std::size_t sent) {
-  OSTRAKA_ASSERT(fd_.is_open(), "what has sent has a socket");
+  OSTRAKA_ASSERT(fd_.is_open(), "a connection that has sent data has a socket");
   if (code != 0) {
     output_.clear();
     fail(socket_error(code, "sending to " + peer_address()));
@@ -237,7 +237,7 @@ void TcpConnection::on_resumed() {
 }
 
 void TcpConnection::read_some() {
-  OSTRAKA_ASSERT(fd_.is_open(), "what reads has a socket");
+  OSTRAKA_ASSERT(fd_.is_open(), "a connection that reads has a socket");
   make_room();
   const ssize_t received = ::recv(fd_.get(), buffer_.get() + end_, capacity_ - end_, MSG_DONTWAIT);
   on_received(received < 0 ? -errno : static_cast<int>(received));

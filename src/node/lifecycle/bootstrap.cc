@@ -182,10 +182,10 @@ void ClusterBootstrap::adopt(const model::Configuration& members) {
 }
 
 void refuse_disk(NodeContext& node, const std::string& text) {
-  node.fatal(base::Error{base::ErrorCode::identity_mismatch,
-                         text + ": a wiped or replaced disk is a new member; run 'ostraka member "
-                                "remove' for this name, then start with --join and another, empty "
-                                "--data-dir"});
+  node.fatal(
+      base::Error{base::ErrorCode::identity_mismatch,
+                  text + ": a wiped or replaced disk is a new member; run 'ostraka member remove' "
+                         "for this name, then start with --join and a new, empty --data-dir"});
 }
 
 void refuse_directory_of_removed(NodeContext& node) {
@@ -193,8 +193,7 @@ void refuse_directory_of_removed(NodeContext& node) {
       base::ErrorCode::identity_mismatch,
       fmt::format(
           "'{}' was removed from its cluster, and this is the data directory of the removed "
-          "member: to enter the cluster again, start with --join and another, empty "
-          "--data-dir",
+          "member: to rejoin the cluster, start with --join and a new, empty --data-dir",
           node.origin.name)});
 }
 

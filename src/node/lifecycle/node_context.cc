@@ -50,7 +50,7 @@ void NodeContext::retire() {
   if (std::exchange(removed, true)) {
     return;
   }
-  log(LogLevel::warning, "this node was removed from the cluster; it serves nothing any more");
+  log(LogLevel::warning, "this node was removed from the cluster; it no longer serves requests");
   // In a turn of its own: the caller may be applying the log, or still opening the front ends.
   environment.executor.post([this, still = alive()] {
     if (still.expired() || !has_opened_front_ends) {

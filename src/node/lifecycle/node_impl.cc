@@ -45,8 +45,8 @@ base::Status refuse_foreign_files(port::FileSystem& files) {
     return {};
   }
   return base::fail(base::ErrorCode::already_exists,
-                    fmt::format("the data directory {} holds '{}' and nothing of Ostraka: give "
-                                "--data-dir an empty folder, or one that Ostraka made",
+                    fmt::format("the data directory {} contains '{}' and no Ostraka data: set "
+                                "--data-dir to an empty directory or to one that Ostraka created",
                                 files.root(), foreign));
 }
 
@@ -102,9 +102,9 @@ base::Status Node::Impl::open_known(const wal::Identity& stored) {
   }
   OSTRAKA_ASSIGN(context_.engine, cluster::engine_of_directory(stored.engine, options.engine));
   if (!options.join.empty()) {
-    context_.log(LogLevel::info, fmt::format("--join {} is ignored: the directory is that of "
-                                             "member '{}' already",
-                                             options.join, name));
+    context_.log(LogLevel::info,
+                 fmt::format("--join {} is ignored: the directory already belongs to member '{}'",
+                             options.join, name));
   }
   return open();
 }
@@ -203,10 +203,10 @@ base::Status Node::Impl::open() {
   if (has_shard || ClusterBootstrap::is_done(context_.origin)) {
     OSTRAKA_TRY(open_shard());
   } else if (!given.empty() && cluster::cluster_of(given) != context_.identity.cluster) {
-    return base::fail(base::ErrorCode::identity_mismatch,
-                      "--cluster is another list than the one that this directory was made with, "
-                      "and its cluster has not begun, so that it holds no data: give that list, or "
-                      "another --data-dir");
+    return base::fail(
+        base::ErrorCode::identity_mismatch,
+        "--cluster differs from the list that this directory was created with; its cluster has not "
+        "formed yet, so it holds no data: use the original list, or another --data-dir");
   }
   OSTRAKA_TRY(listen());
   return open_front_ends();
@@ -217,7 +217,7 @@ base::Status Node::Impl::open_storage() {
   OSTRAKA_ASSIGN(const bool out_of_room, ensure_ballast_file(environment.files));
   if (out_of_room) {
     context_.log(LogLevel::warning,
-                 "the disk is full: the room kept for this start is in use, writes are "
+                 "the disk is full: the space reserved for start-up is in use and writes are "
                  "refused; make space on the file system");
     context_.options.store.disk_reserve_least = kBallastBytes;
   }
@@ -265,11 +265,10 @@ base::Status Node::Impl::listen() {
   }
   if (const base::Status listening = transport.listen(options.peer_listen);
       !listening.has_value()) {
-    return base::fail(
-        listening.error().code,
-        fmt::format("--peer is not given, and where the membership has '{}' it cannot "
-                    "listen ({}): say with --peer where it is now",
-                    context_.origin.name, listening.error().context));
+    return base::fail(listening.error().code,
+                      fmt::format("--peer is not given, and '{}' cannot listen on its recorded "
+                                  "address ({}): set --peer to its current address",
+                                  context_.origin.name, listening.error().context));
   }
   return {};
 }
@@ -427,7 +426,7 @@ base::Status Node::Impl::check_membership() {
     }
   }
   if (const model::Member* const self = context_.own_entry(); self == nullptr) {
-    context_.log(LogLevel::warning, "this node is no member of its cluster any more");
+    context_.log(LogLevel::warning, "this node is no longer a member of its cluster");
   } else if (cluster::is_wildcard(self->peer_address) && context_.claimed_address().empty()) {
     context_.log(LogLevel::warning,
                  fmt::format("this node's address is {}: no other machine can join until it is "

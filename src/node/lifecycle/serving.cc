@@ -170,14 +170,13 @@ void Serving::on_removed(model::ShardId shard) {
 
 void Serving::on_stopped(model::ShardId /*shard*/, const base::Error& reason) {
   if (reason.code != base::ErrorCode::log_lost) {
-    node_.fatal(base::Error{reason.code, "the shard cannot go on: " + reason.context});
+    node_.fatal(base::Error{reason.code, "the shard cannot continue: " + reason.context});
     return;
   }
   // The next leader will not know what this disk forgot: it must not come back by itself. Blocking
   // is no matter, nothing follows.
   const std::string why = fmt::format(
-      "{}; run 'ostraka member remove {}' and start with --join and another, empty "
-      "--data-dir",
+      "{}; run 'ostraka member remove {}' and start with --join and a new, empty --data-dir",
       reason.context, node_.origin.name);
   if (const base::Status barred = wal::disable_data_directory(node_.environment.files, why);
       !barred.has_value()) {
@@ -198,21 +197,23 @@ void Serving::on_checkpoint_failed(const base::Error& reason) {
 void Serving::on_damage(const std::optional<base::Error>& damage) {
   if (!damage.has_value()) {
     node_.log(LogLevel::info,
-              "damaged data was replaced by a copy of the leader's: all is whole again");
+              "damaged data was replaced by a snapshot from the leader: the repair is complete");
     return;
   }
-  node_.log(LogLevel::error,
-            fmt::format(
-                "stored data is damaged: {}; it is fetched again from the leader, nothing is to "
-                "be done. Where no other member has it whole, restore a backup. Distrust the disk",
-                damage->context));
+  node_.log(
+      LogLevel::error,
+      fmt::format(
+          "stored data is damaged: {}; it is fetched again from the leader, no action is needed. "
+          "If no other member has an intact replica, restore a backup. Check the disk",
+          damage->context));
 }
 
 void Serving::on_log_damage(const base::Error& damage) {
-  node_.log(LogLevel::error,
-            fmt::format("an old part of the log is damaged: {}; a checkpoint is written, and that "
-                        "part is dropped. Distrust the disk",
-                        damage.context));
+  node_.log(
+      LogLevel::error,
+      fmt::format(
+          "an old part of the log is damaged: {}; it is dropped after a checkpoint. Check the disk",
+          damage.context));
 }
 
 void Serving::on_leader_health(model::ShardId shard, const replica::LeaderHealth& leader_health) {

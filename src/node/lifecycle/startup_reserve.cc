@@ -32,7 +32,7 @@ base::Result<bool> ensure_ballast_file(port::FileSystem& files) {
   OSTRAKA_ASSIGN(const std::uint64_t after, files.free_bytes());
   if (after < kStartBytesMin) {
     return base::fail(base::ErrorCode::disk_full,
-                      fmt::format("{}: {} bytes are free, a start takes {}", files.root(), after,
+                      fmt::format("{}: {} bytes are free, start-up needs {}", files.root(), after,
                                   kStartBytesMin));
   }
   return true;

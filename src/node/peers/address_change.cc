@@ -43,10 +43,10 @@ bool AddressChange::is_pending() {
   if (pending != reported_) {
     reported_ = pending;
     node_.log(LogLevel::info,
-              pending ? fmt::format("this node is at {} now, its cluster has it at {}: telling the "
-                                    "other members",
+              pending ? fmt::format("this node's address is now {}, but the cluster has {} on "
+                                    "record: notifying the other members",
                                     claimed, self->peer_address)
-                      : fmt::format("the cluster knows this node's address {}", claimed));
+                      : fmt::format("the cluster has recorded this node's address {}", claimed));
   }
   return pending;
 }
@@ -74,7 +74,7 @@ void AddressChange::persist_address(const std::string& own) {
     for (model::Member& member : *list) {
       if (std::string found = found_at(member, own);
           !found.empty() && found != member.peer_address) {
-        changes += fmt::format("{}{} is at {} now, no more at {}", changes.empty() ? "" : "; ",
+        changes += fmt::format("{}{} is now at {} instead of {}", changes.empty() ? "" : "; ",
                                member.name, found, member.peer_address);
         member.peer_address = std::move(found);
       }

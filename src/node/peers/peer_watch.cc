@@ -111,7 +111,7 @@ void PeerMonitor::log_absence(const std::string& name, const peer::PeerConnectio
                               Told& told) {
   const base::Instant now = node_.now();
   node_.log(LogLevel::warning,
-            fmt::format("{} cannot be reached at {} for {} s: {}; trying on", name, peer.address,
+            fmt::format("{} cannot be reached at {} for {} s: {}; retrying", name, peer.address,
                         (now - told.lost_since).as_milliseconds() / 1000,
                         peer.failure.empty() ? "no answer" : peer.failure));
   told.next = now + told.pause;

@@ -84,7 +84,7 @@ model::LogIndex Log::last_at_most(model::LogIndex index, model::Term term) const
 
 void Log::append(const EntryMeta& entry) {
   OSTRAKA_ASSERT(entry.index == last().next(), "a gap in the log");
-  OSTRAKA_ASSERT(entry.term >= last_term(), "terms fall in the log");
+  OSTRAKA_ASSERT(entry.term >= last_term(), "terms decrease in the log");
   OSTRAKA_ASSERT(entry.payload_bytes <= kPayloadBytesMax, "an entry beyond the limit");
   if (runs_.empty() || runs_.back().term != entry.term) {
     runs_.push_back({entry.index, entry.term});

@@ -46,7 +46,7 @@ void MultiPaxos::start_from(const Recovered& recovered) {
     }
   }
   const std::size_t voters = chosen_.configuration->voters.size();
-  OSTRAKA_ASSERT(voters == 0 || is_usable(tuning_, voters), "the quorums do not meet");
+  OSTRAKA_ASSERT(voters == 0 || is_usable(tuning_, voters), "the quorums do not intersect");
   adopt_configuration();
 }
 

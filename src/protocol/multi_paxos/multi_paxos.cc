@@ -48,7 +48,7 @@ MultiPaxos::MultiPaxos(model::NodeId self, const Settings& settings, const Recov
 }
 
 void MultiPaxos::step(const Event& event, Effects& effects) {
-  OSTRAKA_ASSERT(event.now >= now_, "the monotonic clock fell");
+  OSTRAKA_ASSERT(event.now >= now_, "the monotonic clock went backwards");
   now_ = event.now;
   out_ = &effects;
   std::visit([this](const auto& body) { on(body); }, event.body);
@@ -84,7 +84,7 @@ void MultiPaxos::write(const EntryMeta& entry,
   open_append();
   Append& append = out_->append;
   OSTRAKA_ASSERT(append.entries.empty() || append.entries.back().index < entry.index,
-                 "slots rise within a write");
+                 "slots increase within a write");
   append.entries.push_back(entry);
   if (configuration != nullptr) {
     append.configurations.push_back({entry.index, configuration});
@@ -97,7 +97,7 @@ void MultiPaxos::write(const EntryMeta& entry,
 
 // No answer to a lower ballot from now on.
 void MultiPaxos::promise(model::Term ballot) {
-  OSTRAKA_ASSERT(ballot > hard_.term, "promises never fall");
+  OSTRAKA_ASSERT(ballot > hard_.term, "promised ballots never decrease");
   hard_.term = ballot;
   stream_ = {};
   durability_.ack_owed = false;

@@ -90,7 +90,7 @@ void SlotLog::trim(model::LogIndex index) {
 }
 
 void SlotLog::start_after(const SnapshotMeta& snapshot) {
-  OSTRAKA_ASSERT(snapshot.index > base_, "a snapshot of the past");
+  OSTRAKA_ASSERT(snapshot.index > base_, "the snapshot is older than the log");
   drop(snapshot.index, snapshot.term);
   filled_ = std::max(filled_, base_);
   fill();

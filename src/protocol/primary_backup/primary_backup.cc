@@ -45,7 +45,7 @@ PrimaryBackup::PrimaryBackup(const ProtocolParts& parts)
 }
 
 void PrimaryBackup::step(const Event& event, Effects& effects) {
-  OSTRAKA_ASSERT(event.now >= now_, "the monotonic clock fell");
+  OSTRAKA_ASSERT(event.now >= now_, "the monotonic clock went backwards");
   if (event.now - now_ > settings_.heartbeat_interval * kPausedHeartbeats) {
     leading_.awake_since = event.now;
   }
@@ -121,7 +121,7 @@ void PrimaryBackup::on(const TimerFired& event) {
 
 // From here on nothing of an earlier epoch is taken, also after a restart.
 void PrimaryBackup::enter_epoch(model::Term epoch) {
-  OSTRAKA_ASSERT(epoch > hard_.term, "epochs only rise");
+  OSTRAKA_ASSERT(epoch > hard_.term, "epochs only increase");
   watch_.was_deposed = leads_;
   stop_leading();
   asked_.reset();

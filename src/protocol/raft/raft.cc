@@ -45,7 +45,7 @@ Raft::Raft(model::NodeId self, const Settings& settings, const Recovered& recove
 }
 
 void Raft::step(const Event& event, Effects& effects) {
-  OSTRAKA_ASSERT(event.now >= now_, "the monotonic clock fell");
+  OSTRAKA_ASSERT(event.now >= now_, "the monotonic clock went backwards");
   now_ = event.now;
   out_ = &effects;
   std::visit([this](const auto& body) { on(body); }, event.body);

@@ -250,7 +250,7 @@ void Raft::become_leader() {
 }
 
 void Raft::become_follower(model::Term term, model::NodeId leader) {
-  OSTRAKA_ASSERT(term >= hard_.term, "terms never fall");
+  OSTRAKA_ASSERT(term >= hard_.term, "terms never decrease");
   if (term > hard_.term) {
     hard_.term = term;
     hard_.vote = {};

@@ -117,7 +117,7 @@ void Raft::store_entries(const Message& message) {
 }
 
 bool Raft::truncate(model::LogIndex from) {
-  OSTRAKA_ASSERT(from > commit_, "a committed entry would be cut");
+  OSTRAKA_ASSERT(from > commit_, "a committed entry would be truncated");
   out_->append.truncate_from = from;
   durability_.log.truncate(from);
   trace(TraceKind::truncated, from.value());

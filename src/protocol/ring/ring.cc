@@ -127,7 +127,7 @@ std::size_t Ring::range_to_split(model::NodeId owner, std::uint64_t enough,
       }
     }
   }
-  OSTRAKA_ASSERT(widest < tokens_.size(), "who owns something has a token");
+  OSTRAKA_ASSERT(widest < tokens_.size(), "every owner has a token");
   return widest;
 }
 

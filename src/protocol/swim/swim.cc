@@ -21,7 +21,7 @@ Swim::Swim(const Start& start, const Options& options)
       view_(start.self, start.incarnation, options),
       period_ends_(start.now) {
   OSTRAKA_ASSERT(options.period > base::Duration(), "time passes between two probes");
-  OSTRAKA_ASSERT(options.exchange_periods > 0, "and between two exchanges");
+  OSTRAKA_ASSERT(options.exchange_periods > 0, "time passes between two exchanges");
 }
 
 void Swim::set_members(std::span<const model::NodeId> members) {

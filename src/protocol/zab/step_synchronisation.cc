@@ -13,7 +13,8 @@
 namespace ostraka::protocol::zab {
 
 void Zab::begin_synchronisation() {
-  OSTRAKA_ASSERT(leads() && phase_ == Phase::discovery, "only a discovered history is brought in");
+  OSTRAKA_ASSERT(leads() && phase_ == Phase::discovery,
+                 "only a discovered history is synchronised");
   Leading& leading = parts_.leading;
   phase_ = Phase::synchronisation;
   leading.initial_end = log_.last();
@@ -154,7 +155,7 @@ bool Zab::adopt_epoch(model::LogIndex last) {
 }
 
 bool Zab::truncate(model::LogIndex from) {
-  OSTRAKA_ASSERT(from > commit_, "a committed entry would be cut");
+  OSTRAKA_ASSERT(from > commit_, "a committed entry would be truncated");
   out_->append.truncate_from = from;
   durability_.log.truncate(from);
   trace(TraceKind::truncated, from.value());

@@ -42,7 +42,7 @@ Zab::Zab(model::NodeId self, const Settings& settings, const Recovered& recovere
 }
 
 void Zab::step(const Event& event, Effects& effects) {
-  OSTRAKA_ASSERT(event.now >= now_, "the monotonic clock fell");
+  OSTRAKA_ASSERT(event.now >= now_, "the monotonic clock went backwards");
   now_ = event.now;
   out_ = &effects;
   std::visit([this](const auto& body) { on(body); }, event.body);

@@ -111,7 +111,7 @@ void LogClock::run_from(base::WallTime log_time, base::Instant now) {
 }
 
 base::WallTime majority_time(std::span<base::WallTime> clocks) {
-  OSTRAKA_ASSERT(!clocks.empty(), "a majority of nothing");
+  OSTRAKA_ASSERT(!clocks.empty(), "a majority of an empty set");
   std::sort(clocks.begin(), clocks.end(), std::greater<>());
   return clocks[clocks.size() / 2];
 }

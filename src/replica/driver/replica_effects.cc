@@ -90,7 +90,7 @@ void Replica::Impl::append(protocol::Append& append) {
   port::LogWrite write;
   write.truncate_from = append.truncate_from;
   if (append.truncate_from.has_value()) {
-    OSTRAKA_ASSERT(*append.truncate_from > apply_upto_, "nothing committed is ever cut off");
+    OSTRAKA_ASSERT(*append.truncate_from > apply_upto_, "committed entries are never truncated");
   }
   write.entries.reserve(append.entries.size());
   for (const protocol::EntryMeta& meta : append.entries) {

@@ -13,7 +13,7 @@ void SnapshotInstaller::execute(const protocol::Effects& effects) {
   if (effects.install_snapshot.has_value()) {
     // Equal when a replayed split has given its first state to a replica that began empty.
     OSTRAKA_ASSERT(effects.install_snapshot->index >= env_.state_machine.applied(),
-                   "a snapshot never takes the state back");
+                   "a snapshot never moves the state backwards");
     is_installing_ = true;
     env_.apply_loop.pause();
     env_.host.on_install_snapshot(env_.shard, *effects.install_snapshot);

@@ -80,7 +80,7 @@ void LogCache::cover(model::LogIndex index) {
   const model::LogIndex first = nothing ? index : std::min(first_, index);
   const model::LogIndex end = nothing ? index.next() : std::max(end_, index.next());
   const std::uint64_t span = end - first;
-  OSTRAKA_ASSERT(span <= kSpanMax, "log entries far apart");
+  OSTRAKA_ASSERT(span <= kSpanMax, "cached log entries are too far apart");
   if (span > slots_.size()) {
     std::vector<Slot> larger(std::bit_ceil(std::max<std::uint64_t>(span, 16)));
     for (model::LogIndex i = first_; i < end_; i = i.next()) {

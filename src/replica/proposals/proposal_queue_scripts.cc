@@ -33,7 +33,7 @@ std::unique_ptr<OpenEntry> rest_of(const OpenEntry& asked, std::uint32_t reached
   rest->header.command_count = 0;
   rest->builder.begin(rest->header);
   codec::EntryReader reader(asked.bytes);
-  OSTRAKA_ASSERT(reader.header().has_value(), "an entry of this replica's own");
+  OSTRAKA_ASSERT(reader.header().has_value(), "the entry was proposed by this replica");
   base::ByteView command;
   for (std::uint32_t n = 0; reader.next(command).value_or(false); ++n) {
     if (n >= reached) {
@@ -178,7 +178,7 @@ void ProposalQueue::end_round() {
       last = last.next();
       OSTRAKA_ASSERT(
           refused || index == last || planted(base::PlantedBug::replica_script_unsettled),
-          "an entry stands where its scripts have run");
+          "an entry has the log position at which its scripts ran");
     }
     if (reached < each.asked->header.command_count) {
       rest.push_back(take_rest(each, reached));

@@ -66,7 +66,7 @@ bool ScriptRound::next_entry() {
   const codec::EntryHeader& header = ran.asked->header;
   ran.asked->builder.finish();
   reader_.emplace(ran.asked->bytes);
-  OSTRAKA_ASSERT(reader_->header().has_value(), "an entry of this replica's own");
+  OSTRAKA_ASSERT(reader_->header().has_value(), "the entry was proposed by this replica");
   serial_ = header.first_serial;
   done_upto_ = dry_run_->begin_entry(header.session, serial_, header.command_count);
   ran.entry = std::make_unique<OpenEntry>();

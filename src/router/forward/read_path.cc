@@ -224,7 +224,7 @@ void ReadPath::queue(ReadSlot& slot) {
 
 // From the replica here, or from the leader's reply.
 void ReadPath::on_answer(ReadSlot& slot, const base::Result<base::ByteView>& results) {
-  OSTRAKA_ASSERT(slot.call != nullptr, "an answer for a read that is over");
+  OSTRAKA_ASSERT(slot.call != nullptr, "a reply for a finished read");
   const bool is_spread = !slot.asked.is_none();
   if (is_spread) [[unlikely]] {
     settle(slot, results.has_value());

@@ -322,7 +322,7 @@ void ShardedSession::link(RoutedCall& routed, Call& call) {
 
 // Out of every list, and as new.
 void ShardedSession::unlink(RoutedCall& routed) {
-  OSTRAKA_ASSERT(!routed.sent, "a shard still has it");
+  OSTRAKA_ASSERT(!routed.sent, "the command is still in flight on a shard");
   if (scan_ != nullptr && scan_->next == &routed) {
     scan_->next = routed.later;
   }

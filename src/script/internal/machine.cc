@@ -101,7 +101,7 @@ Machine::Machine(const Options& options)
       compiled_(options),
       fiber_(&Machine::run_scripts, this) {
   lua_ = lua_newstate(&Machine::allocate, this);
-  OSTRAKA_ASSERT(lua_ != nullptr, "there is memory for a state of Lua");
+  OSTRAKA_ASSERT(lua_ != nullptr, "there is memory for a Lua state");
   const int status = lua_cpcall(lua_, open_protected, nullptr);
   OSTRAKA_ASSERT(status == 0, "the sandbox opens");
   lua_sethook(lua_, &Machine::count, LUA_MASKCOUNT, kStepsCounted);

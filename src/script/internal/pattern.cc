@@ -89,7 +89,7 @@ Pattern::Pattern(lua_State* lua, base::ByteView subject, const char* pattern, On
       on_steps_(on_steps) {}
 
 const char* Pattern::match(const char* at) {
-  OSTRAKA_ASSERT(at != nullptr && at <= end_, "a place in the subject");
+  OSTRAKA_ASSERT(at != nullptr && at <= end_, "the position is inside the subject string");
   captured_ = 0;
   depth_ = 0;
   return match(at, pattern_);

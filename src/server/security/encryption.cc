@@ -93,7 +93,7 @@ void Encryption::warn_of_expiry() {
 
 void Encryption::append_metrics(base::MetricsText& out) const {
   out.gauge({"ostraka_tls_certificate_end_seconds",
-             "When the certificate of this node ends, in seconds since 1970; +Inf without TLS."},
+             "Expiry time of this node's certificate, in seconds since 1970; +Inf without TLS."},
             settings_.is_enabled()
                 ? static_cast<double>(credentials_.ends_at().as_milliseconds()) / 1000
                 : std::numeric_limits<double>::infinity());

@@ -46,8 +46,9 @@ Checkpointer::Checkpointer(Context& context, const SnapshotSender& sender, base:
           [this](model::ShardId id, Shard& shard) { return compact(id, shard); }, [] {}),
       timer_(context.environment().executor.make_timer([this] { tick(); })),
       limit_(context.environment().executor.make_timer([this] {
-        end_limited(base::fail(base::ErrorCode::deadline_exceeded,
-                               "the disk is slow; the log holds what the checkpoint would have"));
+        end_limited(base::fail(
+            base::ErrorCode::deadline_exceeded,
+            "the disk is slow; the log holds the data that the checkpoint would have saved"));
       })),
       alive_(std::make_shared<bool>(true)) {}
 

@@ -155,7 +155,8 @@ void SnapshotReceiver::install(model::ShardId shard, const protocol::SnapshotMet
   OSTRAKA_ASSERT(found != incoming_.end() && found->second->state == Incoming::State::staged,
                  "only a staged snapshot is installed");
   Incoming& incoming = *found->second;
-  OSTRAKA_ASSERT(incoming.meta.index == meta.index, "the snapshot that was staged");
+  OSTRAKA_ASSERT(incoming.meta.index == meta.index,
+                 "the installed snapshot is the staged snapshot");
   replica::Replica* replica = context_.find(shard);
   OSTRAKA_ASSERT(replica != nullptr, "the replica asks for it");
   prepare(incoming);

@@ -90,7 +90,7 @@ void Connection::end_step(Step& step) {
   peer_names_ = session_->peer_names();
   state_ = State::greeted;
   if (session_->has_peer_ended()) {
-    end_ = base::Error{base::ErrorCode::connection_closed, "closed behind the greeting"};
+    end_ = base::Error{base::ErrorCode::connection_closed, "closed after the handshake"};
   }
   std::exchange(on_handshake_, nullptr)({});
 }
@@ -102,7 +102,7 @@ void Connection::refuse(const base::Error& reason) {
 }
 
 void Connection::start(port::StreamHandler& handler) {
-  OSTRAKA_ASSERT(state_ == State::greeted, "start() is called once, on a stream that was given");
+  OSTRAKA_ASSERT(state_ == State::greeted, "start() is called once, on a valid stream");
   state_ = State::open;
   handler_ = &handler;
   if (!paused_) {

@@ -90,7 +90,8 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
 
   void prepare(const std::vector<codec::Operation>& operations) {
     operation_count_ = operations.size();
-    OSTRAKA_ASSERT(name_.participant_keys.size() == parts_.size(), "each shard has one witness");
+    OSTRAKA_ASSERT(name_.participant_keys.size() == parts_.size(),
+                   "each shard has one participant key");
     for (std::size_t part = 0; part < parts_.size(); ++part) {
       name_.primary_key.key = name_.participant_keys[part];
       const std::string name = codec::encode_txn_meta(name_);
@@ -161,7 +162,8 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
 
   // The releases leave before the answer: the client's next write comes behind them in each log.
   void commit(codec::Timestamp timestamp) {
-    OSTRAKA_ASSERT(open_ == 0 && !is_released_, "it commits only when every shard has staged");
+    OSTRAKA_ASSERT(open_ == 0 && !is_released_,
+                   "a transaction commits only when every shard has prepared");
     ++coordinator_.context.counters.transactions;
     coordinator_.finish(name_, std::move(keys_), timestamp);
     std::vector<base::ByteView> by_operation(operation_count_);
@@ -173,7 +175,7 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
     }
     Committed committed;
     for (const base::ByteView result : by_operation) {
-      OSTRAKA_ASSERT(!result.empty(), "every operation was staged in some shard");
+      OSTRAKA_ASSERT(!result.empty(), "every operation was prepared in some shard");
       committed.results += result;
     }
     done_(std::move(committed));

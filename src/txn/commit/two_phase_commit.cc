@@ -129,7 +129,7 @@ class TwoPhaseCommit : public std::enable_shared_from_this<TwoPhaseCommit> {
     // A commit record without all write intents in place would make the transaction partial.
     const auto unprepared = std::ranges::count_if(answers_, &std::string::empty);
     OSTRAKA_ASSERT(!has_ended_ && std::cmp_equal(unprepared, left_.size()),
-                   "what the commit does not carry is staged");
+                   "operations that the commit does not carry are prepared");
     std::string keys;
     for (const codec::QualifiedKey& key : participants()) {
       codec::append_qualified_key(keys, key.keyspace, key.key);
@@ -189,7 +189,7 @@ class TwoPhaseCommit : public std::enable_shared_from_this<TwoPhaseCommit> {
     }
     Committed committed;
     for (const std::string& answer : answers_) {
-      OSTRAKA_ASSERT(!answer.empty(), "every operation was staged or committed");
+      OSTRAKA_ASSERT(!answer.empty(), "every operation was prepared or committed");
       committed.results += answer;
     }
     done_(std::move(committed));

@@ -97,7 +97,7 @@ class Recovery {
       if (file->bytes < codec::kLogSectorBytes && !cuts_always()) {
         return base::fail(
             ErrorCode::corruption,
-            fmt::format("{} at offset {}: the file has lost its end", file->path, file->bytes));
+            fmt::format("{} at offset {}: the file is truncated", file->path, file->bytes));
       }
       OSTRAKA_TRY(classify(std::move(file)));
     }
@@ -211,9 +211,8 @@ class Recovery {
         last_end_.offset + codec::kLogSectorBytes > last.file->bytes && last_end_.offset < full;
     if (last.file->bytes < full && (cannot_see_next || last_end_.reason == BatchState::beyond) &&
         !cuts_always()) {
-      return base::fail(ErrorCode::corruption,
-                        fmt::format("{} at offset {}: the file has lost its end", last.file->path,
-                                    last_end_.offset));
+      return base::fail(ErrorCode::corruption, fmt::format("{} at offset {}: the file is truncated",
+                                                           last.file->path, last_end_.offset));
     }
     return {};
   }

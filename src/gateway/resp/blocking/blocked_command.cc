@@ -85,7 +85,7 @@ BlockedCommand::BlockedCommand(BlockedCommands& all, BlockedClient& client,
   codec::CommandBuilder unused;
   Plan plan(unused);
   const auto timeout = timeout_of(id_, command.args, plan);
-  OSTRAKA_ASSERT(timeout.has_value(), "the words were encoded");
+  OSTRAKA_ASSERT(timeout.has_value(), "the arguments were encoded");
   const base::Instant now = all.server_.executor.now();
   ends_at_ = *timeout == base::Duration() ? base::Instant::never() : now + *timeout;
   wish.keyspace = state.database.keyspace;

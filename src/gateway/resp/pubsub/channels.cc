@@ -70,7 +70,7 @@ void Channels::subscribe(ChannelKind kind, base::ByteView name, ChannelListener&
 
 void Channels::unsubscribe(ChannelKind kind, base::ByteView name, ChannelListener& listener) {
   const auto found = of(kind).find(name);
-  OSTRAKA_ASSERT(found != of(kind).end(), "who listens is known");
+  OSTRAKA_ASSERT(found != of(kind).end(), "the subscriber is registered");
   std::erase(found->second.here, &listener);
   tell(kind, name, found->second);
   drop_if_unused(kind, found);

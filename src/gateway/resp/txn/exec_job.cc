@@ -321,7 +321,7 @@ class ComputedExecJob final : public Job {
       Plan plan(context.call);
       const EncodeContext encode = make_encode_context(context.server, context.client, queued.id);
       const bool encoded = encode_mset(encode, views_of(queued), plan);
-      OSTRAKA_ASSERT(encoded, "the words are pairs");
+      OSTRAKA_ASSERT(encoded, "the arguments are pairs");
       part.operations = plan.operations();
       reply.integer(1);
       note_values(keyspace, queued, 1, 2);

@@ -57,7 +57,7 @@ ElementIterator List::iter(Direction direction) const {
 }
 
 base::Result<std::optional<std::string>> List::position_at(std::uint64_t index) const {
-  OSTRAKA_ASSERT(index < size(), "an item that is there");
+  OSTRAKA_ASSERT(index < size(), "the item exists");
   if (is_dense()) {
     return places::at(first_ + index);
   }

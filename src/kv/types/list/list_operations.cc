@@ -159,7 +159,7 @@ base::Result<std::optional<std::uint32_t>> ListOperations::take(List& list, Side
   std::vector<std::string> places;
   if (count == 1) {  // without a walk, where the place is known
     OSTRAKA_ASSIGN(auto place, list.position_at(side == Side::left ? 0 : list.size() - 1));
-    OSTRAKA_ASSERT(place.has_value(), "an end is no steps away");
+    OSTRAKA_ASSERT(place.has_value(), "an end of the list is reached in zero steps");
     OSTRAKA_ASSIGN(const base::ByteView value, list.value_at(*place));
     items.bytes(value);
     places.push_back(*std::move(place));

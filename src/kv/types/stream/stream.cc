@@ -88,7 +88,7 @@ ElementIterator Stream::iter(StreamId first, StreamId last, Direction direction)
 }
 
 base::Status Stream::append(StreamId id, base::ByteView fields) {
-  OSTRAKA_ASSERT(id > head_.last, "ids rise");
+  OSTRAKA_ASSERT(id > head_.last, "stream ids increase");
   StreamHead& head = change_head();
   if (size() == 0) {
     head.first = id;

@@ -116,7 +116,7 @@ TEST_F(NodeTest, AHealthyJoiningNodeDoesNotSayThatItWasRemoved) {
   ASSERT_TRUE(run_until([this] { return machines_[3]->ready; }));
   EXPECT_EQ(value_of(3, "k"), 3);
   EXPECT_EQ(machines_[3]->log.count("removed"), 0U);
-  EXPECT_EQ(machines_[3]->log.count("no member"), 0U);
+  EXPECT_EQ(machines_[3]->log.count("no longer a member"), 0U);
 }
 
 TEST_F(NodeTest, AJoiningNodeDoesNotRefuseACommandThatTheClusterVersionAllows) {
@@ -166,7 +166,7 @@ TEST_F(NodeTest, ARemovedMemberThatJoinsWithItsOldDirectoryIsToldOnceAndEnds) {
     ASSERT_TRUE(run_until([&] { return machine.fatal.has_value(); }));
     EXPECT_EQ(machine.fatal->code, base::ErrorCode::identity_mismatch);
     // A member that has not heard of the removal speaks of another disk; the way out is the same.
-    EXPECT_NE(machine.fatal->context.find("start with --join and another, empty --data-dir"),
+    EXPECT_NE(machine.fatal->context.find("start with --join and a new, empty --data-dir"),
               std::string::npos)
         << machine.fatal->context;
     EXPECT_LE(machine.log.lines.size(), 12U);

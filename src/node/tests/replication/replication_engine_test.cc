@@ -74,8 +74,8 @@ TEST_F(EngineTest, IsThatOfTheDirectoryFromThenOn) {
       const base::Status started = alone.start(std::string(other.name));
       EXPECT_EQ(started.has_value(), &engine == &other);
       if (!started.has_value()) {
-        expect_refused(started.error(), "made with the replication engine " +
-                                            std::string(engine.name) + ", --engine says " +
+        expect_refused(started.error(), "created with the replication engine " +
+                                            std::string(engine.name) + ", but --engine is " +
                                             std::string(other.name));
       }
     }

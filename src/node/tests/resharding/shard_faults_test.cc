@@ -371,7 +371,7 @@ class World : public NodeTest {
     }
     std::size_t merges = 0;
     for (const auto& machine : machines_) {
-      merges += machine->log.count("has the keys of");
+      merges += machine->log.count("has absorbed the keys of");
     }
     say(std::to_string(done_) + " additions and " + std::to_string(merges) + " merges done");
     EXPECT_GT(done_, 100);
