@@ -87,7 +87,7 @@ bool may_administer(const RouteTargets& node, const Request& request, Responder&
   // reaches. Browsers name the page; without a password nothing else keeps it out.
   if (node.password.empty() && request.method == "POST" && !request.header("Origin").empty()) {
     respond_error(responder, 403, "permission_denied",
-                  "requests of web pages are taken with a password only (--requirepass-file)");
+                  "requests from web pages are accepted only with a password (--requirepass-file)");
     return false;
   }
   return true;

@@ -40,7 +40,7 @@ std::string objection_to_voters(const Step& step, const ClusterInfo& cluster_inf
     const ReplicaInfo* replica = replica_on(shard, node);
     const bool sound = is_healthy(cluster_info, shard, node);
     if (replica == nullptr || (!replica->voter && !sound)) {
-      return "node " + std::to_string(node.value()) + " has no complete copy to vote with";
+      return "node " + std::to_string(node.value()) + " has no complete replica and cannot vote";
     }
     after += sound ? 1 : 0;
   }
@@ -55,25 +55,25 @@ std::string objection_to_voters(const Step& step, const ClusterInfo& cluster_inf
 std::string rejection_reason(const Step& step, const ClusterInfo& cluster_info,
                              const ShardInfo& shard) {
   if (step.configuration != shard.configuration || shard.changing) {
-    return "the group's configuration is another one by now";
+    return "the group's configuration has changed";
   }
   const ReplicaInfo* replica = replica_on(shard, step.node);
   switch (step.kind) {
     case StepKind::add_learner:
-      return replica != nullptr                   ? "the node has a copy"
+      return replica != nullptr                   ? "the node already has a replica"
              : !is_alive(cluster_info, step.node) ? "the node does not answer"
                                                   : "";
     case StepKind::change_voters:
       return objection_to_voters(step, cluster_info, shard);
     case StepKind::remove_learner:
-      return replica == nullptr || replica->voter ? "the node is no learner of it" : "";
+      return replica == nullptr || replica->voter ? "the node is not a learner of the shard" : "";
     case StepKind::transfer:
       return replica == nullptr || !replica->voter || !replica->fit ||
                      !is_healthy(cluster_info, shard, step.node)
                  ? "the node cannot lead"
                  : "";
     case StepKind::split:
-      return step.position.empty() ? "no position to cut at" : "";
+      return step.position.empty() ? "no split point" : "";
     case StepKind::merge:
       return step.other.is_none() || step.other == shard.id ? "no neighbour to merge with" : "";
   }
@@ -85,7 +85,7 @@ std::string to_text(const Step& step) {
   std::string text = "shard " + number(step.shard) + ": ";
   switch (step.kind) {
     case StepKind::add_learner:
-      text += "node " + number(step.node) + " begins a copy";
+      text += "node " + number(step.node) + " adds a replica";
       break;
     case StepKind::change_voters:
       text += "voters are now";
@@ -94,13 +94,13 @@ std::string to_text(const Step& step) {
       }
       break;
     case StepKind::remove_learner:
-      text += "node " + number(step.node) + " drops its copy";
+      text += "node " + number(step.node) + " drops its replica";
       break;
     case StepKind::transfer:
       text += "node " + number(step.node) + " leads";
       break;
     case StepKind::split:
-      text += "cut in two";
+      text += "split in two";
       break;
     case StepKind::merge:
       text += "merged with shard " + number(step.other);

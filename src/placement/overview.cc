@@ -85,7 +85,7 @@ void add_lack_of_room(const ClusterInfo& cluster_info, Cluster& cluster, const P
   }
   if (shards > 0) {
     all.push_back({Lack::room, policy.keyspace->id,
-                   policy.keyspace->name + ": no node is free for a copy of " +
+                   policy.keyspace->name + ": no node is free for a replica of " +
                        many(shards, "shard") + ": " +
                        too_full_text({full.begin(), full.end()}, names)});
   }
@@ -110,7 +110,7 @@ void add_shared(const ClusterInfo& cluster_info, Cluster& cluster, const Policy&
     const bool is_one = shards.size() == 1;
     all.push_back({Lack::shared, policy.keyspace->id,
                    policy.keyspace->name + (is_one ? ": shard " : ": shards ") + listed(shards) +
-                       (is_one ? " has" : " have") + " two copies with the same " +
+                       (is_one ? " has" : " have") + " two replicas with the same " +
                        cluster.label(label)});
   }
 }
@@ -146,7 +146,7 @@ std::string too_full_text(const std::vector<model::NodeId>& nodes, const NodeNam
   const bool is_one = nodes.size() == 1;
   return (is_one ? "the disk of " : "the disks of ") + listed(items) + (is_one ? " is" : " are") +
          " too full (over " + std::to_string(std::lround(100 * kDiskFull)) +
-         " % with another copy)";
+         " % with another replica)";
 }
 
 Overview overview(const ClusterInfo& cluster_info) {

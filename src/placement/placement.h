@@ -80,7 +80,7 @@ struct Plan {
 [[nodiscard]] std::string rejection_reason(const Step& step, const ClusterInfo& cluster_info,
                                            const ShardInfo& shard);
 
-// "shard 7: node 4 begins a copy (node 2 is lost)"
+// "shard 7: node 4 adds a replica (node 2 is lost)"
 [[nodiscard]] std::string to_text(const Step& step);
 
 }  // namespace ostraka::placement

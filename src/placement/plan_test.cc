@@ -193,8 +193,9 @@ TEST(Plan, OfManyShardsOnOneHostTheFirstAreNamed) {
   cluster_info.nodes[0].labels["host"] = cluster_info.nodes[1].labels["host"] = "m1";
   const std::vector<PlacementProblem> all = placement_problems(cluster_info);
   ASSERT_EQ(all.size(), 2U);
-  EXPECT_EQ(all.back().text,
-            "orders: shards 2, 3, 4, 5, 6, 7, 8, 9 and 22 more have two copies with the same host");
+  EXPECT_EQ(
+      all.back().text,
+      "orders: shards 2, 3, 4, 5, 6, 7, 8, 9 and 22 more have two replicas with the same host");
 }
 
 TEST(Plan, APlannerThatRemovesFirstIsCaught) {

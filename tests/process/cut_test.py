@@ -115,7 +115,7 @@ def with_a_killed_controller(cluster):
 def wrong_inputs(node):
     for words, expected in ((["0", "--partition", "hash"], "'range', 'slots' or 'whole'"),
                             (["16", "--partition", "range"], "no keyspace is named '16'"),
-                            (["0", "--partition", "slots", "--split-at", "m"], "is for ranges"),
+                            (["0", "--partition", "slots", "--split-at", "m"], "applies to ranges"),
                             (["0", "--partition", "range", "--as", "a b"], "letters"),
                             (["0", "--as", "main"], "--partition")):
         done = tool(node, "keyspace", "alter", *words)

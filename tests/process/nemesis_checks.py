@@ -94,7 +94,7 @@ class Checks:
             lacks_nodes = keyspace["replicas"] > len(members)
             for shard in view.get("shards", []):
                 found += [f"shard {shard['id']}: {text}" for text in shard["troubles"]
-                          if not (lacks_nodes and re.fullmatch(r"[34] of 5 copies", text))]
+                          if not (lacks_nodes and re.fullmatch(r"[34] of 5 replicas", text))]
         return found
 
     def through(self, node, keyspace, action, what):

@@ -134,7 +134,7 @@ def check_recovery(cluster, sessions):
         asked = ostraka(home, "shard", "recover", "--dry-run")
         return all(f"shard {number} (sessions" in asked for number in lost)
     wait_until(are_listed, 20, "the shards that lost their majority are listed")
-    assert "there" in ostraka(home, "shard", "recover", "--yes", code=REFUSED), "too early"
+    assert "last seen" in ostraka(home, "shard", "recover", "--yes", code=REFUSED), "too early"
     assert "nothing was changed" in ostraka(home, "shard", "recover", "--force", code=REFUSED,
                                             typed="no\n")
     said = ostraka(home, "shard", "recover", "--force", typed="yes\n")

@@ -140,7 +140,7 @@ def check_engines():
         other.flags += ["--engine", "multi-paxos"]
         other.start(wait=False)
         assert other.process.wait(20) == 6, other.last_line()
-        assert "the cluster has the replication engine raft" in other.last_line(), other.last_line()
+        assert "cluster uses the replication engine raft" in other.last_line(), other.last_line()
         print(f"  {other.last_line()}")
         assert first.stop() == 0
         first.flags += ["--engine", "multi-paxos"]

@@ -65,7 +65,7 @@ def main():
         wait_for_status(first, "some replicas of a shard share a zone")
         wait_until(lambda: [sorted(row["copies"]) for row in shards(first, "orders")] ==
                    [["n1", "n3", "n4"]] * 2, 60, "two in one zone are better than one too few")
-        wait_for_status(first, "shards 2 and 3 have two copies with the same zone")
+        wait_for_status(first, "shards 2 and 3 have two replicas with the same zone")
         ostraka(first, "keyspace", "alter", "orders", "--replicas", "5")
         wait_for_status(first, "5 replicas are wanted, there are 3 nodes")
 

@@ -46,9 +46,9 @@ void AdminApi::run_deferred(bool supports_keyspaces) {
     if (supports_keyspaces) {
       history_requests_.handle(request.what, request.body, std::move(request.on_reply));
     } else {
-      request.on_reply(base::fail(base::ErrorCode::unsupported,
-                                  "keyspaces need cluster version 2: every node must run a program "
-                                  "that knows it, see --raise-version-after"));
+      request.on_reply(base::fail(
+          base::ErrorCode::unsupported,
+          "keyspaces need cluster version 2: upgrade every node, and see --raise-version-after"));
     }
   }
 }

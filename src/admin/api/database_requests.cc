@@ -25,9 +25,10 @@ std::unexpected<base::Error> wrong_order(std::string text) {
 base::Status turn_to(const std::string& wanted, model::KeyspaceRecord& record) {
   const bool wants_meta_shard = wanted == "whole";
   if (!wants_meta_shard && wanted != text_of(record.partition)) {
-    return wrong_order(fmt::format(
-        "database {} is cut by {}: make it whole first, then it can be cut in another way",
-        record.database, text_of(record.partition)));
+    return wrong_order(
+        fmt::format("database {} is sharded by {}: unshard it first (partition 'whole'), then "
+                    "shard it the other way",
+                    record.database, text_of(record.partition)));
   }
   const bool is_rolled_back =
       codec::decode_progress(record.progress).value_or(codec::MigrationProgress()).is_rolled_back;
@@ -36,8 +37,8 @@ base::Status turn_to(const std::string& wanted, model::KeyspaceRecord& record) {
   }
   if (cluster::is_switching(record.phase)) {
     return base::fail(base::ErrorCode::busy,
-                      fmt::format("database {} is being switched over, which is not taken back: "
-                                  "ask again when that is done",
+                      fmt::format("database {} is being switched over, which cannot be cancelled: "
+                                  "try again when that is done",
                                   record.database));
   }
   const bool begins = record.phase == MigrationPhase::serving;
@@ -57,8 +58,8 @@ base::Result<cluster::KeyspaceDefinition> definition_for(Json order, std::uint32
                  cluster::parse_keyspace(cluster::to_text(order), nodes));
   if (definition.record.replication.kind != model::ReplicationKind::consensus) {
     return wrong_order(
-        "databases 0 to 15 keep consensus when they are cut: for another 'replication' create a "
-        "keyspace");
+        "databases 0 to 15 always use consensus, even when sharded: for another 'replication' "
+        "create a keyspace");
   }
   definition.record.database = database;
   definition.record.phase = MigrationPhase::filling;
@@ -104,7 +105,7 @@ base::Result<std::string> DatabaseRequests::order_place(const std::string& body,
     return wrong_order("'database' of a keyspace cannot change: clients use it");
   }
   if (partition == "whole" && order.size() > 2) {
-    return wrong_order("a whole database lies on every node: nothing else can be said with it");
+    return wrong_order("an unsharded database is on every node: it takes no other settings");
   }
   const auto found =
       std::ranges::find(directory.keyspaces, database, &model::KeyspaceRecord::database);
@@ -117,7 +118,7 @@ base::Result<std::string> DatabaseRequests::order_place(const std::string& body,
   if (order.size() > 2 && record.phase != MigrationPhase::filling &&
       record.phase != MigrationPhase::taking_over) {
     return wrong_order(fmt::format(
-        "database {} is cut already: change the rest without naming 'partition'", database));
+        "database {} is already sharded: omit 'partition' to change other settings", database));
   }
   if (record != *found) {
     change.put(record);
@@ -131,8 +132,8 @@ base::Result<std::string> DatabaseRequests::order_resharding(
   replica::Replica& meta_shard = *parts_.store.find(model::kMetaShard);
   if (meta_shard.cluster_version() < model::kClusterVersionResharding) {
     return base::fail(base::ErrorCode::unsupported,
-                      "databases 0 to 15 are cut from cluster version 3 on: every node must run a "
-                      "program that knows it, see --raise-version-after");
+                      "sharding databases 0 to 15 needs cluster version 3: upgrade every node, and "
+                      "see --raise-version-after");
   }
   OSTRAKA_ASSIGN(cluster::KeyspaceDefinition definition,
                  definition_for(Json::parse(body, nullptr, /*allow_exceptions=*/false), database,
@@ -147,7 +148,7 @@ base::Result<std::string> DatabaseRequests::order_resharding(
       directory.keyspaces.end()) {
     return base::fail(
         base::ErrorCode::already_exists,
-        fmt::format("a keyspace is named '{}' already: give another name with --as", name));
+        fmt::format("a keyspace named '{}' already exists: choose another name with --as", name));
   }
   OSTRAKA_ASSIGN(const auto initial_members,
                  parts_.controller.choose_initial_members(directory, definition.record,

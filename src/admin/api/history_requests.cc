@@ -105,8 +105,8 @@ base::Status HistoryRequests::check_version(const Request& request) const {
     return {};
   }
   return base::fail(base::ErrorCode::unsupported,
-                    "history is kept from cluster version 3 on: every node must run a program "
-                    "that knows it, see --raise-version-after");
+                    "history retention needs cluster version 3: upgrade every node, and see "
+                    "--raise-version-after");
 }
 
 void HistoryRequests::take(Request request, const model::Directory& directory) {

@@ -161,11 +161,10 @@ void KeyspaceRequests::await_leaders() {
 void KeyspaceRequests::drop(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
   const std::string name = name_in(body);
   if (const auto number = default_database_named(now.directory, name); number.has_value()) {
-    on_reply(
-        base::fail(base::ErrorCode::invalid_argument,
-                   fmt::format("database {0} is always there: FLUSHDB empties it, and 'ostraka "
-                               "keyspace alter {0} --partition whole' ends its shards",
-                               *number)));
+    on_reply(base::fail(base::ErrorCode::invalid_argument,
+                        fmt::format("database {0} cannot be dropped: FLUSHDB empties it, and "
+                                    "'ostraka keyspace alter {0} --partition whole' unshards it",
+                                    *number)));
     return;
   }
   const model::KeyspaceRecord* keyspace = find_keyspace(now.directory, name);
@@ -221,7 +220,7 @@ void KeyspaceRequests::alter(const std::string& body, cluster::ReadDirectory now
   if (found == nullptr) {
     on_reply(number.has_value()
                  ? base::fail(base::ErrorCode::invalid_argument,
-                              fmt::format("database {} is whole, and lies on every node: cut it "
+                              fmt::format("database {} is unsharded and is on every node: shard it "
                                           "with 'partition' range or slots",
                                           *number))
                  : no_such("keyspace", name));

@@ -77,16 +77,16 @@ base::Status RequestContext::adapt_to_version(model::KeyspaceRecord& keyspace, b
   OSTRAKA_TRY(cluster::resolve_pipeline_order(keyspace, meta_shard->cluster_version(), is_new));
   if (keyspace.commit_wait_ms != 0 &&
       meta_shard->cluster_version() < model::kClusterVersionTransactions) {
-    return base::fail(base::ErrorCode::unsupported,
-                      "a commit wait needs cluster version 3: every node must run a program that "
-                      "knows it, see --raise-version-after");
+    return base::fail(
+        base::ErrorCode::unsupported,
+        "a commit wait needs cluster version 3: upgrade every node, and see --raise-version-after");
   }
   return keyspace.reads == model::ReadRouting::near ||
                  meta_shard->cluster_version() >= model::kClusterVersionRecovery
              ? base::Status()
              : base::fail(base::ErrorCode::unsupported,
-                          "reads are spread from cluster version 3 on: every node must run a "
-                          "program that knows it, see --raise-version-after");
+                          "read balancing needs cluster version 3: upgrade every node, and see "
+                          "--raise-version-after");
 }
 
 // Answered when it would outlive this controller, which goes on with it at once.

@@ -119,7 +119,7 @@ void ShardRequests::split(const std::string& body, cluster::ReadDirectory now, O
   }
   if (position <= parent->bounds.lower || !parent->bounds.holds(position)) {
     refuse(base::ErrorCode::invalid_argument,
-           fmt::format("'at' must say where: a {} inside {}",
+           fmt::format("'at' must be the split point: a {} inside {}",
                        parent->bounds.partition == model::Partition::slots ? "slot" : "key",
                        cluster::range_text(parent->bounds)));
     return;
@@ -140,7 +140,7 @@ void ShardRequests::split(const std::string& body, cluster::ReadDirectory now, O
                parent->bounds.holds(shard.bounds.lower);
       });
   if (is_being_split) {
-    refuse(base::ErrorCode::busy, "the shard is being split already");
+    refuse(base::ErrorCode::busy, "the shard is already being split");
     return;
   }
   cluster::DirectoryChange change;
@@ -157,8 +157,8 @@ base::Status ShardRequests::check_orders() const {
   return parts_.store.find(model::kMetaShard)->cluster_version() >= model::kClusterVersionOrders
              ? base::Status()
              : base::fail(base::ErrorCode::unsupported,
-                          "shards are moved and merged by hand from cluster version 3 on: every "
-                          "node must run a program that knows it, see --raise-version-after");
+                          "manual shard moves and merges need cluster version 3: upgrade every "
+                          "node, and see --raise-version-after");
 }
 
 void ShardRequests::keep(const model::OrderRecord& order, const cluster::ReadDirectory& now,

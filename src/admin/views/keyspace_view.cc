@@ -172,13 +172,13 @@ std::vector<std::string> problems_of(const placement::ShardInfo& shard,
     return troubles;
   }
   if (!silent.empty()) {
-    troubles.push_back("a copy is missing: " + do_not(silent));
+    troubles.push_back("a replica is missing: " + do_not(silent));
   }
   if (!behind.empty()) {
     troubles.push_back(joined(behind) + (behind.size() == 1 ? " is behind" : " are behind"));
   }
   if (voters < keyspace.replicas) {  // else one is only on its way to a better place
-    troubles.push_back(fmt::format("{} of {} copies{}", voters, keyspace.replicas,
+    troubles.push_back(fmt::format("{} of {} replicas{}", voters, keyspace.replicas,
                                    coming.empty() ? "" : ", being copied to " + joined(coming)));
   }
   return troubles;

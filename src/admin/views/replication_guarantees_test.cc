@@ -60,7 +60,7 @@ TEST(ReplicationDefinition, WhatDoesNotGoTogetherIsNamed) {
               HasSubstr("consensus, primary-backup, chain or leaderless"));
   EXPECT_THAT(refusal_of_kind("consensus", R"(,"replicas":2)"), HasSubstr("1, 3 or 5"));
   EXPECT_THAT(refusal_of_kind("consensus", R"(,"mode":"protection")"),
-              HasSubstr("'mode' is for the replication primary-backup"));
+              HasSubstr("'mode' applies to primary-backup replication"));
   EXPECT_THAT(refusal_of_kind("chain", R"(,"replicas":1)"), HasSubstr("from 2 to 5"));
   EXPECT_THAT(refusal_of_kind("chain", R"(,"read_quorum":1)"), HasSubstr("leaderless"));
   EXPECT_THAT(refusal_of_kind("primary-backup", R"(,"replicas":6)"), HasSubstr("from 2 to 5"));

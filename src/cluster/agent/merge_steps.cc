@@ -64,7 +64,8 @@ void MergeSteps::look() {
   for (std::size_t i = 0; i < waiting_.size();) {
     Answer answer = advance(waiting_[i]);
     if (!answer.has_value() && now >= waiting_[i].deadline) {
-      answer = refuse(base::ErrorCode::deadline_exceeded, "the shard's log did not get there");
+      answer = refuse(base::ErrorCode::deadline_exceeded,
+                      "the shard's log did not reach the required index");
     }
     if (answer.has_value()) {
       ended.emplace_back(std::move(waiting_[i].on_reply), *std::move(answer));
@@ -101,7 +102,7 @@ MergeSteps::Answer MergeSteps::advance(Waiting& waiting) {
     case codec::MergeStep::thaw:
       break;
   }
-  return refuse(base::ErrorCode::invalid_argument, "no step that anybody orders");
+  return refuse(base::ErrorCode::invalid_argument, "not a merge step that can be requested");
 }
 
 base::Result<bool> MergeSteps::is_decided(Waiting& waiting, replica::Replica& replica,
@@ -128,7 +129,8 @@ MergeSteps::Answer MergeSteps::freeze(Waiting& waiting, replica::Replica& replic
     if (!waiting.proposed &&
         (!members.has_value() || state.bounds()->lower.empty() ||
          !all_have(replica, model::LogIndex(last.value() - std::min(last.value(), kLagMax))))) {
-      return refuse(base::ErrorCode::busy, "a copy of the right shard lags, or its members change");
+      return refuse(base::ErrorCode::busy,
+                    "a replica of the right shard lags, or its membership is changing");
     }
     const base::Result<bool> decided = is_decided(waiting, replica, order);
     return decided.has_value() ? Answer() : refuse(decided.error().code, decided.error().context);
@@ -161,7 +163,8 @@ MergeSteps::Answer MergeSteps::absorb(Waiting& waiting, replica::Replica& replic
     // Every node that has a copy of the left shard needs one of the right shard.
     const auto members = settled_members(replica);
     if (!members.has_value() || *members != waiting.step.nodes) {
-      return refuse(base::ErrorCode::stale_epoch, "the copies of the two do not lie together");
+      return refuse(base::ErrorCode::stale_epoch,
+                    "the replicas of the two shards are not on the same nodes");
     }
     order.configuration = state.configuration_index();
   }
@@ -169,7 +172,8 @@ MergeSteps::Answer MergeSteps::absorb(Waiting& waiting, replica::Replica& replic
   if (!decided.has_value()) {
     return refuse(decided.error().code, decided.error().context);
   }
-  return *decided ? refuse(base::ErrorCode::stale_epoch, "the left shard is not as it was judged")
+  return *decided ? refuse(base::ErrorCode::stale_epoch,
+                           "the left shard has changed since the merge was planned")
                   : Answer();
 }
 
@@ -194,7 +198,7 @@ MergeSteps::Answer MergeSteps::renounce(Waiting& waiting, replica::Replica& repl
     return base::Result<std::string>(kRenounced);
   }
   if (step.shard != step.child) {
-    return refuse(base::ErrorCode::stale_epoch, "it was not asked of the left shard");
+    return refuse(base::ErrorCode::stale_epoch, "the left shard has no request for this merge");
   }
   if (freeze.has_value()) {
     return refuse(base::ErrorCode::busy, "the left shard is being merged itself");

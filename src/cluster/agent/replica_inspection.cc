@@ -36,7 +36,7 @@ bool knows_live_leader(const replica::Replica& replica, model::NodeId self) {
 void RecoveryResponder::answer(const std::string& body, OnReply on_reply) {
   const Json json = Json::parse(body, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object()) {
-    on_reply(base::fail(base::ErrorCode::malformed, "question about copies"));
+    on_reply(base::fail(base::ErrorCode::malformed, "replica inspection request"));
     return;
   }
   if (const std::uint64_t successor = number_field_or_zero(json, "successor"); successor != 0) {

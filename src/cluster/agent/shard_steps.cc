@@ -90,7 +90,7 @@ base::Status check(model::ShardId shard, const model::Configuration& target,
   // A shard that is appointed changes without a majority, and its primary sees to its backups.
   if (model::descriptor_of(shard).needs_majority && answering < target.voters.size() / 2 + 1) {
     return base::fail(base::ErrorCode::no_quorum,
-                      "the shard would have no majority that answers afterwards");
+                      "the shard would have no reachable majority afterwards");
   }
   return {};
 }
@@ -104,7 +104,7 @@ base::Status check_epochs(store::Store& store, const ShardStep& step,
   // Members that have changed and changed back have the fingerprint of before: by it alone, a
   // controller that was paused could undo what the one after it has done.
   if (step.controller != model::Term() && step.controller < meta_shard_term(store)) {
-    return base::fail(base::ErrorCode::stale_epoch, "another node controls the cluster by now");
+    return base::fail(base::ErrorCode::stale_epoch, "another node is now the controller");
   }
   if (step.configuration != 0 && step.configuration != fingerprint_of(now)) {
     return base::fail(base::ErrorCode::stale_epoch, "the shard's members have changed");
@@ -277,8 +277,8 @@ void carry_out(store::Store& store, const ShardStep& step,
     const bool knows_epochs = replica->cluster_version() >= model::kClusterVersionMerges;
     if (knows_epochs && step.epoch == model::Epoch()) {
       // From before the cluster had this version: what it was judged by may have been merged since.
-      on_done(
-          base::fail(base::ErrorCode::stale_epoch, "a split names the bounds it was judged by"));
+      on_done(base::fail(base::ErrorCode::stale_epoch,
+                         "the shard's bounds have changed since the split was planned"));
       return;
     }
     on_done(replica->split(step.child, step.position, knows_epochs ? step.epoch : model::Epoch()));

@@ -394,7 +394,7 @@ base::Result<std::vector<std::vector<model::ReplicaNode>>> Controller::choose_in
       replica_nodes.push_back(replica_node_of(node));
     }
     if (replica_nodes.empty()) {
-      return base::fail(base::ErrorCode::no_quorum, "no node is there to hold the shards");
+      return base::fail(base::ErrorCode::no_quorum, "no node is available to hold the shards");
     }
   }
   return initial_members;

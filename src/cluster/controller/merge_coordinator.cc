@@ -60,10 +60,11 @@ base::Result<model::ShardId> MergeController::neighbour(const std::string& body,
     return base::fail(base::ErrorCode::not_found, fmt::format("there is no shard {}", id->dump()));
   }
   if (right == nullptr) {
-    return base::fail(base::ErrorCode::invalid_argument,
-                      fmt::format("shard {} is the last one of its keyspace: name the one in front "
-                                  "of those to be merged",
-                                  id->dump()));
+    return base::fail(
+        base::ErrorCode::invalid_argument,
+        fmt::format(
+            "shard {} is the last shard of its keyspace: name the left shard of the pair to merge",
+            id->dump()));
   }
   if (right->expected) {
     return base::fail(base::ErrorCode::busy, "the shard is being split");
@@ -96,8 +97,8 @@ base::Status MergeController::check_size(const model::ShardRecord& left,
   if (is_beyond(bytes, keyspace->split_bytes) || is_beyond(operations, keyspace->split_ops)) {
     return base::fail(
         base::ErrorCode::invalid_argument,
-        fmt::format("together they have {} bytes and {} reads and writes a second: more than {} "
-                    "bytes or {} a second is cut in two again",
+        fmt::format("together they have {} bytes and {} reads and writes a second: a shard with "
+                    "more than {} bytes or {} a second would be split again",
                     bytes, operations, keyspace->split_bytes, keyspace->split_ops));
   }
   return {};

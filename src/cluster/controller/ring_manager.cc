@@ -165,7 +165,7 @@ base::Result<std::size_t> RingController::found(model::KeyspaceRecord& keyspace,
       std::max(keyspace.replication.read_quorum, keyspace.replication.write_quorum);
   if (nodes < needed) {
     return base::fail(base::ErrorCode::no_quorum,
-                      fmt::format("reads or writes would wait for {} copies, and there {} {} for "
+                      fmt::format("reads or writes would wait for {} replicas, and there {} {} for "
                                   "them: add nodes, or lower 'read_quorum' and 'write_quorum'",
                                   needed, nodes == 1 ? "is" : "are",
                                   nodes == 1 ? "1 node" : fmt::format("{} nodes", nodes)));
@@ -201,7 +201,7 @@ std::string RingController::need_of(const model::Member& member,
     if (ring.has_value() && may_hold({.step = {.node = member.id}}, *ring)) {
       return fmt::format(
           "'{0}' may have writes to the leaderless keyspace {1} that no other node has: 'ostraka "
-          "node remove {0}' gives them away first; to do without them, stop it",
+          "node remove {0}' hands them off first; to discard them, stop the node",
           member.name, keyspace.name);
     }
   }
@@ -228,7 +228,7 @@ void RingController::add_to_keyspace(const model::KeyspaceRecord& keyspace,
                      {"hands_off", state.has_value() && state->has_hints}});
     if (!answers && (now.contains(member.id) || next.contains(member.id))) {
       view["shortcomings"].push_back(
-          fmt::format("{} does not answer: its keys have a copy less", member.name));
+          fmt::format("{} does not answer: its keys have one replica fewer", member.name));
     }
   }
   view["ring"] = {{"epoch", ring->layout.epoch},

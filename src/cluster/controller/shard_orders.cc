@@ -83,7 +83,7 @@ base::Result<const ShardInfo*> shard_in(const std::string& body, const ClusterIn
   }
   if (at->leader.is_none()) {
     return base::fail(base::ErrorCode::no_leader,
-                      fmt::format("shard {} has no leader that could do it", id.value()));
+                      fmt::format("shard {} has no leader to carry out the request", id.value()));
   }
   return &*at;
 }
@@ -131,11 +131,10 @@ base::Status ManualPlacement::check_target(model::NodeId node,
                       fmt::format("'{}' does not answer: start it first", name_of(node)));
   }
   if (target->draining) {
-    return base::fail(
-        base::ErrorCode::invalid_argument,
-        fmt::format("'{0}' is drained, everything leaves it: 'ostraka node undrain {0}' "
-                    "lets it take shards again",
-                    name_of(node)));
+    return base::fail(base::ErrorCode::invalid_argument,
+                      fmt::format("'{0}' is drained and takes no shards: 'ostraka node undrain "
+                                  "{0}' lets it take shards again",
+                                  name_of(node)));
   }
   return {};
 }
@@ -147,10 +146,11 @@ base::Status ManualPlacement::check_others(const ShardInfo& shard,
   for (const ReplicaInfo& replica : shard.replicas) {
     const NodeInfo* node = find_node(cluster_info, replica.node);
     if (replica.voter && replica.node != move.from && (node == nullptr || !node->alive)) {
-      return base::fail(base::ErrorCode::invalid_argument,
-                        fmt::format("the copy of shard {} on '{}' does not answer: two would be on "
-                                    "their way at once; start that node, or move its copy first",
-                                    shard.id.value(), name_of(replica.node)));
+      return base::fail(
+          base::ErrorCode::invalid_argument,
+          fmt::format("the replica of shard {} on '{}' does not answer: two replicas would be "
+                      "moving at once; start that node, or move its replica first",
+                      shard.id.value(), name_of(replica.node)));
     }
   }
   return {};
@@ -178,8 +178,8 @@ base::Status ManualPlacement::check_spread(const ShardInfo& shard,
                           value_of(replica.node, label) == there;
       if (shared && value_of(move.from, label) != there) {
         return base::fail(base::ErrorCode::invalid_argument,
-                          fmt::format("'{}' and '{}' have the same {} '{}', and two copies of the "
-                                      "shard could be lost at once; --force moves it all the same",
+                          fmt::format("'{}' and '{}' have the same {} '{}', so two replicas of the "
+                                      "shard could be lost at once; --force moves it anyway",
                                       name_of(move.to), name_of(replica.node), label, there));
       }
     }
@@ -309,7 +309,7 @@ base::Result<ManualPlacement::Answer> ManualPlacement::move(const std::string& b
   }
   if (known != nullptr && known->state == model::OrderState::open) {
     return base::fail(base::ErrorCode::busy,
-                      fmt::format("shard {} is on its way from '{}' to '{}'", shard->id.value(),
+                      fmt::format("shard {} is being moved from '{}' to '{}'", shard->id.value(),
                                   name_of(known->from), name_of(known->to)));
   }
   const placement::ReplicaMove wanted{.from = from, .to = to};
@@ -324,13 +324,13 @@ base::Status ManualPlacement::check(const ShardInfo& shard, const placement::Rep
                                     const ClusterInfo& cluster_info) const {
   if (!votes(shard, move.from)) {
     return base::fail(base::ErrorCode::not_found,
-                      fmt::format("'{}' has no copy of shard {}: {} have", name_of(move.from),
-                                  shard.id.value(), replica_nodes_of(shard)));
+                      fmt::format("'{}' has no replica of shard {}: its replicas are on {}",
+                                  name_of(move.from), shard.id.value(), replica_nodes_of(shard)));
   }
   if (votes(shard, move.to)) {
     return base::fail(
         base::ErrorCode::already_exists,
-        fmt::format("'{}' has a copy of shard {} already", name_of(move.to), shard.id.value()));
+        fmt::format("'{}' already has a replica of shard {}", name_of(move.to), shard.id.value()));
   }
   OSTRAKA_TRY(check_target(move.to, cluster_info));
   return check_others(shard, move, cluster_info);
@@ -343,22 +343,21 @@ base::Result<ShardStep> ManualPlacement::transfer(const std::string& body,
   const std::uint64_t id = shard->id.value();
   if (shard->leader == to) {
     return base::fail(base::ErrorCode::already_exists,
-                      fmt::format("'{}' leads shard {} already", name_of(to), id));
+                      fmt::format("'{}' already leads shard {}", name_of(to), id));
   }
   const ReplicaInfo* replica = find_replica(*shard, to);
   if (replica == nullptr) {
-    return base::fail(
-        base::ErrorCode::not_found,
-        fmt::format("'{0}' has no copy of shard {1}: {2} have; 'ostraka shard move {1} "
-                    "--from NODE --to {0}' gives it one",
-                    name_of(to), id, replica_nodes_of(*shard)));
+    return base::fail(base::ErrorCode::not_found,
+                      fmt::format("'{0}' has no replica of shard {1}: its replicas are on {2}; "
+                                  "'ostraka shard move {1} --from NODE --to {0}' gives it one",
+                                  name_of(to), id, replica_nodes_of(*shard)));
   }
   OSTRAKA_TRY(check_target(to, cluster_info));
   if (!replica->voter || !replica->caught_up) {
-    return base::fail(base::ErrorCode::busy,
-                      fmt::format("the copy of shard {} on '{}' has not caught up: ask again when "
-                                  "it has",
-                                  id, name_of(to)));
+    return base::fail(
+        base::ErrorCode::busy,
+        fmt::format("the replica of shard {} on '{}' has not caught up: try again when it has", id,
+                    name_of(to)));
   }
   if (!replica->fit) {
     return base::fail(

@@ -70,10 +70,9 @@ void ShardRecovery::handle(const std::string& body, ReadDirectory now,
     return;
   }
   if (parts_.store.find(model::kMetaShard)->cluster_version() < model::kClusterVersionRecovery) {
-    on_reply(
-        base::fail(base::ErrorCode::unsupported,
-                   "shards are recovered from cluster version 3 on: every node must run a program "
-                   "that knows it, see --raise-version-after"));
+    on_reply(base::fail(base::ErrorCode::unsupported,
+                        "shard recovery needs cluster version 3: upgrade every node, and see "
+                        "--raise-version-after"));
     return;
   }
   const std::vector<std::uint64_t> named = number_list_field(json, "shards");
@@ -156,9 +155,10 @@ void ShardRecovery::finish(Search& search) {
     } else if (search.named) {
       search.on_reply(base::fail(
           base::ErrorCode::invalid_argument,
-          fmt::format("{} of shard {} is there: it gets a leader by itself",
-                      shard.primary_config ? "a copy with every write" : "a majority of the copies",
-                      shard.id.value())));
+          fmt::format(
+              "{} of shard {} is available: the shard will get a leader without recovery",
+              shard.primary_config ? "a replica with every write" : "a majority of the replicas",
+              shard.id.value())));
       return;
     }
   }
@@ -187,8 +187,8 @@ void ShardRecovery::recover(Search& search, const std::vector<LostShard>& lost) 
       if (!search.force && silence != search.silence.end() && silence->second < recent) {
         search.on_reply(base::fail(
             base::ErrorCode::invalid_argument,
-            fmt::format("'{}' was there {} s ago, or this controller is younger than that: wait "
-                        "until it is silent for {} s, or insist with --force",
+            fmt::format("'{}' was last seen {} s ago, or this controller started that recently: "
+                        "wait until it has been silent for {} s, or use --force",
                         admin_->name_of(node), silence->second.as_milliseconds() / 1000,
                         recent.as_milliseconds() / 1000)));
         return;

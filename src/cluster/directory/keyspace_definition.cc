@@ -150,7 +150,7 @@ base::Status read_split_points(const Json& json, std::size_t nodes,
   if (definition.record.partition == model::Partition::range) {
     if (json.contains("shards")) {
       return invalid_field(
-          "'shards' is for slots; of a range say with 'split_at' at which keys it is cut");
+          "'shards' applies to slots; for a range, give the split keys in 'split_at'");
     }
     OSTRAKA_ASSIGN(definition.split_points, keys_of(json, "split_at"));
     std::ranges::sort(definition.split_points);
@@ -158,7 +158,7 @@ base::Status read_split_points(const Json& json, std::size_t nodes,
         std::ranges::adjacent_find(definition.split_points) == definition.split_points.end();
     if (!distinct ||
         (!definition.split_points.empty() && definition.split_points.front().empty())) {
-      return invalid_field("'split_at' must be keys that differ, none of them empty");
+      return invalid_field("'split_at' must be distinct, non-empty keys");
     }
     if (definition.split_points.size() >= kFirstShardsMax) {
       return invalid_field(fmt::format("'split_at' may be up to {} keys", kFirstShardsMax - 1));
@@ -169,7 +169,7 @@ base::Status read_split_points(const Json& json, std::size_t nodes,
     return {};
   }
   if (json.contains("split_at")) {
-    return invalid_field("'split_at' is for ranges; of slots say the number of 'shards'");
+    return invalid_field("'split_at' applies to ranges; for slots, give the number of 'shards'");
   }
   const std::size_t usual =
       std::clamp<std::size_t>(placement::kShardsPerNode * nodes, 1, kFirstShardsMax);
@@ -188,7 +188,7 @@ base::Status check_split_point(model::Partition partition, base::ByteView positi
   const base::ByteView tag = codec::split_point_before(partition, position);
   if (tag != position) {
     return invalid_field(fmt::format(
-        "a cut at '{0}' would part keys that begin with {1}: cut at '{1}'", position, tag));
+        "a split at '{0}' would separate keys that begin with {1}: split at '{1}'", position, tag));
   }
   return {};
 }
@@ -261,18 +261,20 @@ base::Result<model::KeyspaceRecord> alter_keyspace(base::ByteView text, model::K
     const char* why;
   };
   for (const Fixed& each :
-       {Fixed{"restored", "it is for the beginning"},
-        Fixed{"partition", "keys lie by it; create another keyspace and copy them"},
+       {Fixed{"restored", "it applies only at creation"},
+        Fixed{"partition",
+              "it determines where keys are stored; create another keyspace and copy them"},
         Fixed{"database", "clients use it; drop the keyspace to free the number"},
-        Fixed{"shards", "it is for the beginning; 'ostraka shard split' cuts further"},
-        Fixed{"split_at", "it is for the beginning; 'ostraka shard split' cuts further"}}) {
+        Fixed{"shards", "it applies only at creation; use 'ostraka shard split' to add shards"},
+        Fixed{"split_at",
+              "it applies only at creation; use 'ostraka shard split' to add shards"}}) {
     if (json.contains(each.field)) {
       return invalid_field(
           fmt::format("'{}' of a keyspace cannot change: {}", each.field, each.why));
     }
   }
   if (json.size() < 2) {
-    return invalid_field("nothing to change was named");
+    return invalid_field("no setting to change was given");
   }
   OSTRAKA_TRY(alter_replication(json, now));
   OSTRAKA_TRY(read_policy(json, now));
@@ -292,8 +294,8 @@ base::Status resolve_pipeline_order(model::KeyspaceRecord& record, model::Cluste
   }
   if (record.pipeline_order != PipelineOrder::implied && !can_be_stored) {
     return base::fail(base::ErrorCode::unsupported,
-                      "this pipeline order needs cluster version 4: every node must run a program "
-                      "that knows it, see --raise-version-after");
+                      "this pipeline order needs cluster version 4: upgrade every node, and see "
+                      "--raise-version-after");
   }
   return {};
 }

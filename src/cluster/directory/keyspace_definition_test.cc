@@ -73,7 +73,7 @@ TEST(KeyspaceDefinition, WhatIsAlteredIsWhatIsNamed) {
     const auto other = alter_keyspace(R"({"name":"a")" + fields + "}", record);
     return other.has_value() ? "taken" : other.error().context;
   };
-  EXPECT_NE(refusal("").find("nothing"), std::string::npos);
+  EXPECT_NE(refusal("").find("no setting"), std::string::npos);
   EXPECT_NE(refusal(R"(,"replicas":2)").find("1, 3 or 5"), std::string::npos);
   EXPECT_NE(refusal(R"(,"partition":"range")").find("'partition'"), std::string::npos);
   EXPECT_NE(refusal(R"(,"database":20)").find("'database'"), std::string::npos);
@@ -92,7 +92,7 @@ TEST(KeyspaceDefinition, WhatIsWrongIsNamed) {
   EXPECT_NE(refusal(good + R"(,"replicas":4)").find("1, 3 or 5"), std::string::npos);
   EXPECT_NE(refusal(good + R"(,"replicas":"3")").find("'replicas'"), std::string::npos);
   EXPECT_NE(refusal(good + R"(,"shards":3)").find("split_at"), std::string::npos);
-  EXPECT_NE(refusal(good + R"(,"split_at":["a","a"])").find("differ"), std::string::npos);
+  EXPECT_NE(refusal(good + R"(,"split_at":["a","a"])").find("distinct"), std::string::npos);
   EXPECT_NE(refusal(good + R"(,"split_at":[""])").find("empty"), std::string::npos);
   EXPECT_NE(refusal(R"("name":"a","partition":"range")").find("'database'"), std::string::npos);
   EXPECT_NE(refusal(R"("name":"a","database":15,"partition":"range")").find("16"),

@@ -70,8 +70,8 @@ base::Status check_stays_unsharded(const model::KeyspaceRecord& keyspace) {
     return {};
   }
   return base::fail(base::ErrorCode::invalid_argument,
-                    fmt::format("'split_bytes' and 'split_ops' must be 0 with the replication {}: "
-                                "it keeps the shards that it begins with ('shards', 'split_at')",
+                    fmt::format("'split_bytes' and 'split_ops' must be 0 with {} replication: it "
+                                "keeps its initial shards ('shards', 'split_at')",
                                 model::name_of(keyspace.replication.kind)));
 }
 
@@ -82,10 +82,10 @@ base::Status check_initial_members(const model::KeyspaceRecord& keyspace,
       initial_members >= needed) {
     return {};
   }
-  return base::fail(base::ErrorCode::no_quorum,
-                    fmt::format("in the mode protection each write needs {} nodes, and {} can hold "
-                                "shards now",
-                                needed, initial_members));
+  return base::fail(
+      base::ErrorCode::no_quorum,
+      fmt::format("in protection mode each write needs {} nodes, and {} can hold shards now",
+                  needed, initial_members));
 }
 
 std::unexpected<base::Error> unsupported_for_primary_backup(model::ShardId shard,
@@ -142,17 +142,17 @@ void add_problems(const model::ShardRecord& shard, const placement::ClusterInfo&
   const bool protects = model::has_mode(now.rules, model::BackupMode::protection);
   if (silent == named) {
     troubles.push_back(
-        fmt::format("no service until {} is back: no other copy has every write "
-                    "('ostraka shard recover' goes on without them)",
+        fmt::format("no service until {} is back: no other replica has every write ('ostraka shard "
+                    "recover' continues without them)",
                     fmt::join(names_of_nodes(named, name_of), " or ")));
   } else if (protects && (!silent.empty() || is_short_of_backups(shard))) {
-    troubles.push_back("no service until a backup is back, or another copy has caught up");
+    troubles.push_back("no service until a backup is back, or another replica has caught up");
   } else if (is_short_of_backups(shard)) {
     troubles.push_back(fmt::format("{}: new writes are on {} only", shortage_of(now),
                                    fmt::join(names_of_nodes(named, name_of), " and ")));
   }
   if (!shard.lost.node.is_none()) {
-    troubles.push_back(fmt::format("a takeover lost {} {} from entry {}: {} keeps them in {}",
+    troubles.push_back(fmt::format("a failover lost {} {} from entry {}: {} keeps them in {}",
                                    shard.lost.count, shard.lost.count == 1 ? "write" : "writes",
                                    shard.lost.from.value(), name_of(shard.lost.node),
                                    file_of(shard.id, shard.lost)));

@@ -64,16 +64,16 @@ base::Status read_choice(const Json& json, const char* key, std::span<const std:
 base::Status check_fields_of(ReplicationKind kind, const Json& json) {
   for (const FieldOfKind& each : kFieldsOfKinds) {
     if (each.kind != kind && json.contains(each.field)) {
-      return invalid_field(fmt::format("'{}' is for the replication {}, not for {}", each.field,
+      return invalid_field(fmt::format("'{}' applies to {} replication, not to {}", each.field,
                                        model::name_of(each.kind), model::name_of(kind)));
     }
   }
   for (const char* field : kFieldsOfShards) {
     if (!model::descriptor_of(kind).has_shards && json.contains(field)) {
-      return invalid_field(fmt::format(
-          "'{}' is not for a leaderless keyspace: its keys lie on a ring, without shards, leaders "
-          "or a log",
-          field));
+      return invalid_field(
+          fmt::format("'{}' does not apply to a leaderless keyspace: its keys are on a ring, "
+                      "without shards, leaders or a log",
+                      field));
     }
   }
   return {};
@@ -88,7 +88,8 @@ base::Status read_replication_factor(const Json& json, model::KeyspaceRecord& re
       number_field(json, "replicas", record.replicas, needs_second ? 2 : 1, kReplicationFactorMax));
   if (model::descriptor_of(kind).needs_majority && replicas % 2 == 0) {
     return invalid_field(
-        "'replicas' must be 1, 3 or 5: an even number bears no more losses than one less");
+        "'replicas' must be 1, 3 or 5: an even number tolerates no more failures than the odd "
+        "number below it");
   }
   record.replicas = static_cast<std::uint8_t>(replicas);
   return {};
@@ -97,10 +98,11 @@ base::Status read_replication_factor(const Json& json, model::KeyspaceRecord& re
 base::Status read_backups(const Json& json, std::uint8_t replicas, model::Replication& chosen) {
   OSTRAKA_TRY(read_choice(json, "mode", model::kBackupModeNames, chosen.mode));
   if (chosen.mode == BackupMode::performance && json.contains("sync")) {
-    return invalid_field("'sync' is not for the mode performance: its writes wait for no backup");
+    return invalid_field(
+        "'sync' does not apply to performance mode: its writes wait for no backup");
   }
   if (chosen.mode != BackupMode::availability && json.contains("alone_after_ms")) {
-    return invalid_field("'alone_after_ms' is for the mode availability");
+    return invalid_field("'alone_after_ms' applies only to availability mode");
   }
   OSTRAKA_ASSIGN(const std::uint64_t waited_for,
                  number_field(json, "sync", chosen.synchronous, 0, kReplicationFactorMax - 1));
@@ -184,9 +186,8 @@ base::Status check_served(const model::Replication& replication, model::ClusterV
   if (replication.kind != ReplicationKind::consensus &&
       version < model::kClusterVersionReplication) {
     return base::fail(base::ErrorCode::unsupported,
-                      fmt::format("the replication {} is there from cluster version 3 on: every "
-                                  "node must run a program that knows it, see "
-                                  "--raise-version-after",
+                      fmt::format("{} replication needs cluster version 3: upgrade every node, and "
+                                  "see --raise-version-after",
                                   model::name_of(replication.kind)));
   }
   return {};

@@ -44,8 +44,8 @@ base::Result<const protocol::Engine*> engine_of_directory(std::uint8_t stored,
 
 std::string other_engine(const std::string& who, std::uint8_t theirs, std::uint8_t mine) {
   return fmt::format(
-      "{} has the replication engine {}, this node {}: a cluster has one; start "
-      "this node with --engine {} and another, empty --data-dir",
+      "{} uses the replication engine {}, this node {}: all nodes must use the same engine; start "
+      "this node with --engine {} and a new, empty --data-dir",
       who, name_of(theirs), name_of(mine), name_of(theirs));
 }
 

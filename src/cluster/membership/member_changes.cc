@@ -33,7 +33,7 @@ std::shared_ptr<const model::Configuration> with_member(const model::Configurati
 base::Error refusal(std::string why) { return {base::ErrorCode::invalid_argument, std::move(why)}; }
 
 std::string not_there(const std::string& name) {
-  return fmt::format("'{}' does not answer: start it, and ask again when it has caught up", name);
+  return fmt::format("'{}' does not answer: start it, and try again when it has caught up", name);
 }
 
 }  // namespace
@@ -81,16 +81,15 @@ std::string lag_of(const model::Member& member, model::LogIndex upto,
   const auto peer = std::ranges::find(leader.peers, member.id, &protocol::PeerStatus::id);
   if (peer == leader.peers.end() || peer->needs_snapshot) {
     return fmt::format(
-        "'{}' is still being sent a copy of all data: ask again when 'ostraka "
-        "status' shows that its lag is near 0",
+        "'{}' is still receiving a snapshot: try again when 'ostraka status' shows that its lag is "
+        "near 0",
         member.name);
   }
   if (peer->match >= upto) {
     return {};
   }
   return fmt::format(
-      "'{}' is {} log entries behind: ask again when 'ostraka status' shows that its "
-      "lag is near 0",
+      "'{}' is {} log entries behind: try again when 'ostraka status' shows that its lag is near 0",
       member.name, upto - peer->match);
 }
 
@@ -350,7 +349,7 @@ void MemberChanges::commit(std::shared_ptr<const model::Configuration> target, O
           return;
         }
         if (status.error().code == base::ErrorCode::membership_pending) {
-          status.error().context = "one at a time, ask again when it is done";
+          status.error().context = "only one change at a time, try again when it is done";
         }
         done(std::unexpected(std::move(status).error()));
       });

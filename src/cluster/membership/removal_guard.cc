@@ -36,14 +36,15 @@ std::string need_of_primary_backup(const Removal& removal, const model::ShardRec
       (stays(primary_config.primary) || std::ranges::any_of(primary_config.backups, stays))) {
     return {};
   }
-  return fmt::format("'{}' has a copy of shard {}, whose copies are appointed", removal.member.name,
-                     record.id.value());
+  return fmt::format(
+      "'{}' has a replica of shard {}, which uses primary-backup or chain replication",
+      removal.member.name, record.id.value());
 }
 
 std::string need_of_consensus(const Removal& removal, const placement::ShardInfo& shard,
                               std::size_t replicas_wanted) {
   if (shard.leader.is_none()) {  // the picture then counts every holder as a voter
-    return fmt::format("'{}' has a copy of shard {}, which has no leader", removal.member.name,
+    return fmt::format("'{}' has a replica of shard {}, which has no leader", removal.member.name,
                        shard.id.value());
   }
   const auto voters = std::ranges::count(shard.replicas, true, &placement::ReplicaInfo::voter);
@@ -51,8 +52,9 @@ std::string need_of_consensus(const Removal& removal, const placement::ShardInfo
     return replica.voter && removal.staying.contains(replica.node);
   });
   if (votes(shard, removal.member.id) && 2 * left <= voters) {
-    return fmt::format("without '{}' shard {} would have {} of its {} copies, which is no majority",
-                       removal.member.name, shard.id.value(), left, voters);
+    return fmt::format(
+        "without '{}' shard {} would have {} of its {} replicas, which is not a majority",
+        removal.member.name, shard.id.value(), left, voters);
   }
   // In a joint configuration the picture has the voters of both halves, and each needs a majority.
   if (votes(shard, removal.member.id) && replicas_wanted > 1 &&
@@ -115,10 +117,10 @@ std::string removal_rejection_reason(const model::Member& member, const model::D
     }
     return removal.is_silent
                ? fmt::format(
-                     "{}: start it; if it is lost for good, ask again when it has been "
-                     "silent for {} s",
+                     "{}: start it; if it is permanently lost, try again when it has been silent "
+                     "for {} s",
                      need, kLostNodeSilence.as_milliseconds() / 1000)
-               : fmt::format("{}: 'ostraka node remove {}' moves its copies away first", need,
+               : fmt::format("{}: 'ostraka node remove {}' moves its replicas away first", need,
                              member.name);
   }
   return {};

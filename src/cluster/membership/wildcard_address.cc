@@ -29,8 +29,8 @@ std::string address_rejection_reason(const std::vector<model::Member>& members) 
     return {};
   }
   return fmt::format(
-      "'{0}' has the address {1}, which '{2}' at {3} cannot dial: restart '{0}' with --advertise "
-      "HOST:PORT, where other machines reach it",
+      "'{0}' has the address {1}, which '{2}' at {3} cannot connect to: restart '{0}' with "
+      "--advertise HOST:PORT, using an address that other machines can reach",
       wildcard->name, wildcard->peer_address, remote->name, remote->peer_address);
 }
 

@@ -239,7 +239,7 @@ void MigrationRun::tell(const std::string& what) {
 
 void MigrationRun::fail(const base::Error& error) {
   has_ended_ = true;
-  tell("its move is interrupted, and will go on: " + error.to_string());
+  tell("its migration was interrupted and will resume: " + error.to_string());
 }
 
 }  // namespace ostraka::cluster

@@ -70,7 +70,7 @@ void MigrationRun::fence() {
                    progress_.position.clear();
                    progress_.cursor.clear();
                  }
-                 tell(targets_meta_shard(phase_) ? "it is being copied to the home shard"
+                 tell(targets_meta_shard(phase_) ? "it is being copied to the meta shard"
                                                  : "it is being copied to shards of its own");
                  begin_pass();
                });
@@ -167,7 +167,7 @@ void MigrationRun::close() {
 void MigrationRun::open_target() {
   set_fences(target(), FenceState::open, 0, [this](const MigrationFences& /*to*/) {
     if (targets_meta_shard(phase_)) {
-      tell("it is in the home shard again");
+      tell("it is in the meta shard again");
       write(Writing::drop, [this] { has_ended_ = true; });
       return;
     }
@@ -188,7 +188,7 @@ void MigrationRun::vacate_meta_shard() {
 }
 
 void MigrationRun::take_back() {
-  tell("the order was taken back");
+  tell("the migration was cancelled");
   set_fences(source(), FenceState::open, 0, [this](const MigrationFences& /*from*/) {
     targets_meta_shard(phase_) ? vacate_meta_shard()
                                : write(Writing::drop, [this] { has_ended_ = true; });

@@ -358,7 +358,7 @@ void Admin::judge(const AdminRequest& request, JoinReply& reply) {
     const auto known = std::ranges::find(members, request.name, &model::Member::name);
     if (known == members.end()) {
       reply.error = static_cast<std::uint16_t>(base::ErrorCode::not_found);
-      reply.text = "'" + request.name + "' is no member of the cluster";
+      reply.text = "'" + request.name + "' is not a member of the cluster";
       return;
     }
     asker = known->id;
@@ -433,7 +433,7 @@ void Admin::expire() {
   }
   arm();
   for (OnReply& on_reply : ended) {
-    on_reply(base::fail(base::ErrorCode::deadline_exceeded, "no answer of the leader"));
+    on_reply(base::fail(base::ErrorCode::deadline_exceeded, "no answer from the leader"));
   }
 }
 

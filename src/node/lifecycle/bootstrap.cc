@@ -70,8 +70,8 @@ std::string ClusterBootstrap::awaited_members() const {
           (missing.empty() ? "" : ", ") + describe_absent(member, find_peer(peers, member.id));
     }
   }
-  return "a new cluster begins when all its first members are there; missing: " +
-         (missing.empty() ? "nobody, another one finishes it" : missing);
+  return "a new cluster forms when all its initial members are up; missing: " +
+         (missing.empty() ? "none, another member is completing it" : missing);
 }
 
 // One round: every other member is asked once.

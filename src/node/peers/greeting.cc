@@ -104,15 +104,14 @@ void PeerHandshake::on_answer(const std::string& member, const cluster::JoinRepl
     // Each takes the other for a stranger, so the word of one does not count.
     of_another_cluster_.insert(member);
     if (of_another_cluster_.size() * 2 > node_.parts.store->members().size()) {
-      node_.fatal(
-          {base::ErrorCode::identity_mismatch,
-           "another cluster with the same names has the addresses of most members, as "
-           "after a restore: to enter it, start with --join and another, empty --data-dir"});
+      node_.fatal({base::ErrorCode::identity_mismatch,
+                   "most member addresses belong to another cluster with the same names, as after "
+                   "a restore: to join it, start with --join and a new, empty --data-dir"});
       return;
     }
     update = fmt::format(
-        "what answers for {} is of another cluster with the same names, as after a restore: stop "
-        "the one that is left over",
+        "the node answering for {} belongs to another cluster with the same names, as after a "
+        "restore: stop the leftover node",
         member);
   } else if (answer.error == static_cast<std::uint16_t>(base::ErrorCode::identity_mismatch)) {
     refuse_disk(node_, answer.text);

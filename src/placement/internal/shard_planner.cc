@@ -80,8 +80,8 @@ Verdict ShardEvaluator::verdict() {
     return verdict;
   }
   if (const ReplicaSlot* useless = useless_learner(wanted); useless != nullptr) {
-    verdict.step =
-        step(StepKind::remove_learner, useless->place->node->id, "the shard is whole without it");
+    verdict.step = step(StepKind::remove_learner, useless->place->node->id,
+                        "the shard is fully replicated without it");
     return verdict;
   }
   evaluate_replicas(wanted, verdict);
@@ -108,7 +108,7 @@ std::optional<Verdict> ShardEvaluator::verdict_on(const ReplicaMove& move) {
   for (const ReplicaSlot& seat : seats_) {
     if (!seat.voter && seat.place != &to) {
       verdict.step = step(StepKind::remove_learner, seat.place->node->id,
-                          "an operator wants the copy on " + name_of(to));
+                          "an operator requested a replica on " + name_of(to));
       return verdict;
     }
     comes = comes || !seat.voter;

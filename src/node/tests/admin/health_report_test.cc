@@ -78,7 +78,7 @@ TEST_F(KeyspaceShow, CountsOnlyTheReplicasThatTheNodesCanHold) {
   const std::string text = shown(0);
   EXPECT_THAT(text, HasSubstr("3 of 3 copies have it on disk (5 wanted)"));
   EXPECT_THAT(text, HasSubstr("(3 + 3 > 3)"));
-  EXPECT_THAT(text, Not(HasSubstr("of 5 copies")));
+  EXPECT_THAT(text, Not(::testing::ContainsRegex("of 5 (copies|replicas)")));
 }
 
 TEST_F(KeyspaceShow, AnswersIsWhatTheNodeThatWasAskedSees) {

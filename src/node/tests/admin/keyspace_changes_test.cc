@@ -51,7 +51,7 @@ TEST_F(KeyspacesTest, WhatIsWrongWithAKeyspaceIsSaid) {
   const auto show = [this] { return post(0, "keyspace/show", R"({"name":"orders"})"); };
   ASSERT_TRUE(run_until([&] { return says(show(), R"("troubles":[])"); })) << show();
   machines_[2]->crash();
-  EXPECT_TRUE(run_until([&] { return says(show(), "a copy is missing: n3 does not answer"); }))
+  EXPECT_TRUE(run_until([&] { return says(show(), "a replica is missing: n3 does not answer"); }))
       << show();
   EXPECT_TRUE(says(post(0, "keyspace/alter", R"({"name":"orders","replicas":5})"),
                    "orders: 5 replicas are wanted, there are 3 nodes for them"));

@@ -140,13 +140,13 @@ TEST_F(PlacementTest, WhereTheOnlyFreeNodeIsFullThatIsSaid) {
   const std::string nodes = ask(0, "GET", "nodes");
   EXPECT_THAT(nodes, HasSubstr(R"("draining":true,"labels":{},"irreplaceable":1,)"
                                R"("no_room":"the disk of n4 is too full)"));
-  EXPECT_THAT(nodes, HasSubstr("no node is free for a copy of 1 shard: the disk of n4"));
+  EXPECT_THAT(nodes, HasSubstr("no node is free for a replica of 1 shard: the disk of n4"));
 }
 
 TEST_F(PlacementTest, ASplitWithoutAPlaceHalvesTheLoad) {
   start_cluster();
   create(R"("name":"o","database":17,"partition":"range","replicas":1,"split_ops":0)");
-  EXPECT_THAT(post(0, "shard/split", R"({"shard":2})"), HasSubstr("'at' must say where"));
+  EXPECT_THAT(post(0, "shard/split", R"({"shard":2})"), HasSubstr("'at' must be the split point"));
   const std::size_t replica_node = who_leads();
   for (int i = 0; i < 4'500; ++i) {  // every 64th is looked at
     ASSERT_TRUE(add(replica_node, 17, i % 9 < 4 ? "a" : i % 9 < 7 ? "m" : "z", 1).has_value());
@@ -202,9 +202,9 @@ TEST_F(PlacementTest, NoSplitDividesAHashTag) {
   start_cluster();
   const std::string range = R"("name":"o","database":17,"partition":"range")";
   EXPECT_THAT(post(0, "keyspace/create", "{" + range + R"(,"split_at":["{u}m"]})"),
-              HasSubstr("cut at '{u}'"));
+              HasSubstr("split at '{u}'"));
   create(range);
-  EXPECT_THAT(post(0, "shard/split", R"({"shard":2,"at":"{u}m"})"), HasSubstr("cut at '{u}'"));
+  EXPECT_THAT(post(0, "shard/split", R"({"shard":2,"at":"{u}m"})"), HasSubstr("split at '{u}'"));
   EXPECT_THAT(post(0, "shard/split", R"({"shard":2,"at":"{u}"})"), HasSubstr(" 200 "));
   EXPECT_THAT(ask(0, "GET", "shards"), HasSubstr("split, gives 3"));
 }

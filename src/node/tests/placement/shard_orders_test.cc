@@ -161,10 +161,10 @@ TEST_F(ManualPlacementTest, TheLeadershipGoesWhereItIsWantedAndStays) {
   EXPECT_TRUE(says(post(0, "shard/transfer", body), R"("leader":")" + name(to)));
   EXPECT_TRUE(run_until([&] { return leads() == to; }));
   EXPECT_TRUE(
-      run_until([&] { return says(post(0, "shard/transfer", body), "leads shard 2 already"); }));
+      run_until([&] { return says(post(0, "shard/transfer", body), "already leads shard 2"); }));
   run_until([] { return false; }, Duration::seconds(30));
   EXPECT_EQ(leads(), to);
-  EXPECT_TRUE(says(post(0, "shard/transfer", R"({"shard":2,"to":"n4"})"), "'n4' has no copy"));
+  EXPECT_TRUE(says(post(0, "shard/transfer", R"({"shard":2,"to":"n4"})"), "'n4' has no replica"));
 }
 
 TEST_F(ManualPlacementTest, WithoutAPinWhatWasPlacedByHandStaysForAnHour) {
@@ -173,7 +173,7 @@ TEST_F(ManualPlacementTest, WithoutAPinWhatWasPlacedByHandStaysForAnHour) {
   label(3, R"("host":"m2")");
   ASSERT_TRUE(says(move(0, 3, R"(,"force":true)"), " 200 "));
   ASSERT_TRUE(says(move_until_over(0, 3), R"("state":"done")"));
-  EXPECT_TRUE(says(ask(0, "GET", "nodes"), "orders: shard 2 has two copies with the same host"));
+  EXPECT_TRUE(says(ask(0, "GET", "nodes"), "orders: shard 2 has two replicas with the same host"));
   EXPECT_FALSE(is_pinned());
   EXPECT_TRUE(says(unpin(), "shard 2 is not pinned"));
   skip_two_hours();
@@ -236,8 +236,9 @@ TEST_F(ManualPlacementTest, WhatWouldHarmOrMakesNoSenseIsRefusedInWords) {
   EXPECT_TRUE(says(post(0, "shard/move", R"({"shard":2,"from":"n1","to":"n9"})"), "'n9'"));
   EXPECT_TRUE(says(post(0, "shard/move", R"({"shard":2,"to":"n4"})"), "'from'"));
   EXPECT_TRUE(says(post(0, "shard/move", "[[[["), "'shard'"));
-  EXPECT_TRUE(says(move(0, 1), "'n2' has a copy of shard 2 already"));
-  EXPECT_TRUE(says(move(3, 0), "'n4' has no copy of shard 2: n1, n2 and n3 have"));
+  EXPECT_TRUE(says(move(0, 1), "'n2' already has a replica of shard 2"));
+  EXPECT_TRUE(
+      says(move(3, 0), "'n4' has no replica of shard 2: its replicas are on n1, n2 and n3"));
 
   ASSERT_TRUE(says(post(0, "node/change", R"({"name":"n4","labels":{"host":"m2"}})"), " 200 "));
   ASSERT_TRUE(says(post(0, "node/change", R"({"name":"n2","labels":{"host":"m2"}})"), " 200 "));
@@ -248,13 +249,13 @@ TEST_F(ManualPlacementTest, WhatWouldHarmOrMakesNoSenseIsRefusedInWords) {
   EXPECT_TRUE(says(move(1, 3), "ostraka node undrain n4"));
   ASSERT_TRUE(says(post(0, "node/change", R"({"name":"n4","draining":false})"), " 200 "));
   EXPECT_TRUE(says(move(0, 3, R"(,"force":true)"), " 200 "));
-  EXPECT_TRUE(says(move(2, 3), "on its way from 'n1' to 'n4'"));
+  EXPECT_TRUE(says(move(2, 3), "being moved from 'n1' to 'n4'"));
   EXPECT_TRUE(says(move_until_over(0, 3), R"("state":"done")"));
 
   const std::size_t other = leads() == 1 ? 2 : 1;
   machines_[3]->crash();
   run_until([] { return false; }, Duration::seconds(4));
-  EXPECT_TRUE(says(move(other, 0), "the copy of shard 2 on 'n4' does not answer"));
+  EXPECT_TRUE(says(move(other, 0), "the replica of shard 2 on 'n4' does not answer"));
   EXPECT_TRUE(says(post(other == 1 ? 2 : 1, "shard/transfer", R"({"shard":2,"to":"n4"})"),
                    "'n4' does not answer"));
 }

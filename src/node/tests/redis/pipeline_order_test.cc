@@ -154,7 +154,7 @@ TEST_F(PipelinedWrites, TheSettingNeedsALogAndClusterVersionFour) {
   const std::string fields = R"({"name":"p","database":18,"pipeline_order":)";
   EXPECT_THAT(post(1, "keyspace/create", fields + R"("any"})"), HasSubstr("connection or per-key"));
   EXPECT_THAT(post(1, "keyspace/create", fields + R"("connection","replication":"leaderless"})"),
-              HasSubstr("not for a leaderless keyspace"));
+              HasSubstr("does not apply to a leaderless keyspace"));
   Options old;
   old.version_known = model::ClusterVersion(3);
   start(3, std::move(old));

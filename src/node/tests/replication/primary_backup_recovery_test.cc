@@ -77,7 +77,7 @@ TEST_P(AloneRecovery, GoesOnFromTheBackupThatWasLeftOut) {
   machines_[primary]->crash();
   start(backup, one_of_five());
   wait(4);
-  EXPECT_THAT(recover(backup, ""), HasSubstr("insist with --force"));
+  EXPECT_THAT(recover(backup, ""), HasSubstr("or use --force"));
   expect_recovered(backup, primary);
 }
 

@@ -35,9 +35,9 @@ TEST_F(PrimaryBackupKeyspace, IsNeitherSplitNorMerged) {
   for (const auto& [request, body, reason] :
        {std::tuple{"shard/split", R"({"shard":1000000002,"at":"c"})", "with consensus are split"},
         {"shard/merge", R"({"shard":1000000002})", "with consensus are merged"},
-        {"keyspace/alter", R"({"name":"audit","split_ops":9})", "keeps the shards"},
+        {"keyspace/alter", R"({"name":"audit","split_ops":9})", "keeps its initial shards"},
         {"keyspace/create", R"({"name":"b","database":22,"replication":"chain","split_bytes":9})",
-         "keeps the shards"},
+         "keeps its initial shards"},
         {"keyspace/create",
          R"({"name":"b","database":22,"replication":"primary-backup","replicas":4})",
          "each write needs 4 nodes, and 3"}}) {

@@ -88,7 +88,7 @@ TEST_F(EngineTest, OfTwoThatFormAClusterOneGivesUp) {
   ASSERT_TRUE(one_.start("multi-paxos").has_value());
   ASSERT_TRUE(two_.start("").has_value());
   ASSERT_TRUE(run_until([this] { return two_.fatal.has_value(); }));
-  expect_refused(two_.fatal, "'n1' has the replication engine multi-paxos, this node raft");
+  expect_refused(two_.fatal, "'n1' uses the replication engine multi-paxos, this node raft");
   EXPECT_FALSE(one_.fatal.has_value());
   two_.crash();
   two_.disk = std::make_unique<sim_ports::SimDisk>();
@@ -103,7 +103,7 @@ TEST_F(EngineTest, ANodeThatDemandsAnotherIsNotAdmitted) {
   ASSERT_TRUE(three_.start("multi-paxos", "n1:7").has_value());
   ASSERT_TRUE(run_until([this] { return three_.fatal.has_value(); }));
   expect_refused(three_.fatal,
-                 "the cluster has the replication engine raft, this node multi-paxos");
+                 "the cluster uses the replication engine raft, this node multi-paxos");
   const Machine& leader = one_.leads() ? one_ : two_;
   const replica::Replica* replica = leader.node->store()->find(model::ShardId(1));
   EXPECT_TRUE(replica->protocol().configuration().learners.empty());

@@ -440,7 +440,7 @@ TEST_F(MergeTest, WhatCannotBeMergedIsRefused) {
   const auto refused = [this](const std::string& body) { return post(0, "shard/merge", body); };
   EXPECT_NE(refused("{}").find(" 400 "), std::string::npos);
   EXPECT_NE(refused(R"({"shard":9})").find(" 404 "), std::string::npos);
-  EXPECT_NE(refused(R"({"shard":3})").find("the last one of its keyspace"), std::string::npos);
+  EXPECT_NE(refused(R"({"shard":3})").find("the last shard of its keyspace"), std::string::npos);
 }
 
 }  // namespace

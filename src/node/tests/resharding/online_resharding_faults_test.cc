@@ -163,11 +163,11 @@ class RecoveredTarget : public PrepareWorldTest {
 TEST_F(RecoveredTarget, IsFilledAgainThoughTheRunHasNoticedNothing) {
   recover();
   expect_all_keys();
-  EXPECT_EQ(log().count("is interrupted"), 0U);
+  EXPECT_EQ(log().count("was interrupted"), 0U);
 }
 
 TEST_F(RecoveredTarget, IsFilledAgainByARunThatWouldGoOnWhereTheLastOneEnded) {
-  ASSERT_TRUE(run_until([this] { return log().count("is interrupted") > 0; }));
+  ASSERT_TRUE(run_until([this] { return log().count("was interrupted") > 0; }));
   recover();
   expect_all_keys();
 }

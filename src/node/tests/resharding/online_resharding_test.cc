@@ -105,8 +105,8 @@ TEST_F(Resharding, FlushallEmptiesItAndUnshardedOnlyCommandsAreRefused) {
   EXPECT_THAT(pipeline(0, {"SWAPDB 0 1", "KEYS *", "SWAPDB 1 0"}), ElementsAre("OK", "a z", "OK"));
   EXPECT_THAT(pipeline(0, {"REPLCONF rdb-only 1 capa eof", "SYNC"}),
               ElementsAre("OK", HasSubstr("ostraka export")));
-  EXPECT_THAT(post(0, "keyspace/drop", R"({"name":"db0"})"), HasSubstr("always there"));
-  EXPECT_THAT(order("slots"), HasSubstr("make it whole first"));
+  EXPECT_THAT(post(0, "keyspace/drop", R"({"name":"db0"})"), HasSubstr("cannot be dropped"));
+  EXPECT_THAT(order("slots"), HasSubstr("unshard it first"));
   EXPECT_THAT(pipeline(0, {"FLUSHALL", "DBSIZE", "SELECT 0", "DBSIZE"}),
               ElementsAre("OK", "0", "OK", "0"));
 }
@@ -221,10 +221,10 @@ TEST_F(Resharding, AFlushDuringMigrationRestartsTheCopy) {
 
 TEST_F(Resharding, WrongOrdersSayWhatWouldBeRight) {
   EXPECT_THAT(order("hash"), HasSubstr("'range', 'slots' or 'whole'"));
-  EXPECT_THAT(order("whole", R"(,"replicas":3)"), HasSubstr("nothing else"));
+  EXPECT_THAT(order("whole", R"(,"replicas":3)"), HasSubstr("no other settings"));
   EXPECT_THAT(order("range", R"(,"shards":3)"), HasSubstr("split_at"));
   EXPECT_THAT(order("range", R"(,"new_name":"o")"), HasSubstr("--as"));
-  EXPECT_THAT(post(0, "keyspace/alter", R"({"name":"0","replicas":1})"), HasSubstr("is whole"));
+  EXPECT_THAT(post(0, "keyspace/alter", R"({"name":"0","replicas":1})"), HasSubstr("is unsharded"));
   EXPECT_THAT(post(0, "keyspace/alter", R"({"name":"o","partition":"whole"})"),
               HasSubstr("cannot change"));
   EXPECT_THAT(order("whole"), HasSubstr(" 200 "));

@@ -105,7 +105,7 @@ TEST_F(CommitWait, WhatCannotBeIsRefused) {
                 HasSubstr("must be a number from 0 to 1000"));
   }
   EXPECT_THAT(post(1, "keyspace/alter", R"({"name":"0","commit_wait_ms":5})"),
-              HasSubstr("is whole"));
+              HasSubstr("is unsharded"));
   const std::string fields = R"({"name":"p","database":18,"commit_wait_ms":5)";
   EXPECT_THAT(post(1, "keyspace/create", fields + R"(,"replication":"leaderless"})"),
               HasSubstr("'commit_wait_ms'"));

@@ -97,7 +97,7 @@ TEST_F(History, WhatCannotBeIsRefused) {
     return machines_[3]->ready && replica(3)->cluster_version() == model::ClusterVersion(2);
   }));
   EXPECT_THAT(post(3, "keyspace/alter", R"({"name":"0","history_ms":5})"),
-              HasSubstr("from cluster version 3 on"));
+              HasSubstr("needs cluster version 3"));
   EXPECT_THAT(post(3, "keyspace/show", R"({"name":"0"})"), Not(HasSubstr("error")));
 }
 
