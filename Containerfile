@@ -1,4 +1,4 @@
-# The server in a container; how to build and run it: docs/installation.md
+# Container image of the server. See docs/guides/installation.md.
 FROM debian:13 AS build
 COPY . /src
 WORKDIR /src

@@ -1,11 +1,10 @@
 #!/usr/bin/env python3
-"""Writes the Grafana dashboard ostraka.json beside it: the panels are told here, Grafana's form of
-them is made.
+"""Generates the Grafana dashboard ostraka.json from the panels defined here.
 
     packaging/grafana/dashboard.py [--check]
 
---check writes nothing and ends with 1 when the file is not up to date, when a metric is not in
-docs/metrics.md, or when a rate is taken of something that is no counter."""
+--check writes nothing. It exits with 1 if the file is out of date, if a metric is missing from
+docs/reference/metrics.md, or if rate() is applied to a gauge."""
 
 import dataclasses
 import json
@@ -16,7 +15,7 @@ import typing
 
 FOLDER = pathlib.Path(__file__).resolve().parent
 DASHBOARD = FOLDER / "ostraka.json"
-METRICS = FOLDER.parent.parent / "docs" / "metrics.md"
+METRICS = FOLDER.parent.parent / "docs" / "reference" / "metrics.md"
 SOURCE = {"type": "prometheus", "uid": "${source}"}
 COLUMNS = 24  # of Grafana's grid
 JSON = dict[str, typing.Any]
@@ -24,22 +23,22 @@ JSON = dict[str, typing.Any]
 
 @dataclasses.dataclass(frozen=True)
 class Panel:
-    """`curves`: what a legend says, and the expression; `@` stands for the chosen nodes."""
+    """`curves` maps legends to expressions, in which `@` stands for the selected nodes."""
     title: str
-    told: str
+    description: str
     unit: str
     curves: dict[str, str]
     kind: str = "timeseries"
-    alarm_from: float | None = None  # of a number: red from here on
+    alarm_from: float | None = None  # a stat panel turns red at this value
 
 
 NODE = "{{instance}}"
 PER_SECOND = "[$__rate_interval]"
 
 
-def number(title: str, told: str, expression: str, alarm_from: float | None = None,
+def number(title: str, description: str, expression: str, alarm_from: float | None = None,
            unit: str = "none") -> Panel:
-    return Panel(title, told, unit, {"": expression}, "stat", alarm_from)
+    return Panel(title, description, unit, {"": expression}, "stat", alarm_from)
 
 
 def rate_of(metric: str, by: str = "") -> str:
@@ -54,65 +53,67 @@ def latency(share: float, by: str) -> str:
 
 ROWS: dict[str, list[Panel]] = {
     "At a glance": [
-        number("Nodes", "that answer", "sum(ostraka_up@)"),
+        number("Nodes", "Nodes that respond", "sum(ostraka_up@)"),
         number("Without a leader",
-               "nodes that wait for one of databases 0 to 15; /status and the log say for whom",
+               "Nodes that know no leader of the meta shard; /status names the missing voters",
                "count(ostraka_leader_known@ == 0) or vector(0)", 1),
-        number("Shards without a leader", "of keyspaces, as the node sees it that misses the most",
+        number("Shards without a leader", "The highest count that any node reports",
                "max(ostraka_shards_without_leader@)", 1),
-        number("Shards with too few copies", "of keyspaces; 'ostraka status' says why",
+        number("Under-replicated shards", "'ostraka status' shows the reason",
                "max(ostraka_shards_under_replicated@)", 1),
-        number("Data damaged", "nodes with damaged data that has not been replaced yet",
+        number("Data damaged", "Nodes with damaged data that has not been replaced yet",
                "sum(ostraka_data_damaged@)", 1),
-        number("Disk full or slow", "nodes whose log cannot grow, or is too slow for a leader",
+        number("Disk full or slow", "Nodes whose log cannot grow, or is too slow for a leader",
                "sum(ostraka_disk_full@) + sum(ostraka_disk_slow@)", 1),
-        number("Least room on a disk", "on the file system of a data directory",
+        number("Lowest free disk space", "On the file system of any data directory",
                "min(ostraka_disk_free_bytes@)", unit="bytes"),
-        number("Certificates end in", "the first of all nodes; empty without TLS",
+        number("Certificates expire in", "The earliest expiry of any node; empty without TLS",
                "min(ostraka_tls_certificate_end_seconds@ < Inf) - time()", unit="s"),
     ],
     "Clients": [
-        Panel("Commands", "answered in a second, by command", "ops",
+        Panel("Commands", "Commands per second", "ops",
               {"{{command}}": rate_of("ostraka_redis_commands_total", "command")}),
-        Panel("Time of a command", "from the parsed request to the finished reply, all commands",
+        Panel("Command latency", "From the parsed request to the finished reply, all commands",
               "s", {"p50": latency(0.5, "le"), "p99": latency(0.99, "le"),
                     "p99.9": latency(0.999, "le")}),
-        Panel("p99 by command", "the command that takes longest stands out here", "s",
+        Panel("p99 by command", "99th percentile latency of each command", "s",
               {"{{command}}": latency(0.99, "le, command")}),
-        Panel("Errors and refusals", "a second; unknown outcomes: writes that may have been done",
+        Panel("Errors and rejections", "Per second; a write with an unknown outcome may be applied",
               "ops", {"error replies": rate_of("ostraka_redis_error_replies_total", "job"),
                       "busy": rate_of("ostraka_router_busy_total", "job"),
                       "unknown outcomes": rate_of("ostraka_router_unknown_outcomes_total", "job"),
-                      "deadlines": rate_of("ostraka_router_deadlines_total", "job")}),
-        Panel("Connections", "of Redis clients", "none", {NODE: "ostraka_redis_connections@"}),
-        Panel("Memory that clients keep busy", "at 1 the connection that rests longest is cut",
+                      "timeouts": rate_of("ostraka_router_deadlines_total", "job")}),
+        Panel("Connections", "Open Redis connections", "none",
+              {NODE: "ostraka_redis_connections@"}),
+        Panel("Client memory", "At 100 %, the longest idle connection is closed",
               "percentunit", {NODE: "ostraka_client_memory_bytes@ / "
                               "ostraka_client_memory_limit_bytes@"}),
     ],
     "Replication": [
-        Panel("Leader", "of databases 0 to 15", "none", {NODE: "ostraka_raft_leader@"}),
-        Panel("Elections", "of databases 0 to 15 within five minutes; at rest there are none",
+        Panel("Leader", "Leader of the meta shard", "none", {NODE: "ostraka_raft_leader@"}),
+        Panel("Elections", "Meta shard elections in five minutes; normally none",
               "none", {NODE: "changes(ostraka_raft_term@[5m])"}),
-        Panel("Lag", "entries of databases 0 to 15 that are committed and not applied", "none",
+        Panel("Lag", "Meta shard entries that are committed but not applied", "none",
               {NODE: "ostraka_raft_lag_entries@"}),
-        Panel("Peers without a connection", "as each node sees it", "none",
+        Panel("Disconnected peers", "As seen by each node", "none",
               {NODE: "count by (instance) (ostraka_peer_connected@ == 0) or "
                      "sum by (instance) (0 * ostraka_up@)"}),
-        Panel("Round trip between nodes", "the last ping", "s",
+        Panel("Round trip between nodes", "Round-trip time of the last ping", "s",
               {"{{instance}} to {{peer}}": "ostraka_peer_round_trip_seconds@"}),
-        Panel("Shards led", "of keyspaces; an even share is what the cluster works towards",
+        Panel("Leaders per node", "Shards of keyspaces; the cluster balances their leaders",
               "none", {NODE: "ostraka_shards_led@"}),
     ],
     "Nodes": [
-        Panel("Event loop", "share of the time in which it is busy; near 1 clients wait",
+        Panel("Event loop", "Utilization; near 100 %, clients wait",
               "percentunit", {NODE: rate_of("ostraka_reactor_busy_seconds_total")}),
-        Panel("Processor", "cores in use", "none",
+        Panel("CPU", "Cores in use", "none",
               {NODE: rate_of("ostraka_process_cpu_seconds_total")}),
-        Panel("Memory", "resident", "bytes", {NODE: "ostraka_process_resident_bytes@"}),
-        Panel("Flushes of the log", "durable writes in a second, each for many commands", "ops",
+        Panel("Memory", "Resident memory", "bytes", {NODE: "ostraka_process_resident_bytes@"}),
+        Panel("Log syncs", "Durable writes per second; each covers many commands", "ops",
               {NODE: rate_of("ostraka_log_syncs_total")}),
-        Panel("Log written", "a second", "Bps", {NODE: rate_of("ostraka_log_bytes_written_total")}),
-        Panel("On disk", "tables, large values and the log", "bytes",
+        Panel("Log throughput", "Bytes written per second", "Bps",
+              {NODE: rate_of("ostraka_log_bytes_written_total")}),
+        Panel("Disk usage", "Tables, large values and the log", "bytes",
               {NODE: "ostraka_engine_disk_bytes@ + ostraka_log_live_bytes@"}),
     ],
 }
@@ -122,7 +123,7 @@ def expression_of(text: str) -> str:
     return text.replace("@", '{instance=~"$instance"}')
 
 
-def drawn(panel: Panel, number_of_it: int, place: JSON) -> JSON:
+def drawn(panel: Panel, panel_id: int, place: JSON) -> JSON:
     steps: list[JSON] = [{"color": "green", "value": None}]
     if panel.alarm_from is not None:
         steps.append({"color": "red", "value": panel.alarm_from})
@@ -132,8 +133,9 @@ def drawn(panel: Panel, number_of_it: int, place: JSON) -> JSON:
         options = {"reduceOptions": {"calcs": ["lastNotNull"]}, "graphMode": "none",
                    "colorMode": "value" if panel.alarm_from is None else "background"}
     return {
-        "id": number_of_it, "type": panel.kind, "title": panel.title, "description": panel.told,
-        "datasource": SOURCE, "gridPos": place, "options": options,
+        "id": panel_id, "type": panel.kind, "title": panel.title,
+        "description": panel.description, "datasource": SOURCE, "gridPos": place,
+        "options": options,
         "fieldConfig": {"defaults": {"unit": panel.unit, "min": 0,
                                      "thresholds": {"mode": "absolute", "steps": steps}},
                         "overrides": []},
@@ -170,7 +172,7 @@ def dashboard() -> JSON:
 
 
 def documented() -> dict[str, str]:
-    """The type of each metric in docs/metrics.md."""
+    """The type of each metric in docs/reference/metrics.md."""
     types: dict[str, str] = {}
     for line in METRICS.read_text(encoding="utf-8").splitlines():
         cells = [cell.strip() for cell in line.split("|")]
@@ -187,7 +189,7 @@ def faults() -> list[str]:
             for function, name in re.findall(r"(\w+\()?(ostraka_\w+)", text):
                 kind = types.get(name) or types.get(name.removesuffix("_bucket"))
                 if kind is None:
-                    found.append(f"{panel.title}: {name} is not in docs/metrics.md")
+                    found.append(f"{panel.title}: {name} is not in docs/reference/metrics.md")
                 elif (function == "rate(") != (kind in ("counter", "histogram")):
                     found.append(f"{panel.title}: {name} is a {kind}")
     return found

@@ -82,7 +82,7 @@ def problems_while_full(cluster, acknowledged, must_tell=False):
         if wrote != "OK" and not wrote.startswith(("DISKFULL", "BUSY", "UNKNOWN")):
             problems.append(f"a write through {node.name} is refused with: {wrote}")
         # An engine that ran out of space on its own (a compaction) is reopened, and may have to
-        # apply its log again before it answers (docs/operations.md).
+        # apply its log again before it answers (docs/guides/recovery.md).
         if read != "OK" and not (must_tell and read.startswith("TRYAGAIN")):
             problems.append(f"a read through {node.name} is refused with: {read}")
     if must_tell:

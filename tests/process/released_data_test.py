@@ -85,7 +85,7 @@ def check_archive(archive):
 
 
 def check_copy_of_one_directory():
-    """What docs/upgrade.md advises at cluster version 1, which has no backups: a copy of one
+    """What docs/guides/upgrade.md advises at cluster version 1, which has no backups: a copy of one
     stopped node's directory becomes a new cluster."""
     with Cluster(1) as cluster:
         old = pathlib.Path(cluster.folder) / "old"

@@ -9,7 +9,7 @@ import time
 from harness import ENGINE, Cluster, RedisError
 from program import order, run
 
-METRICS_PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "metrics.md"
+METRICS_PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "reference" / "metrics.md"
 
 
 def check_every_node_serves(cluster):
@@ -34,8 +34,9 @@ def check_version(cluster):
 
 
 def documented_metrics():
-    """Name to type, from docs/metrics.md."""
-    rows = re.findall(r"^\| (`ostraka[^|]*) \| (\w+) \|", METRICS_PAGE.read_text(), re.MULTILINE)
+    """Name to type, for a cluster without leaderless keyspaces."""
+    page = METRICS_PAGE.read_text().partition("## Leaderless keyspaces")[0]
+    rows = re.findall(r"^\| (`ostraka[^|]*) \| (\w+) \|", page, re.MULTILINE)
     return {name: kind for names, kind in rows for name in re.findall(r"`(\w+)`", names)}
 
 

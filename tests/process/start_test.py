@@ -278,7 +278,7 @@ def check_manual():
     assert "\\-\\-cache\\-mb" in page, page
     code, _, error = run("manual", "serve")
     assert code == 2 and "unknown command 'serve'" in error, error
-    document = pathlib.Path(__file__).resolve().parents[2] / "docs" / "configuration.md"
+    document = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/configuration.md"
     begin, end = (f"<!-- ostraka manual --table server: {word} -->\n" for word in ("begin", "end"))
     table = document.read_text().partition(begin)[2].partition(end)[0]
     assert table == run("manual", "--table", "server")[1], (

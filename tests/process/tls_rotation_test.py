@@ -1,5 +1,5 @@
-"""Three nodes move to another authority as docs/operations.md says, meet half-written files, and
-outlive their certificates. None is restarted for it, no connection of a client is lost, and after
+"""Three nodes rotate their CA as docs/guides/certificates.md says, meet half-written files, and
+outlive their certificates. No node is restarted for it, no client connection is lost, and after
 every step a write through each node is acknowledged."""
 
 import pathlib
