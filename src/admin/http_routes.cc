@@ -1,7 +1,7 @@
 #include "admin/http_routes.h"
 
 #include "admin/status/restore_status.h"
-#include "cluster/controller/ring_manager.h"
+#include "cluster/controller/ring_controller.h"
 #include "cluster/json_text.h"
 
 #include <nlohmann/json.hpp>
@@ -52,7 +52,7 @@ bool is_authorised(const Request& request, const std::string& password) {
 }
 
 // Answers with the text of the administrative request when it is done.
-cluster::Admin::OnReply replying(Responder responder) {
+cluster::AdminService::OnReply replying(Responder responder) {
   return [responder = std::move(responder)](base::Result<std::string> result) mutable {
     if (result.has_value()) {
       responder.respond({.status = 200, .content_type = kJson, .body = *result + "\n"});
@@ -62,7 +62,8 @@ cluster::Admin::OnReply replying(Responder responder) {
   };
 }
 
-cluster::Admin::OnReply as_seen_here(const RouteTargets& node, cluster::Admin::OnReply reply) {
+cluster::AdminService::OnReply as_seen_here(const RouteTargets& node,
+                                            cluster::AdminService::OnReply reply) {
   return [node, reply = std::move(reply)](base::Result<std::string> result) mutable {
     if (result.has_value() && !node.alive.expired()) {
       result = cluster::with_local_view(*std::move(result), node.store, node.leaderless);
@@ -131,7 +132,7 @@ void add_keyspace_routes(gateway::http::Server& server, const RouteTargets& node
     server.route(route.method, std::string("/admin/") + route.what,
                  [node, what = route.what](const Request& request, Responder responder) {
                    if (may_administer(node, request, responder)) {
-                     cluster::Admin::OnReply reply = replying(std::move(responder));
+                     cluster::AdminService::OnReply reply = replying(std::move(responder));
                      node.admin.execute({.op = cluster::AdminOp::keyspaces,
                                          .name = std::string(request.body),
                                          .address = what},

@@ -34,7 +34,7 @@ class StatusSource {
 
 // The parts of a node that the routes use. All of them outlive the server.
 struct RouteTargets {
-  cluster::Admin& admin;
+  cluster::AdminService& admin;
   cluster::ConsistencyChecks& checks;
   store::Store& store;
   leaderless::Service& leaderless;

@@ -29,8 +29,8 @@ std::span<const Part> with_timestamps(std::span<const Part> parts) {
   return {parts.begin(), std::ranges::find_if(parts, is_leaderless, &Part::keyspace)};
 }
 
-std::vector<Hold> holds_of(std::span<const Part> parts) {
-  std::vector<Hold> holds;
+std::vector<RetentionHold> holds_of(std::span<const Part> parts) {
+  std::vector<RetentionHold> holds;
   for (const Part& part : with_timestamps(parts)) {
     holds.push_back({part.keyspace.id, part.since});
   }
@@ -39,7 +39,8 @@ std::vector<Hold> holds_of(std::span<const Part> parts) {
 
 class BackupRun {
  public:
-  BackupRun(port::FileSystem& files, Source& source, Watcher& watcher, const CreateOptions& options)
+  BackupRun(port::FileSystem& files, Source& source, ProgressListener& watcher,
+            const CreateOptions& options)
       : files_(files), source_(source), watcher_(watcher), options_(options) {}
 
   base::Result<Manifest> run() {
@@ -56,12 +57,12 @@ class BackupRun {
       if (tried == kTimestampAttemptsMax) {
         return std::unexpected(done.error());
       }
-      watcher_.tell(fmt::format("restarting the backup: {}", done.error().context));
+      watcher_.report(fmt::format("restarting the backup: {}", done.error().context));
       watcher_.pause();
       done = begin();
     }
     OSTRAKA_TRY(done);
-    source_.let_go(point_.timestamp, holds_of(point_.parts));
+    source_.release_holds(point_.timestamp, holds_of(point_.parts));
     return std::move(point_);
   }
 
@@ -73,8 +74,8 @@ class BackupRun {
     }
     OSTRAKA_ASSIGN(chain_, folder_.chain(folder_.latest()));
     if (chain_.size() >= kChainMax) {
-      watcher_.tell(fmt::format("the chain already has {} restore points: creating a full backup",
-                                kChainMax));
+      watcher_.report(fmt::format("the chain already has {} restore points: creating a full backup",
+                                  kChainMax));
       chain_.clear();
     }
     return {};
@@ -106,8 +107,8 @@ class BackupRun {
       return lost("too long ago");
     }
     OSTRAKA_TRY(renew());
-    watcher_.tell(fmt::format("resuming point {} at {} after {} files", point_.number,
-                              format_timestamp(point_.timestamp), listed_files().size()));
+    watcher_.report(fmt::format("resuming point {} at {} after {} files", point_.number,
+                                format_timestamp(point_.timestamp), listed_files().size()));
     return fill();
   }
 
@@ -136,13 +137,13 @@ class BackupRun {
     const codec::Timestamp from = before == nullptr ? kFullRetention : before->timestamp;
     OSTRAKA_ASSIGN(const std::uint64_t history_ms, source_.meta_shard_history_ms());
     OSTRAKA_ASSIGN(const std::vector<Part> listed, parts_at(0, history_ms));
-    std::vector<Hold> holds;
+    std::vector<RetentionHold> holds;
     holds.reserve(listed.size());
     for (const Part& part : with_timestamps(listed)) {
       // Without a policy there may be a past as well, of other readers; nobody has asked for it.
       holds.push_back({part.keyspace.id, part.keyspace.history_ms == 0 ? 0 : from});
     }
-    OSTRAKA_ASSIGN(const auto fixed, source_.fix(holds));
+    OSTRAKA_ASSIGN(const auto fixed, source_.choose_timestamps(holds));
     point_.timestamp = fixed.front().timestamp;
     OSTRAKA_ASSIGN(point_.parts, parts_at(point_.timestamp, history_ms));
     if (!std::ranges::equal(point_.parts, listed, [](const Part& then, const Part& before) {
@@ -266,7 +267,7 @@ class BackupRun {
 
   // Gives the rows of the answer.
   static std::optional<codec::MvccRows> note_absent(base::ByteView answer, Part& part) {
-    const std::optional<codec::GatheredRows> gathered = codec::read_gathered_rows(answer);
+    const std::optional<codec::MergedKeyRows> gathered = codec::read_merged_key_rows(answer);
     if (!gathered.has_value()) {
       return std::nullopt;
     }
@@ -308,7 +309,7 @@ class BackupRun {
 
   port::FileSystem& files_;
   Source& source_;
-  Watcher& watcher_;
+  ProgressListener& watcher_;
   const CreateOptions& options_;
   Folder folder_;
   std::string cluster_;
@@ -320,7 +321,7 @@ class BackupRun {
 
 }  // namespace
 
-base::Result<Manifest> create(port::FileSystem& files, Source& source, Watcher& watcher,
+base::Result<Manifest> create(port::FileSystem& files, Source& source, ProgressListener& watcher,
                               const CreateOptions& options) {
   return BackupRun(files, source, watcher, options).run();
 }

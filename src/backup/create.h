@@ -14,7 +14,7 @@
 namespace ostraka::backup {
 
 // What a keyspace keeps from a moment on stays for the lease; 0: from now on.
-struct Hold {
+struct RetentionHold {
   model::KeyspaceId keyspace;
   codec::Timestamp from = 0;
 };
@@ -35,31 +35,31 @@ class Source {
   [[nodiscard]] virtual base::Result<std::vector<model::KeyspaceRecord>> keyspaces(
       codec::Timestamp timestamp) = 0;
   // One for each keyspace. They are held for some seconds only.
-  [[nodiscard]] virtual base::Result<std::vector<codec::SnapshotTimestamp>> fix(
-      std::span<const Hold> holds) = 0;
+  [[nodiscard]] virtual base::Result<std::vector<codec::SnapshotTimestamp>> choose_timestamps(
+      std::span<const RetentionHold> holds) = 0;
   // The lease of the point with this moment begins, or does so anew.
   [[nodiscard]] virtual base::Result<std::vector<codec::SnapshotTimestamp>> renew(
-      codec::Timestamp timestamp, std::span<const Hold> holds) = 0;
+      codec::Timestamp timestamp, std::span<const RetentionHold> holds) = 0;
   // It ends; should that fail, by itself.
-  virtual void let_go(codec::Timestamp timestamp, std::span<const Hold> holds) = 0;
+  virtual void release_holds(codec::Timestamp timestamp, std::span<const RetentionHold> holds) = 0;
   // The next ones of the part, as codec::read_mvcc_rows() takes them.
   [[nodiscard]] virtual base::Result<std::string> rows(const Part& part, codec::Timestamp timestamp,
                                                        const Place& place) = 0;
-  // The same of a leaderless one, as codec::read_gathered_rows() takes them.
+  // The same of a leaderless one, as codec::read_merged_key_rows() takes them.
   [[nodiscard]] virtual base::Result<std::string> gather(const Part& part, const Place& place) = 0;
 };
 
 // Whoever waits for the backup.
-class Watcher {
+class ProgressListener {
  public:
-  Watcher() = default;
-  Watcher(const Watcher&) = delete;
-  Watcher& operator=(const Watcher&) = delete;
-  virtual ~Watcher() = default;
+  ProgressListener() = default;
+  ProgressListener(const ProgressListener&) = delete;
+  ProgressListener& operator=(const ProgressListener&) = delete;
+  virtual ~ProgressListener() = default;
 
   [[nodiscard]] virtual std::int64_t now_ms() = 0;
   // What was decided, for people.
-  virtual void tell(const std::string& line) = 0;
+  virtual void report(const std::string& line) = 0;
   // Behind each answer, with its bytes. May take its time: that is the pace.
   virtual void on_rows(const Manifest& point, std::size_t bytes) = 0;
   // In front of another attempt.
@@ -76,6 +76,7 @@ struct CreateOptions {
 // Errors: identity_mismatch (the folder is another cluster's), corruption (of what the point would
 // stand on), those of the source and of the files.
 [[nodiscard]] base::Result<Manifest> create(port::FileSystem& files, Source& source,
-                                            Watcher& watcher, const CreateOptions& options);
+                                            ProgressListener& watcher,
+                                            const CreateOptions& options);
 
 }  // namespace ostraka::backup

@@ -35,7 +35,7 @@ model::KeyspaceRecord keyspace_named(std::string name, model::KeyspaceId id,
   return {.id = id, .name = std::move(name), .database = database, .spread = {}};
 }
 
-class MapCluster final : public Source, public Watcher {
+class MapCluster final : public Source, public ProgressListener {
  public:
   struct State {
     std::vector<model::KeyspaceRecord> keyspaces = {keyspace_named("orders", kOrders, 17)};
@@ -47,7 +47,8 @@ class MapCluster final : public Source, public Watcher {
   base::Result<std::vector<model::KeyspaceRecord>> keyspaces(codec::Timestamp at) override {
     return (at == 0 ? now : kept.at(at)).keyspaces;
   }
-  base::Result<std::vector<codec::SnapshotTimestamp>> fix(std::span<const Hold> holds) override {
+  base::Result<std::vector<codec::SnapshotTimestamp>> choose_timestamps(
+      std::span<const RetentionHold> holds) override {
     if (before_fix) {
       std::exchange(before_fix, nullptr)();
     }
@@ -56,16 +57,18 @@ class MapCluster final : public Source, public Watcher {
     return std::vector(holds.size(),
                        codec::SnapshotTimestamp{.timestamp = timestamp, .since = since});
   }
-  base::Result<std::vector<codec::SnapshotTimestamp>> renew(codec::Timestamp /*moment*/,
-                                                            std::span<const Hold> holds) override {
+  base::Result<std::vector<codec::SnapshotTimestamp>> renew(
+      codec::Timestamp /*moment*/, std::span<const RetentionHold> holds) override {
     ++renewals;
     EXPECT_FALSE(holds.empty());
-    for (const Hold& hold : holds) {
+    for (const RetentionHold& hold : holds) {
       held.insert(hold.keyspace);
     }
     return std::vector(holds.size(), codec::SnapshotTimestamp{.since = since});
   }
-  void let_go(codec::Timestamp of, std::span<const Hold> /*holds*/) override { given_back = of; }
+  void release_holds(codec::Timestamp of, std::span<const RetentionHold> /*holds*/) override {
+    given_back = of;
+  }
   // The cursor is the kind and the next key.
   base::Result<std::string> rows(const Part& part, codec::Timestamp at,
                                  const Place& place) override {
@@ -94,13 +97,13 @@ class MapCluster final : public Source, public Watcher {
     OSTRAKA_ASSIGN(const std::string told, rows(part, timestamp, place));
     std::string answer;
     codec::ResultWriter out(answer);
-    codec::write_gathered_rows(
+    codec::write_merged_key_rows(
         {.absent = absent, .rows = codec::read_mvcc_rows(told).value_or(codec::MvccRows())}, out);
     return answer;
   }
 
   std::int64_t now_ms() override { return clock_ms; }
-  void tell(const std::string& line) override { lines.push_back(line); }
+  void report(const std::string& line) override { lines.push_back(line); }
   void on_rows(const Manifest& /*point*/, std::size_t /*bytes*/) override { clock_ms += pace_ms; }
   void pause() override {}
 

@@ -27,9 +27,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       OSTRAKA_ASSERT(!block->rows.empty() && !block->rows.front().key.empty(), "rows have keys");
     }
   }
-  if (const auto key = codec::decode_gathered_key(bytes); key.has_value()) {
-    OSTRAKA_ASSERT(codec::decode_gathered_key(codec::encode(*key)) == key, "as it was");
+  if (const auto key = codec::decode_merged_key(bytes); key.has_value()) {
+    OSTRAKA_ASSERT(codec::decode_merged_key(codec::encode(*key)) == key, "as it was");
   }
-  static_cast<void>(codec::read_gathered_rows(bytes));
+  static_cast<void>(codec::read_merged_key_rows(bytes));
   return 0;
 }

@@ -77,7 +77,7 @@ class PartEngine final : public port::Engine {
                    OnFlushed) override {
     NoBatch::never();
   }
-  base::Result<port::Verified> verify(const port::EnginePosition&, std::uint64_t) override {
+  base::Result<port::VerifyProgress> verify(const port::EnginePosition&, std::uint64_t) override {
     NoBatch::never();
   }
 

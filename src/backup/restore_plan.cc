@@ -14,12 +14,12 @@ namespace ostraka::backup {
 namespace {
 
 // More come by themselves where the data needs them.
-constexpr std::size_t kCutsMax = 255;
-constexpr std::size_t kCutBytesMax = 128;
+constexpr std::size_t kSplitPointsMax = 255;
+constexpr std::size_t kSplitPointBytesMax = 128;
 
 // Cuts travel as JSON, and any place near the old one is as good.
 std::string plain_split_point(base::ByteView lower) {
-  lower = lower.substr(0, kCutBytesMax);
+  lower = lower.substr(0, kSplitPointBytesMax);
   const auto odd = std::ranges::find_if(lower, [](char c) { return c < ' ' || c > '~'; });
   return std::string(
       codec::split_point_before(model::Partition::range, base::ByteView(lower.begin(), odd)));
@@ -28,20 +28,20 @@ std::string plain_split_point(base::ByteView lower) {
 RestoredDatabase keyspace_as_of(const model::KeyspaceRecord& keyspace,
                                 const model::Directory& directory) {
   RestoredDatabase restored{.database = keyspace.database, .keyspace = keyspace};
-  std::set<std::string> cuts;
+  std::set<std::string> split_points;
   for (const model::ShardRecord& shard : directory.shards) {
     if (shard.bounds.keyspace == keyspace.id && !shard.expected && !shard.merged) {
       ++restored.shards;
       if (keyspace.partition == model::Partition::range) {
-        cuts.insert(plain_split_point(shard.bounds.lower));
+        split_points.insert(plain_split_point(shard.bounds.lower));
       }
     }
   }
-  cuts.erase("");
-  const std::size_t step = (cuts.size() + kCutsMax - 1) / kCutsMax;
-  for (std::size_t i = 0; const std::string& cut : cuts) {
+  split_points.erase("");
+  const std::size_t step = (split_points.size() + kSplitPointsMax - 1) / kSplitPointsMax;
+  for (std::size_t i = 0; const std::string& cut : split_points) {
     if (++i % step == 0) {
-      restored.cuts.push_back(cut);
+      restored.split_points.push_back(cut);
     }
   }
   return restored;
@@ -49,12 +49,12 @@ RestoredDatabase keyspace_as_of(const model::KeyspaceRecord& keyspace,
 
 using ByDatabase = std::map<std::uint32_t, RestoredDatabase>;
 
-base::Result<ByDatabase> choose_databases(ByDatabase all, const RestoreRequest& wish) {
-  if (wish.is_for_all()) {
+base::Result<ByDatabase> choose_databases(ByDatabase all, const RestoreRequest& restore_request) {
+  if (restore_request.is_for_all()) {
     return all;
   }
   ByDatabase chosen;
-  for (const std::uint32_t database : wish.databases) {
+  for (const std::uint32_t database : restore_request.databases) {
     const auto at = all.find(database);
     if (at == all.end()) {
       return base::fail(base::ErrorCode::not_found,
@@ -62,7 +62,7 @@ base::Result<ByDatabase> choose_databases(ByDatabase all, const RestoreRequest& 
     }
     chosen.insert(*at);
   }
-  for (const std::string& name : wish.keyspaces) {
+  for (const std::string& name : restore_request.keyspaces) {
     const auto at = std::ranges::find_if(all, [&name](const auto& each) {
       return each.second.keyspace.has_value() && each.second.keyspace->name == name;
     });
@@ -77,7 +77,7 @@ base::Result<ByDatabase> choose_databases(ByDatabase all, const RestoreRequest& 
 
 // Empty: it can be had.
 std::string missing_error(const RestoredDatabase& restored, const Manifest& point,
-                          const RestoreRequest& wish) {
+                          const RestoreRequest& restore_request) {
   const Part* const part = point.find(restored.keyspace ? restored.keyspace->id : kMetaShardPart);
   if (part == nullptr) {
     return fmt::format(
@@ -85,13 +85,14 @@ std::string missing_error(const RestoredDatabase& restored, const Manifest& poin
         name_of(*restored.keyspace));
   }
   // Not even the time of the point: it has later writes as well.
-  if (!model::descriptor_of(part->keyspace.replication).has_timestamps && wish.at_ms.has_value()) {
+  if (!model::descriptor_of(part->keyspace.replication).has_timestamps &&
+      restore_request.at_ms.has_value()) {
     return fmt::format(
         "\n"
         "  {}: leaderless keyspaces do not support point-in-time restore; restore it without --at",
         name_of(part->keyspace));
   }
-  if (part->since <= timestamp_of(point, wish)) {
+  if (part->since <= timestamp_of(point, restore_request)) {
     return {};
   }
   const std::string window =
@@ -104,16 +105,17 @@ std::string missing_error(const RestoredDatabase& restored, const Manifest& poin
 
 }  // namespace
 
-base::Result<std::uint32_t> choose_point(const Folder& folder, const RestoreRequest& wish) {
+base::Result<std::uint32_t> choose_point(const Folder& folder,
+                                         const RestoreRequest& restore_request) {
   if (folder.latest() == 0) {
     return base::fail(base::ErrorCode::not_found, "the directory has no completed backup");
   }
-  if (wish.point != 0 || !wish.at_ms.has_value()) {
-    return wish.point != 0 ? wish.point : folder.latest();
+  if (restore_request.point != 0 || !restore_request.at_ms.has_value()) {
+    return restore_request.point != 0 ? restore_request.point : folder.latest();
   }
   // No window reaches back beyond the point before.
   for (const auto& [number, point] : folder.points) {
-    if (point.timestamp / codec::kTimestampsPerMs >= *wish.at_ms) {
+    if (point.timestamp / codec::kTimestampsPerMs >= *restore_request.at_ms) {
       return number;
     }
   }
@@ -122,28 +124,31 @@ base::Result<std::uint32_t> choose_point(const Folder& folder, const RestoreRequ
   }
   return base::fail(base::ErrorCode::invalid_argument,
                     fmt::format("{} is later than the latest restore point, which was taken at {}",
-                                format_timestamp(codec::last_timestamp_of(*wish.at_ms)),
+                                format_timestamp(codec::last_timestamp_of(*restore_request.at_ms)),
                                 format_timestamp(folder.points.rbegin()->second.timestamp)));
 }
 
-codec::Timestamp timestamp_of(const Manifest& point, const RestoreRequest& wish) {
-  return wish.at_ms.has_value() ? std::min(codec::last_timestamp_of(*wish.at_ms), point.timestamp)
-                                : point.timestamp;
+codec::Timestamp timestamp_of(const Manifest& point, const RestoreRequest& restore_request) {
+  return restore_request.at_ms.has_value()
+             ? std::min(codec::last_timestamp_of(*restore_request.at_ms), point.timestamp)
+             : point.timestamp;
 }
 
-codec::Timestamp meta_shard_timestamp_of(const Manifest& point, const RestoreRequest& wish) {
-  const codec::Timestamp timestamp = timestamp_of(point, wish);
+codec::Timestamp meta_shard_timestamp_of(const Manifest& point,
+                                         const RestoreRequest& restore_request) {
+  const codec::Timestamp timestamp = timestamp_of(point, restore_request);
   return point.parts.front().since <= timestamp ? timestamp : point.timestamp;
 }
 
 base::Result<std::vector<RestoredDatabase>> plan_restore(const Manifest& point,
                                                          const model::Directory& directory,
-                                                         const RestoreRequest& wish) {
-  if (wish.at_ms.value_or(0) > point.timestamp / codec::kTimestampsPerMs) {
-    return base::fail(base::ErrorCode::invalid_argument,
-                      fmt::format("{} is later than point {}, which was taken at {}",
-                                  format_timestamp(codec::last_timestamp_of(*wish.at_ms)),
-                                  point.number, format_timestamp(point.timestamp)));
+                                                         const RestoreRequest& restore_request) {
+  if (restore_request.at_ms.value_or(0) > point.timestamp / codec::kTimestampsPerMs) {
+    return base::fail(
+        base::ErrorCode::invalid_argument,
+        fmt::format("{} is later than point {}, which was taken at {}",
+                    format_timestamp(codec::last_timestamp_of(*restore_request.at_ms)),
+                    point.number, format_timestamp(point.timestamp)));
   }
   ByDatabase all;
   for (std::uint32_t database = 0; database < kMetaShardDatabases; ++database) {
@@ -154,12 +159,12 @@ base::Result<std::vector<RestoredDatabase>> plan_restore(const Manifest& point,
       all[keyspace.database] = keyspace_as_of(keyspace, directory);
     }
   }
-  OSTRAKA_ASSIGN(ByDatabase chosen, choose_databases(std::move(all), wish));
-  const codec::Timestamp timestamp = timestamp_of(point, wish);
+  OSTRAKA_ASSIGN(ByDatabase chosen, choose_databases(std::move(all), restore_request));
+  const codec::Timestamp timestamp = timestamp_of(point, restore_request);
   std::vector<RestoredDatabase> plan;
   std::set<std::string> lacks;
   for (auto& [database, restored] : chosen) {
-    lacks.insert(missing_error(restored, point, wish));
+    lacks.insert(missing_error(restored, point, restore_request));
     plan.push_back(std::move(restored));
   }
   lacks.erase("");

@@ -26,18 +26,20 @@ struct RestoredDatabase {
   std::uint32_t database = 0;
   std::optional<model::KeyspaceRecord> keyspace = {};  // none: it lies in the home shard
   // Of a range: where it was cut, as far as that can be said in plain letters.
-  std::vector<std::string> cuts = {};
+  std::vector<std::string> split_points = {};
   std::size_t shards = 0;  // that it had
 };
 
 [[nodiscard]] base::Result<std::uint32_t> choose_point(const Folder& folder,
-                                                       const RestoreRequest& wish);
-[[nodiscard]] codec::Timestamp timestamp_of(const Manifest& point, const RestoreRequest& wish);
+                                                       const RestoreRequest& restore_request);
+[[nodiscard]] codec::Timestamp timestamp_of(const Manifest& point,
+                                            const RestoreRequest& restore_request);
 // As of when the home shard is read: at that moment, if it reaches back so far.
 [[nodiscard]] codec::Timestamp meta_shard_timestamp_of(const Manifest& point,
-                                                       const RestoreRequest& wish);
+                                                       const RestoreRequest& restore_request);
 // `directory`: keyspaces and shards as of meta_shard_timestamp_of(). In the order of the databases.
 [[nodiscard]] base::Result<std::vector<RestoredDatabase>> plan_restore(
-    const Manifest& point, const model::Directory& directory, const RestoreRequest& wish);
+    const Manifest& point, const model::Directory& directory,
+    const RestoreRequest& restore_request);
 
 }  // namespace ostraka::backup

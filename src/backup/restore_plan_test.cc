@@ -31,8 +31,8 @@ class Plans : public ::testing::Test {
     point_.parts.push_back({.keyspace = keyspace, .since = since_ms * codec::kTimestampsPerMs});
     return keyspace;
   }
-  std::string refusal(const RestoreRequest& wish) {
-    return plan_restore(point_, directory_, wish).error().context;
+  std::string refusal(const RestoreRequest& restore_request) {
+    return plan_restore(point_, directory_, restore_request).error().context;
   }
 
   Manifest point_{.number = 1, .timestamp = (kNoonMs * codec::kTimestampsPerMs) + 500};
@@ -63,16 +63,16 @@ TEST_F(Plans, WhatHasNoHistoryThenIsNamedUnlessItIsLeftOut) {
   add("short", 18, kNoonMs - 1000);
   add("dropped", 19, 1);
   point_.parts.pop_back();
-  RestoreRequest wish{.at_ms = kNoonMs - 5000};
+  RestoreRequest restore_request{.at_ms = kNoonMs - 5000};
   EXPECT_THAT(
-      refusal(wish),
+      refusal(restore_request),
       AllOf(HasSubstr("databases 0 to 15: only at 2026-03-01T12:00:00.000Z"),
             HasSubstr("'short' (database 18): from 2026-03-01T11:59:59.000Z to"),
             HasSubstr("'dropped' (database 19): dropped before"), Not(HasSubstr("'long'"))));
-  wish.keyspaces = {"long"};
-  wish.databases = {17};
-  EXPECT_EQ(plan_restore(point_, directory_, wish)->size(), 1U);
-  EXPECT_EQ(meta_shard_timestamp_of(point_, wish), point_.timestamp);
+  restore_request.keyspaces = {"long"};
+  restore_request.databases = {17};
+  EXPECT_EQ(plan_restore(point_, directory_, restore_request)->size(), 1U);
+  EXPECT_EQ(meta_shard_timestamp_of(point_, restore_request), point_.timestamp);
   EXPECT_THAT(refusal({.keyspaces = {"nope"}}), HasSubstr("keyspace 'nope' did not exist"));
   EXPECT_THAT(refusal({.databases = {16}}), HasSubstr("database 16 did not exist"));
 }
@@ -112,11 +112,12 @@ TEST_F(Plans, CutsArePlainLettersAndPartNoTag) {
   for (const char* lower : {"", "\x01", "a\xff", "a\xfe", "m", "{tag}x"}) {
     cut_at(lower);
   }
-  EXPECT_THAT(plan_restore(point_, directory_, {})->back().cuts, ElementsAre("a", "m", "{tag}"));
+  EXPECT_THAT(plan_restore(point_, directory_, {})->back().split_points,
+              ElementsAre("a", "m", "{tag}"));
   for (int i = 0; i < 1000; ++i) {
     cut_at("n" + std::to_string(i));
   }
-  EXPECT_EQ(plan_restore(point_, directory_, {})->back().cuts.size(), 250U);
+  EXPECT_EQ(plan_restore(point_, directory_, {})->back().split_points.size(), 250U);
 }
 
 }  // namespace

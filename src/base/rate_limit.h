@@ -21,7 +21,7 @@ class RateLimit {
   void hurry() { bytes_per_second_.store(0); }
   [[nodiscard]] bool is_unlimited() const { return bytes_per_second_.load() == 0; }
   // The job has done so many bytes more: how long they may take.
-  [[nodiscard]] Duration book(std::uint64_t bytes) {
+  [[nodiscard]] Duration reserve_time(std::uint64_t bytes) {
     const std::uint64_t rate = bytes_per_second_.load();
     if (rate == 0) {
       return {};

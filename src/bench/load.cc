@@ -487,7 +487,7 @@ class Load final : public internal::ConnectionUser {
   Check check_;
   std::optional<internal::Pacer> pacer_;  // there while requests are due
   internal::Timeline timeline_;
-  std::optional<internal::ReadAges> ages_;
+  std::optional<internal::ReadStaleness> ages_;
   std::vector<std::unique_ptr<Client>> clients_;
   std::uint32_t links_each_ = 1;
   std::optional<internal::Balance> balance_;

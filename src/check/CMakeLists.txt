@@ -7,13 +7,13 @@ ostraka_module(
     internal/cycle_report.cc
     internal/cycles.cc
     internal/dependencies.cc
-    internal/one_order.cc
+    internal/total_order.cc
     internal/precedence.cc
     internal/reads.cc
     internal/registers.cc
     internal/search.cc
     internal/session_events.cc
-    internal/wording.cc
+    internal/history_formatter.cc
     linearizability.cc
     sessions.cc
     transactions.cc
@@ -29,13 +29,13 @@ ostraka_module(
     internal/cycles.h
     internal/dependencies.h
     internal/graph.h
-    internal/one_order.h
+    internal/total_order.h
     internal/precedence.h
     internal/reads.h
     internal/registers.h
     internal/search.h
     internal/session_events.h
-    internal/wording.h
+    internal/history_formatter.h
   DEPS base
   TESTS
     elements_test.cc

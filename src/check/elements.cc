@@ -8,22 +8,22 @@
 namespace ostraka::check {
 namespace {
 
-class ElementJudge {
+class ElementChecker {
  public:
-  ElementJudge(std::span<const ElementOperation> history, Container container) {
+  ElementChecker(std::span<const ElementOperation> history, Container container) {
     for (const ElementOperation& operation : history) {
       note(operation);
     }
     for (const ElementOperation& operation : history) {
       if (operation.function == ElementFunction::read) {
-        judge_read(operation);
+        check_read(operation);
         if (container == Container::list) {
-          judge_order(operation);
+          check_order(operation);
         }
       } else if (operation.function == ElementFunction::miss) {
-        judge_absent(operation, operation.elements);
+        check_absent(operation, operation.elements);
       } else if (operation.function == ElementFunction::take && !operation.unknown) {
-        judge_present(operation);
+        check_present(operation);
       }
     }
   }
@@ -65,7 +65,7 @@ class ElementJudge {
     }
   }
 
-  void judge_present(const ElementOperation& operation) {
+  void check_present(const ElementOperation& operation) {
     for (const std::uint64_t element : operation.elements) {
       const Life& life = lives_.at(element);
       blame_if(operation.return_time < life.may_have_come, "has what nobody added:", element);
@@ -74,7 +74,7 @@ class ElementJudge {
   }
 
   // Each taking without an answer explains one element, but none that somebody else got later.
-  void judge_absent(const ElementOperation& operation, std::span<const std::uint64_t> absent) {
+  void check_absent(const ElementOperation& operation, std::span<const std::uint64_t> absent) {
     auto explained = std::ranges::count_if(
         blind_takes_, [&](std::int64_t called) { return called <= operation.return_time; });
     for (const std::uint64_t element : absent) {
@@ -86,22 +86,22 @@ class ElementJudge {
     }
   }
 
-  void judge_read(const ElementOperation& read) {
+  void check_read(const ElementOperation& read) {
     std::set<std::uint64_t> seen;
     for (const std::uint64_t element : read.elements) {
       blame_if(!seen.insert(element).second, "has twice", element);
     }
-    judge_present(read);
+    check_present(read);
     std::vector<std::uint64_t> absent;
     for (const auto& [element, life] : lives_) {
       if (!seen.contains(element)) {
         absent.push_back(element);
       }
     }
-    judge_absent(read, absent);
+    check_absent(read, absent);
   }
 
-  void judge_order(const ElementOperation& read) {
+  void check_order(const ElementOperation& read) {
     std::int64_t newest_in_front = std::numeric_limits<std::int64_t>::min();
     for (const std::uint64_t element : read.elements) {
       const Life& life = lives_.at(element);
@@ -123,8 +123,8 @@ class ElementJudge {
 
 }  // namespace
 
-std::string judge_elements(std::span<const ElementOperation> history, Container container) {
-  return ElementJudge(history, container).verdict();
+std::string check_elements(std::span<const ElementOperation> history, Container container) {
+  return ElementChecker(history, container).verdict();
 }
 
 }  // namespace ostraka::check

@@ -30,7 +30,7 @@ struct ElementOperation {
 enum class Container : std::uint8_t { set, list };
 
 // What is wrong, as "lost 17"; empty when nothing is.
-[[nodiscard]] std::string judge_elements(std::span<const ElementOperation> history,
+[[nodiscard]] std::string check_elements(std::span<const ElementOperation> history,
                                          Container container);
 
 }  // namespace ostraka::check

@@ -23,7 +23,7 @@ class Elements : public ::testing::Test {
       operation.call_time = ++now;
       operation.return_time = ++now;
     }
-    return judge_elements(history, container);
+    return check_elements(history, container);
   }
 };
 
@@ -65,7 +65,7 @@ TEST_F(Elements, WhatOverlapsMayHappenEitherWay) {
   const std::vector<ElementOperation> history{
       {add, {1}, 1, 9},    {add, {2}, 2, 9},       {read, {}, 3, 4},   {read, {2, 1}, 5, 6},
       {take, {1}, 10, 20}, {read, {2, 1}, 11, 12}, {read, {2}, 13, 14}};
-  EXPECT_EQ(judge_elements(history, Container::list), "");
+  EXPECT_EQ(check_elements(history, Container::list), "");
 }
 
 }  // namespace

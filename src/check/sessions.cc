@@ -1,8 +1,8 @@
 #include "check/sessions.h"
 
-#include "check/internal/one_order.h"
 #include "check/internal/precedence.h"
 #include "check/internal/session_events.h"
+#include "check/internal/total_order.h"
 
 #include <algorithm>
 #include <array>
@@ -100,7 +100,7 @@ base::Result<Traced> trace_reads(std::span<const Operation> history) {
   return traced;
 }
 
-Finding judge_knowledge(SessionLevel level, const Events& events, Meter& meter) {
+Finding check_causal_order(SessionLevel level, const Events& events, Meter& meter) {
   Precedence order(events, 0, meter);
   Finding finding = order.settle(SessionAnomaly::cyclic_causality);
   finding = finding.is_valid() ? order_known_writes(level, events, order, meter) : finding;
@@ -109,7 +109,7 @@ Finding judge_knowledge(SessionLevel level, const Events& events, Meter& meter) 
 }
 
 Finding judge(SessionLevel level, const Events& events, Meter& meter) {
-  const Finding finding = judge_knowledge(level, events, meter);
+  const Finding finding = check_causal_order(level, events, meter);
   return finding.is_valid() && level == SessionLevel::sequential ? find_total_order(events, meter)
                                                                  : finding;
 }
@@ -147,7 +147,7 @@ struct KeyEnd {
   const Event* final_read = nullptr;
 };
 
-base::Result<SessionReport> judge_convergence(const std::vector<Event>& events) {
+base::Result<SessionReport> check_convergence(const std::vector<Event>& events) {
   std::map<std::uint32_t, KeyEnd> keys;
   const auto with_sources = [&events](const Event& one, const Event& other) {
     std::vector<Operation> shown{*one.operation, *other.operation};
@@ -219,7 +219,7 @@ base::Result<SessionReport> check_sessions(SessionLevel level, std::span<const O
     return session::report_of(SessionAnomaly::thin_air_read, {*traced.from_thin_air});
   }
   if (level == SessionLevel::eventual) {
-    return session::judge_convergence(traced.events);
+    return session::check_convergence(traced.events);
   }
   session::Events events = session::number_events(std::move(traced.events));
   session::Meter meter{.budget = budget};

@@ -6,8 +6,8 @@
 #include "check/internal/cycles.h"
 #include "check/internal/dependencies.h"
 #include "check/internal/graph.h"
+#include "check/internal/history_formatter.h"
 #include "check/internal/reads.h"
-#include "check/internal/wording.h"
 
 #include <array>
 #include <utility>
@@ -33,12 +33,12 @@ std::uint64_t steps_to_read(std::span<const Transaction> history) {
 // Of the narrowest shape that has one: that is the anomaly which the most levels forbid.
 std::vector<internal::Hop> forbidden_cycle(Isolation level, const internal::Graph& graph) {
   const internal::CycleFinder finder(graph);
-  const Shape widest = level == Isolation::snapshot ? Shape::rw_apart : Shape::any;
+  const Shape widest = level == Isolation::snapshot ? Shape::rw_nonadjacent : Shape::any;
   if (!finder.has_cycle(widest, level == Isolation::strict_serializable)) {
     return {};
   }
   const bool with_real_time = !finder.has_cycle(widest, false);
-  for (const Shape shape : {Shape::writes, Shape::flow, Shape::rw_apart}) {
+  for (const Shape shape : {Shape::writes, Shape::flow, Shape::rw_nonadjacent}) {
     if (auto cycle = finder.short_cycle(shape, with_real_time); !cycle.empty()) {
       return cycle;
     }

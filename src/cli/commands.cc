@@ -13,9 +13,9 @@ namespace ostraka::cli {
 namespace {
 
 // Its line in --help; main.cc has handed its command line over before anything is parsed.
-class Elsewhere final : public Command {
+class ExternalCommand final : public Command {
  public:
-  explicit Elsewhere(const LaboratoryCommand& command) : command_(command) {}
+  explicit ExternalCommand(const LaboratoryCommand& command) : command_(command) {}
   CLI::App* declare(CLI::App& root) override {
     return root.add_subcommand(std::string(command_.name), std::string(command_.summary));
   }
@@ -36,9 +36,9 @@ constexpr std::array<CommandFactory, 24> kCommands{
 
 }  // namespace
 
-std::unique_ptr<Command> name_sim_command() { return std::make_unique<Elsewhere>(kSim); }
-std::unique_ptr<Command> name_check_command() { return std::make_unique<Elsewhere>(kCheck); }
-std::unique_ptr<Command> name_lab_command() { return std::make_unique<Elsewhere>(kLab); }
+std::unique_ptr<Command> name_sim_command() { return std::make_unique<ExternalCommand>(kSim); }
+std::unique_ptr<Command> name_check_command() { return std::make_unique<ExternalCommand>(kCheck); }
+std::unique_ptr<Command> name_lab_command() { return std::make_unique<ExternalCommand>(kLab); }
 
 std::span<const CommandFactory> program_commands() { return kCommands; }
 

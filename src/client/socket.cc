@@ -95,7 +95,7 @@ base::Result<Socket> Socket::connect(const std::string& address, base::Duration 
 base::Status Socket::handshake(const tls::Credentials& credentials, const std::string& host) {
   session_ = std::make_unique<tls::Session>(
       credentials,
-      tls::Role{.is_client = true, .proof = tls::PeerVerification::required, .host = host});
+      tls::Role{.is_client = true, .verification = tls::PeerVerification::required, .host = host});
   return tls::handshake(
       *session_, [this](std::string_view bytes) { return send_all(bytes); },
       [this](std::string& out) { return receive(out); });

@@ -6,15 +6,15 @@ ostraka_module(
     agent/frozen_shards.cc
     agent/lost_write_report.cc
     agent/merge_steps.cc
-    agent/mvcc_retention_sync.cc
+    agent/retention_reconciler.cc
     agent/primary_config_sync.cc
     agent/replica_adoption.cc
-    agent/replica_inspection.cc
+    agent/recovery_responder.cc
     agent/replica_manager.cc
     agent/replica_retention.cc
     agent/shard_agent.cc
     agent/shard_steps.cc
-    agent/shard_versions.cc
+    agent/shard_version_upgrader.cc
     consistency/check_run.cc
     consistency/check_verdict.cc
     consistency/consistency_checks.cc
@@ -22,9 +22,9 @@ ostraka_module(
     controller/control_plane.cc
     controller/controller.cc
     controller/lost_shards.cc
-    controller/merge_coordinator.cc
-    controller/ring_manager.cc
-    controller/shard_orders.cc
+    controller/merge_controller.cc
+    controller/ring_controller.cc
+    controller/manual_placement.cc
     controller/stuck_replicas.cc
     controller/unsafe_recovery.cc
     directory/directory_access.cc
@@ -34,14 +34,14 @@ ostraka_module(
     directory/primary_backup_shards.cc
     directory/replication_definition.cc
     directory/reported_bounds.cc
-    membership/clock_skew_report.cc
+    membership/clock_skew_monitor.cc
     membership/engine_choice.cc
     membership/member_changes.cc
     membership/members.cc
     membership/origin.cc
     membership/removal_guard.cc
     membership/version_upgrade.cc
-    membership/voter_manager.cc
+    membership/voter_controller.cc
     membership/voter_plan.cc
     membership/wildcard_address.cc
     migration/migration_calls.cc
@@ -62,17 +62,17 @@ ostraka_module(
     agent/frozen_shards.h
     agent/leaderless_host.h
     agent/merge_steps.h
-    agent/mvcc_retention_sync.h
+    agent/retention_reconciler.h
     agent/primary_config_sync.h
     agent/replica_adoption.h
-    agent/replica_inspection.h
+    agent/recovery_responder.h
     agent/replica_manager.h
     agent/replica_retention.h
     agent/replica_shard.h
     agent/shard_agent.h
     agent/shard_steps.h
-    agent/shard_versions.h
-    agent/step_watch.h
+    agent/shard_version_upgrader.h
+    agent/step_observer.h
     consistency/check_run.h
     consistency/check_types.h
     consistency/check_verdict.h
@@ -81,9 +81,9 @@ ostraka_module(
     controller/control_plane.h
     controller/controller.h
     controller/lost_shards.h
-    controller/merge_coordinator.h
-    controller/ring_manager.h
-    controller/shard_orders.h
+    controller/merge_controller.h
+    controller/ring_controller.h
+    controller/manual_placement.h
     controller/stuck_replicas.h
     controller/unsafe_recovery.h
     directory/definition_fields.h
@@ -96,13 +96,13 @@ ostraka_module(
     json_fields.h
     json_text.h
     log.h
-    membership/clock_skew_report.h
+    membership/clock_skew_monitor.h
     membership/engine_choice.h
     membership/member_changes.h
     membership/members.h
     membership/origin.h
     membership/version_upgrade.h
-    membership/voter_manager.h
+    membership/voter_controller.h
     membership/voter_plan.h
     membership/wildcard_address.h
     migration/migration_manager.h
@@ -128,7 +128,7 @@ ostraka_module(
     controller/lost_shards_test.cc
     directory/keyspace_definition_test.cc
     directory/reported_bounds_test.cc
-    membership/clock_skew_report_test.cc
+    membership/clock_skew_monitor_test.cc
     membership/member_changes_test.cc
     membership/members_test.cc
     membership/removal_guard_test.cc

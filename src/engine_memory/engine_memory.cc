@@ -345,9 +345,9 @@ void MemoryEngine::replace_all(std::vector<port::FamilyRange> ranges,
 }
 
 // What is in memory was checked when it was loaded.
-base::Result<port::Verified> MemoryEngine::verify(const port::EnginePosition& /*from*/,
-                                                  std::uint64_t /*bytes_max*/) {
-  return port::Verified{};
+base::Result<port::VerifyProgress> MemoryEngine::verify(const port::EnginePosition& /*from*/,
+                                                        std::uint64_t /*bytes_max*/) {
+  return port::VerifyProgress{};
 }
 
 std::uint64_t MemoryEngine::epoch() const { return state_->epoch; }

@@ -106,7 +106,7 @@ void RocksEngine::watch_writes(const Batch& batch) {
   load_.add(batch);
   removed_ = removed_ || batch.removes();
   // Faster at once, slower only when the interval has shown it.
-  const std::int64_t wanted = load_.wanted_pace();
+  const std::int64_t wanted = load_.wanted_rate();
   if (wanted > pace()) {
     database_->pace().SetBytesPerSecond(wanted);
   }
@@ -123,7 +123,7 @@ void RocksEngine::check_write_load() {
   if (watching_) {
     rest_->arm(executor_.now() + options_.idle_interval);
   }
-  const std::int64_t wanted = load_.wanted_pace();
+  const std::int64_t wanted = load_.wanted_rate();
   load_.begin_interval();
   if (health_ != Health::good || !location_.compactions) {
     return;
@@ -284,14 +284,15 @@ base::Status RocksEngine::ingest_replacing(const std::vector<port::FamilyRange>&
   return ingest_tables(*database, ranges, tables, batch);
 }
 
-base::Result<port::Verified> RocksEngine::verify(const port::EnginePosition& from,
-                                                 std::uint64_t bytes_max) {
+base::Result<port::VerifyProgress> RocksEngine::verify(const port::EnginePosition& from,
+                                                       std::uint64_t bytes_max) {
   const std::shared_ptr<Database> database = current();
   if (database == nullptr) {
     return ended();
   }
   const Database::Use use(*database);
-  return use ? verify_from(*database, from, bytes_max) : base::Result<port::Verified>(ended());
+  return use ? verify_from(*database, from, bytes_max)
+             : base::Result<port::VerifyProgress>(ended());
 }
 
 // Large values lie in files of their own, which RocksDB does not attribute to keys: the range gets

@@ -214,7 +214,7 @@ class PosixFile final : public port::File {
       OSTRAKA_TRY(write_durably_at(at, {&piece, 1}));
       at += piece.size();
       std::this_thread::sleep_for(
-          std::chrono::nanoseconds(pace.book(piece.size()).as_nanoseconds()));
+          std::chrono::nanoseconds(pace.reserve_time(piece.size()).as_nanoseconds()));
     }
     return {};
   }

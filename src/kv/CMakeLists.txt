@@ -17,8 +17,8 @@ ostraka_module(
     state/extent.cc
     types/hash/field_expiry_index.cc
     mvcc/mvcc_flush.cc
-    mvcc/old_version_key.cc
-    mvcc/old_version_writer.cc
+    mvcc/version_key.cc
+    mvcc/version_writer.cc
     mvcc/mvcc_state.cc
     mvcc/mvcc_engine.cc
     mvcc/mvcc_garbage.cc
@@ -51,11 +51,11 @@ ostraka_module(
     types/zset/sorted_set_operations.cc
     types/zset/sorted_set.cc
     reshard/split.cc
-    txn/locks.cc
+    txn/lock_table.cc
     apply/overlay.cc
-    txn/steps.cc
-    txn/steps_shard_lock.cc
-    txn/find_unfinished.cc
+    txn/participant.cc
+    txn/participant_shard_lock.cc
+    txn/find_unresolved_txns.cc
     txn/plain_commands.cc
     state/state_hash.cc
     apply/unwritten_replies.cc
@@ -63,7 +63,7 @@ ostraka_module(
     types/dump/value_dump.cc
     types/dump/value_of.cc
     types/dump/put_value.cc
-    types/dump/whole_value.cc
+    types/dump/serialized_value.cc
     state/lifetime.cc
     types/list/list.cc
     types/list/list_operations.cc
@@ -94,17 +94,17 @@ ostraka_module(
     types/stream/stream_reads.cc
     key_count.cc
     dump.cc
-    marks.cc
+    deleted_replicas.cc
     state_machine.cc
   HEADERS
     checksum.h
     key_count.h
     dump.h
     key_watcher.h
-    marks.h
+    deleted_replicas.h
     state_machine.h
-    trial.h
-    unfinished.h
+    dry_run.h
+    unresolved_txns.h
   INTERNAL_HEADERS
     apply/applier.h
     state/checksum_scan.h
@@ -122,8 +122,8 @@ ostraka_module(
     state/extent.h
     types/hash/field_expiry_index.h
     mvcc/mvcc_flush.h
-    mvcc/old_version_key.h
-    mvcc/old_version_writer.h
+    mvcc/version_key.h
+    mvcc/version_writer.h
     mvcc/mvcc_state.h
     mvcc/mvcc_engine.h
     mvcc/mvcc_garbage.h
@@ -159,10 +159,10 @@ ostraka_module(
     types/zset/sorted_set.h
     reshard/split.h
     txn/lock_rows.h
-    txn/locks.h
+    txn/lock_table.h
     apply/overlay.h
-    txn/steps.h
-    txn/find_unfinished.h
+    txn/participant.h
+    txn/find_unresolved_txns.h
     txn/plain_commands.h
     state/state_hash.h
     state/lifetime.h
@@ -178,7 +178,7 @@ ostraka_module(
     apply/dry_run_layer.h
     types/dump/value_dump.h
     types/dump/value_operations.h
-    types/dump/whole_value.h
+    types/dump/serialized_value.h
     state/shard_meta.h
     state/shard_part.h
     state/write_buffer.h
@@ -235,12 +235,12 @@ ostraka_module(
     types/zset/sorted_set_test.cc
     reshard/split_test.cc
     state/shard_part_test.cc
-    txn/steps_test.cc
+    txn/participant_test.cc
     types/stream/stream_test.cc
     state_machine_test.cc
     test_world.h
     apply/dry_run_test.cc
-    types/dump/whole_value_test.cc
+    types/dump/serialized_value_test.cc
     world_test.cc
   TEST_DEPS engine_memory sim_ports
   FUZZ state_fuzz.cc

@@ -80,8 +80,8 @@ class CountingEngine final : public port::Engine {
   }
   void replace_all(std::vector<port::FamilyRange>, std::vector<port::TableFile>,
                    OnFlushed) override {}
-  base::Result<port::Verified> verify(const port::EnginePosition&, std::uint64_t) override {
-    return port::Verified{};
+  base::Result<port::VerifyProgress> verify(const port::EnginePosition&, std::uint64_t) override {
+    return port::VerifyProgress{};
   }
   port::EngineStats stats() override { return {}; }
   [[nodiscard]] std::uint64_t epoch() const override { return 1; }

@@ -141,7 +141,7 @@ TEST(Checksum, CoversCommitRecordsOfTransactions) {
         codec::encode_txn_meta({.id = std::string(codec::kTransactionIdBytes, 't'),
                                 .primary_key = {kSpace, {}},
                                 .expiry_ms = node.replica.now_ms + 10'000});
-    node.replica.run({.code = OpCode::settle, .keyspace = kSpace, .key2 = name});
+    node.replica.run({.code = OpCode::check_status, .keyspace = kSpace, .key2 = name});
     if (loses_it) {
       node.lose_last_row(port::Family::meta);
     }

@@ -55,7 +55,7 @@ class KeyWatcher {
     std::uint16_t events = 0;  // of EventKind
   };
   // Asked before each piece of the log that is applied.
-  [[nodiscard]] virtual Subscription wishes(model::ShardId shard) = 0;
+  [[nodiscard]] virtual Subscription subscription(model::ShardId shard) = 0;
   virtual void on_change(model::ShardId shard, const KeyChange& change) = 0;
   virtual void on_event(model::ShardId shard, const KeyEvent& event) = 0;
   // Any key of the shard may be another one now: a flush, a swap, a snapshot, another cut.

@@ -5,7 +5,7 @@
 #include "base/testing/one_of_test.h"
 #include "codec/command/result_value.h"
 #include "kv/test_world.h"
-#include "kv/unfinished.h"
+#include "kv/unresolved_txns.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -29,7 +29,7 @@ std::string keyed(std::uint8_t kind, base::ByteView rest) {
 void use(kv::StateMachine& machine) {
   static_cast<void>(machine.expired_command(base::WallTime::from_milliseconds(1'000'000'000), 16));
   static_cast<void>(machine.collect_garbage(16));
-  static_cast<void>(machine.unfinished(base::WallTime::from_milliseconds(1'000'000'000), 16));
+  static_cast<void>(machine.unresolved_txns(base::WallTime::from_milliseconds(1'000'000'000), 16));
 }
 
 // Records: family, key behind the shard, value.
@@ -145,7 +145,7 @@ void bounded(base::ByteView input) {
 }
 
 // A whole value: what is taken can be given, and taken again.
-void whole_value(base::ByteView input) {
+void serialized_value(base::ByteView input) {
   using codec::OpCode;
   using kv::testing::op;
   kv::testing::World world;
@@ -166,5 +166,6 @@ void whole_value(base::ByteView input) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  return base::testing::run_one_of(data, size, {engine, entries, commands, bounded, whole_value});
+  return base::testing::run_one_of(data, size,
+                                   {engine, entries, commands, bounded, serialized_value});
 }

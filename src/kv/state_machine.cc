@@ -15,7 +15,7 @@
 #include "kv/state/shard_state.h"
 #include "kv/state/state_hash.h"
 #include "kv/state/stored_keys.h"
-#include "kv/txn/steps.h"
+#include "kv/txn/participant.h"
 
 #include <algorithm>
 #include <optional>
@@ -170,7 +170,8 @@ base::Result<std::unique_ptr<DryRun>> StateMachine::begin_dry_run(base::WallTime
   }
   OSTRAKA_TRY(impl_->state.buffer.check_epoch());
   if (!impl_->state.buffer.is_writing()) {
-    OSTRAKA_TRY(impl_->state.buffer.settle());  // nothing new while the engine refuses what waits
+    OSTRAKA_TRY(
+        impl_->state.buffer.wait_for_write());  // nothing new while the engine refuses what waits
   }
   return std::make_unique<DryRunLayer>(impl_->state, impl_->steps, impl_->sessions, impl_->loads,
                                        log_time);
@@ -190,9 +191,9 @@ base::Result<std::size_t> StateMachine::count_keys(model::KeyspaceId keyspace, s
 
 base::Status StateMachine::write_out() { return impl_->state.write(); }
 
-void StateMachine::settle() {
+void StateMachine::wait_for_write() {
   // What was refused goes on waiting here.
-  std::ignore = impl_->state.buffer.settle();
+  std::ignore = impl_->state.buffer.wait_for_write();
 }
 
 model::LogIndex StateMachine::stored() const { return impl_->state.buffer.stored_index; }
@@ -233,7 +234,7 @@ void StateMachine::put_absorbed(port::WriteBatch& batch) const {
 
 std::int64_t StateMachine::history_ms() const { return impl_->state.mvcc.retention_ms(); }
 
-bool StateMachine::has_mvcc_history() const { return impl_->state.mvcc.is_kept(); }
+bool StateMachine::has_mvcc_history() const { return impl_->state.mvcc.is_retained(); }
 
 std::uint64_t StateMachine::newest_version() const {
   return impl_->state.meta.applied.index.value() + impl_->state.meta.merge.version_offset;
@@ -256,8 +257,8 @@ std::string StateMachine::expired_command(base::WallTime now, std::size_t max) {
   return impl_->maintenance.expired_command(now, max).value_or(std::string());
 }
 
-UnresolvedTxns StateMachine::unfinished(base::WallTime now, std::size_t max) const {
-  return impl_->steps.unfinished(now, max);
+UnresolvedTxns StateMachine::unresolved_txns(base::WallTime now, std::size_t max) const {
+  return impl_->steps.unresolved_txns(now, max);
 }
 
 bool StateMachine::has_expired_sessions(base::WallTime now) const {
@@ -279,8 +280,8 @@ void StateMachine::use_memory() { impl_->state.is_memory_released = false; }
 std::size_t StateMachine::waiting_bytes() const { return impl_->state.buffer.waiting_bytes(); }
 
 void StateMachine::trim_to_budget() {
-  impl_->state.buffer.cache.give_back();
-  impl_->state.buffer.elements.cache().give_back();
+  impl_->state.buffer.cache.shrink_to_budget();
+  impl_->state.buffer.elements.cache().shrink_to_budget();
 }
 
 bool StateMachine::collect_garbage(std::size_t max_keys) {
@@ -326,14 +327,14 @@ base::Status StateMachine::erase(bool leaves_tombstone) {
   return loaded.has_value() ? base::Status() : std::unexpected(loaded.error());
 }
 
-base::Status StateMachine::succeed(model::ShardId successor,
-                                   const std::shared_ptr<const model::Configuration>& members) {
+base::Status StateMachine::recover_as(model::ShardId successor,
+                                      const std::shared_ptr<const model::Configuration>& members) {
   ShardState& state = impl_->state;
   if (!state.meta.extent.bounds().has_value()) {
     return base::fail(base::ErrorCode::not_found, "what the shard holds");
   }
   OSTRAKA_TRY(state.buffer.check_epoch());
-  OSTRAKA_TRY(state.buffer.settle());
+  OSTRAKA_TRY(state.buffer.wait_for_write());
   put_recovered_shard(state, successor, members);
   return state.engine.write(*state.buffer.batch);
 }

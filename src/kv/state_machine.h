@@ -174,7 +174,7 @@ class StateMachine {
   // a snapshot of the engine. Errors: busy, or as apply(); nothing is lost, it goes on waiting.
   [[nodiscard]] base::Status write_out();
   // Nothing is on its way to the engine afterwards: before an ingest, whatever became of it.
-  void settle();
+  void wait_for_write();
   // What the engine holds.
   [[nodiscard]] model::LogIndex stored() const;
 
@@ -237,7 +237,7 @@ class StateMachine {
   // now` lets the leader look ahead of applied log time. Hashes with such fields are among them.
   [[nodiscard]] std::string expired_command(base::WallTime now, std::size_t max);
   // What transactions over shards have left here, by the log time `now`; about `max` of them.
-  [[nodiscard]] UnresolvedTxns unfinished(base::WallTime now, std::size_t max) const;
+  [[nodiscard]] UnresolvedTxns unresolved_txns(base::WallTime now, std::size_t max) const;
   // Whether a session ends as soon as the log time reaches `now`: in an idle shard only an entry of
   // the leader moves it there.
   [[nodiscard]] bool has_expired_sessions(base::WallTime now) const;
@@ -273,8 +273,8 @@ class StateMachine {
   // begins here as a shard that was split off does, with these members. Nothing is left of this
   // one, and the object is of no more use. Errors: not_found (it holds nothing that could be handed
   // over); busy, io_error, as apply(): everything is as before, and may be tried again.
-  [[nodiscard]] base::Status succeed(model::ShardId successor,
-                                     const std::shared_ptr<const model::Configuration>& members);
+  [[nodiscard]] base::Status recover_as(model::ShardId successor,
+                                        const std::shared_ptr<const model::Configuration>& members);
   // After an ingest, and when the engine's epoch has risen: everything again from the engine.
   [[nodiscard]] base::Result<AppliedState> reload() { return load(); }
 

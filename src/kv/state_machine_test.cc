@@ -544,7 +544,7 @@ TEST_F(BesideTheReactor, WhatIsOnItsWayWhenTheStateIsLoadedIsTakenBack) {
 TEST_F(BesideTheReactor, NothingIsOnItsWayAfterSettling) {
   ASSERT_TRUE(apply({set("a", "1")}).has_value());
   ASSERT_TRUE(fill().has_value());
-  machine.settle();
+  machine.wait_for_write();
   EXPECT_EQ(in_engine(), 2U);
   EXPECT_EQ(machine.stored(), model::LogIndex(2));
   world.run_jobs();

@@ -121,8 +121,8 @@ class FaultyEngine final : public port::Engine {
                    OnFlushed on_done) override {
     engine_.replace_all(std::move(ranges), std::move(tables), std::move(on_done));
   }
-  base::Result<port::Verified> verify(const port::EnginePosition& from,
-                                      std::uint64_t bytes_max) override {
+  base::Result<port::VerifyProgress> verify(const port::EnginePosition& from,
+                                            std::uint64_t bytes_max) override {
     return engine_.verify(from, bytes_max);
   }
   port::EngineStats stats() override { return engine_.stats(); }

@@ -54,18 +54,18 @@ std::uint64_t due_by_content(const Record& record) {
 }
 
 void write_dot(Dot dot, base::Writer& out) {
-  out.u64(dot.stamp);
+  out.u64(dot.timestamp);
   out.u64(dot.actor.value());
 }
 
 Dot read_dot(base::Reader& in) {
-  const HlcTimestamp stamp = in.u64();
-  return {.stamp = stamp, .actor = Actor(in.u64())};
+  const HlcTimestamp timestamp = in.u64();
+  return {.timestamp = timestamp, .actor = Actor(in.u64())};
 }
 
 Sum read_sum(base::Reader& in) {
-  const HlcTimestamp stamp = in.varint();
-  return {.stamp = stamp, .total = in.varint()};
+  const HlcTimestamp timestamp = in.varint();
+  return {.timestamp = timestamp, .total = in.varint()};
 }
 
 template <typename Items, typename Order>
@@ -82,7 +82,7 @@ bool is_well_formed(const Record& record) {
          rises(seen.latest, &Dot::actor) && rises(record.versions, &Version::dot) &&
          rises(record.tallies, &Tally::first) &&
          std::ranges::all_of(
-             seen.latest, [&seen](Dot dot) { return dot.stamp > seen.floor; }) &&
+             seen.latest, [&seen](Dot dot) { return dot.timestamp > seen.floor; }) &&
          std::ranges::all_of(
              record.versions, [&seen](const Version& each) { return seen.covers(each.dot); }) &&
          std::ranges::all_of(
@@ -91,22 +91,22 @@ bool is_well_formed(const Record& record) {
 
 bool Seen::covers(Dot dot) const {
   const auto at = std::ranges::lower_bound(latest, dot.actor, {}, &Dot::actor);
-  return dot.stamp <= floor ||
-         (at != latest.end() && at->actor == dot.actor && dot.stamp <= at->stamp);
+  return dot.timestamp <= floor ||
+         (at != latest.end() && at->actor == dot.actor && dot.timestamp <= at->timestamp);
 }
 
 void Seen::add(Dot dot) {
   const auto at = std::ranges::lower_bound(latest, dot.actor, {}, &Dot::actor);
   if (at != latest.end() && at->actor == dot.actor) {
-    at->stamp = std::max(at->stamp, dot.stamp);
-  } else if (dot.stamp > floor) {
+    at->timestamp = std::max(at->timestamp, dot.timestamp);
+  } else if (dot.timestamp > floor) {
     latest.insert(at, dot);
   }
 }
 
-void Seen::raise_floor(HlcTimestamp stamp) {
-  floor = std::max(floor, stamp);
-  std::erase_if(latest, [this](Dot dot) { return dot.stamp <= floor; });
+void Seen::raise_floor(HlcTimestamp timestamp) {
+  floor = std::max(floor, timestamp);
+  std::erase_if(latest, [this](Dot dot) { return dot.timestamp <= floor; });
 }
 
 bool Record::has_counted() const {
@@ -115,12 +115,12 @@ bool Record::has_counted() const {
 }
 
 HlcTimestamp Record::highest_timestamp() const {
-  HlcTimestamp highest = std::max(seen.floor, lifetime.stamp);
+  HlcTimestamp highest = std::max(seen.floor, lifetime.timestamp);
   for (const Dot dot : seen.latest) {
-    highest = std::max(highest, dot.stamp);
+    highest = std::max(highest, dot.timestamp);
   }
   for (const Tally& tally : tallies) {
-    highest = std::max(highest, tally.counted.stamp);
+    highest = std::max(highest, tally.counted.timestamp);
   }
   return highest;
 }
@@ -153,7 +153,7 @@ std::string encode(const Record& record) {
   base::Writer out(bytes);
   out.u8(kRecordFormat);
   out.varint(due_by_content(record));
-  out.u64(record.lifetime.stamp);
+  out.u64(record.lifetime.timestamp);
   out.varint(static_cast<std::uint64_t>(record.lifetime.expiry_ms));
   out.varint(record.seen.floor);
   out.varint(record.seen.latest.size());
@@ -169,7 +169,7 @@ std::string encode(const Record& record) {
   for (const Tally& tally : record.tallies) {
     write_dot(tally.first, out);
     for (const Sum sum : {tally.counted, tally.cleared}) {
-      out.varint(sum.stamp);
+      out.varint(sum.timestamp);
       out.varint(sum.total);
     }
   }
@@ -186,7 +186,7 @@ base::Result<Record> decode_record(base::ByteView bytes) {
     return base::fail(base::ErrorCode::format_unknown, "record of a leaderless key");
   }
   const std::uint64_t due = in.varint();
-  record.lifetime.stamp = in.u64();
+  record.lifetime.timestamp = in.u64();
   record.lifetime.expiry_ms = static_cast<std::int64_t>(in.varint());
   record.seen.floor = in.varint();
   for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {

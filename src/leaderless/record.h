@@ -29,7 +29,7 @@ inline constexpr HlcTimestamp kTimestampsPerMs = 1'000;
 
 // The name of one write.
 struct Dot {
-  HlcTimestamp stamp = 0;
+  HlcTimestamp timestamp = 0;
   Actor actor = {};
   friend auto operator<=>(const Dot&, const Dot&) = default;
 };
@@ -42,7 +42,7 @@ struct Seen {
 
   [[nodiscard]] bool covers(Dot dot) const;
   void add(Dot dot);
-  void raise_floor(HlcTimestamp stamp);
+  void raise_floor(HlcTimestamp timestamp);
 };
 
 struct Version {
@@ -53,7 +53,7 @@ struct Version {
 
 // All that an actor had added by then, modulo 2^64.
 struct Sum {
-  HlcTimestamp stamp = 0;
+  HlcTimestamp timestamp = 0;
   std::uint64_t total = 0;
   friend auto operator<=>(const Sum&, const Sum&) = default;
 };
@@ -70,14 +70,14 @@ struct Tally {
 // Of the key as a whole; the later one counts.
 struct Lifetime {
   // A deadline that every clock has passed. It replaces any other of the same stamp.
-  static constexpr std::int64_t kOver = 1;
+  static constexpr std::int64_t kExpired = 1;
 
-  HlcTimestamp stamp = 0;
+  HlcTimestamp timestamp = 0;
   std::int64_t expiry_ms = 0;  // 0: none
   friend bool operator==(const Lifetime&, const Lifetime&) = default;
   friend std::strong_ordering operator<=>(const Lifetime& a, const Lifetime& b) {
-    return std::tuple(a.stamp, a.expiry_ms == kOver, a.expiry_ms) <=>
-           std::tuple(b.stamp, b.expiry_ms == kOver, b.expiry_ms);
+    return std::tuple(a.timestamp, a.expiry_ms == kExpired, a.expiry_ms) <=>
+           std::tuple(b.timestamp, b.expiry_ms == kExpired, b.expiry_ms);
   }
 };
 

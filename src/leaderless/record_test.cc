@@ -130,15 +130,15 @@ RC_GTEST_PROP(LeaderlessRecord, SiblingsAreTheTrulyConcurrentWrites, (std::uint6
   base::Prng prng(seed);
   std::vector<Copy> replicas = three_replicas(ConflictRule::siblings);
   std::vector<Texts> reads{{""}};
-  std::set<std::string> standing;
+  std::set<std::string> status;
   for (int step = 0; step < 40; ++step) {
     Copy& copy = replicas[prng.below(replicas.size())];
     copy.clock = prng.below(40);
     if (prng.chance(1, 3)) {
       const Texts& read = reads[prng.below(reads.size())];
       copy.put(std::to_string(step), read.front());
-      std::ranges::for_each(read, [&standing](const std::string& each) { standing.erase(each); });
-      standing.insert(std::to_string(step));
+      std::ranges::for_each(read, [&status](const std::string& each) { status.erase(each); });
+      status.insert(std::to_string(step));
     } else if (prng.chance(1, 2)) {
       reads.push_back(copy.read());
     } else {
@@ -148,7 +148,7 @@ RC_GTEST_PROP(LeaderlessRecord, SiblingsAreTheTrulyConcurrentWrites, (std::uint6
   replicas[0].hear(replicas[1]);
   replicas[0].hear(replicas[2]);
   const Texts left = replicas[0].siblings();
-  RC_ASSERT(std::set<std::string>(left.begin(), left.end()) == standing);
+  RC_ASSERT(std::set<std::string>(left.begin(), left.end()) == status);
   RC_ASSERT(replicas[0].record.seen.latest.size() <= replicas.size());
 }
 

@@ -34,7 +34,7 @@ class Service::Impl {
                 {.added = [this] { ask_for_turn_end(); },
                  .durable = [this] { on_durable(); },
                  .lost = [this] { on_lost(); }}),
-        timer_(environment.executor.make_timer([this] { look(); })) {}
+        timer_(environment.executor.make_timer([this] { tick(); })) {}
 
   void follow(const model::Directory& directory);
   void take_definitions();
@@ -43,8 +43,8 @@ class Service::Impl {
   void stop();
 
   Context context;
-  BackupScanner gatherer{context};
-  Coordinator coordinator{context, gatherer};
+  BackupScanner backup_scanner{context};
+  Coordinator coordinator{context, backup_scanner};
   // The directory's word, until the shelf can take it and ever after.
   std::map<model::KeyspaceId, Definition> listed;
   Gossip gossip{context};
@@ -58,11 +58,11 @@ class Service::Impl {
   void ask_for_turn_end();
   void on_durable();
   void on_lost();
-  void look();
+  void tick();
 
   AntiEntropy anti_entropy_{context};
   HintedHandoff hand_off_{context};
-  TombstoneCollector reaper_{context};
+  TombstoneCollector tombstone_collector_{context};
   model::KeyspaceId next_keyspace_;  // of the directory
   // Of what the shelf had at the start and of `listed`, everything is in `context`.
   bool has_definitions_ = false;
@@ -188,11 +188,11 @@ void Service::Impl::on_answer(model::NodeId from, const Message& answer) {
     case Requester::hand_off:
       hand_off_.on_answer(from, answer);
       return;
-    case Requester::reaper:
-      reaper_.on_answer(from, answer);
+    case Requester::tombstone_collector:
+      tombstone_collector_.on_answer(from, answer);
       return;
-    case Requester::gatherer:
-      gatherer.on_answer(from, answer);
+    case Requester::backup_scanner:
+      backup_scanner.on_answer(from, answer);
       return;
   }
 }
@@ -232,20 +232,20 @@ void Service::Impl::on_lost() {
   must_define_again_ = true;
 }
 
-void Service::Impl::look() {
+void Service::Impl::tick() {
   take_definitions();
-  context.local_store.look();
+  context.local_store.tick();
   if (std::exchange(must_define_again_, false)) {
     for (const auto& [id, keyspace] : context.keyspaces) {
       context.local_store.define(id, encode(keyspace.definition));
     }
   }
-  gossip.look();
-  coordinator.look();
-  anti_entropy_.look();
-  hand_off_.look();
-  reaper_.look();
-  gatherer.look();
+  gossip.tick();
+  coordinator.tick();
+  anti_entropy_.tick();
+  hand_off_.tick();
+  tombstone_collector_.tick();
+  backup_scanner.tick();
   is_looking_ = !listed.empty() || !context.keyspaces.empty() || !context.local_store.is_idle();
   if (is_looking_) {
     timer_->arm(context.now() + kServiceTickInterval);
@@ -259,7 +259,7 @@ void Service::Impl::stop() {
   anti_entropy_.stop();
   hand_off_.stop();
   coordinator.stop();
-  gatherer.stop();
+  backup_scanner.stop();
   context.outbox.flush_low_priority();
 }
 
@@ -319,15 +319,15 @@ std::optional<NodeState> Service::state_of(model::KeyspaceId keyspace, model::No
   if (found == known->reports.end() || !is_live(node)) {
     return std::nullopt;
   }
-  const auto witness = known->witnesses.find(node);
+  const auto witness = known->peer_stability.find(node);
   return NodeState{.epoch = found->second.epoch,
                    .has_hints = found->second.has_hints,
                    .is_listed = found->second.is_listed,
-                   .denies_hints = witness != known->witnesses.end() &&
+                   .denies_hints = witness != known->peer_stability.end() &&
                                    witness->second.has_no_hints(impl_->context.now())};
 }
 
-bool Service::may_settle(model::KeyspaceId keyspace, std::uint64_t epoch) const {
+bool Service::may_finish_change(model::KeyspaceId keyspace, std::uint64_t epoch) const {
   const Keyspace* const known = impl_->context.find(keyspace);
   if (known == nullptr || known->epoch() != epoch) {
     return false;

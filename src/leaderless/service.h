@@ -80,7 +80,7 @@ class Service final : public router::KeyspaceServer {
   [[nodiscard]] std::optional<NodeState> state_of(model::KeyspaceId keyspace,
                                                   model::NodeId node) const;
   // Whether every node has said that it has what it is to own when this change is over.
-  [[nodiscard]] bool may_settle(model::KeyspaceId keyspace, std::uint64_t epoch) const;
+  [[nodiscard]] bool may_finish_change(model::KeyspaceId keyspace, std::uint64_t epoch) const;
   [[nodiscard]] Status status() const;
   // Of a keyspace with last-writer-wins; else none.
   [[nodiscard]] std::optional<LossWindow> loss_window(model::KeyspaceId keyspace) const;

@@ -20,7 +20,7 @@ inline constexpr ClusterVersion kClusterVersionRecovery{3};
 // The first one in which shards are merged.
 inline constexpr ClusterVersion kClusterVersionMerges{3};
 // The first one in which the directory keeps what operators order by hand.
-inline constexpr ClusterVersion kClusterVersionOrders{3};
+inline constexpr ClusterVersion kClusterVersionManualPlacement{3};
 // The first one with transactions over shards.
 inline constexpr ClusterVersion kClusterVersionTransactions{3};
 // The first one in which shards keep their past: snapshots, reads at a time, backups.

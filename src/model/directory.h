@@ -158,29 +158,29 @@ struct RecoveryRecord {
 };
 
 // What an operator does by hand. Numbers are stored: never re-used.
-enum class OrderKind : std::uint8_t {
+enum class ManualPlacementKind : std::uint8_t {
   move = 1,   // one node's copy to another node, where it stays
   lead = 2,   // another node leads, and goes on doing so
   merge = 3,  // with the left neighbour
 };
 
-enum class OrderState : std::uint8_t { open = 0, done = 1, failed = 2 };
+enum class ManualPlacementState : std::uint8_t { open = 0, done = 1, failed = 2 };
 
-struct OrderId {
+struct ManualPlacementId {
   ShardId shard;
-  OrderKind kind = OrderKind::move;
-  friend auto operator<=>(const OrderId&, const OrderId&) = default;
+  ManualPlacementKind kind = ManualPlacementKind::move;
+  friend auto operator<=>(const ManualPlacementId&, const ManualPlacementId&) = default;
 };
 
 // Kept here, the order outlives the controller that took it.
-struct OrderRecord {
-  OrderId id;
-  OrderState state = OrderState::open;
+struct ManualPlacementRecord {
+  ManualPlacementId id;
+  ManualPlacementState state = ManualPlacementState::open;
   NodeId from = {};         // of a move
   NodeId to = {};           // who gets the copy, or leads
   base::WallTime since;     // given, or over, by the log time of the home shard
   std::string reason = {};  // why it failed, for people
-  friend bool operator==(const OrderRecord&, const OrderRecord&) = default;
+  friend bool operator==(const ManualPlacementRecord&, const ManualPlacementRecord&) = default;
 };
 
 struct Directory {
@@ -190,8 +190,8 @@ struct Directory {
   std::vector<KeyspaceRecord> keyspaces;  // sorted by id
   std::vector<ShardRecord> shards;        // sorted by keyspace, then lower bound
   std::vector<NodeRecord> nodes;          // sorted by id; a node without a record has no labels
-  std::vector<RecoveryRecord> recoveries = {};  // under way; sorted by id
-  std::vector<OrderRecord> orders = {};         // sorted by id
+  std::vector<RecoveryRecord> recoveries = {};     // under way; sorted by id
+  std::vector<ManualPlacementRecord> orders = {};  // sorted by id
   friend bool operator==(const Directory&, const Directory&) = default;
 };
 

@@ -5,15 +5,15 @@ ostraka_module(
     peers/address_change.cc
     redis/pubsub_frames.cc
     redis/invalidation_frames.cc
-    redis/tracking_watchdog.cc
+    redis/tracking_lag_monitor.cc
     redis/sharded_key_counts.cc
     lifecycle/bootstrap.cc
-    peers/greeting.cc
+    peers/peer_handshake.cc
     redis/meta_shard_dump.cc
-    lifecycle/joining.cc
+    lifecycle/cluster_join.cc
     lifecycle/node_context.cc
     lifecycle/node_impl.cc
-    peers/peer_watch.cc
+    peers/peer_monitor.cc
     lifecycle/reporting.cc
     lifecycle/serving.cc
     redis/slot_view.cc
@@ -37,22 +37,22 @@ ostraka_module(
     redis/pubsub_frames.h
     recovery/contribution.h
     redis/invalidation_frames.h
-    redis/tracking_watchdog.h
+    redis/tracking_lag_monitor.h
     redis/sharded_key_counts.h
     lifecycle/bootstrap.h
-    peers/greeting.h
+    peers/peer_handshake.h
     redis/meta_shard_dump.h
-    lifecycle/joining.h
+    lifecycle/cluster_join.h
     lifecycle/node_context.h
     lifecycle/node_impl.h
-    peers/peer_watch.h
+    peers/peer_monitor.h
     lifecycle/reporting.h
     lifecycle/serving.h
     redis/slot_view.h
     lifecycle/startup_reserve.h
     lifecycle/stopping.h
     recovery/survivor_directory.h
-    redis/turn_end.h
+    redis/end_of_turn_task.h
     redis/written_shards.h
     redis/log_progress_queries.h
     redis/redis_front_end.h
@@ -98,7 +98,7 @@ ostraka_module(
     tests/fixtures/node_world_test.h
     tests/txn/parallel_commit_test.cc
     tests/txn/interactive_transactions_test.cc
-    peers/peer_watch_test.cc
+    peers/peer_monitor_test.cc
     tests/redis/pipeline_order_test.cc
     tests/placement/replica_placement_test.cc
     tests/replication/read_spread_test.cc
@@ -111,7 +111,7 @@ ostraka_module(
     tests/resharding/shard_faults_test.cc
     tests/resharding/shard_faults_test.h
     tests/admin/shard_metrics_test.cc
-    tests/placement/shard_orders_test.cc
+    tests/placement/manual_placement_test.cc
     tests/placement/unsafe_recovery_test.cc
     tests/txn/snapshots_test.cc
     tests/txn/cross_shard_scripts_test.cc

@@ -39,7 +39,7 @@ struct KeyspaceSurvey {
   std::uint32_t database = 0;
   model::Replication replication;
   std::size_t parts = 0;  // shards, or partitions of a leaderless keyspace
-  std::size_t parts_here = 0;
+  std::size_t local_shards = 0;
   base::WallTime written;           // log time of the newest write here; 0 = unknown
   std::vector<std::string> others;  // nodes that held the parts which are not here
 };

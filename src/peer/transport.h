@@ -103,12 +103,12 @@ struct TransportOptions {
 
 struct PeerConnectionStatus {
   model::NodeId id;
-  model::Incarnation incarnation;   // as configured, or as learned when that was none
-  bool connected = false;           // both channels to the peer are up
-  bool is_unknown_to_peer = false;  // the peer refused this node: it knows no such member
-  bool hears = false;               // the peer has a connection to this node
-  std::string address;              // where it is connected, else where it is looked for
-  std::string failure;              // why the last attempt to connect failed; empty: it did not
+  model::Incarnation incarnation;       // as configured, or as learned when that was none
+  bool connected = false;               // both channels to the peer are up
+  bool is_unknown_to_peer = false;      // the peer refused this node: it knows no such member
+  bool has_inbound_connection = false;  // the peer has a connection to this node
+  std::string address;                  // where it is connected, else where it is looked for
+  std::string failure;                  // why the last attempt to connect failed; empty: it did not
   std::uint16_t version = 0;
   model::ClusterVersion knows;  // the highest cluster version, as announced; none: not connected
   std::size_t queued_bytes = 0;

@@ -123,7 +123,7 @@ TEST_F(TransportSimTest, AHalfOpenConnectionIsDroppedWithinSecondsAndComesBack) 
   EXPECT_EQ(a->seen.log, "+2") << "idle connections stay";
   EXPECT_GT(a->transport->status()[0].round_trip, Duration());
   EXPECT_LT(a->transport->status()[0].round_trip, Duration::milliseconds(50));
-  fabric.cut("n1", "n2");
+  fabric.partition("n1", "n2");
   const base::Instant cut = scheduler.now();
   ASSERT_TRUE(run_until([&] { return a->seen.log == "+2-2" && b->seen.log == "+1-1"; }));
   EXPECT_LT(scheduler.now() - cut, Duration::seconds(10));
@@ -142,7 +142,8 @@ TEST_F(TransportSimTest, APeerThatMovedIsFoundWhereItMayBeAndKeptWhenItsMemberFo
   run_for(Duration::seconds(5));
   EXPECT_FALSE(a->transport->status()[0].connected);
   EXPECT_EQ(a->transport->status()[0].failure, "connection refused");
-  EXPECT_TRUE(a->transport->status()[0].hears) << "the peer knows where this node is";
+  EXPECT_TRUE(a->transport->status()[0].has_inbound_connection)
+      << "the peer knows where this node is";
   a->transport->try_address(NodeId(2), "n2:17");
   ASSERT_TRUE(run_until([&] { return a->seen.log == "+2x2+2"; })) << a->seen.log;
   EXPECT_EQ(a->transport->status()[0].address, "n2:17");

@@ -6,24 +6,24 @@ ostraka_module(
     internal/cluster_model.cc
     internal/shard_planner.cc
     internal/merges.cc
-    objection.cc
+    step_validation.cc
     overview.cc
-    picture_text.cc
+    cluster_info_text.cc
     place.cc
     plan.cc
-    plan_simulation.cc
+    placement_simulator.cc
   HEADERS
     overview.h
-    picture.h
-    picture_text.h
+    cluster_info.h
+    cluster_info_text.h
     placement.h
-    plan_simulation.h
+    placement_simulator.h
   INTERNAL_HEADERS
     internal/balance.h
     internal/cluster_model.h
     internal/shard_planner.h
     internal/merges.h
   DEPS base model
-  TESTS cluster_test.h picture_text_test.cc plan_test.cc property_test.cc recorded_test.cc
+  TESTS cluster_test.h cluster_info_text_test.cc plan_test.cc property_test.cc recorded_test.cc
   FUZZ picture_fuzz.cc
   TEST_DATA testdata)

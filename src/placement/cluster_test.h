@@ -2,10 +2,10 @@
 #pragma once
 
 #include "base/prng.h"
+#include "placement/cluster_info.h"
 #include "placement/overview.h"
-#include "placement/picture.h"
 #include "placement/placement.h"
-#include "placement/plan_simulation.h"
+#include "placement/placement_simulator.h"
 
 #include <gtest/gtest.h>
 

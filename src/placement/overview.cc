@@ -78,13 +78,13 @@ void add_lack_of_room(const ClusterInfo& cluster_info, Cluster& cluster, const P
     }
     const auto staying = static_cast<std::size_t>(
         std::ranges::count_if(voting_places(shard, cluster), &NodeLoad::stays));
-    const Room room =
-        room_for(shard, policy.voters - std::min(staying, policy.voters), cluster_info);
+    const SpareCapacity room =
+        spare_capacity_for(shard, policy.voters - std::min(staying, policy.voters), cluster_info);
     shards += room.too_full.empty() ? 0 : 1;
     full.insert(room.too_full.begin(), room.too_full.end());
   }
   if (shards > 0) {
-    all.push_back({Lack::room, policy.keyspace->id,
+    all.push_back({Shortage::room, policy.keyspace->id,
                    policy.keyspace->name + ": no node is free for a replica of " +
                        many(shards, "shard") + ": " +
                        too_full_text({full.begin(), full.end()}, names)});
@@ -108,7 +108,7 @@ void add_shared(const ClusterInfo& cluster_info, Cluster& cluster, const Policy&
   }
   if (!shards.empty()) {
     const bool is_one = shards.size() == 1;
-    all.push_back({Lack::shared, policy.keyspace->id,
+    all.push_back({Shortage::shared, policy.keyspace->id,
                    policy.keyspace->name + (is_one ? ": shard " : ": shards ") + listed(shards) +
                        (is_one ? " has" : " have") + " two replicas with the same " +
                        cluster.label(label)});
@@ -117,8 +117,9 @@ void add_shared(const ClusterInfo& cluster_info, Cluster& cluster, const Policy&
 
 }  // namespace
 
-Room room_for(const ShardInfo& shard, std::size_t replicas, const ClusterInfo& cluster_info) {
-  Room room;
+SpareCapacity spare_capacity_for(const ShardInfo& shard, std::size_t replicas,
+                                 const ClusterInfo& cluster_info) {
+  SpareCapacity room;
   for (auto node = cluster_info.nodes.begin(); node != cluster_info.nodes.end() && replicas > 0;
        ++node) {
     // Without the bytes that are under way: nobody is told to give up for what passes.
@@ -135,7 +136,7 @@ Room room_for(const ShardInfo& shard, std::size_t replicas, const ClusterInfo& c
       room.too_full.push_back(node->id);
     }
   }
-  return replicas == 0 ? Room{.is_there = true, .too_full = {}} : room;
+  return replicas == 0 ? SpareCapacity{.is_there = true, .too_full = {}} : room;
 }
 
 std::string too_full_text(const std::vector<model::NodeId>& nodes, const NodeNames& names) {
@@ -175,7 +176,7 @@ std::vector<PlacementProblem> placement_problems(const ClusterInfo& cluster_info
   for (const model::KeyspaceRecord& keyspace : cluster_info.keyspaces) {
     const Policy& policy = *cluster.policy_of(keyspace.id);
     if (cluster.staying() < policy.voters) {
-      all.push_back({Lack::nodes, keyspace.id,
+      all.push_back({Shortage::nodes, keyspace.id,
                      keyspace.name + ": " + many(policy.voters, "replica") +
                          " are wanted, there are " + many(cluster.staying(), "node") +
                          " for them"});
@@ -185,7 +186,7 @@ std::vector<PlacementProblem> placement_problems(const ClusterInfo& cluster_info
         policy, voters_of(std::min(policy.voters, cluster.staying()), keyspace));
     for (const std::size_t label : policy.labels) {
       if (share(spread, label)) {
-        all.push_back({Lack::spread, keyspace.id,
+        all.push_back({Shortage::spread, keyspace.id,
                        keyspace.name + ": some replicas of a shard share a " +
                            cluster.label(label) + ", there are too few of them"});
       }

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "model/ids.h"
-#include "placement/picture.h"
+#include "placement/cluster_info.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -31,7 +31,7 @@ struct Overview {
 
 [[nodiscard]] Overview overview(const ClusterInfo& cluster_info);
 
-enum class Lack : std::uint8_t {
+enum class Shortage : std::uint8_t {
   nodes,   // fewer than the keyspace wants replicas
   spread,  // two replicas of each shard share the value of a label
   room,    // shards need copies, and the nodes that could have them are too full
@@ -39,7 +39,7 @@ enum class Lack : std::uint8_t {
 };
 
 struct PlacementProblem {
-  Lack lack = Lack::nodes;
+  Shortage shortage = Shortage::nodes;
   model::KeyspaceId keyspace;
   std::string text;  // "orders: 3 replicas are wanted, there are 2 nodes for them"
   friend bool operator==(const PlacementProblem&, const PlacementProblem&) = default;
@@ -53,13 +53,13 @@ using NodeNames = std::function<std::string(model::NodeId)>;
                                                                const NodeNames& names = {});
 
 // Whether nodes that stay, and do not vote in a shard, can take `copies` more of it.
-struct Room {
+struct SpareCapacity {
   bool is_there = false;
   std::vector<model::NodeId> too_full;  // when it is not: those that lack nothing but disk
 };
 
-[[nodiscard]] Room room_for(const ShardInfo& shard, std::size_t replicas,
-                            const ClusterInfo& cluster_info);
+[[nodiscard]] SpareCapacity spare_capacity_for(const ShardInfo& shard, std::size_t replicas,
+                                               const ClusterInfo& cluster_info);
 
 // "the disk of n4 is too full (over 85 % with another copy)". Requires a node.
 [[nodiscard]] std::string too_full_text(const std::vector<model::NodeId>& nodes,

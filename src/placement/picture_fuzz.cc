@@ -1,8 +1,8 @@
 // Pictures from arbitrary text: what is accepted comes back from what is printed, and is planned
 // for without harm.
 #include "base/assert.h"
+#include "placement/cluster_info_text.h"
 #include "placement/overview.h"
-#include "placement/picture_text.h"
 #include "placement/placement.h"
 
 #include <cstddef>

@@ -18,7 +18,7 @@ class Emptiest {
  public:
   Emptiest(Cluster& cluster, std::uint64_t seed) : cluster_(cluster), prng_(seed) {
     for (std::size_t i = 0; i < cluster.places().size(); ++i) {
-      if (cluster.places()[i].takes()) {
+      if (cluster.places()[i].accepts_replicas()) {
         put(i);
       }
     }
@@ -76,7 +76,7 @@ void spread_leaders(Cluster& cluster, const Policy& policy,
       NodeLoad& leads = cluster.at(list.front());
       NodeLoad& follows = cluster.at(other);
       if (policy.prefers(follows) == policy.prefers(leads) &&
-          cluster.worth(leads, follows, kLeader, 0) > 0) {
+          cluster.gain(leads, follows, kLeader, 0) > 0) {
         cluster.take(leads, kLeader);
         cluster.add(follows, kLeader);
         std::swap(list.front(), other);

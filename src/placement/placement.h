@@ -11,7 +11,7 @@
 
 #include "model/directory.h"
 #include "model/ids.h"
-#include "placement/picture.h"
+#include "placement/cluster_info.h"
 
 #include <cstddef>
 #include <cstdint>

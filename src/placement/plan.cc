@@ -62,7 +62,7 @@ class Planner {
       : cluster_info_(cluster_info),
         limits_(limits),
         cluster_(cluster_info),
-        judge_(cluster_),
+        evaluator_(cluster_),
         balance_(cluster_, threshold(), limits.copies_to_node),
         has_step_(cluster_info.shards.size()) {
     if (limits.merge) {
@@ -72,7 +72,7 @@ class Planner {
 
   Plan run() {
     for (std::size_t i = 0; i < cluster_info_.shards.size(); ++i) {
-      look_at(i);
+      select_shard(i);
     }
     begin_urgent_repairs();
     begin_manual_moves();
@@ -84,7 +84,7 @@ class Planner {
  private:
   using Voters = std::array<NodeLoad*, kVotersMax>;
 
-  void look_at(std::size_t i) {
+  void select_shard(std::size_t i) {
     const ShardInfo& shard = cluster_info_.shards[i];
     Policy* policy = cluster_.policy_of(shard.keyspace);
     // Only its leader can change a shard, one thing at a time.
@@ -96,11 +96,11 @@ class Planner {
     }
     Voters voters{};
     if (merging_of(i) == Merging::no && is_whole(shard, *policy, voters)) {
-      keep_even(i, *policy, std::span(voters).first(shard.replicas.size()));
+      balance_shard(i, *policy, std::span(voters).first(shard.replicas.size()));
       return;
     }
-    judge_.look_at(shard, *policy, partner_of(i));
-    Verdict verdict = judge_.verdict();
+    evaluator_.select_shard(shard, *policy, partner_of(i));
+    Verdict verdict = evaluator_.verdict();
     if (verdict.step) {
       change(shard, std::move(*verdict.step));
       return;
@@ -115,15 +115,15 @@ class Planner {
     if (merging_of(i) == Merging::right && !verdict.copy) {
       merge(i);
     } else if (merging_of(i) == Merging::no) {
-      keep_even(i, *policy, judge_.voters());
+      balance_shard(i, *policy, evaluator_.voters());
     }
   }
 
   // False when the shard needs something else first.
   bool obey(std::size_t i, Policy& policy) {
     const ShardInfo& shard = cluster_info_.shards[i];
-    judge_.look_at(shard, policy, nullptr);
-    std::optional<Verdict> verdict = judge_.verdict_on(*shard.ordered);
+    evaluator_.select_shard(shard, policy, nullptr);
+    std::optional<Verdict> verdict = evaluator_.verdict_on(*shard.ordered);
     if (verdict.has_value() && verdict->step) {
       change(shard, *std::move(verdict->step));
     } else if (verdict.has_value() && verdict->copy) {
@@ -145,7 +145,7 @@ class Planner {
       return false;
     }
     for (const ReplicaInfo& replica : shard.replicas) {
-      if (!replica.voter || !replica.caught_up || !cluster_.at(replica.node).takes()) {
+      if (!replica.voter || !replica.caught_up || !cluster_.at(replica.node).accepts_replicas()) {
         return false;
       }
     }
@@ -160,7 +160,7 @@ class Planner {
     });
   }
 
-  void keep_even(std::size_t i, const Policy& policy, std::span<NodeLoad* const> voters) {
+  void balance_shard(std::size_t i, const Policy& policy, std::span<NodeLoad* const> voters) {
     const ShardInfo& shard = cluster_info_.shards[i];
     if (limits_.split && needs_split(shard, *policy.keyspace)) {
       Step step = step_for(shard, StepKind::split, "it is large or busy");
@@ -192,8 +192,9 @@ class Planner {
       return;
     }
     if (left.leader != shard.leader) {
-      const auto heir = std::ranges::find(shard.replicas, left.leader, &ReplicaInfo::node);
-      if (heir == shard.replicas.end() || !heir->fit) {
+      const auto leader_successor =
+          std::ranges::find(shard.replicas, left.leader, &ReplicaInfo::node);
+      if (leader_successor == shard.replicas.end() || !leader_successor->fit) {
         return;
       }
       Step step = step_for(shard, StepKind::transfer, "to be merged with its neighbour");
@@ -234,12 +235,12 @@ class Planner {
         if (looks > kCandidatesMax || !can_send(shard)) {
           continue;
         }
-        judge_.look_at(shard, *cluster_.policy_of(shard.keyspace), partner_of(i));
-        NodeLoad* to = judge_.node_for_new_replica(Urgency(urgency), limits_);
+        evaluator_.select_shard(shard, *cluster_.policy_of(shard.keyspace), partner_of(i));
+        NodeLoad* to = evaluator_.node_for_new_replica(Urgency(urgency), limits_);
         if (to == nullptr) {
           looks += cluster_.places().size();
         } else {
-          begin_replica_copy(shard, *to, judge_.reason_of(Urgency(urgency)));
+          begin_replica_copy(shard, *to, evaluator_.reason_of(Urgency(urgency)));
         }
       }
     }
@@ -249,7 +250,7 @@ class Planner {
     for (const std::size_t i : ordered_) {
       const ShardInfo& shard = cluster_info_.shards[i];
       NodeLoad& to = cluster_.at(shard.ordered->to);
-      if (can_send(shard) && to.copies_to < limits_.copies_to_node) {
+      if (can_send(shard) && to.incoming_transfers < limits_.copies_to_node) {
         begin_replica_copy(
             shard, to,
             "an operator moves it from node " + std::to_string(shard.ordered->from.value()));
@@ -263,12 +264,12 @@ class Planner {
       if (!can_send(shard)) {
         continue;
       }
-      judge_.look_at(shard, *cluster_.policy_of(shard.keyspace), nullptr);
-      NodeLoad* to = judge_.replacement_node(*surplus.from, limits_);
+      evaluator_.select_shard(shard, *cluster_.policy_of(shard.keyspace), nullptr);
+      NodeLoad* to = evaluator_.replacement_node(*surplus.from, limits_);
       const bool leads = &cluster_.at(shard.leader) == surplus.from;
       const Amounts amounts = replica_amounts(shard, leads);
       // Since it was found, other steps have been planned.
-      if (to == nullptr || cluster_.worth(*surplus.from, *to, amounts, threshold()) <= 0) {
+      if (to == nullptr || cluster_.gain(*surplus.from, *to, amounts, threshold()) <= 0) {
         continue;
       }
       begin_replica_copy(
@@ -284,7 +285,7 @@ class Planner {
 
   bool can_send(const ShardInfo& shard) {
     return !has_step_[index_of(shard)] && cluster_.replica_copies() < limits_.replica_copies &&
-           cluster_.at(shard.leader).copies_from < limits_.copies_from_node;
+           cluster_.at(shard.leader).outgoing_transfers < limits_.copies_from_node;
   }
 
   void begin_replica_copy(const ShardInfo& shard, NodeLoad& to, std::string reason) {
@@ -319,7 +320,7 @@ class Planner {
   const ClusterInfo& cluster_info_;
   const Limits& limits_;
   Cluster cluster_;
-  ShardEvaluator judge_;
+  ShardPlanner evaluator_;
   Balance balance_;
   std::vector<Merging> merging_;                              // empty: none
   std::array<std::vector<std::size_t>, kUrgencies> waiting_;  // for a copy; in Picture::shards

@@ -45,7 +45,7 @@ TEST(Plan, ANodeThatJoinsTakesItsShare) {
   EXPECT_LE(now.imbalance.replicas, 0.1);
   EXPECT_LE(now.imbalance.leaders, 0.1);
   EXPECT_LE(now.imbalance.load, 0.1);
-  EXPECT_EQ(cluster.harm(), "");
+  EXPECT_EQ(cluster.violation(), "");
   // 270 copies over four nodes: none was moved in vain.
   EXPECT_LE(cluster.counts().replica_copies, 68U);
 }
@@ -65,7 +65,7 @@ TEST(Plan, AShardShrinksToOneReplicaThoughItsLearnerHasTheBestPlace) {
   for (const ShardInfo& shard : cluster.cluster_info().shards) {
     EXPECT_EQ(shard.replicas.size(), 1U);
   }
-  EXPECT_EQ(cluster.harm(), "");
+  EXPECT_EQ(cluster.violation(), "");
 }
 
 TEST(Plan, ALostNodeIsMadeGood) {
@@ -74,7 +74,7 @@ TEST(Plan, ALostNodeIsMadeGood) {
   settle(cluster, 500);
   EXPECT_EQ(replicas_on(cluster.cluster_info(), 2), 0U);
   EXPECT_EQ(overview(cluster.cluster_info()).under_replicated, 0U);
-  EXPECT_EQ(cluster.harm(), "");
+  EXPECT_EQ(cluster.violation(), "");
 }
 
 // Its node may be given up much later: nobody needs to wait for that, since the copy never voted.
@@ -100,7 +100,7 @@ TEST(Plan, AReplicaPlannedForADeadNodeIsCreatedElsewhere) {
   for (const ShardInfo& shard : cluster.cluster_info().shards) {
     EXPECT_TRUE(shard.leader.is_none() || shard.replicas.size() == 3) << shard.id.value();
   }
-  EXPECT_EQ(cluster.harm(), "");
+  EXPECT_EQ(cluster.violation(), "");
 }
 
 TEST(Plan, WhereNoNodeIsFreeTheDeadReplicaStays) {
@@ -163,7 +163,7 @@ TEST(Plan, ADrainedNodeIsEmptiedLeadersFirst) {
             0);
   settle(cluster, 500);
   EXPECT_EQ(replicas_on(cluster.cluster_info(), 1), 0U);
-  EXPECT_EQ(cluster.harm(), "");
+  EXPECT_EQ(cluster.violation(), "");
 }
 
 TEST(Plan, WhatAnOperatorMovesIsMovedSafelyAndStays) {
@@ -185,7 +185,7 @@ TEST(Plan, WhatAnOperatorMovesIsMovedSafelyAndStays) {
   EXPECT_TRUE(holds(to));
   EXPECT_FALSE(holds(from));
   EXPECT_EQ(shard.replicas.size(), 3U);
-  EXPECT_EQ(cluster.harm(), "");
+  EXPECT_EQ(cluster.violation(), "");
 }
 
 TEST(Plan, OfManyShardsOnOneHostTheFirstAreNamed) {
@@ -206,7 +206,8 @@ TEST(Plan, APlannerThatRemovesFirstIsCaught) {
     cluster.carry_out(plan(cluster.cluster_info(), {}).steps);
     cluster.advance(1);
   }
-  EXPECT_NE(cluster.harm().find("of 2 voters are alive"), std::string::npos) << cluster.harm();
+  EXPECT_NE(cluster.violation().find("of 2 voters are alive"), std::string::npos)
+      << cluster.violation();
 }
 
 void remove_node(ClusterInfo& cluster_info, std::uint32_t node) {
@@ -243,7 +244,7 @@ TEST(Plan, DropsRemovedVotersThatNoMemberCanReplace) {
   PlacementSimulator cluster(cluster_info, kSpeed);
   settle(cluster, 50);
   EXPECT_EQ(cluster.cluster_info().shards[0].replicas.size(), 3U);
-  EXPECT_EQ(cluster.harm(), "");
+  EXPECT_EQ(cluster.violation(), "");
 }
 
 TEST(Plan, DropsARemovedLearner) {

@@ -96,7 +96,7 @@ TEST(Planning, NeverHarmsAndComesToRest) {
     }
     mend(cluster);
     testing::settle(cluster, 1'000);
-    EXPECT_EQ(cluster.harm(), "");
+    EXPECT_EQ(cluster.violation(), "");
     EXPECT_EQ(cluster.counts().refused, 0U);
     const std::size_t wanted = std::min<std::size_t>(cluster.cluster_info().keyspaces[0].replicas,
                                                      cluster.cluster_info().nodes.size());
@@ -191,7 +191,7 @@ TEST(Planning, AnOldPlanDoesNoHarm) {
     }
     mend(cluster);
     testing::settle(cluster, 1'000);
-    EXPECT_EQ(cluster.harm(), "");
+    EXPECT_EQ(cluster.violation(), "");
   }
 }
 

@@ -1,7 +1,7 @@
 // Pictures of testdata and what is planned for them. OSTRAKA_GOLDEN=update writes the plans anew;
 // read the difference before it is committed.
+#include "placement/cluster_info_text.h"
 #include "placement/overview.h"
-#include "placement/picture_text.h"
 #include "placement/placement.h"
 
 #include <gtest/gtest.h>
@@ -29,8 +29,8 @@ TEST_P(Recorded, IsPlannedAsBefore) {
   for (const Step& step : plan(*cluster_info, {.split = true, .merge = true}).steps) {
     is += to_text(step) + "\n";
   }
-  for (const PlacementProblem& lack : placement_problems(*cluster_info)) {
-    is += lack.text + "\n";
+  for (const PlacementProblem& shortage : placement_problems(*cluster_info)) {
+    is += shortage.text + "\n";
   }
   const char* mode = std::getenv("OSTRAKA_GOLDEN");  // NOLINT(concurrency-mt-unsafe)
   if (mode != nullptr && std::string(mode) == "update") {

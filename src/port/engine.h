@@ -75,7 +75,7 @@ class EngineIterator {
   [[nodiscard]] virtual base::ByteView value() const = 0;
   // Of a walk with FamilyRange::yields_at_tombstones: it stands where there is no key. key() is a
   // place behind the last one and in front of the next; there is no value().
-  [[nodiscard]] virtual bool is_gap() const { return false; }
+  [[nodiscard]] virtual bool is_in_tombstone_run() const { return false; }
   // An error ended the walk (io_error, corruption).
   [[nodiscard]] virtual base::Status status() const = 0;
 };
@@ -113,7 +113,7 @@ struct EnginePosition {
   Family family = Family::data;
   std::string key;
 };
-struct Verified {
+struct VerifyProgress {
   std::uint64_t bytes = 0;             // read
   std::optional<EnginePosition> next;  // none = everything was read
 };
@@ -185,8 +185,8 @@ class Engine {
                            OnFlushed on_done) = 0;
   // Blocking. Reads what is stored from there on, about `bytes_max` bytes of it, with its
   // checksums. Errors: corruption, with the name of the file.
-  [[nodiscard]] virtual base::Result<Verified> verify(const EnginePosition& from,
-                                                      std::uint64_t bytes_max) = 0;
+  [[nodiscard]] virtual base::Result<VerifyProgress> verify(const EnginePosition& from,
+                                                            std::uint64_t bytes_max) = 0;
   [[nodiscard]] virtual EngineStats stats() = 0;
   // What a range takes on disk, about; what is not flushed may be missing. Costs no reading.
   [[nodiscard]] virtual std::uint64_t approximate_bytes(const FamilyRange& /*range*/) { return 0; }

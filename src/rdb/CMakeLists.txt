@@ -8,10 +8,10 @@ ostraka_module(
     file.cc
     internal/packed.cc
     internal/read_stream.cc
-    timed_hash.cc
+    hash_with_expiries.cc
     value.cc
     write_stream.cc
-  HEADERS aof.h back_length.h encoding.h file.h stream.h timed_hash.h value.h
+  HEADERS aof.h back_length.h encoding.h file.h stream.h hash_with_expiries.h value.h
   INTERNAL_HEADERS internal/packed.h internal/read_stream.h
   DEPS base codec
   TESTS aof_test.cc compatibility_test.cc file_test.cc newer_servers_test.cc value_test.cc

@@ -173,8 +173,8 @@ void FileReader::skip_module() {
   }
 }
 
-base::Result<std::optional<Piece>> FileReader::read_key(std::uint8_t form) {
-  Piece piece{.database = database_, .key = string(), .form = form, .dialect = dialect_};
+base::Result<std::optional<FileItem>> FileReader::read_key(std::uint8_t form) {
+  FileItem piece{.database = database_, .key = string(), .form = form, .dialect = dialect_};
   piece.expires_ms = std::exchange(expires_ms_, std::nullopt);
   const std::string name =
       "key '" + piece.key.substr(0, 64) + "' of database " + std::to_string(database_);
@@ -195,7 +195,7 @@ base::Result<std::optional<Piece>> FileReader::read_key(std::uint8_t form) {
   return piece;
 }
 
-base::Result<std::optional<Piece>> FileReader::next() {
+base::Result<std::optional<FileItem>> FileReader::next() {
   if (!std::exchange(has_begun_, true)) {
     OSTRAKA_TRY(begin());
   }
@@ -207,7 +207,7 @@ base::Result<std::optional<Piece>> FileReader::next() {
       return std::nullopt;
     }
     if (mark == kLibrary) {
-      Piece piece{.kind = Piece::Kind::library, .code = string()};
+      FileItem piece{.kind = FileItem::Kind::library, .code = string()};
       if (in_.ok()) {
         return piece;
       }
@@ -268,7 +268,7 @@ base::Status FileWriter::add_note(base::ByteView name, base::ByteView value) {
   return write(note);
 }
 
-base::Status FileWriter::add_key(const Piece& key) {
+base::Status FileWriter::add_key(const FileItem& key) {
   OSTRAKA_TRY(begin());
   std::string head;
   base::Writer out(head);

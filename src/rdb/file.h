@@ -16,7 +16,7 @@
 
 namespace ostraka::rdb {
 
-struct Piece {
+struct FileItem {
   enum class Kind : std::uint8_t { key, library };
   Kind kind = Kind::key;
   std::uint64_t database = 0;
@@ -34,7 +34,7 @@ class FileReader {
   FileReader(base::ByteView file, bool compares);
 
   // The next one, nothing at the end. Errors: malformed, format_unknown; both name the place.
-  [[nodiscard]] base::Result<std::optional<Piece>> next();
+  [[nodiscard]] base::Result<std::optional<FileItem>> next();
   // How far this has come. At the end: the size of the dump, which commands may follow.
   [[nodiscard]] std::uint64_t offset() const { return file_.size() - in_.remaining(); }
   // Where the commands that a server sends behind this dump write until their first SELECT. Known
@@ -52,7 +52,7 @@ class FileReader {
   void skip_module();
   void skip_lengths(int count);
   // Nothing: the collection is empty.
-  [[nodiscard]] base::Result<std::optional<Piece>> read_key(std::uint8_t form);
+  [[nodiscard]] base::Result<std::optional<FileItem>> read_key(std::uint8_t form);
   [[nodiscard]] base::Status compare();
   [[nodiscard]] base::Error error(base::ErrorCode code, std::string_view what) const;
   [[nodiscard]] std::string string();
@@ -79,7 +79,7 @@ class KeySink {
   virtual ~KeySink() = default;
 
   // Keys of a database one after the other, databases in any order. In the dialect of Redis.
-  [[nodiscard]] virtual base::Status add_key(const Piece& key) = 0;
+  [[nodiscard]] virtual base::Status add_key(const FileItem& key) = 0;
   // More of the last key's value.
   [[nodiscard]] virtual base::Status add_to_value(base::ByteView bytes) = 0;
 };
@@ -89,7 +89,7 @@ class FileWriter final : public KeySink {
   using Write = std::function<base::Status(base::ByteView)>;
   explicit FileWriter(Write write) : write_(std::move(write)) {}
 
-  [[nodiscard]] base::Status add_key(const Piece& key) override;
+  [[nodiscard]] base::Status add_key(const FileItem& key) override;
   [[nodiscard]] base::Status add_to_value(base::ByteView bytes) override { return write(bytes); }
   // Readers pass over names that they do not know.
   [[nodiscard]] base::Status add_note(base::ByteView name, base::ByteView value);

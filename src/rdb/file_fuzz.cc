@@ -3,7 +3,7 @@
 #include "codec/types/field_expiry.h"
 #include "rdb/back_length.h"
 #include "rdb/file.h"
-#include "rdb/timed_hash.h"
+#include "rdb/hash_with_expiries.h"
 #include "rdb/value.h"
 
 #include <cstddef>

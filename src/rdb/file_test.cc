@@ -22,7 +22,7 @@ std::string file_of_redis() {
 }
 
 // The last error, or nothing.
-std::string read_all(base::ByteView file, std::vector<Piece>& pieces) {
+std::string read_all(base::ByteView file, std::vector<FileItem>& pieces) {
   FileReader reader(file, /*compares=*/true);
   for (;;) {
     auto piece = reader.next();
@@ -38,13 +38,13 @@ std::string read_all(base::ByteView file, std::vector<Piece>& pieces) {
 
 TEST(Files, OfRedis) {
   const std::string file = file_of_redis();
-  std::vector<Piece> pieces;
+  std::vector<FileItem> pieces;
   ASSERT_EQ(read_all(file, pieces), "");
   ASSERT_EQ(pieces.size(), 12U);
-  EXPECT_EQ(pieces[0].kind, Piece::Kind::library);
+  EXPECT_EQ(pieces[0].kind, FileItem::Kind::library);
   EXPECT_TRUE(pieces[0].code.starts_with("#!lua name=lib")) << pieces[0].code;
-  std::map<std::string, Piece> keys;
-  for (const Piece& piece : pieces) {
+  std::map<std::string, FileItem> keys;
+  for (const FileItem& piece : pieces) {
     keys.emplace(piece.key, piece);
   }
   EXPECT_EQ(keys.at("other").database, 3U);
@@ -56,20 +56,20 @@ TEST(Files, OfRedis) {
 
 TEST(Files, WhatIsWrittenIsReadAgain) {
   const std::string file = file_of_redis();
-  std::vector<Piece> pieces;
+  std::vector<FileItem> pieces;
   ASSERT_EQ(read_all(file, pieces), "");
   std::string copy;
   FileWriter writer([&copy](base::ByteView bytes) {
     copy += bytes;
     return base::Status();
   });
-  for (const Piece& piece : pieces) {
+  for (const FileItem& piece : pieces) {
     ASSERT_TRUE(
-        (piece.kind == Piece::Kind::key ? writer.add_key(piece) : writer.add_library(piece.code))
+        (piece.kind == FileItem::Kind::key ? writer.add_key(piece) : writer.add_library(piece.code))
             .has_value());
   }
   ASSERT_TRUE(writer.finish().has_value());
-  std::vector<Piece> again;
+  std::vector<FileItem> again;
   ASSERT_EQ(read_all(copy, again), "");
   ASSERT_EQ(again.size(), pieces.size());
   for (std::size_t i = 0; i < pieces.size(); ++i) {
@@ -84,7 +84,7 @@ TEST(Files, WhatIsWrittenIsReadAgain) {
 TEST(Files, EveryDamageIsFoundAndItsPlaceNamed) {
   const std::string file = file_of_redis();
   for (std::size_t i = 0; i < file.size(); ++i) {
-    std::vector<Piece> pieces;
+    std::vector<FileItem> pieces;
     std::string damaged = file;
     damaged[i] = static_cast<char>(damaged[i] ^ 0x10);
     EXPECT_NE(read_all(damaged, pieces), "") << i;
@@ -94,7 +94,7 @@ TEST(Files, EveryDamageIsFoundAndItsPlaceNamed) {
 }
 
 TEST(Files, WhatIsNotKnownIsNamed) {
-  std::vector<Piece> pieces;
+  std::vector<FileItem> pieces;
   EXPECT_EQ(read_all("PK\x03\x04", pieces), "this is no dump of Redis, at byte 0 of 4");
   EXPECT_EQ(read_all("REDIS0099\xff", pieces),
             "the version '0099' of the format is not known: 1 to 14 are, at byte 0 of 10");

@@ -1,7 +1,7 @@
 // Files that Redis 8.6.2, Redis 8.8.0 and Valkey 9.1.0 saved behind the commands named here.
 #include "rdb/encoding.h"
 #include "rdb/file.h"
-#include "rdb/timed_hash.h"
+#include "rdb/hash_with_expiries.h"
 #include "rdb/value.h"
 
 #include <gtest/gtest.h>
@@ -37,12 +37,12 @@ std::string saved(const std::string& name) {
   return {std::istreambuf_iterator<char>(in), {}};
 }
 
-Piece only_key(const std::string& file) {
+FileItem only_key(const std::string& file) {
   FileReader reader(file, /*compares=*/true);
   const auto piece = reader.next();
   const auto end = reader.next();
   EXPECT_TRUE(end.has_value() && !end->has_value());
-  return piece.value_or(std::nullopt).value_or(Piece());
+  return piece.value_or(std::nullopt).value_or(FileItem());
 }
 
 std::string refusal(const std::string& file) {
@@ -51,7 +51,7 @@ std::string refusal(const std::string& file) {
 }
 
 void read(const std::string& file, Stream& stream) {
-  const Piece piece = only_key(file);
+  const FileItem piece = only_key(file);
   base::Reader in(piece.value);
   EXPECT_TRUE(read_value(piece.form, in, kBytesMax, stream));
 }
@@ -80,7 +80,7 @@ TEST(NewerServers, ReleasedEntriesBelongToAConsumerWithoutAName) {
 // HSET h a 1 b 2; HPEXPIREAT h 4102444800000 FIELDS 1 a
 TEST(NewerServers, FieldsOfValkeyThatExpire) {
   const std::string file = saved("valkey_9_1_fields");
-  const Piece piece = only_key(file);
+  const FileItem piece = only_key(file);
   const auto later = rewrite_hash_with_expiries(piece.form, piece.value, piece.dialect, kBytesMax,
                                                 [](std::int64_t ms) { return ms + 1; });
   EXPECT_TRUE(later == write_hash({"a", "1", "b", "2"}, {kFar + 1, 0}) ||

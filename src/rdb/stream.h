@@ -51,7 +51,7 @@ struct StreamState {
                                        const StreamState& state);
 
 // Says where a piece of entries ends.
-class PieceSize {
+class StreamNodeSize {
  public:
   [[nodiscard]] bool is_full_with(std::size_t entry_bytes);
 
@@ -64,7 +64,7 @@ class PieceSize {
 // front of the pieces, the groups and the consumers of a group stands their number (append_length).
 // No part writes the lists that its argument has.
 void append_stream_form(std::string& out);
-void append_piece(std::span<const StreamEntry> entries, std::string& out);
+void append_stream_node(std::span<const StreamEntry> entries, std::string& out);
 void append_stream_state(std::uint64_t entries, codec::StreamId first, const StreamState& state,
                          std::string& out);
 void append_group_head(const StreamGroup& group, std::uint64_t pending, std::string& out);

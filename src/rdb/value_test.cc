@@ -168,7 +168,7 @@ TEST(Values, ExpiriesInBothFormsOfRedis) {
   const std::string file(std::istreambuf_iterator<char>(in), {});
   FileReader reader(file, /*compares=*/true);
   for (int i = 0; i < 2; ++i) {
-    const Piece piece = reader.next().value().value();
+    const FileItem piece = reader.next().value().value();
     EXPECT_EQ(piece.form, piece.key == "packed" ? 25 : 24);
     const Words items = items_of(static_cast<char>(piece.form) + std::string(piece.value));
     for (const Words& field :

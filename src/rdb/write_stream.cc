@@ -11,8 +11,8 @@ namespace {
 using codec::StreamId;
 
 // As Redis makes its pieces, as long as nobody has set other limits.
-constexpr std::size_t kEntriesPerPiece = 100;
-constexpr std::size_t kBytesPerPiece = 4096;
+constexpr std::size_t kEntriesPerNode = 100;
+constexpr std::size_t kBytesPerNode = 4096;
 constexpr std::int64_t kFieldsOfFirst = 2;
 
 std::int64_t distance(std::uint64_t from, std::uint64_t to) {
@@ -49,8 +49,8 @@ void add_entry(const StreamEntry& first, const StreamEntry& entry, ListpackWrite
 }
 
 // How many entries go into the next piece.
-std::size_t size_of_piece(std::span<const StreamEntry> left) {
-  PieceSize size;
+std::size_t size_of_node(std::span<const StreamEntry> left) {
+  StreamNodeSize size;
   std::size_t count = 0;
   for (bool is_full = false; count < left.size() && !is_full; ++count) {
     std::size_t bytes = 0;
@@ -62,7 +62,7 @@ std::size_t size_of_piece(std::span<const StreamEntry> left) {
   return count;
 }
 
-std::string piece_of(std::span<const StreamEntry> entries) {
+std::string node_of(std::span<const StreamEntry> entries) {
   const StreamEntry& first = entries.front();
   ListpackWriter pack;
   pack.add(static_cast<std::int64_t>(entries.size()));
@@ -99,18 +99,18 @@ void append_group(const StreamGroup& group, std::string& out) {
 
 }  // namespace
 
-bool PieceSize::is_full_with(std::size_t entry_bytes) {
+bool StreamNodeSize::is_full_with(std::size_t entry_bytes) {
   bytes_ += entry_bytes;
-  return ++entries_ >= kEntriesPerPiece || bytes_ >= kBytesPerPiece;
+  return ++entries_ >= kEntriesPerNode || bytes_ >= kBytesPerNode;
 }
 
 void append_stream_form(std::string& out) {
   out.push_back(static_cast<char>(StreamForm::counting));
 }
 
-void append_piece(std::span<const StreamEntry> entries, std::string& out) {
+void append_stream_node(std::span<const StreamEntry> entries, std::string& out) {
   append_string(codec::encode_stream_id(entries.front().id), out);
-  append_string(piece_of(entries), out);
+  append_string(node_of(entries), out);
 }
 
 void append_stream_state(std::uint64_t entries, StreamId first, const StreamState& state,
@@ -145,8 +145,8 @@ std::string write_stream(const std::vector<StreamEntry>& entries, const StreamSt
   std::string pieces;
   std::uint64_t count = 0;
   for (std::span<const StreamEntry> left = entries; !left.empty(); ++count) {
-    const std::size_t size = size_of_piece(left);
-    append_piece(left.first(size), pieces);
+    const std::size_t size = size_of_node(left);
+    append_stream_node(left.first(size), pieces);
     left = left.subspan(size);
   }
   std::string out;

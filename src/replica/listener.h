@@ -98,12 +98,12 @@ class Host {
 };
 
 // Whoever can have an appointment recorded (protocol::Effects::appointment).
-class Appointer {
+class PrimaryConfigAuthority {
  public:
-  Appointer() = default;
-  Appointer(const Appointer&) = delete;
-  Appointer& operator=(const Appointer&) = delete;
-  virtual ~Appointer() = default;
+  PrimaryConfigAuthority() = default;
+  PrimaryConfigAuthority(const PrimaryConfigAuthority&) = delete;
+  PrimaryConfigAuthority& operator=(const PrimaryConfigAuthority&) = delete;
+  virtual ~PrimaryConfigAuthority() = default;
   virtual void on_wanted(model::ShardId shard,
                          std::shared_ptr<const model::PrimaryConfig> primary_config) = 0;
 };

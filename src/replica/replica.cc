@@ -92,8 +92,8 @@ void Replica::campaign() { impl_->feed(protocol::Campaign{}); }
 void Replica::step_down() { impl_->feed(protocol::StepDown{}); }
 
 void Replica::set_primary_config(const std::shared_ptr<const model::PrimaryConfig>& primary_config,
-                                 Appointer& appointer) {
-  impl_->set_appointer(appointer);
+                                 PrimaryConfigAuthority& config_authority) {
+  impl_->set_config_authority(config_authority);
   impl_->feed(protocol::PrimaryConfigKnown{primary_config});
 }
 

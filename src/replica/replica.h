@@ -231,7 +231,7 @@ class Replica final {
   void step_down();
   // Of a shard that is appointed: what the directory says, and whom to ask for changes from now on.
   void set_primary_config(const std::shared_ptr<const model::PrimaryConfig>& primary_config,
-                          Appointer& appointer);
+                          PrimaryConfigAuthority& config_authority);
 
   // --- From the peers. ---
   // Fills message.configurations from the payloads. One payload per entry.

@@ -2,12 +2,12 @@ ostraka_module(
   NAME router
   LAYER 4a
   SOURCES
-    caller.cc
+    callback_client.cc
     cluster_router.cc
     sharded/cluster_session.cc
     sharded/flush_scatter.cc
     forward/frames.cc
-    forward/leader_side.cc
+    forward/forwarding_server.cc
     sharded/ordered_session.cc
     forward/read_path.cc
     forward/read_path_sessions.cc
@@ -30,14 +30,14 @@ ostraka_module(
     sharded/scatter.cc
     sharded/shard_pipelines.cc
     sharded/sharded_context.cc
-    blocking/waiting_room.cc
+    blocking/blocked_clients.cc
   HEADERS
-    caller.h
+    callback_client.h
     cluster_router.h
     keyspace_server.h
     node_router.h
     router.h
-    session_mark.h
+    session_progress.h
     shard.h
     shard_map.h
     sharded/shard_scan.h
@@ -49,7 +49,7 @@ ostraka_module(
     sharded/sharded_context.h
     transaction_layer.h
     blocking/waiter.h
-    blocking/waiting_room.h
+    blocking/blocked_clients.h
   INTERNAL_HEADERS
     forward/client_session.h
     sharded/cluster_session.h
@@ -57,7 +57,7 @@ ostraka_module(
     sharded/flush_scatter.h
     forward/frames.h
     sharded/meta_shard_script.h
-    forward/leader_side.h
+    forward/forwarding_server.h
     sharded/ordered_session.h
     forward/read_path.h
     sharded/read_scatter.h
@@ -78,7 +78,7 @@ ostraka_module(
   TESTS cluster_router_test.cc cluster_world_test.h forward/frame_size_test.cc forward/frames_test.cc
         sharded/moving_world_test.cc sharded/moving_world_test.h sharded/order_test.cc forward/overload_test.cc
         forward/resend_test.cc router_test.cc router_world_test.h sharded/scatter_test.cc
-        shard_map_test.cc sharded/lock_conflict_test.cc blocking/waiting_room_test.cc blocking/blocking_test.cc
+        shard_map_test.cc sharded/lock_conflict_test.cc blocking/blocked_clients_test.cc blocking/blocking_test.cc
         blocking/blocking_world_test.h
   TEST_DEPS engine_memory sim_ports
   FUZZ forward/frames_fuzz.cc)

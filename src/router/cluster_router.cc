@@ -1,6 +1,6 @@
 #include "router/cluster_router.h"
 
-#include "kv/unfinished.h"
+#include "kv/unresolved_txns.h"
 #include "model/replication_descriptor.h"
 #include "router/blocking/sharded_waits.h"
 #include "router/forward/frames.h"
@@ -147,9 +147,9 @@ std::unique_ptr<Transaction> ClusterRouter::begin_transaction() {
   return has_transactions() ? impl_->transactions->begin_transaction() : nullptr;
 }
 
-std::unique_ptr<Transaction> ClusterRouter::begin_locking(
+std::unique_ptr<Transaction> ClusterRouter::begin_pessimistic(
     const std::shared_ptr<TxnPriority>& txn_priority) {
-  return has_transactions() ? impl_->transactions->begin_locking(txn_priority) : nullptr;
+  return has_transactions() ? impl_->transactions->begin_pessimistic(txn_priority) : nullptr;
 }
 
 std::unique_ptr<Transaction> ClusterRouter::begin_snapshot(std::optional<base::WallTime> at,
@@ -158,7 +158,7 @@ std::unique_ptr<Transaction> ClusterRouter::begin_snapshot(std::optional<base::W
 }
 
 void ClusterRouter::wait(Waiter& waiter) {
-  if (model::is_partitioned(waiter.wish.keyspace)) {
+  if (model::is_partitioned(waiter.wait_request.keyspace)) {
     impl_->waits.wait(waiter);
   } else {
     impl_->meta_shard.wait(waiter);
@@ -166,7 +166,7 @@ void ClusterRouter::wait(Waiter& waiter) {
 }
 
 void ClusterRouter::leave(Waiter& waiter) {
-  if (model::is_partitioned(waiter.wish.keyspace)) {
+  if (model::is_partitioned(waiter.wait_request.keyspace)) {
     impl_->waits.leave(waiter);
   } else {
     impl_->meta_shard.leave(waiter);
@@ -227,7 +227,7 @@ void ClusterRouter::on_leadership(model::ShardId shard, bool leads_here, model::
 void ClusterRouter::on_awaited(model::ShardId shard, const std::vector<std::uint64_t>& keys) {
   if (keys.size() == 1 && keys.front() == kv::kAwaitedByTransactions &&
       impl_->led_here.contains(shard)) {
-    impl_->transactions->on_unfinished(shard);
+    impl_->transactions->on_unresolved_txns(shard);
   }
   if (NodeRouter* router = impl_->find(shard)) {
     router->on_awaited(shard, keys);
@@ -278,7 +278,7 @@ RouterStatus ClusterRouter::status() const {
   status.counters.deadlines += own.deadlines;
   status.counters.transactions = own.transactions;
   status.counters.conflicts = own.conflicts;
-  status.counters.turned_away = own.turned_away;
+  status.counters.lock_conflict_retries = own.lock_conflict_retries;
   status.counters.settled = own.settled;
   return status;
 }

@@ -67,7 +67,7 @@ class ClusterRouter final : public Router, public replica::SessionListener {
   [[nodiscard]] std::unique_ptr<Session> open_ordered_session() override;
   [[nodiscard]] bool has_transactions() override;
   [[nodiscard]] std::unique_ptr<Transaction> begin_transaction() override;
-  [[nodiscard]] std::unique_ptr<Transaction> begin_locking(
+  [[nodiscard]] std::unique_ptr<Transaction> begin_pessimistic(
       const std::shared_ptr<TxnPriority>& txn_priority) override;
   [[nodiscard]] std::unique_ptr<Transaction> begin_snapshot(std::optional<base::WallTime> at,
                                                             base::Duration time_max) override;

@@ -45,7 +45,7 @@ class NoTransactions final : public TransactionLayer {
     OSTRAKA_UNREACHABLE("a test of the router has started a transaction");
   }
   std::unique_ptr<Transaction> begin_transaction() override { return nullptr; }
-  std::unique_ptr<Transaction> begin_locking(
+  std::unique_ptr<Transaction> begin_pessimistic(
       const std::shared_ptr<TxnPriority>& /*seniority*/) override {
     return nullptr;
   }
@@ -54,7 +54,7 @@ class NoTransactions final : public TransactionLayer {
     return nullptr;
   }
   void on_leading(model::ShardId /*shard*/) override {}
-  void on_unfinished(model::ShardId /*shard*/) override {}
+  void on_unresolved_txns(model::ShardId /*shard*/) override {}
   bool kill_scripts() override { return false; }
 };
 

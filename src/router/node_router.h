@@ -78,8 +78,8 @@ struct RouterCounters {
   std::uint64_t deadlines = 0;        // calls that ended at their deadline, unknown ones included
   std::uint64_t transactions = 0;     // over several shards, committed from this node
   std::uint64_t conflicts = 0;        // tries of them that another one was in the way of
-  std::uint64_t turned_away = 0;      // plain commands that met one, and went again
-  std::uint64_t settled = 0;          // ended here in place of the node that had begun them
+  std::uint64_t lock_conflict_retries = 0;  // plain commands that met one, and went again
+  std::uint64_t settled = 0;                // ended here in place of the node that had begun them
 };
 
 struct RouterStatus {

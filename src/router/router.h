@@ -15,7 +15,7 @@
 #include "model/ids.h"
 #include "model/shard.h"
 #include "router/blocking/waiter.h"
-#include "router/session_mark.h"
+#include "router/session_progress.h"
 
 #include <cstdint>
 #include <functional>
@@ -147,7 +147,7 @@ class Router {
   // One that waits for each key before it uses it, and makes younger ones and plain writes wait.
   // Calls also fail with invalid_argument: a key of a database that is whole. Null without
   // transactions.
-  [[nodiscard]] virtual std::unique_ptr<Transaction> begin_locking(
+  [[nodiscard]] virtual std::unique_ptr<Transaction> begin_pessimistic(
       const std::shared_ptr<TxnPriority>& /*seniority*/) {
     return nullptr;
   }

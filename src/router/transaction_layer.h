@@ -55,7 +55,7 @@ class TransactionLayer {
 
   // Interactive transactions, as described in Router. The router has checked the cluster version.
   [[nodiscard]] virtual std::unique_ptr<Transaction> begin_transaction() = 0;
-  [[nodiscard]] virtual std::unique_ptr<Transaction> begin_locking(
+  [[nodiscard]] virtual std::unique_ptr<Transaction> begin_pessimistic(
       const std::shared_ptr<TxnPriority>& txn_priority) = 0;
   [[nodiscard]] virtual std::unique_ptr<Transaction> begin_snapshot(
       std::optional<base::WallTime> at, base::Duration time_max) = 0;
@@ -63,7 +63,7 @@ class TransactionLayer {
   // This node has become the shard's leader, so it recovers the shard's abandoned transactions.
   virtual void on_leading(model::ShardId shard) = 0;
   // A shard that this node leads holds locks or transaction records.
-  virtual void on_unfinished(model::ShardId shard) = 0;
+  virtual void on_unresolved_txns(model::ShardId shard) = 0;
 
   // Ends long-running cross-shard scripts. False if there are none.
   virtual bool kill_scripts() = 0;

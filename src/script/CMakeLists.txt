@@ -2,7 +2,7 @@ ostraka_module(
   NAME script
   LAYER 2
   SOURCES
-    internal/compiled.cc
+    internal/compiled_script_cache.cc
     internal/fiber.cc
     internal/guards.cc
     internal/json.cc
@@ -20,7 +20,7 @@ ostraka_module(
   HEADERS
     lua_interpreter.h
   INTERNAL_HEADERS
-    internal/compiled.h
+    internal/compiled_script_cache.h
     internal/fiber.h
     internal/guards.h
     internal/machine.h

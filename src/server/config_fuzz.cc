@@ -18,7 +18,7 @@ void parse(const std::string& text) {
                    "the file is named");
     return;
   }
-  const auto settings = server::settle(server::merge({}, *flags));
+  const auto settings = server::resolve_flags(server::merge({}, *flags));
   if (!settings.has_value()) {
     OSTRAKA_ASSERT(!settings.error().context.empty(), "it says what is wrong");
     return;

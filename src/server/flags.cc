@@ -75,7 +75,7 @@ base::Result<std::optional<std::size_t>> mebibytes(const char* flag,
   return static_cast<std::size_t>(*given) << 20U;
 }
 
-base::Status settle_membership(const Flags& flags, Settings& out) {
+base::Status resolve_membership(const Flags& flags, Settings& out) {
   if (flags.cluster.has_value() && flags.join.has_value()) {
     return std::unexpected(
         bad("--cluster and --join are mutually exclusive: --cluster lists the initial members, "
@@ -192,7 +192,7 @@ base::Result<base::Duration> check_clock_offset(std::int64_t ms) {
   return base::Duration::milliseconds(ms);
 }
 
-base::Status settle_advertised_clients(const Flags& flags, Settings& out) {
+base::Status resolve_advertised_clients(const Flags& flags, Settings& out) {
   constexpr const char* kFlag = "advertise-redis-cluster";
   OSTRAKA_ASSIGN(out.advertise_redis_cluster,
                  parse_pairs(kFlag, flags.advertise_redis_cluster.value_or(""),
@@ -211,7 +211,7 @@ base::Status settle_advertised_clients(const Flags& flags, Settings& out) {
   return {};
 }
 
-base::Status settle_placement(const Flags& flags, Settings& out) {
+base::Status resolve_placement(const Flags& flags, Settings& out) {
   OSTRAKA_ASSIGN(out.labels, parse_pairs("label", flags.label.value_or(""),
                                          "LABEL=VALUE (example: zone=a,host=m7)"));
   OSTRAKA_TRY(cluster::capacity_in(out.labels));
@@ -221,14 +221,14 @@ base::Status settle_placement(const Flags& flags, Settings& out) {
   for (const auto& [keyspace, address] : out.redis_cluster) {
     OSTRAKA_TRY(check_address("redis-cluster", address));
   }
-  OSTRAKA_TRY(settle_advertised_clients(flags, out));
+  OSTRAKA_TRY(resolve_advertised_clients(flags, out));
   if (flags.dead_after.has_value()) {
     OSTRAKA_ASSIGN(out.dead_after, parse_silence(*flags.dead_after));
   }
   return {};
 }
 
-base::Status settle_amounts(const Flags& flags, Settings& out) {
+base::Status resolve_amounts(const Flags& flags, Settings& out) {
   constexpr std::int64_t kCacheMbMax = 32 << 10;  // what a record cache can point to
   OSTRAKA_ASSIGN(out.cache_bytes, mebibytes("cache-mb", flags.cache_mb, 0, kCacheMbMax));
   // One client's replies may take 256 MiB.
@@ -243,13 +243,13 @@ base::Status settle_amounts(const Flags& flags, Settings& out) {
     }
     out.verify_interval = base::Duration::seconds(*flags.verify_hours * 3600);
   }
-  OSTRAKA_ASSIGN(out.copy_bytes,
+  OSTRAKA_ASSIGN(out.replica_copy_bytes,
                  mebibytes("snapshot-rate-mb (--copy-mb)", flags.copy_mb, 0, 1 << 14));
   OSTRAKA_ASSIGN(out.raise_version_after, parse_timeout(flags.raise_version_after.value_or("60")));
   if (flags.clock_offset_ms.has_value()) {
     OSTRAKA_ASSIGN(out.clock_offset_max, check_clock_offset(*flags.clock_offset_ms));
   }
-  return settle_placement(flags, out);
+  return resolve_placement(flags, out);
 }
 
 base::Status check_log(const Settings& settings) {
@@ -328,7 +328,7 @@ Flags merge(const Flags& given, const Flags& otherwise) {
   return out;
 }
 
-base::Result<Settings> settle(const Flags& flags) {
+base::Result<Settings> resolve_flags(const Flags& flags) {
   Settings out{.name = flags.name.value_or("n1"),
                .data_dir = flags.data_dir.value_or("./ostraka.data"),
                .peer = flags.peer.value_or("127.0.0.1:7379"),
@@ -351,14 +351,14 @@ base::Result<Settings> settle(const Flags& flags) {
                .client_memory_bytes = {},
                .scrub_bytes = {},
                .verify_interval = {},
-               .copy_bytes = {},
+               .replica_copy_bytes = {},
                .raise_version_after = {},
                .labels = {},
                .clock_offset_max = {},
                .dead_after = {},
                .redis_cluster = {},
                .insecure = flags.insecure.value_or(false)};
-  OSTRAKA_TRY(settle_membership(flags, out));
+  OSTRAKA_TRY(resolve_membership(flags, out));
   OSTRAKA_TRY(resolve_tls(flags, out));
   for (const auto& [flag, address] : listening(out)) {
     OSTRAKA_TRY(check_address(flag, *address));
@@ -391,7 +391,7 @@ base::Result<Settings> settle(const Flags& flags) {
       lease != "on" && lease != "off") {
     return std::unexpected(bad(fmt::format("--lease-reads '{}': expected on or off", lease)));
   }
-  OSTRAKA_TRY(settle_amounts(flags, out));
+  OSTRAKA_TRY(resolve_amounts(flags, out));
   OSTRAKA_TRY(check_distinct(out));
   OSTRAKA_TRY(check_exposure(out));
   return out;

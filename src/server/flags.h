@@ -71,7 +71,7 @@ struct TlsSettings {
   std::string cert_file;
   std::string key_file;
   std::string ca_cert_file;
-  tls::PeerVerification of_clients = tls::PeerVerification::none;
+  tls::PeerVerification client_verification = tls::PeerVerification::none;
   TlsMode peers = TlsMode::off;
   TlsMode redis_cluster = TlsMode::off;
 
@@ -108,7 +108,7 @@ struct Settings {
   // Between background consistency checks of a shard; absent = the default, zero = none.
   std::optional<base::Duration> verify_interval;
   // Sent in a second to new copies of shards; absent = the default, 0 = no bound.
-  std::optional<std::size_t> copy_bytes;
+  std::optional<std::size_t> replica_copy_bytes;
   std::optional<base::Duration> raise_version_after;  // absent = never
   std::map<std::string, std::string> labels;
   std::optional<base::Duration> clock_offset_max;  // absent = the default
@@ -134,6 +134,6 @@ struct Listening {
 // The part of settle() about TLS; the other addresses are settled.
 [[nodiscard]] base::Status resolve_tls(const Flags& flags, Settings& out);
 // Defaults and checks. Errors: invalid_argument with the flag's name and what to do.
-[[nodiscard]] base::Result<Settings> settle(const Flags& flags);
+[[nodiscard]] base::Result<Settings> resolve_flags(const Flags& flags);
 
 }  // namespace ostraka::server

@@ -6,14 +6,14 @@ namespace ostraka::server {
 namespace {
 
 std::string refusal(const Flags& flags) {
-  const base::Result<Settings> settled = settle(flags);
+  const base::Result<Settings> settled = resolve_flags(flags);
   return settled.has_value() ? "accepted" : settled.error().context;
 }
 
 constexpr const char* kThree = "n3=127.0.0.1:7003,n1=127.0.0.1:7001,n2=127.0.0.1:7002";
 
 TEST(Flags, NoFlagsGiveOneNodeOnLoopback) {
-  const base::Result<Settings> settled = settle({});
+  const base::Result<Settings> settled = resolve_flags({});
   ASSERT_TRUE(settled.has_value());
   EXPECT_EQ(settled->data_dir, "./ostraka.data");
   EXPECT_EQ(settled->redis, "127.0.0.1:6379");
@@ -24,7 +24,7 @@ TEST(Flags, NoFlagsGiveOneNodeOnLoopback) {
 }
 
 TEST(Flags, PeerDefaultsToOnesOwnEntryOfTheCluster) {
-  const base::Result<Settings> settled = settle({.name = "n2", .cluster = kThree});
+  const base::Result<Settings> settled = resolve_flags({.name = "n2", .cluster = kThree});
   ASSERT_TRUE(settled.has_value()) << settled.error().to_string();
   EXPECT_EQ(settled->peer, "127.0.0.1:7002");
   EXPECT_EQ(settled->advertise, "127.0.0.1:7002");
@@ -63,23 +63,23 @@ TEST(Flags, ContradictionsAreRefusedByName) {
 }
 
 TEST(Flags, TheCacheIsGivenInMebibytesAndHasADefault) {
-  EXPECT_EQ(settle({.cache_mb = 2})->cache_bytes, 2U << 20U);
-  EXPECT_EQ(settle({.cache_mb = 0})->cache_bytes, 0U);
-  EXPECT_EQ(settle({})->cache_bytes, std::nullopt);
+  EXPECT_EQ(resolve_flags({.cache_mb = 2})->cache_bytes, 2U << 20U);
+  EXPECT_EQ(resolve_flags({.cache_mb = 0})->cache_bytes, 0U);
+  EXPECT_EQ(resolve_flags({})->cache_bytes, std::nullopt);
   EXPECT_NE(refusal({.scrub_mb = 1025}).find("--scrub-mb 1025: must be from 0 to 1024"),
             std::string::npos);
   EXPECT_NE(refusal({.copy_mb = -1}).find("(--copy-mb) -1: must be from 0 to 16384"),
             std::string::npos);
   EXPECT_NE(refusal({.label = "capacity=big"}).find("must be a number"), std::string::npos);
-  EXPECT_EQ(settle({.copy_mb = 3})->copy_bytes, 3U << 20U);
-  EXPECT_EQ(settle({.scrub_mb = 0})->scrub_bytes, 0U);
-  EXPECT_EQ(settle({.verify_hours = 2})->verify_interval, base::Duration::seconds(7200));
+  EXPECT_EQ(resolve_flags({.copy_mb = 3})->replica_copy_bytes, 3U << 20U);
+  EXPECT_EQ(resolve_flags({.scrub_mb = 0})->scrub_bytes, 0U);
+  EXPECT_EQ(resolve_flags({.verify_hours = 2})->verify_interval, base::Duration::seconds(7200));
   EXPECT_NE(refusal({.verify_hours = -1}).find("--verify-hours -1: must be from 0"),
             std::string::npos);
 }
 
 TEST(Flags, TheMemoryOfClientsHoldsAtLeastOneOfThem) {
-  EXPECT_EQ(settle({.client_memory_mb = 1024})->client_memory_bytes, std::size_t{1} << 30U);
+  EXPECT_EQ(resolve_flags({.client_memory_mb = 1024})->client_memory_bytes, std::size_t{1} << 30U);
   EXPECT_NE(refusal({.client_memory_mb = 255}).find("--client-memory-mb 255: must be from 256"),
             std::string::npos);
 }
@@ -97,7 +97,7 @@ TEST(Flags, TlsIsAskedForByItsAddressesAndNeedsFiles) {
   EXPECT_NE(refusal(with({.http_tls = "127.0.0.1:6379"})).find("--redis and --http-tls are both"),
             std::string::npos);
   const base::Result<Settings> settled =
-      settle(with({.redis = "off", .redis_tls = "127.0.0.1:6379"}));
+      resolve_flags(with({.redis = "off", .redis_tls = "127.0.0.1:6379"}));
   ASSERT_TRUE(settled.has_value()) << settled.error().context;
   EXPECT_EQ(settled->redis, "");
   EXPECT_NE(refusal({.http = "off"}).find("--http-tls"), std::string::npos);
@@ -106,12 +106,12 @@ TEST(Flags, TlsIsAskedForByItsAddressesAndNeedsFiles) {
 
 TEST(Flags, CertificatesAreRequiredWhenACaIsGiven) {
   const auto proof = [](std::optional<std::string> authority, std::optional<std::string> asked) {
-    const auto settled = settle({.redis_tls = "127.0.0.1:1",
-                                 .tls_cert_file = "c",
-                                 .tls_key_file = "k",
-                                 .tls_ca_cert_file = std::move(authority),
-                                 .tls_auth_clients = std::move(asked)});
-    return settled.has_value() ? std::optional(settled->tls.of_clients) : std::nullopt;
+    const auto settled = resolve_flags({.redis_tls = "127.0.0.1:1",
+                                        .tls_cert_file = "c",
+                                        .tls_key_file = "k",
+                                        .tls_ca_cert_file = std::move(authority),
+                                        .tls_auth_clients = std::move(asked)});
+    return settled.has_value() ? std::optional(settled->tls.client_verification) : std::nullopt;
   };
   EXPECT_EQ(proof({}, {}), tls::PeerVerification::none);
   EXPECT_EQ(proof("ca", {}), tls::PeerVerification::required);
@@ -141,15 +141,15 @@ TEST(Flags, CertificatesGuardAddressesBeyondThisMachine) {
 }
 
 TEST(Flags, WordsMayBeInCapitals) {
-  EXPECT_EQ(settle({.log_level = "INFO"})->log_level, "info");
-  EXPECT_EQ(settle({.log_io = "Thread"})->log_io, "thread");
-  EXPECT_EQ(settle({.engine = "Raft"})->engine, "raft");
+  EXPECT_EQ(resolve_flags({.log_level = "INFO"})->log_level, "info");
+  EXPECT_EQ(resolve_flags({.log_io = "Thread"})->log_io, "thread");
+  EXPECT_EQ(resolve_flags({.engine = "Raft"})->engine, "raft");
 }
 
 TEST(Flags, APasswordHidesOneInAnotherForm) {
   const Flags merged = merge({.requirepass_file = "f"}, {.requirepass = "p"});
   EXPECT_EQ(merged.requirepass, std::nullopt);
-  EXPECT_EQ(settle(merged)->requirepass_file, "f");
+  EXPECT_EQ(resolve_flags(merged)->requirepass_file, "f");
   EXPECT_EQ(merge({}, {.requirepass = "p"}).requirepass, "p");
   EXPECT_NE(refusal({.requirepass = "p", .requirepass_file = "f"}).find("mutually exclusive"),
             std::string::npos);
@@ -161,34 +161,36 @@ TEST(Flags, AClusterVersionWaitsForMinutesOrForEver) {
   EXPECT_NE(refusal({.raise_version_after = "1h"}).find("minutes from 0"), std::string::npos);
   EXPECT_NE(refusal({.label = "zone"}).find("LABEL=VALUE"), std::string::npos);
   EXPECT_NE(refusal({.label = "zone=a,=b"}).find("'=b'"), std::string::npos);
-  EXPECT_EQ(settle({.label = "zone=a,host=m7"})->labels.at("host"), "m7");
+  EXPECT_EQ(resolve_flags({.label = "zone=a,host=m7"})->labels.at("host"), "m7");
   for (const char* wrong :
        {"1", "2s", "", "m", "5 m", "5x", "-5", "366d", "99999999999999999999"}) {
     EXPECT_NE(refusal({.dead_after = wrong}).find("from 3"), std::string::npos) << wrong;
   }
-  EXPECT_EQ(settle({.dead_after = "300"})->dead_after, base::Duration::seconds(300));
-  EXPECT_EQ(settle({.dead_after = "30s"})->dead_after, base::Duration::seconds(30));
-  EXPECT_EQ(settle({.dead_after = "5m"})->dead_after, base::Duration::seconds(300));
+  EXPECT_EQ(resolve_flags({.dead_after = "300"})->dead_after, base::Duration::seconds(300));
+  EXPECT_EQ(resolve_flags({.dead_after = "30s"})->dead_after, base::Duration::seconds(30));
+  EXPECT_EQ(resolve_flags({.dead_after = "5m"})->dead_after, base::Duration::seconds(300));
   EXPECT_NE(refusal({.redis_cluster = "s=here"}).find("HOST:PORT"), std::string::npos);
-  EXPECT_EQ(settle({.redis_cluster = "s=127.0.0.1:1"})->redis_cluster.at("s"), "127.0.0.1:1");
+  EXPECT_EQ(resolve_flags({.redis_cluster = "s=127.0.0.1:1"})->redis_cluster.at("s"),
+            "127.0.0.1:1");
   const auto advertising = [](const char* pairs) {
     return Flags{.redis_cluster = "s=127.0.0.1:1", .advertise_redis_cluster = pairs};
   };
-  EXPECT_EQ(settle(advertising("s=db:2"))->advertise_redis_cluster.at("s"), "db:2");
+  EXPECT_EQ(resolve_flags(advertising("s=db:2"))->advertise_redis_cluster.at("s"), "db:2");
   EXPECT_NE(refusal(advertising("s=0.0.0.0:2")).find("can connect to"), std::string::npos);
   EXPECT_NE(refusal(advertising("t=db:2")).find("has no address"), std::string::npos);
-  EXPECT_EQ(settle({})->raise_version_after, base::Duration::seconds(3600));
-  EXPECT_EQ(settle({.raise_version_after = "0"})->raise_version_after, base::Duration());
-  EXPECT_EQ(settle({.raise_version_after = "never"})->raise_version_after, std::nullopt);
+  EXPECT_EQ(resolve_flags({})->raise_version_after, base::Duration::seconds(3600));
+  EXPECT_EQ(resolve_flags({.raise_version_after = "0"})->raise_version_after, base::Duration());
+  EXPECT_EQ(resolve_flags({.raise_version_after = "never"})->raise_version_after, std::nullopt);
 }
 
 TEST(Flags, TheBoundOfClocksIsOffOrOneThatCanBeMeasured) {
   for (const std::int64_t wrong : {-1, 9, 5001}) {
     EXPECT_NE(refusal({.clock_offset_ms = wrong}).find("from 10 to 5000"), std::string::npos);
   }
-  EXPECT_EQ(settle({.clock_offset_ms = 0})->clock_offset_max, base::Duration());
-  EXPECT_EQ(settle({.clock_offset_ms = 10})->clock_offset_max, base::Duration::milliseconds(10));
-  EXPECT_FALSE(settle({})->clock_offset_max.has_value());
+  EXPECT_EQ(resolve_flags({.clock_offset_ms = 0})->clock_offset_max, base::Duration());
+  EXPECT_EQ(resolve_flags({.clock_offset_ms = 10})->clock_offset_max,
+            base::Duration::milliseconds(10));
+  EXPECT_FALSE(resolve_flags({})->clock_offset_max.has_value());
 }
 
 TEST(Flags, ListeningBeyondLoopbackNeedsSecrets) {

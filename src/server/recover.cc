@@ -41,7 +41,7 @@ base::Error explained(const std::string& data_dir, base::Error error) {
 }  // namespace
 
 base::Result<bool> recover(const RecoverOptions& options,
-                           const std::function<bool(const node::SurvivorReport&)>& agrees) {
+                           const std::function<bool(const node::SurvivorReport&)>& confirm) {
   if (!is_folder(options.data_dir)) {  // opening would make it
     return std::unexpected(
         explained(options.data_dir, {base::ErrorCode::not_found, "no such directory"}));
@@ -60,7 +60,7 @@ base::Result<bool> recover(const RecoverOptions& options,
   if (!survivor.has_value()) {
     return std::unexpected(explained(options.data_dir, std::move(survivor).error()));
   }
-  if (!agrees((*survivor)->report())) {
+  if (!confirm((*survivor)->report())) {
     return false;
   }
   std::optional<base::Status> done;

@@ -21,6 +21,6 @@ struct RecoverOptions {
 // `agrees` is shown what is there before anything is changed. False: it did not agree, and nothing
 // was changed. Errors: as node::Survivor, with what to do in the context.
 [[nodiscard]] base::Result<bool> recover(
-    const RecoverOptions& options, const std::function<bool(const node::SurvivorReport&)>& agrees);
+    const RecoverOptions& options, const std::function<bool(const node::SurvivorReport&)>& confirm);
 
 }  // namespace ostraka::server

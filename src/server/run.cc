@@ -35,7 +35,7 @@ namespace ostraka::server {
 namespace {
 
 // Whether anybody reads it is all one: the process is judged by what it served.
-void tell(std::FILE* stream, const std::string& text) {
+void notify(std::FILE* stream, const std::string& text) {
   static_cast<void>(std::fputs(text.c_str(), stream));
   static_cast<void>(std::fflush(stream));
   std::clearerr(stream);
@@ -43,7 +43,7 @@ void tell(std::FILE* stream, const std::string& text) {
 
 void last_line(const std::string& text) {
   std::fflush(stdout);
-  tell(stderr, "ostraka: " + text + "\n");
+  notify(stderr, "ostraka: " + text + "\n");
 }
 
 struct Advice {
@@ -77,11 +77,11 @@ const char* advice_for(base::ErrorCode code) {
 // Where the context says it better than the table's text: a locked directory is "busy", which
 // speaks of queues; a line about a flag.
 std::string start_line(const base::Error& error) {
-  const bool context_says_it = error.context.starts_with("--") ||
-                               error.code == base::ErrorCode::busy ||
-                               error.code == base::ErrorCode::identity_mismatch ||
-                               error.code == base::ErrorCode::already_exists;
-  return (context_says_it ? error.context : error.to_string()) + advice_for(error.code);
+  const bool is_context_sufficient = error.context.starts_with("--") ||
+                                     error.code == base::ErrorCode::busy ||
+                                     error.code == base::ErrorCode::identity_mismatch ||
+                                     error.code == base::ErrorCode::already_exists;
+  return (is_context_sufficient ? error.context : error.to_string()) + advice_for(error.code);
 }
 
 // Opens and gives back what will be listened on, before the data directory is touched: a taken port
@@ -199,8 +199,8 @@ class Listener final : public node::NodeListener {
                                         {"http with TLS", &addresses.http_tls}}) {
       where += address->empty() ? "" : fmt::format("{} {}, ", what, *address);
     }
-    tell(stdout, fmt::format("ready to serve: {}peers {}, node {}, data {}\n", where,
-                             addresses.peer, settings_.name, settings_.data_dir));
+    notify(stdout, fmt::format("ready to serve: {}peers {}, node {}, data {}\n", where,
+                               addresses.peer, settings_.name, settings_.data_dir));
     manager_.ready(serving_ = fmt::format("serving redis on {}", addresses.redis.empty()
                                                                      ? addresses.redis_tls
                                                                      : addresses.redis));
@@ -281,7 +281,8 @@ node::Options node_options(const RunOptions& options, Secrets secrets, const Mem
   out.store.scrub_bytes_per_second =
       settings.scrub_bytes.value_or(out.store.scrub_bytes_per_second);
   out.consistency.interval = settings.verify_interval.value_or(out.consistency.interval);
-  out.store.copy_bytes_per_second = settings.copy_bytes.value_or(out.store.copy_bytes_per_second);
+  out.store.copy_bytes_per_second =
+      settings.replica_copy_bytes.value_or(out.store.copy_bytes_per_second);
   return out;
 }
 

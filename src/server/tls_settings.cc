@@ -17,7 +17,8 @@ std::unexpected<base::Error> bad(std::string context) {
 }
 
 // "off" leaves nothing but the address with TLS.
-base::Status settle_plain(const char* flag, std::string& plain, const std::string& secure) {
+base::Status resolve_plaintext_address(const char* flag, std::string& plain,
+                                       const std::string& secure) {
   if (plain.empty()) {
     return bad(fmt::format("--{} is empty: expected HOST:PORT or off", flag));
   }
@@ -31,7 +32,7 @@ base::Status settle_plain(const char* flag, std::string& plain, const std::strin
   return {};
 }
 
-base::Status settle_proof(const Flags& flags, TlsSettings& out) {
+base::Status resolve_client_verification(const Flags& flags, TlsSettings& out) {
   const std::string asked =
       flags.tls_auth_clients.value_or(out.ca_cert_file.empty() ? "no" : "yes");
   if (asked != "yes" && asked != "no" && asked != "optional") {
@@ -43,9 +44,9 @@ base::Status settle_proof(const Flags& flags, TlsSettings& out) {
                     "client certificates",
                     asked));
   }
-  out.of_clients = asked == "no"    ? tls::PeerVerification::none
-                   : asked == "yes" ? tls::PeerVerification::required
-                                    : tls::PeerVerification::optional;
+  out.client_verification = asked == "no"    ? tls::PeerVerification::none
+                            : asked == "yes" ? tls::PeerVerification::required
+                                             : tls::PeerVerification::optional;
   return {};
 }
 
@@ -57,7 +58,7 @@ base::Result<TlsMode> parse_tls_mode(const char* flag, const std::string& asked)
 }
 
 // Nodes show each other certificates, always.
-base::Status settle_peers(const Flags& flags, TlsSettings& out) {
+base::Status resolve_peer_tls(const Flags& flags, TlsSettings& out) {
   const std::string asked = flags.peer_tls.value_or("off");
   OSTRAKA_ASSIGN(out.peers, parse_tls_mode("peer-tls", asked));
   if (out.peers != TlsMode::off && out.ca_cert_file.empty()) {
@@ -70,7 +71,7 @@ base::Status settle_peers(const Flags& flags, TlsSettings& out) {
 
 // A keyspace has one cluster address. By default it serves the clients that the ordinary addresses
 // serve, so that closing the plaintext address leaves no other one open.
-base::Status settle_redis_cluster(const Flags& flags, Settings& out) {
+base::Status resolve_redis_cluster_tls(const Flags& flags, Settings& out) {
   const char* const usual = out.tls.redis.empty() ? "off" : out.redis.empty() ? "on" : "both";
   OSTRAKA_ASSIGN(out.tls.redis_cluster,
                  parse_tls_mode("redis-cluster-tls", flags.redis_cluster_tls.value_or(usual)));
@@ -86,10 +87,10 @@ base::Status resolve_tls(const Flags& flags, Settings& out) {
          .cert_file = flags.tls_cert_file.value_or(""),
          .key_file = flags.tls_key_file.value_or(""),
          .ca_cert_file = flags.tls_ca_cert_file.value_or("")};
-  OSTRAKA_TRY(settle_plain("redis", out.redis, tls.redis));
-  OSTRAKA_TRY(settle_plain("http", out.http, tls.http));
-  OSTRAKA_TRY(settle_peers(flags, tls));
-  OSTRAKA_TRY(settle_redis_cluster(flags, out));
+  OSTRAKA_TRY(resolve_plaintext_address("redis", out.redis, tls.redis));
+  OSTRAKA_TRY(resolve_plaintext_address("http", out.http, tls.http));
+  OSTRAKA_TRY(resolve_peer_tls(flags, tls));
+  OSTRAKA_TRY(resolve_redis_cluster_tls(flags, out));
   const bool has_files = !tls.cert_file.empty() && !tls.key_file.empty();
   if (tls.is_enabled() && !has_files) {
     return bad("TLS requires --tls-cert-file and --tls-key-file");
@@ -97,7 +98,7 @@ base::Status resolve_tls(const Flags& flags, Settings& out) {
   if (!tls.is_enabled() && (!tls.cert_file.empty() || !tls.key_file.empty())) {
     return bad("--tls-cert-file has no effect without --redis-tls, --http-tls or --peer-tls");
   }
-  return settle_proof(flags, tls);
+  return resolve_client_verification(flags, tls);
 }
 
 }  // namespace ostraka::server

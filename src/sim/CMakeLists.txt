@@ -207,8 +207,8 @@ ostraka_module(
     lessons/lesson_record.cc
     lessons/lesson_cluster.cc
     faults/log_damage.cc
-    workloads/txn/timestamp_workload.cc
-    workloads/txn/historical_read_workload.cc
+    workloads/txn/snapshot_workload.cc
+    workloads/txn/mvcc_workload.cc
     workloads/pipeline_workload.cc
     workloads/consumer_group_workload.cc
     workloads/queue_workload.cc
@@ -234,15 +234,15 @@ ostraka_module(
     faults/planted_bugs.cc
     invariants/protocol_observer.cc
     operator.cc
-    invariants/controller_term_check.cc
-    shard_view.cc
+    invariants/stale_command_checker.cc
+    shard_inspector.cc
     lessons/recording.cc
     runner.cc
     scenario.cc
     scenario_aliases.cc
     schedule/schedule.cc
     lessons/shard_lesson.cc
-    invariants/shard_range_check.cc
+    invariants/shard_ownership_checker.cc
     schedule/step.cc
     lessons/transaction_lesson.cc
     workloads/workload.cc
@@ -256,15 +256,15 @@ ostraka_module(
     faults/planted_bugs.h
     invariants/protocol_observer.h
     operator.h
-    invariants/controller_term_check.h
-    shard_view.h
+    invariants/stale_command_checker.h
+    shard_inspector.h
     lessons/recording.h
     runner.h
     scenario.h
     scenario_aliases.h
     schedule/schedule.h
     lessons/shard_lesson.h
-    invariants/shard_range_check.h
+    invariants/shard_ownership_checker.h
     schedule/step.h
     lessons/transaction_lesson.h
     workloads/workload.h
@@ -287,8 +287,8 @@ ostraka_module(
     lessons/lesson_record.h
     lessons/lesson_cluster.h
     faults/log_damage.h
-    workloads/txn/timestamp_workload.h
-    workloads/txn/historical_read_workload.h
+    workloads/txn/snapshot_workload.h
+    workloads/txn/mvcc_workload.h
     workloads/pipeline_workload.h
     workloads/consumer_group_workload.h
     workloads/queue_workload.h
@@ -320,7 +320,7 @@ ostraka_module(
     scenario_aliases_test.cc
     schedule/schedule_test.cc
     lessons/shard_lesson_test.cc
-    invariants/shard_range_check_test.cc
+    invariants/shard_ownership_checker_test.cc
     schedule/step_test.cc
     lessons/transaction_lesson_test.cc
   TEST_DEPS lab/testing

@@ -3,7 +3,7 @@
 
 #include "base/prng.h"
 #include "node/node.h"
-#include "router/caller.h"
+#include "router/callback_client.h"
 #include "sim_ports/sim_disk.h"
 #include "sim_ports/sim_executor.h"
 #include "sim_ports/sim_network.h"

@@ -47,7 +47,7 @@ struct Operator::Call final : port::StreamHandler {
   std::unique_ptr<port::Timer> limit;
 };
 
-struct Operator::Wish {
+struct Operator::Request {
   std::string path;
   std::string body;
   OnAnswer on_answer;
@@ -85,10 +85,10 @@ void Operator::ask(const std::string& node, const std::string& path, const std::
 }
 
 void Operator::insist(const std::string& path, const std::string& body, OnAnswer on_answer) {
-  attempt(std::make_shared<Wish>(Wish{path, body, std::move(on_answer)}));
+  attempt(std::make_shared<Request>(Request{path, body, std::move(on_answer)}));
 }
 
-void Operator::attempt(const std::shared_ptr<Wish>& wish) {
+void Operator::attempt(const std::shared_ptr<Request>& wish) {
   const std::vector<std::string> names = world_.present();
   ask(names[prng_.below(names.size())], wish->path, wish->body, [this, wish](const Answer& answer) {
     if (answer.status != 0 && answer.status < kNotNow) {

@@ -35,8 +35,8 @@ class Operator {
 
  private:
   struct Call;
-  struct Wish;
-  void attempt(const std::shared_ptr<Wish>& wish);
+  struct Request;
+  void attempt(const std::shared_ptr<Request>& wish);
 
   World& world_;
   base::Prng prng_;

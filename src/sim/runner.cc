@@ -260,7 +260,7 @@ class Run {
               std::pair("session_expired_in_retry", counters.expired_retries),
               std::pair("transaction_over_shards", counters.transactions),
               std::pair("transaction_conflict", counters.conflicts),
-              std::pair("turned_away", counters.turned_away),
+              std::pair("turned_away", counters.lock_conflict_retries),
               std::pair("settled_by_leader", counters.settled)}) {
           if (count != 0) {
             result.marks[mark] += count;

@@ -368,7 +368,7 @@ void World::cut(const std::vector<std::string>& a, const std::vector<std::string
   for (const std::string& from : a) {
     for (const std::string& to : b) {
       if (from != to) {
-        fabric_.cut(from, to);
+        fabric_.partition(from, to);
       }
     }
   }
@@ -503,8 +503,8 @@ void World::after_step() {
   }
   const Observer::Clocks clocks = [this](model::NodeId id) { return machine(id).local_now(); };
   std::optional<std::string> broken = observer_.check(clocks);
-  for (const Observer::Piece& piece : observer_.take_shards_changed()) {
-    broken = broken ? broken : shard_inspector_.look(piece, clocks);
+  for (const Observer::DataShardReplica& piece : observer_.take_shards_changed()) {
+    broken = broken ? broken : shard_inspector_.inspect(piece, clocks);
   }
   if (broken) {
     fail("invariant: " + *broken);

@@ -8,10 +8,10 @@
 #include "base/plant_bug.h"
 #include "base/prng.h"
 #include "node/node.h"
-#include "sim/invariants/controller_term_check.h"
 #include "sim/invariants/protocol_observer.h"
+#include "sim/invariants/stale_command_checker.h"
 #include "sim/machine.h"
-#include "sim/shard_view.h"
+#include "sim/shard_inspector.h"
 #include "sim_ports/sim_network.h"
 #include "sim_ports/sim_scheduler.h"
 

@@ -178,7 +178,7 @@ void SimFabric::partition_one_way(const std::string& from, const std::string& to
   partitions_.emplace(from, to);
 }
 
-void SimFabric::cut(const std::string& a, const std::string& b) {
+void SimFabric::partition(const std::string& a, const std::string& b) {
   partition_one_way(a, b);
   partition_one_way(b, a);
 }

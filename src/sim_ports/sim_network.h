@@ -52,7 +52,7 @@ class SimFabric {
 
   // Nothing passes from a to b until healed: connections stall, new ones are not made.
   void partition_one_way(const std::string& from, const std::string& to);
-  void cut(const std::string& a, const std::string& b);
+  void partition(const std::string& a, const std::string& b);
   void heal_one_way(const std::string& from, const std::string& to);
   void heal(const std::string& a, const std::string& b);
   void heal_all();

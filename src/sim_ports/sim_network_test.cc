@@ -107,7 +107,7 @@ TEST_F(SimNetworkTest, ARejectingFirewallResetsAndRefusesUntilHealed) {
 
 TEST_F(SimNetworkTest, APartitionHoldsBytesUntilItHeals) {
   connect_pair();
-  fabric.cut("a", "b");
+  fabric.partition("a", "b");
   dialled->write("late");
   run_for(Duration::seconds(1));
   EXPECT_EQ(at_b.received, "");

@@ -41,7 +41,7 @@ TEST(ShardScan, LeavesTurnsToOthersAndVisitsEverybodyOnce) {
         if (++visited % 1000 == 1) {
           executor.post([&] { visited_when_others_ran.push_back(visited); });
         }
-        return Microseconds{1};
+        return WorkMicroseconds{1};
       },
       [&] { ended = true; });
   walk.begin();

@@ -47,8 +47,8 @@ void Store::examine_replica(
   impl_->unsafe_recoveries().examine(shard, std::move(on_examined));
 }
 
-void Store::succeed(model::ShardId shard, model::ShardId successor, const model::Member& alone,
-                    std::move_only_function<void(base::Status)> on_done) {
+void Store::recover_as(model::ShardId shard, model::ShardId successor, const model::Member& alone,
+                       std::move_only_function<void(base::Status)> on_done) {
   impl_->unsafe_recoveries().begin(shard, successor, alone, std::move(on_done));
 }
 

@@ -166,8 +166,8 @@ class Store final {
   // all that its log holds, and nothing is left of `shard`. Told when the successor is durable.
   // Only when the directory says so: the other copies may come back.
   // Errors: not_found, busy (nothing has changed); corruption, format_unknown (it stays closed).
-  void succeed(model::ShardId shard, model::ShardId successor, const model::Member& alone,
-               std::move_only_function<void(base::Status)> on_done);
+  void recover_as(model::ShardId shard, model::ShardId successor, const model::Member& alone,
+                  std::move_only_function<void(base::Status)> on_done);
   // A consistency check at `checked_at` found this replica diverged: it stops serving, its data is
   // saved, and it is rebuilt. Errors: not_found (the checked data is gone), busy (try again).
   [[nodiscard]] base::Status quarantine(model::ShardId shard, model::LogIndex checked_at,

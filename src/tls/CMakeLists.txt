@@ -5,7 +5,7 @@ ostraka_module(
     credentials.cc
     internal/certificate.cc
     internal/connection.cc
-    internal/turn_work.cc
+    internal/encryption_batch.cc
     mixed_network.cc
     network.cc
     session.cc
@@ -15,8 +15,8 @@ ostraka_module(
     internal/connection.h
     internal/peeked_stream.h
     internal/send_queue.h
-    internal/turn_work.h
+    internal/encryption_batch.h
   DEPS base port
   EXTERNAL OpenSSL::SSL
-  TESTS ../port/network_contract.h credentials_test.cc network_test.cc test_authority.h
+  TESTS ../port/network_contract.h credentials_test.cc network_test.cc test_ca.h
   TEST_DEPS net)

@@ -149,7 +149,7 @@ base::Result<Credentials> Credentials::load(const Files& files) {
     OSTRAKA_TRY(use_certificate(context, files.certificate));
     OSTRAKA_TRY(use_key(context, files.key, files.certificate));
     out.names_ = internal::names_of(*SSL_CTX_get0_certificate(&context));
-    out.ends_at_ = end_of_chain(context);
+    out.expires_at_ = end_of_chain(context);
   }
   if (files.ca_certificates.path.empty()) {
     SSL_CTX_set_default_verify_paths(&context);

@@ -33,7 +33,7 @@ class Credentials {
   [[nodiscard]] static base::Result<Credentials> load(const Files& files);
 
   // The first day on which one of the shown certificates does not count any more. 0: there is none.
-  [[nodiscard]] base::WallTime ends_at() const { return ends_at_; }
+  [[nodiscard]] base::WallTime expires_at() const { return expires_at_; }
   // Whom the certificate is for: its alternative names and addresses.
   [[nodiscard]] const std::vector<std::string>& names() const { return names_; }
   // False if the certificate has an extendedKeyUsage without clientAuth, or there is no
@@ -44,7 +44,7 @@ class Credentials {
  private:
   std::shared_ptr<ssl_ctx_st> context_;  // shared by the connections that began with it
   std::vector<std::string> names_;
-  base::WallTime ends_at_;
+  base::WallTime expires_at_;
 };
 
 // "2026-12-21 03:47 UTC".

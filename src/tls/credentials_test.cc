@@ -1,6 +1,6 @@
 #include "tls/credentials.h"
 
-#include "tls/test_authority.h"
+#include "tls/test_ca.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -31,7 +31,7 @@ TEST(Credentials, TellWhomAndHowLongTheyAreFor) {
       Credentials::load(authority.issue({.name = "later", .ends_in_seconds = 6000}));
   ASSERT_TRUE(later.has_value());
   const std::int64_t between =
-      later->ends_at().as_milliseconds() - loaded->ends_at().as_milliseconds();
+      later->expires_at().as_milliseconds() - loaded->expires_at().as_milliseconds();
   EXPECT_NEAR(static_cast<double>(between), 5'400'000.0, 60'000.0);
 }
 

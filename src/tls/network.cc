@@ -2,7 +2,7 @@
 
 #include "port/address.h"
 #include "tls/internal/connection.h"
-#include "tls/internal/turn_work.h"
+#include "tls/internal/encryption_batch.h"
 
 #include <cstdint>
 #include <map>
@@ -86,7 +86,7 @@ class SecureNetwork final : public port::Network {
           if (self != nullptr && stream.has_value()) {
             (*self)->begin(
                 (*self)->called_, std::move(*stream),
-                {.is_client = true, .proof = (*self)->options_.verify_servers, .host = host},
+                {.is_client = true, .verification = (*self)->options_.verify_servers, .host = host},
                 deadline, std::move(call));
           } else if (self != nullptr) {
             call(std::unexpected(std::move(stream).error()));
@@ -131,7 +131,7 @@ void SecureNetwork::accept(std::unique_ptr<port::Stream> stream, std::weak_ptr<O
   if (callers_.size() >= options_.handshakes_max) {
     callers_.erase(callers_.begin());
   }
-  begin(callers_, std::move(stream), {.is_client = false, .proof = options_.verify_clients},
+  begin(callers_, std::move(stream), {.is_client = false, .verification = options_.verify_clients},
         executor_.now() + options_.handshake_limit, [this, user = std::move(user)](auto result) {
           if (!result.has_value()) {
             log_refusal(result.error());

@@ -5,7 +5,7 @@
 #include "port/network_contract.h"
 #include "tls/mixed_network.h"
 #include "tls/session.h"
-#include "tls/test_authority.h"
+#include "tls/test_ca.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -206,7 +206,7 @@ TEST_F(TlsNetwork, WhoSaysNothingOrSomethingElseIsShownOut) {
 TEST_F(TlsNetwork, WhoHasSaidEverythingStillHearsTheAnswer) {
   serve({});
   const Credentials credentials = load(authority.issue());
-  Session session(credentials, {.is_client = true, .proof = PeerVerification::required});
+  Session session(credentials, {.is_client = true, .verification = PeerVerification::required});
   std::string heard;
   std::string wire;
   std::unique_ptr<port::Stream> stream;

@@ -79,8 +79,8 @@ void expect_host(SSL& ssl, const std::string& host) {
   SSL_set_tlsext_host_name(&ssl, host.c_str());
 }
 
-int verify_mode(PeerVerification proof) {
-  switch (proof) {
+int verify_mode(PeerVerification verification) {
+  switch (verification) {
     case PeerVerification::none:
       return SSL_VERIFY_NONE;
     case PeerVerification::optional:
@@ -130,13 +130,13 @@ base::Error translate(int reason, const std::string& text) {
 Session::Session(const Credentials& credentials, const Role& role)
     : wire_(std::make_unique<Wire>()),
       ssl_(SSL_new(&credentials.context()), &SSL_free),
-      between_nodes_(role.proof == PeerVerification::of_node) {
+      between_nodes_(role.verification == PeerVerification::of_node) {
   BIO* const bio = BIO_new(wire_method<Wire>());
   OSTRAKA_ASSERT(ssl_ != nullptr && bio != nullptr, "OpenSSL has no memory");
   BIO_set_data(bio, wire_.get());
   BIO_set_init(bio, 1);
   SSL_set_bio(ssl_.get(), bio, bio);
-  SSL_set_verify(ssl_.get(), verify_mode(role.proof), nullptr);
+  SSL_set_verify(ssl_.get(), verify_mode(role.verification), nullptr);
   if (role.is_client) {
     SSL_set_connect_state(ssl_.get());
     if (!role.host.empty()) {
@@ -216,11 +216,11 @@ void Session::end(std::string& cipher) {
 
 base::Error Session::failure() const {
   const int reason = ERR_GET_REASON(ERR_peek_error());
-  const long judgement = SSL_get_verify_result(ssl_.get());
+  const long verify_result = SSL_get_verify_result(ssl_.get());
   const std::string text = internal::take_openssl_error();
   if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED) {
-    std::string cause = X509_verify_cert_error_string(judgement);
-    if (judgement == X509_V_ERR_INVALID_PURPOSE) {
+    std::string cause = X509_verify_cert_error_string(verify_result);
+    if (verify_result == X509_V_ERR_INVALID_PURPOSE) {
       cause += SSL_is_server(ssl_.get()) != 0 ? "; its extendedKeyUsage must include clientAuth"
                                               : "; its extendedKeyUsage must include serverAuth";
     }

@@ -21,7 +21,8 @@ namespace ostraka::tls {
 
 struct Role {
   bool is_client = false;
-  PeerVerification proof = PeerVerification::none;  // what the other side's certificate is worth
+  PeerVerification verification =
+      PeerVerification::none;  // what the other side's certificate is worth
   // Of the server, as dialled: its certificate must be for it. Empty: for anybody.
   std::string host = {};
 };

@@ -27,7 +27,7 @@ ostraka_module(
     locks/lock_acquisition.cc
     locks/shard_lock.cc
     recovery.cc
-    snapshot/every_shard.cc
+    snapshot/shard_broadcast.cc
     snapshot/snapshot.cc
     snapshot/snapshot_timestamp.cc
     transaction_layer.cc
@@ -57,7 +57,7 @@ ostraka_module(
     locks/lock_acquisition.h
     locks/shard_lock.h
     recovery.h
-    snapshot/every_shard.h
+    snapshot/shard_broadcast.h
     snapshot/snapshot.h
     snapshot/snapshot_timestamp.h
   DEPS base model port codec kv router

@@ -39,7 +39,7 @@ CommandRun::CommandRun(Coordinator& coordinator, const router::RoutedCall& route
 void CommandRun::start() {
   // Who looked for its shard has read all of it.
   operations_ = codec::operations_of(command_.view()).value_or(std::vector<codec::Operation>());
-  coordinator_.async_calls.soon([self = shared_from_this()] { self->try_again(); });
+  coordinator_.async_calls.soon([self = shared_from_this()] { self->retry(); });
 }
 
 void CommandRun::abandon() {
@@ -65,7 +65,7 @@ void CommandRun::note_named_keys() {
   }
 }
 
-void CommandRun::try_again() {
+void CommandRun::retry() {
   router::ShardedContext& context = coordinator_.context;
   if (!done_) {
     return;
@@ -74,13 +74,13 @@ void CommandRun::try_again() {
     end(std::unexpected(*reason));
     return;
   }
-  const std::int64_t more_lease_ms = attempt_ == nullptr ? 0 : attempt_->more_lease_ms;
+  const std::int64_t extra_lease_ms = attempt_ == nullptr ? 0 : attempt_->extra_lease_ms;
   attempt_ = coordinator_.begin_attempt(deadline_);
-  attempt_->more_lease_ms = more_lease_ms;
+  attempt_->extra_lease_ms = extra_lease_ms;
   const base::Result<router::CommandRoute> route =
       context.finder.find(context.map(), command_.view());
   if (!route.has_value()) {
-    on_tried(std::unexpected(route.error()));
+    on_attempt_finished(std::unexpected(route.error()));
     return;
   }
   only_shard_ =
@@ -103,7 +103,7 @@ void CommandRun::try_again() {
               if (locked.has_value()) {
                 self->run();
               } else {
-                self->on_tried(std::unexpected(not_committed(locked.error())));
+                self->on_attempt_finished(std::unexpected(not_committed(locked.error())));
               }
             });
 }
@@ -112,13 +112,15 @@ void CommandRun::run() {
   if (only_shard_.has_value()) {
     run_in_one_shard(*only_shard_);
   } else if (only_flushes(operations_)) {
-    flush_keyspaces(
-        coordinator_, attempt_, operations_,
-        [self = shared_from_this()](router::Answer answer) { self->on_tried(std::move(answer)); });
+    flush_keyspaces(coordinator_, attempt_, operations_,
+                    [self = shared_from_this()](router::Answer answer) {
+                      self->on_attempt_finished(std::move(answer));
+                    });
   } else if (only_chooses_snapshot_timestamp(operations_)) {
-    choose_snapshot_timestamp(
-        coordinator_, attempt_, operations_,
-        [self = shared_from_this()](router::Answer answer) { self->on_tried(std::move(answer)); });
+    choose_snapshot_timestamp(coordinator_, attempt_, operations_,
+                              [self = shared_from_this()](router::Answer answer) {
+                                self->on_attempt_finished(std::move(answer));
+                              });
   } else if (!read_only_ && std::ranges::all_of(operations_, router::can_be_committed)) {
     run_distributed_commit();
   } else {
@@ -141,15 +143,15 @@ void CommandRun::run_in_one_shard(model::ShardId shard) {
           self->is_cross_shard_script_ = true;
           answer = base::fail(base::ErrorCode::conflict);
         }
-        self->on_tried(std::move(answer));
+        self->on_attempt_finished(std::move(answer));
       });
 }
 
 // No operation needs what another key holds: the shards can be given them as they are.
 void CommandRun::run_distributed_commit() {
-  auto done = [self = shared_from_this()](base::Result<Committed> outcome) {
-    self->on_tried(outcome.has_value() ? router::Answer(std::move(outcome->results))
-                                       : std::unexpected(outcome.error()));
+  auto done = [self = shared_from_this()](base::Result<CommitResult> outcome) {
+    self->on_attempt_finished(outcome.has_value() ? router::Answer(std::move(outcome->results))
+                                                  : std::unexpected(outcome.error()));
   };
   if (conflicts_ == 0) {
     coordinator_.batcher.commit(attempt_, command_.view(), operations_, std::move(done));
@@ -161,12 +163,14 @@ void CommandRun::run_distributed_commit() {
 void CommandRun::run_buffered() {
   const auto txn_buffer = std::make_shared<TxnBuffer>(
       coordinator_, attempt_,
-      TxnBuffer::Terms{.wait_timeout = kIntentWaitMax, .may_lock_shards = true, .began = began_});
+      TxnBuffer::TxnOptions{
+          .wait_timeout = kIntentWaitMax, .may_lock_shards = true, .began = began_});
   // Also what has failed is committed, as nothing: its error is that of the workspace.
   execute_in_buffer(
       txn_buffer, command_, [self = shared_from_this(), txn_buffer](router::Answer answer) {
         if (answer.has_value() && codec::is_sole_failure(*answer, codec::Failure::script_ended)) {
-          self->on_tried(std::move(answer));  // whatever it has read: it has done nothing
+          self->on_attempt_finished(
+              std::move(answer));  // whatever it has read: it has done nothing
           return;
         }
         txn_buffer->commit(
@@ -175,17 +179,17 @@ void CommandRun::run_buffered() {
                 txn_buffer->add_keys_to(self->keys_);
                 results = std::unexpected(status.error());
               }
-              self->on_tried(std::move(results));
+              self->on_attempt_finished(std::move(results));
             });
       });
 }
 
-void CommandRun::on_tried(router::Answer answer) {
+void CommandRun::on_attempt_finished(router::Answer answer) {
   coordinator_.release_locks(*attempt_);
   const auto is = [&answer](base::ErrorCode code) {
     return !answer.has_value() && answer.error().code == code;
   };
-  auto again = [self = shared_from_this()] { self->try_again(); };
+  auto again = [self = shared_from_this()] { self->retry(); };
   if (is(base::ErrorCode::stale_epoch)) {
     coordinator_.async_calls.after(router::AsyncCalls::backoff_after_moves(moves_++),
                                    std::move(again));

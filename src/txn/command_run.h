@@ -29,12 +29,12 @@ class CommandRun final : public router::CommandTransaction,
   void abandon() override;
 
  private:
-  void try_again();
+  void retry();
   void run();
   void run_in_one_shard(model::ShardId shard);
   void run_distributed_commit();
   void run_buffered();
-  void on_tried(router::Answer answer);
+  void on_attempt_finished(router::Answer answer);
   void end(router::Answer answer);
   void note_named_keys();
 

@@ -49,34 +49,34 @@ base::Instant Coordinator::background_deadline() {
 }
 
 void Coordinator::release_locks(TxnAttempt& attempt) {
-  if (attempt.shard_lock_name.has_value() && !attempt.shard_locks.empty()) {
-    release(*attempt.shard_lock_name, {attempt.shard_locks.begin(), attempt.shard_locks.end()}, {});
+  if (attempt.shard_lock_meta.has_value() && !attempt.shard_locks.empty()) {
+    resolve(*attempt.shard_lock_meta, {attempt.shard_locks.begin(), attempt.shard_locks.end()}, {});
     attempt.shard_locks.clear();
   }
   if (!attempt.locked.empty()) {
-    release(attempt.id, {attempt.locked.begin(), attempt.locked.end()}, {});
+    resolve(attempt.id, {attempt.locked.begin(), attempt.locked.end()}, {});
     attempt.locked.clear();
   }
 }
 
-void Coordinator::release(base::ByteView id, std::vector<codec::QualifiedKey> keys,
+void Coordinator::resolve(base::ByteView id, std::vector<codec::QualifiedKey> keys,
                           codec::Resolution resolution, std::move_only_function<void(bool)> done) {
-  tell(LockScope::keys, resolution, std::string(id), std::move(keys), std::move(done));
+  send_resolution(LockScope::keys, resolution, std::string(id), std::move(keys), std::move(done));
 }
 
-void Coordinator::release(const codec::TxnMeta& name, std::vector<codec::QualifiedKey> keys,
+void Coordinator::resolve(const codec::TxnMeta& name, std::vector<codec::QualifiedKey> keys,
                           codec::Resolution resolution, std::move_only_function<void(bool)> done) {
   if (name.locks_shards) {
-    tell(LockScope::shards, resolution, codec::encode_txn_meta(name), std::move(keys),
-         std::move(done));
+    send_resolution(LockScope::shards, resolution, codec::encode_txn_meta(name), std::move(keys),
+                    std::move(done));
   } else {
-    release(name.id, std::move(keys), resolution, std::move(done));
+    resolve(name.id, std::move(keys), resolution, std::move(done));
   }
 }
 
-void Coordinator::tell(LockScope scope, codec::Resolution resolution, std::string who,
-                       std::vector<codec::QualifiedKey> keys,
-                       std::move_only_function<void(bool)> done) {
+void Coordinator::send_resolution(LockScope scope, codec::Resolution resolution, std::string who,
+                                  std::vector<codec::QualifiedKey> keys,
+                                  std::move_only_function<void(bool)> done) {
   OSTRAKA_ASSERT(!resolution.commits || resolution.timestamp >= codec::kUnorderedTimestamp,
                  "a commit has a timestamp");
   OSTRAKA_ASSERT(!resolution.commits || !resolution.only_if_expired,
@@ -122,7 +122,7 @@ void Coordinator::finish(const codec::TxnMeta& name, std::vector<codec::Qualifie
   // With witnesses it has met nobody: hot keys are released at once.
   const codec::Resolution resolution{
       .commits = true, .may_be_delayed = !name.participant_keys.empty(), .timestamp = timestamp};
-  release(name, std::move(keys), resolution,
+  resolve(name, std::move(keys), resolution,
           [this, name, then = std::move(done)](bool all_acknowledged) mutable {
             if (all_acknowledged) {
               forget(name);

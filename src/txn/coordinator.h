@@ -32,10 +32,10 @@ struct TxnAttempt {
   base::Instant deadline;
   std::set<codec::QualifiedKey> locked = {};  // perhaps, and not released
   // Of one that has sealed keyspaces, too: its name, the shards, and when.
-  std::optional<codec::TxnMeta> shard_lock_name = {};
+  std::optional<codec::TxnMeta> shard_lock_meta = {};
   std::set<codec::QualifiedKey> shard_locks = {};
   PrepareTimestamps shard_lock_timestamps = {};
-  std::int64_t more_lease_ms = 0;     // grows when it was given up, and goes to the next attempt
+  std::int64_t extra_lease_ms = 0;    // grows when it was given up, and goes to the next attempt
   bool has_returned_results = false;  // somebody was told what its writes answer
   bool is_abandoned = false;          // by its client: it need not commit
 };
@@ -59,10 +59,10 @@ class Coordinator {
   // Of an attempt that has certainly not committed, or has released what it had staged.
   void release_locks(TxnAttempt& attempt);
   // Tells the keys; then whether all of them have heard. What fails is left to the shards' leaders.
-  void release(base::ByteView id, std::vector<codec::QualifiedKey> keys,
+  void resolve(base::ByteView id, std::vector<codec::QualifiedKey> keys,
                codec::Resolution resolution, std::move_only_function<void(bool)> done = {});
   // The same of what has staged something, or has sealed shards.
-  void release(const codec::TxnMeta& name, std::vector<codec::QualifiedKey> keys,
+  void resolve(const codec::TxnMeta& name, std::vector<codec::QualifiedKey> keys,
                codec::Resolution resolution, std::move_only_function<void(bool)> done = {});
   // Tells the keys of a transaction that has committed, and then has the decision forgotten.
   void finish(const codec::TxnMeta& name, std::vector<codec::QualifiedKey> keys,
@@ -83,8 +83,9 @@ class Coordinator {
 
   // Ends one lock for each of `keys`. `who` is the identifier for key locks, and the encoded name
   // for shard locks.
-  void tell(LockScope scope, codec::Resolution resolution, std::string who,
-            std::vector<codec::QualifiedKey> keys, std::move_only_function<void(bool)> done);
+  void send_resolution(LockScope scope, codec::Resolution resolution, std::string who,
+                       std::vector<codec::QualifiedKey> keys,
+                       std::move_only_function<void(bool)> done);
   void forget_now();
 
   router::NodeRouter& meta_shard_;

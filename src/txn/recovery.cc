@@ -60,64 +60,65 @@ std::optional<codec::Resolution> reported_resolution(const RoundOutcome& outcome
 
 void TxnRecovery::watch(model::ShardId shard) {
   watched_.insert(shard);
-  if (!std::exchange(is_looking_, true)) {
-    coordinator_.async_calls.after(kRecoveryInterval, [this] { look(); });
+  if (!std::exchange(is_inspection_scheduled_, true)) {
+    coordinator_.async_calls.after(kRecoveryInterval, [this] { inspect_shards(); });
   }
 }
 
 void TxnRecovery::on_leading(model::ShardId shard) {
   const kv::StateMachine* const state = coordinator_.shards.at(shard).state();
-  if (state != nullptr && state->unfinished({}, 0).has_unresolved) {
+  if (state != nullptr && state->unresolved_txns({}, 0).has_unresolved) {
     watch(shard);
   }
 }
 
-void TxnRecovery::look() {
-  is_looking_ = false;
+void TxnRecovery::inspect_shards() {
+  is_inspection_scheduled_ = false;
   for (const model::ShardId id : std::exchange(watched_, {})) {
     router::Shard& shard = coordinator_.shards.at(id);
     if (coordinator_.context.stopped() || !shard.leads() || shard.state() == nullptr) {
       continue;
     }
-    kv::UnresolvedTxns unfinished = shard.state()->unfinished(shard.log_time_now(), kRecoveredMax);
-    if (unfinished.has_unresolved) {
+    kv::UnresolvedTxns unresolved_txns =
+        shard.state()->unresolved_txns(shard.log_time_now(), kRecoveredMax);
+    if (unresolved_txns.has_unresolved) {
       watch(id);
-      recover_all(std::move(unfinished));
+      recover_all(std::move(unresolved_txns));
     }
   }
 }
 
-void TxnRecovery::recover_all(kv::UnresolvedTxns unfinished) {
-  for (auto& [id, keys] : unfinished.expired_locks) {
+void TxnRecovery::recover_all(kv::UnresolvedTxns unresolved_txns) {
+  for (auto& [id, keys] : unresolved_txns.expired_locks) {
     if (Task task{.transaction = id, .kind = TaskKind::expire_locks};
-        under_way_.insert(task).second) {
-      coordinator_.release(id, std::move(keys), {.only_if_expired = true},
-                           [this, task](bool /*heard*/) { under_way_.erase(task); });
+        in_progress_.insert(task).second) {
+      coordinator_.resolve(id, std::move(keys), {.only_if_expired = true},
+                           [this, task](bool /*heard*/) { in_progress_.erase(task); });
     }
   }
-  for (auto& [name, keys] : unfinished.prepared) {
+  for (auto& [name, keys] : unresolved_txns.prepared) {
     if (planted(base::PlantedBug::router_cleans_unasked)) {
-      coordinator_.release(codec::decode_txn_meta(name).value(), keys, {});
+      coordinator_.resolve(codec::decode_txn_meta(name).value(), keys, {});
     }
-    settle(name, std::move(keys));
+    check_status(name, std::move(keys));
   }
-  for (auto& [encoded, commit] : unfinished.committed) {
+  for (auto& [encoded, commit] : unresolved_txns.committed) {
     const auto name = codec::decode_txn_meta(encoded);
     if (Task task{.transaction = encoded, .kind = TaskKind::finish_commit};
-        name.has_value() && under_way_.insert(task).second) {
+        name.has_value() && in_progress_.insert(task).second) {
       coordinator_.finish(*name, std::move(commit.keys), commit.timestamp,
-                          [this, task] { under_way_.erase(task); });
+                          [this, task] { in_progress_.erase(task); });
     }
   }
-  for (const std::string& encoded : unfinished.aborted) {
+  for (const std::string& encoded : unresolved_txns.aborted) {
     if (const auto name = codec::decode_txn_meta(encoded); name.has_value()) {
       coordinator_.forget(*name);
     }
   }
 }
 
-void TxnRecovery::settle(const std::string& encoded_txn_meta,
-                         std::vector<codec::QualifiedKey> keys) {
+void TxnRecovery::check_status(const std::string& encoded_txn_meta,
+                               std::vector<codec::QualifiedKey> keys) {
   struct Kept {
     Task task;
     codec::TxnMeta name;
@@ -126,7 +127,7 @@ void TxnRecovery::settle(const std::string& encoded_txn_meta,
   };
   auto name = codec::decode_txn_meta(encoded_txn_meta);
   Task task{.transaction = encoded_txn_meta, .kind = TaskKind::check_status};
-  if (!name.has_value() || !under_way_.insert(task).second) {
+  if (!name.has_value() || !in_progress_.insert(task).second) {
     return;
   }
   const auto kept = std::make_shared<Kept>(std::move(task), *name, std::move(keys));
@@ -145,12 +146,12 @@ void TxnRecovery::settle(const std::string& encoded_txn_meta,
   run_round(coordinator_, std::move(request), [this, kept](const RoundOutcome& outcome) {
     const std::optional<codec::Resolution> ending = reported_resolution(outcome);
     if (!ending.has_value()) {
-      under_way_.erase(kept->task);
+      in_progress_.erase(kept->task);
       return;
     }
     ++coordinator_.context.counters.settled;
-    coordinator_.release(kept->name, std::move(kept->keys), *ending,
-                         [this, kept](bool /*heard*/) { under_way_.erase(kept->task); });
+    coordinator_.resolve(kept->name, std::move(kept->keys), *ending,
+                         [this, kept](bool /*heard*/) { in_progress_.erase(kept->task); });
   });
 }
 

@@ -30,7 +30,7 @@
 #pragma once
 
 #include "codec/txn/transaction.h"
-#include "kv/unfinished.h"
+#include "kv/unresolved_txns.h"
 #include "model/ids.h"
 #include "txn/coordinator.h"
 
@@ -61,14 +61,14 @@ class TxnRecovery {
     friend auto operator<=>(const Task&, const Task&) = default;
   };
 
-  void look();
-  void recover_all(kv::UnresolvedTxns unfinished);
-  void settle(const std::string& encoded_txn_meta, std::vector<codec::QualifiedKey> keys);
+  void inspect_shards();
+  void recover_all(kv::UnresolvedTxns unresolved_txns);
+  void check_status(const std::string& encoded_txn_meta, std::vector<codec::QualifiedKey> keys);
 
   Coordinator& coordinator_;
   std::set<model::ShardId> watched_;
-  std::set<Task> under_way_;
-  bool is_looking_ = false;
+  std::set<Task> in_progress_;
+  bool is_inspection_scheduled_ = false;
 };
 
 }  // namespace ostraka::txn

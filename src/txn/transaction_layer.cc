@@ -25,7 +25,7 @@ class CrossShardTransactions final : public router::TransactionLayer {
   std::unique_ptr<router::Transaction> begin_transaction() override {
     return begin_interactive_transaction(coordinator_);
   }
-  std::unique_ptr<router::Transaction> begin_locking(
+  std::unique_ptr<router::Transaction> begin_pessimistic(
       const std::shared_ptr<router::TxnPriority>& txn_priority) override {
     return begin_pessimistic_transaction(coordinator_, txn_priority);
   }
@@ -36,7 +36,7 @@ class CrossShardTransactions final : public router::TransactionLayer {
   }
 
   void on_leading(model::ShardId shard) override { recovery_.on_leading(shard); }
-  void on_unfinished(model::ShardId shard) override { recovery_.watch(shard); }
+  void on_unresolved_txns(model::ShardId shard) override { recovery_.watch(shard); }
   bool kill_scripts() override { return coordinator_.scripts.kill(); }
 
  private:

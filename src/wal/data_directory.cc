@@ -15,12 +15,12 @@ namespace {
 
 constexpr const char* kName = "IDENTITY";
 constexpr const char* kLogFolder = "wal";
-constexpr const char* kBarName = "BARRED";
+constexpr const char* kDisabledName = "BARRED";
 constexpr const char* kNextName = "IDENTITY.next";
 // Programs that do not know of changes find a barred directory.
 constexpr const char* kBeingChanged =
     "the recovery of this directory was interrupted: run 'ostraka recover' again";
-constexpr std::uint64_t kBarBytesMax = 4096;
+constexpr std::uint64_t kDisabledBytesMax = 4096;
 constexpr std::uint64_t kMagic = 0x5249444b'5254534fULL;  // "OSTRKDIR"
 constexpr std::uint16_t kVersion = 1;
 constexpr std::uint16_t kVersionWithEngine = 2;  // of any engine but Raft
@@ -106,9 +106,9 @@ base::Result<std::optional<Identity>> read_identity(port::FileSystem& files) {
 
 base::Result<std::optional<Identity>> open_data_directory(port::FileSystem& files) {
   OSTRAKA_TRY(files.lock());
-  OSTRAKA_ASSIGN(const bool barred, files.exists(kBarName));
+  OSTRAKA_ASSIGN(const bool barred, files.exists(kDisabledName));
   if (barred) {
-    OSTRAKA_ASSIGN(std::string why, port::read_whole_file(files, kBarName, kBarBytesMax));
+    OSTRAKA_ASSIGN(std::string why, port::read_whole_file(files, kDisabledName, kDisabledBytesMax));
     return base::fail(
         why == kBeingChanged ? base::ErrorCode::already_exists : base::ErrorCode::log_lost,
         std::move(why));
@@ -123,9 +123,9 @@ base::Result<std::optional<DirectoryState>> examine_data_directory(port::FileSys
     return std::optional<DirectoryState>();
   }
   DirectoryState state{.identity = *identity, .next = {}, .barred = {}};
-  OSTRAKA_ASSIGN(const bool barred, files.exists(kBarName));
+  OSTRAKA_ASSIGN(const bool barred, files.exists(kDisabledName));
   if (barred) {
-    OSTRAKA_ASSIGN(state.barred, port::read_whole_file(files, kBarName, kBarBytesMax));
+    OSTRAKA_ASSIGN(state.barred, port::read_whole_file(files, kDisabledName, kDisabledBytesMax));
   }
   if (state.barred == kBeingChanged) {
     // Without it the change was finished, but for the bar.
@@ -149,12 +149,12 @@ base::Status finish_identity_change(port::FileSystem& files) {
     OSTRAKA_TRY(files.rename(kNextName, kName));
     OSTRAKA_TRY(files.sync_directory("."));
   }
-  OSTRAKA_TRY(files.remove(kBarName));
+  OSTRAKA_TRY(files.remove(kDisabledName));
   return files.sync_directory(".");
 }
 
 base::Status drop_identity(port::FileSystem& files) {
-  for (const char* name : {kNextName, kName, kBarName}) {
+  for (const char* name : {kNextName, kName, kDisabledName}) {
     OSTRAKA_ASSIGN(const bool found, files.exists(name));
     if (found) {
       OSTRAKA_TRY(files.remove(name));
@@ -173,7 +173,7 @@ base::Status initialise_data_directory(port::FileSystem& files, const Identity& 
 }
 
 base::Status disable_data_directory(port::FileSystem& files, const std::string& why) {
-  return port::replace_file(files, kBarName, why.substr(0, kBarBytesMax));
+  return port::replace_file(files, kDisabledName, why.substr(0, kDisabledBytesMax));
 }
 
 base::Status check_identity(const Identity& found, model::ClusterId cluster, model::NodeId node) {

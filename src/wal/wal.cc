@@ -43,14 +43,14 @@ base::Result<std::unique_ptr<Wal>> Wal::open(port::FileSystem& files, port::Exec
   wal->streams_for_new_ = options.streams;
   // Shared by the streams and kept while it runs: it may destroy the Wal.
   auto handler = std::make_shared<FatalHandler>(std::move(on_fatal));
-  const auto tell_once = [handler](const base::Error& error) {
+  const auto report_once = [handler](const base::Error& error) {
     if (*handler) {
       std::exchange(*handler, {})(error);
     }
   };
   for (const std::uint32_t number : numbers) {
     OSTRAKA_ASSIGN(std::unique_ptr<LogStream> stream,
-                   LogStream::open({files, executor, options, number, tell_once}));
+                   LogStream::open({files, executor, options, number, report_once}));
     for (const model::ShardId shard : stream->shards()) {
       if (!wal->by_shard_.emplace(shard, stream.get()).second) {
         return base::fail(base::ErrorCode::corruption, "a shard is in two log streams");

@@ -42,11 +42,11 @@ struct Options {
   // Preallocated or recycled segments held ready. Fewer: a burst of writes waits for a new one
   // sooner; more: more disk lies idle.
   std::uint32_t spare_segments = 2;
-  // Recycled ones, while the log takes so many within `spare_rest`: several come back at once when
-  // a checkpoint frees them, and a new one costs each byte twice. Fewer on small disks: those
-  // beyond spare_segments take at most 1/64 of the free space at open().
+  // Recycled ones, while the log takes so many within `spare_idle_period`: several come back at
+  // once when a checkpoint frees them, and a new one costs each byte twice. Fewer on small disks:
+  // those beyond spare_segments take at most 1/64 of the free space at open().
   std::uint32_t spare_segments_max = 8;
-  base::Duration spare_rest = base::Duration::seconds(10);
+  base::Duration spare_idle_period = base::Duration::seconds(10);
   // Bytes of one batch; a larger single LogWrite goes alone. Larger: fewer syncs under load, and
   // what came first waits longer for the last byte.
   std::uint64_t max_batch_bytes = 4ULL << 20;

@@ -86,7 +86,7 @@ TEST(WalSpace, WhatComesBackTogetherIsKeptWhileTheLoadLasts) {
     fill_and_free();
     EXPECT_EQ(world.disk().paths(), files) << round;
   }
-  world.run(world.options().spare_rest * 3);
+  world.run(world.options().spare_idle_period * 3);
   EXPECT_LE(world.disk().paths().size(), world.options().spare_segments + 2U);
 }
 

@@ -71,8 +71,8 @@ TEST_F(RemovedKeys, AScanWithGapsMeetsEveryKeyAndNoStepIsLong) {
     EXPECT_LT(take_passed_marks(), 1100U);
     ASSERT_GT(iter->key(), last);
     last = iter->key();
-    ASSERT_NE(iter->is_gap(), kept.contains(last)) << last;
-    if (!iter->is_gap()) {
+    ASSERT_NE(iter->is_in_tombstone_run(), kept.contains(last)) << last;
+    if (!iter->is_in_tombstone_run()) {
       found.insert(last);
     }
   }

@@ -49,11 +49,11 @@ ostraka_process_test(primary_backup)
 ostraka_process_test(leaderless)
 ostraka_process_test(node_command)
 ostraka_process_test(merge)
-ostraka_process_test(cut)
+ostraka_process_test(resharding)
 ostraka_process_test(transactions)
 ostraka_process_test(snapshots)
 ostraka_process_test(sessions)
-ostraka_process_test(hot)
+ostraka_process_test(hot_shard)
 ostraka_process_test(thousand_shards)
 ostraka_process_test(collections)
 ostraka_process_test(scripts)
@@ -61,9 +61,9 @@ ostraka_process_test(txn_command)
 ostraka_process_test(users)
 ostraka_process_test(exposure)
 ostraka_process_test(out_of_memory)
-ostraka_process_test(copies)
+ostraka_process_test(client_tracking)
 ostraka_process_test(queues)
-ostraka_process_test(keys_apart)
+ostraka_process_test(cross_shard)
 ostraka_process_test(elements)
 ostraka_process_test(python_apps)
 ostraka_process_test(node_apps)
@@ -124,7 +124,7 @@ ostraka_process_fault_test(corruption)
 ostraka_process_fault_test(repair)
 ostraka_process_test(short_scan)
 ostraka_process_fault_test(lost_tail)
-ostraka_process_fault_test(unfit_leader)
+ostraka_process_fault_test(unhealthy_leader)
 ostraka_process_fault_test(replace)
 
 # Faults and concurrent admin commands: docs/nemesis.md. The limit leaves room for its own, which
@@ -176,7 +176,7 @@ endforeach()
 
 # These fill disks and load the machine: a stage of their own, one for each processor at a time.
 foreach(name IN ITEMS
-    largest many_connections disk_full small_disk log_full corruption repair lost_tail unfit_leader
+    largest many_connections disk_full small_disk log_full corruption repair lost_tail unhealthy_leader
     nemesis thousand_shards released_data released_keyspaces upgrade upgrade.multi-paxos upgrade.zab
     short_scan)
   if(TEST process.${name})
@@ -184,7 +184,7 @@ foreach(name IN ITEMS
   endif()
 endforeach()
 # These measure how soon an answer comes, or need the whole disk to get one in time.
-foreach(name IN ITEMS largest many_connections unfit_leader)
+foreach(name IN ITEMS largest many_connections unhealthy_leader)
   if(TEST process.${name})
     set_tests_properties(process.${name} PROPERTIES RUN_SERIAL TRUE)
   endif()

@@ -71,7 +71,7 @@ def real_cluster():
 
 
 class DivergedNode(http.server.BaseHTTPRequestHandler):
-    """Answers as a cluster with a diverged replica does; src/node/tests/replication/consistency_checks_test.cc makes one."""
+    """Answers as a cluster with a diverged replica does (see consistency_checks_test.cc)."""
 
     def answer(self, body):
         text = json.dumps(body).encode()

@@ -20,7 +20,7 @@ AdminApi::AdminApi(port::Executor& executor, store::Store& store, cluster::Shard
                  .reports = agent.reports(),
                  .nodes = agent.node_reports(),
                  .directory = agent.directory(),
-                 .merger = control.merger(),
+                 .merge_controller = control.merge_controller(),
                  .orders = control.orders(),
                  .controller = control.controller(),
                  .recovery = control.recovery(),

@@ -84,7 +84,7 @@ std::optional<std::uint32_t> default_database_named(const model::Directory& dire
 void DatabaseRequests::place(const std::string& body, std::uint32_t database,
                              cluster::ReadDirectory now, OnReply on_reply) {
   cluster::DirectoryChange change;
-  base::Result<std::string> answer = order_place(body, database, now.directory, change);
+  base::Result<std::string> answer = request_migration(body, database, now.directory, change);
   if (!answer.has_value() || change.empty()) {
     on_reply(std::move(answer));
   } else {
@@ -92,10 +92,9 @@ void DatabaseRequests::place(const std::string& body, std::uint32_t database,
   }
 }
 
-base::Result<std::string> DatabaseRequests::order_place(const std::string& body,
-                                                        std::uint32_t database,
-                                                        model::Directory& directory,
-                                                        cluster::DirectoryChange& change) const {
+base::Result<std::string> DatabaseRequests::request_migration(
+    const std::string& body, std::uint32_t database, model::Directory& directory,
+    cluster::DirectoryChange& change) const {
   const Json order = Json::parse(body, nullptr, /*allow_exceptions=*/false);
   const Json partition = order.value("partition", Json());
   if (partition != "range" && partition != "slots" && partition != "whole") {
@@ -111,7 +110,7 @@ base::Result<std::string> DatabaseRequests::order_place(const std::string& body,
       std::ranges::find(directory.keyspaces, database, &model::KeyspaceRecord::database);
   if (found == directory.keyspaces.end()) {
     return partition == "whole" ? cluster::to_text(view_of_unsharded(database))
-                                : order_resharding(body, database, directory, change);
+                                : request_resharding(body, database, directory, change);
   }
   model::KeyspaceRecord record = *found;
   OSTRAKA_TRY(turn_to(partition.get<std::string>(), record));
@@ -126,7 +125,7 @@ base::Result<std::string> DatabaseRequests::order_place(const std::string& body,
   return cluster::to_text(definition_of(record));
 }
 
-base::Result<std::string> DatabaseRequests::order_resharding(
+base::Result<std::string> DatabaseRequests::request_resharding(
     const std::string& body, std::uint32_t database, model::Directory& directory,
     cluster::DirectoryChange& change) const {
   replica::Replica& meta_shard = *parts_.store.find(model::kMetaShard);

@@ -27,14 +27,13 @@ class DatabaseRequests {
 
  private:
   // Both fill in `change` and return the reply.
-  [[nodiscard]] base::Result<std::string> order_place(const std::string& body,
-                                                      std::uint32_t database,
-                                                      model::Directory& directory,
-                                                      cluster::DirectoryChange& change) const;
-  [[nodiscard]] base::Result<std::string> order_resharding(const std::string& body,
-                                                           std::uint32_t database,
-                                                           model::Directory& directory,
-                                                           cluster::DirectoryChange& change) const;
+  [[nodiscard]] base::Result<std::string> request_migration(const std::string& body,
+                                                            std::uint32_t database,
+                                                            model::Directory& directory,
+                                                            cluster::DirectoryChange& change) const;
+  [[nodiscard]] base::Result<std::string> request_resharding(
+      const std::string& body, std::uint32_t database, model::Directory& directory,
+      cluster::DirectoryChange& change) const;
 
   RequestContext& context_;
   const RequestContext::Parts& parts_;

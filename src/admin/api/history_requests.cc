@@ -85,7 +85,7 @@ void HistoryRequests::handle(const std::string& what, const std::string& body, O
       !request.changes() || (request.sets_history() && request.fields.size() == 2);
   if (what == "keyspace/create" || !is_of_history_alone ||
       !unsharded_database_named(request.fields["name"]).has_value()) {
-    pass_on(std::move(request));
+    forward(std::move(request));
     return;
   }
   parts_.directory.read([this, alive = std::weak_ptr<bool>(alive_), asked = std::move(request)](
@@ -116,13 +116,13 @@ void HistoryRequests::take(Request request, const model::Directory& directory) {
         return name == keyspace.name || name == std::to_string(keyspace.database);
       });
   if (is_sharded) {
-    pass_on(std::move(request));
+    forward(std::move(request));
   } else {
     answer_of_meta_shard(std::move(request));
   }
 }
 
-void HistoryRequests::pass_on(Request request) {
+void HistoryRequests::forward(Request request) {
   parts_.others.handle(
       request.what, request.body,
       [this, alive = std::weak_ptr<bool>(alive_), is_named = request.sets_history(),

@@ -11,7 +11,7 @@
 #include "cluster/directory/directory_access.h"
 #include "model/ids.h"
 #include "port/executor.h"
-#include "router/caller.h"
+#include "router/callback_client.h"
 #include "router/router.h"
 #include "store/store.h"
 
@@ -46,7 +46,7 @@ class HistoryRequests {
 
   [[nodiscard]] base::Status check_version(const Request& request) const;
   void take(Request request, const model::Directory& directory);
-  void pass_on(Request request);
+  void forward(Request request);
   void answer_of_meta_shard(Request request);
   // Asks one shard after the other, each until it has the policy.
   void proceed(const std::shared_ptr<Survey>& survey);

@@ -79,15 +79,16 @@ void KeyspaceRequests::create(const std::string& body, cluster::ReadDirectory no
       cluster::add_keyspace(now.directory, *definition, *initial_members);
   cluster::DirectoryChange change;
   change.put(added.record);
-  Beginning beginning{.shards = {},
-                      .deadline = parts_.executor.now() + kLeadersLimit,
-                      .answer = cluster::to_text(Json{{"name", added.record.name},
-                                                      {"database", added.record.database},
-                                                      {"partition", partition_text(added.record)},
-                                                      {"replicas", initial_members->front().size()},
-                                                      {"shards", added.shards.size()},
-                                                      {"history_ms", added.record.history_ms}}),
-                      .on_reply = std::move(on_reply)};
+  PendingCreation beginning{
+      .shards = {},
+      .deadline = parts_.executor.now() + kLeadersLimit,
+      .answer = cluster::to_text(Json{{"name", added.record.name},
+                                      {"database", added.record.database},
+                                      {"partition", partition_text(added.record)},
+                                      {"replicas", initial_members->front().size()},
+                                      {"shards", added.shards.size()},
+                                      {"history_ms", added.record.history_ms}}),
+      .on_reply = std::move(on_reply)};
   for (const model::ShardRecord& shard : added.shards) {
     change.put(shard);
     beginning.shards.push_back(shard.id);
@@ -118,7 +119,8 @@ void KeyspaceRequests::create_on_ring(model::KeyspaceRecord record, cluster::Rea
 }
 
 void KeyspaceRequests::write_and_await(const cluster::DirectoryChange& change,
-                                       const cluster::ReadDirectory& now, Beginning beginning) {
+                                       const cluster::ReadDirectory& now,
+                                       PendingCreation beginning) {
   parts_.directory.change(now, change,
                           [this, alive = std::weak_ptr<bool>(alive_),
                            waiting = std::move(beginning)](base::Status status) mutable {
@@ -128,7 +130,7 @@ void KeyspaceRequests::write_and_await(const cluster::DirectoryChange& change,
                                                    : std::unexpected(std::move(status).error()));
                               return;
                             }
-                            beginning_.push_back(std::move(waiting));
+                            pending_creations_.push_back(std::move(waiting));
                             await_leaders();
                           });
 }
@@ -136,24 +138,24 @@ void KeyspaceRequests::write_and_await(const cluster::DirectoryChange& change,
 // The answer comes when clients can use it.
 void KeyspaceRequests::await_leaders() {
   const base::Instant now = parts_.executor.now();
-  std::vector<Beginning> done;
-  for (std::size_t i = 0; i < beginning_.size();) {
-    const bool begun = std::ranges::all_of(beginning_[i].shards, [this](model::ShardId shard) {
-      return !parts_.reports.leader_of(shard).is_none();
-    });
-    const model::KeyspaceId on_ring = beginning_[i].on_ring;
+  std::vector<PendingCreation> done;
+  for (std::size_t i = 0; i < pending_creations_.size();) {
+    const bool begun = std::ranges::all_of(
+        pending_creations_[i].shards,
+        [this](model::ShardId shard) { return !parts_.reports.leader_of(shard).is_none(); });
+    const model::KeyspaceId on_ring = pending_creations_[i].on_ring;
     if ((begun && (on_ring.is_none() || parts_.rings.is_known_to_all(on_ring))) ||
-        now >= beginning_[i].deadline) {
-      done.push_back(std::move(beginning_[i]));
-      beginning_.erase(beginning_.begin() + static_cast<std::ptrdiff_t>(i));
+        now >= pending_creations_[i].deadline) {
+      done.push_back(std::move(pending_creations_[i]));
+      pending_creations_.erase(pending_creations_.begin() + static_cast<std::ptrdiff_t>(i));
     } else {
       ++i;
     }
   }
-  if (!beginning_.empty()) {
+  if (!pending_creations_.empty()) {
     timer_->arm(now + kLeaderPollInterval);
   }
-  for (Beginning& each : done) {
+  for (PendingCreation& each : done) {
     each.on_reply(std::move(each.answer));
   }
 }
@@ -169,7 +171,7 @@ void KeyspaceRequests::drop(const std::string& body, cluster::ReadDirectory now,
   }
   const model::KeyspaceRecord* keyspace = find_keyspace(now.directory, name);
   if (keyspace == nullptr) {
-    on_reply(no_such("keyspace", name));
+    on_reply(not_found_error("keyspace", name));
     return;
   }
   cluster::DirectoryChange change;
@@ -196,7 +198,7 @@ void KeyspaceRequests::show(const std::string& body, cluster::ReadDirectory now,
     const std::optional<std::uint32_t> number = default_database_named(now.directory, name);
     on_reply(number.has_value()
                  ? base::Result<std::string>(cluster::to_text(view_of_unsharded(*number)))
-                 : no_such("keyspace", name));
+                 : not_found_error("keyspace", name));
     return;
   }
   Json view = view_of(*keyspace, now.directory, parts_.reports.heard(),
@@ -223,7 +225,7 @@ void KeyspaceRequests::alter(const std::string& body, cluster::ReadDirectory now
                               fmt::format("database {} is unsharded and is on every node: shard it "
                                           "with 'partition' range or slots",
                                           *number))
-                 : no_such("keyspace", name));
+                 : not_found_error("keyspace", name));
     return;
   }
   const auto keyspace =
@@ -265,7 +267,7 @@ void KeyspaceRequests::list_keyspaces(const std::string& /*body*/, cluster::Read
         continue;
       }
       ++shards;
-      if (const cluster::ReceivedShardReport* heard = parts_.reports.lately(shard.id)) {
+      if (const cluster::ReceivedShardReport* heard = parts_.reports.recent_report(shard.id)) {
         ++led;
         operations += heard->report.operations;
       }
@@ -285,7 +287,7 @@ void KeyspaceRequests::list_keyspaces(const std::string& /*body*/, cluster::Read
 
 void KeyspaceRequests::stop() {
   timer_->disarm();
-  for (Beginning& each : std::exchange(beginning_, {})) {
+  for (PendingCreation& each : std::exchange(pending_creations_, {})) {
     each.on_reply(std::move(each.answer));
   }
 }

@@ -30,7 +30,7 @@ class KeyspaceRequests {
 
  private:
   // Created, and not all of its shards have a leader yet.
-  struct Beginning {
+  struct PendingCreation {
     std::vector<model::ShardId> shards;
     base::Instant deadline;
     std::string answer;
@@ -40,13 +40,13 @@ class KeyspaceRequests {
 
   void create_on_ring(model::KeyspaceRecord record, cluster::ReadDirectory now, OnReply on_reply);
   void write_and_await(const cluster::DirectoryChange& change, const cluster::ReadDirectory& now,
-                       Beginning beginning);
+                       PendingCreation beginning);
   void await_leaders();
 
   RequestContext& context_;
   const RequestContext::Parts& parts_;
   DatabaseRequests databases_;
-  std::vector<Beginning> beginning_;
+  std::vector<PendingCreation> pending_creations_;
   std::unique_ptr<port::Timer> timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -42,7 +42,7 @@ void NodeRequests::change_node(const std::string& body, cluster::ReadDirectory n
   const std::vector<model::Member>& members = parts_.store.members();
   const auto member = std::ranges::find(members, name, &model::Member::name);
   if (name.empty() || member == members.end()) {
-    on_reply(no_such("node", name));
+    on_reply(not_found_error("node", name));
     return;
   }
   model::NodeRecord record;

@@ -28,7 +28,7 @@ std::string name_in(const std::string& body) {
                                                                  : std::string();
 }
 
-std::unexpected<base::Error> no_such(const char* what, const std::string& name) {
+std::unexpected<base::Error> not_found_error(const char* what, const std::string& name) {
   return base::fail(base::ErrorCode::not_found, fmt::format("no {} is named '{}'", what, name));
 }
 

@@ -7,9 +7,9 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "cluster/controller/controller.h"
-#include "cluster/controller/merge_coordinator.h"
-#include "cluster/controller/ring_manager.h"
-#include "cluster/controller/shard_orders.h"
+#include "cluster/controller/manual_placement.h"
+#include "cluster/controller/merge_controller.h"
+#include "cluster/controller/ring_controller.h"
 #include "cluster/controller/unsafe_recovery.h"
 #include "cluster/directory/directory_access.h"
 #include "cluster/reports/node_reports.h"
@@ -30,7 +30,8 @@ using OnReply = std::move_only_function<void(base::Result<std::string>)>;
 // The field "name" of a request body; empty if there is none.
 [[nodiscard]] std::string name_in(const std::string& body);
 // A not_found error. `what` is "keyspace" or "node".
-[[nodiscard]] std::unexpected<base::Error> no_such(const char* what, const std::string& name);
+[[nodiscard]] std::unexpected<base::Error> not_found_error(const char* what,
+                                                           const std::string& name);
 
 class RequestContext {
  public:
@@ -43,7 +44,7 @@ class RequestContext {
     const cluster::ShardReports& reports;
     const cluster::NodeReports& nodes;
     cluster::DirectoryAccess& directory;
-    cluster::MergeController& merger;
+    cluster::MergeController& merge_controller;
     cluster::ManualPlacement& orders;
     cluster::Controller& controller;
     cluster::ShardRecovery& recovery;

@@ -26,11 +26,11 @@ using Json = nlohmann::ordered_json;
 }  // namespace
 
 std::string ShardRequests::doing(model::ShardId shard, const model::Directory& directory) const {
-  if (std::string merge = parts_.merger.doing(shard); !merge.empty()) {
+  if (std::string merge = parts_.merge_controller.doing(shard); !merge.empty()) {
     return merge;
   }
   std::string text = parts_.orders.text_of(directory, shard);
-  if (const cluster::ReceivedShardReport* heard = parts_.reports.lately(shard);
+  if (const cluster::ReceivedShardReport* heard = parts_.reports.recent_report(shard);
       heard != nullptr && text.empty()) {
     for (const cluster::ReportedReplica& copy : heard->report.replicas) {
       if (!copy.votes) {
@@ -53,9 +53,9 @@ void ShardRequests::list_shards(const std::string& /*body*/, cluster::ReadDirect
     }
     const auto keyspace = std::ranges::find(now.directory.keyspaces, shard.bounds.keyspace,
                                             &model::KeyspaceRecord::id);
-    const cluster::ReceivedShardReport* heard = parts_.reports.lately(shard.id);
-    const bool is_heard = heard != nullptr;
-    const cluster::NodeReport* leader = is_heard ? parts_.nodes.of(heard->leader) : nullptr;
+    const cluster::ReceivedShardReport* heard = parts_.reports.recent_report(shard.id);
+    const bool has_report = heard != nullptr;
+    const cluster::NodeReport* leader = has_report ? parts_.nodes.of(heard->leader) : nullptr;
     const bool is_hot = leader != nullptr && leader->hot_keys.contains(shard.id);
     Json replicas = Json::array();
     for (const model::ReplicaNode& replica_node : shard.replica_nodes) {
@@ -66,10 +66,10 @@ void ShardRequests::list_shards(const std::string& /*body*/, cluster::ReadDirect
          {"keyspace", keyspace == now.directory.keyspaces.end() ? "" : keyspace->name},
          {"range", cluster::range_text(shard.bounds)},
          {"epoch", shard.bounds.epoch.value()},
-         {"leader", is_heard ? Json(context_.name_of(heard->leader)) : Json()},
+         {"leader", has_report ? Json(context_.name_of(heard->leader)) : Json()},
          {"copies", std::move(replicas)},
-         {"operations", is_heard ? Json(heard->report.operations) : Json()},
-         {"bytes", is_heard ? Json(heard->report.bytes) : Json()},
+         {"operations", has_report ? Json(heard->report.operations) : Json()},
+         {"bytes", has_report ? Json(heard->report.bytes) : Json()},
          {"hot_key", is_hot ? Json(cluster::printable(leader->hot_keys.at(shard.id))) : Json()},
          {"pinned", cluster::ManualPlacement::is_pinned(now.directory, shard.id)},
          {"doing", doing(shard.id, now.directory)}});
@@ -154,15 +154,16 @@ void ShardRequests::split(const std::string& body, cluster::ReadDirectory now, O
 
 // Older members could not read what the directory keeps of it.
 base::Status ShardRequests::check_orders() const {
-  return parts_.store.find(model::kMetaShard)->cluster_version() >= model::kClusterVersionOrders
+  return parts_.store.find(model::kMetaShard)->cluster_version() >=
+                 model::kClusterVersionManualPlacement
              ? base::Status()
              : base::fail(base::ErrorCode::unsupported,
                           "manual shard moves and merges need cluster version 3: upgrade every "
                           "node, and see --raise-version-after");
 }
 
-void ShardRequests::keep(const model::OrderRecord& order, const cluster::ReadDirectory& now,
-                         std::string answer, OnReply on_reply) {
+void ShardRequests::keep(const model::ManualPlacementRecord& order,
+                         const cluster::ReadDirectory& now, std::string answer, OnReply on_reply) {
   cluster::DirectoryChange change;
   change.put(order);
   context_.write(change, now, std::move(answer), std::move(on_reply));
@@ -171,7 +172,8 @@ void ShardRequests::keep(const model::OrderRecord& order, const cluster::ReadDir
 void ShardRequests::merge(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
   const base::Status can = check_orders();
   const base::Result<model::ShardId> right =
-      can.has_value() ? parts_.merger.neighbour(body, now.directory) : std::unexpected(can.error());
+      can.has_value() ? parts_.merge_controller.neighbour(body, now.directory)
+                      : std::unexpected(can.error());
   if (!right.has_value()) {
     on_reply(std::unexpected(right.error()));
     return;
@@ -195,7 +197,7 @@ void ShardRequests::merge(const std::string& body, cluster::ReadDirectory now, O
       return;
     }
   }
-  keep(parts_.orders.order_of({.shard = *right, .kind = model::OrderKind::merge}), now,
+  keep(parts_.orders.order_of({.shard = *right, .kind = model::ManualPlacementKind::merge}), now,
        cluster::to_text(
            Json{{"shard", cluster::parse_flat(body)["shard"]}, {"merged", right->value()}}),
        std::move(on_reply));
@@ -225,7 +227,7 @@ void ShardRequests::transfer(const std::string& body, cluster::ReadDirectory now
           : std::unexpected(can.error());
   if (!step.has_value() && step.error().code == base::ErrorCode::already_exists &&
       cluster::bool_field_or_false(cluster::parse_flat(body), "pin")) {
-    keep_leader(body, std::move(now), std::move(on_reply));  // pinned as it is
+    pin_leader(body, std::move(now), std::move(on_reply));  // pinned as it is
     return;
   }
   if (!step.has_value()) {
@@ -239,13 +241,13 @@ void ShardRequests::transfer(const std::string& body, cluster::ReadDirectory now
                                               : std::move(status).error()));
       return;
     }
-    context_.attempt(std::bind_front(&ShardRequests::keep_leader, this), body, std::move(done));
+    context_.attempt(std::bind_front(&ShardRequests::pin_leader, this), body, std::move(done));
   });
 }
 
 // Of a transfer that is done: the leadership stays there.
-void ShardRequests::keep_leader(const std::string& body, cluster::ReadDirectory now,
-                                OnReply on_reply) {
+void ShardRequests::pin_leader(const std::string& body, cluster::ReadDirectory now,
+                               OnReply on_reply) {
   const Json json = cluster::parse_flat(body);
   const model::ShardId shard(json["shard"].get<std::uint64_t>());
   const auto name = json["to"].get<std::string>();

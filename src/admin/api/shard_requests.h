@@ -27,11 +27,11 @@ class ShardRequests {
   void recover(const std::string& body, cluster::ReadDirectory now, OnReply on_reply);
 
  private:
-  void keep_leader(const std::string& body, cluster::ReadDirectory now, OnReply on_reply);
+  void pin_leader(const std::string& body, cluster::ReadDirectory now, OnReply on_reply);
   [[nodiscard]] base::Status check_orders() const;
   // Stores the order in the directory and replies with `answer`.
-  void keep(const model::OrderRecord& order, const cluster::ReadDirectory& now, std::string answer,
-            OnReply on_reply);
+  void keep(const model::ManualPlacementRecord& order, const cluster::ReadDirectory& now,
+            std::string answer, OnReply on_reply);
   // The operation in progress on the shard, as text for operators; empty if there is none.
   [[nodiscard]] std::string doing(model::ShardId shard, const model::Directory& directory) const;
 

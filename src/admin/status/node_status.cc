@@ -117,7 +117,7 @@ void per_replica_metrics(const NodeFacts& facts, MetricsText& out) {
         facts.shards.under_replicated);
   gauge(out, "ostraka_shards_short_of_backups",
         "Shards of the cluster that lack a backup or a chain member",
-        facts.shards.short_of_backups);
+        facts.shards.shards_lacking_backups);
   counter(out, "ostraka_lost_writes_total", "Writes accepted by this node and lost in a failover",
           facts.shards.lost_writes);
   if (const auto& counts = facts.counts) {
@@ -233,7 +233,7 @@ void router_metrics(const NodeFacts& facts, MetricsText& out) {
     counter(out, "ostraka_router_conflicts_total",
             "Transaction attempts that conflicted with another transaction", counters.conflicts);
     counter(out, "ostraka_router_turned_away_total", "Commands retried after a lock conflict",
-            counters.turned_away);
+            counters.lock_conflict_retries);
     counter(out, "ostraka_router_settled_total",
             "Transactions recovered here on behalf of their coordinator", counters.settled);
   }

@@ -54,7 +54,7 @@ struct NodeFacts {
     // Of the whole cluster, as this node hears of it.
     std::uint64_t without_leader = 0;
     std::uint64_t under_replicated = 0;
-    std::uint64_t short_of_backups = 0;
+    std::uint64_t shards_lacking_backups = 0;
     std::uint64_t lost_writes = 0;  // answered here, since the start
   } shards;
   std::map<model::ShardId, std::string> kept;  // as ReplicaManager::kept()

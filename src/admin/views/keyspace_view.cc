@@ -71,9 +71,9 @@ std::vector<std::string> take_broken_links(placement::ShardInfo& shard,
                                            const placement::ClusterInfo& cluster_info,
                                            const NameOfNode& name_of) {
   std::vector<std::string> links;
-  const bool is_judged = record.primary_config && report != nullptr && !shard.leader.is_none();
+  const bool is_evaluated = record.primary_config && report != nullptr && !shard.leader.is_none();
   for (ReplicaInfo& replica : shard.replicas) {
-    if (!is_judged || replica.node == shard.leader) {
+    if (!is_evaluated || replica.node == shard.leader) {
       continue;
     }
     const auto copy =

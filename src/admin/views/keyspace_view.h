@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "cluster/reports/shard_reports.h"
 #include "model/directory.h"
-#include "placement/picture.h"
+#include "placement/cluster_info.h"
 
 #include <nlohmann/json.hpp>
 

@@ -17,7 +17,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-struct Holdings {
+struct NodeTotals {
   std::size_t replicas = 0;
   std::size_t irreplaceable = 0;     // no node is left that could take them
   std::set<model::NodeId> too_full;  // but for their disks these could
@@ -25,9 +25,9 @@ struct Holdings {
   double operations = 0;
 };
 
-std::map<model::NodeId, Holdings> holdings_of(const model::Directory& directory,
-                                              const placement::ClusterInfo& cluster_info) {
-  std::map<model::NodeId, Holdings> all;
+std::map<model::NodeId, NodeTotals> holdings_of(const model::Directory& directory,
+                                                const placement::ClusterInfo& cluster_info) {
+  std::map<model::NodeId, NodeTotals> all;
   for (const model::ShardRecord& shard : directory.shards) {
     for (const model::ReplicaNode& replica_node : shard.replica_nodes) {
       all[replica_node.node].replicas += shard.expected || shard.merged ? 0 : 1;
@@ -39,7 +39,7 @@ std::map<model::NodeId, Holdings> holdings_of(const model::Directory& directory,
     }
     ++all[shard.leader].leads;
     all[shard.leader].operations += shard.reads + shard.writes;
-    const placement::Room room = placement::room_for(shard, 1, cluster_info);
+    const placement::SpareCapacity room = placement::spare_capacity_for(shard, 1, cluster_info);
     // An even number votes while one takes the place of another.
     const bool is_changing =
         std::ranges::count(shard.replicas, true, &placement::ReplicaInfo::voter) % 2 == 0;
@@ -68,14 +68,14 @@ void add_load(const cluster::NodeReport& report, Json& row) {
 Json view_of_nodes(const std::vector<model::Member>& members, const model::Directory& directory,
                    const placement::ClusterInfo& cluster_info,
                    const cluster::NodeReports& reports) {
-  std::map<model::NodeId, Holdings> holdings = holdings_of(directory, cluster_info);
+  std::map<model::NodeId, NodeTotals> holdings = holdings_of(directory, cluster_info);
   const placement::NodeNames names = [&members](model::NodeId node) {
     return std::ranges::find(members, node, &model::Member::id)->name;
   };
   Json list = Json::array();
   for (std::size_t i = 0; i < members.size(); ++i) {
     const placement::NodeInfo& node = cluster_info.nodes[i];
-    const Holdings& held = holdings[node.id];
+    const NodeTotals& held = holdings[node.id];
     Json row{{"name", members[i].name},
              {"copies", held.replicas},
              {"leads", held.leads},
@@ -102,7 +102,7 @@ Json view_of_nodes(const std::vector<model::Member>& members, const model::Direc
           {"shards", overview.shards},
           {"without_leader", overview.without_leader},
           {"under_replicated", overview.under_replicated},
-          {"short_of_backups", cluster::short_of_backups(directory)},
+          {"short_of_backups", cluster::shards_lacking_backups(directory)},
           {"copying", overview.copying},
           {"uneven_percent",
            {{"copies", std::lround(100 * overview.imbalance.replicas)},

@@ -6,7 +6,7 @@
 #include "cluster/reports/node_reports.h"
 #include "model/directory.h"
 #include "model/membership.h"
-#include "placement/picture.h"
+#include "placement/cluster_info.h"
 
 #include <nlohmann/json_fwd.hpp>
 

@@ -12,7 +12,7 @@ constexpr int kStampBase = 16;
 
 }  // namespace
 
-std::uint64_t ReadAges::stamp(std::string& value, std::uint64_t now) {
+std::uint64_t ReadStaleness::stamp(std::string& value, std::uint64_t now) {
   last_stamp_ = std::max(now, last_stamp_ + 1);
   std::uint64_t rest = last_stamp_;
   for (std::size_t at = kStampBytes; at-- > 0; rest /= kStampDigits.size()) {
@@ -21,7 +21,7 @@ std::uint64_t ReadAges::stamp(std::string& value, std::uint64_t now) {
   return last_stamp_;
 }
 
-void ReadAges::acknowledged(std::uint64_t key, std::uint64_t stamp, std::uint64_t now) {
+void ReadStaleness::acknowledged(std::uint64_t key, std::uint64_t stamp, std::uint64_t now) {
   if (++count_ > writes_max_) {
     writes_.clear();
     count_ = 1;
@@ -30,7 +30,8 @@ void ReadAges::acknowledged(std::uint64_t key, std::uint64_t stamp, std::uint64_
   writes_[key].push_back({.stamp = stamp, .acknowledged = now});
 }
 
-std::uint64_t ReadAges::age_of(std::uint64_t key, base::ByteView value, std::uint64_t sent) const {
+std::uint64_t ReadStaleness::age_of(std::uint64_t key, base::ByteView value,
+                                    std::uint64_t sent) const {
   const auto of_key = writes_.find(key);
   if (of_key == writes_.end()) {
     return 0;

@@ -17,10 +17,10 @@ namespace ostraka::bench::internal {
 
 inline constexpr std::size_t kStampBytes = 15;
 
-class ReadAges {
+class ReadStaleness {
  public:
   // After `writes_max` writes it forgets them, and counts as from a new start.
-  explicit ReadAges(std::uint64_t start, std::size_t writes_max = std::size_t{4} << 20U)
+  explicit ReadStaleness(std::uint64_t start, std::size_t writes_max = std::size_t{4} << 20U)
       : known_from_(start), writes_max_(writes_max) {}
 
   // Of a write that is about to be sent. Requires a value of kStampBytes or more.

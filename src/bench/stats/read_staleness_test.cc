@@ -9,14 +9,14 @@ namespace {
 
 constexpr std::uint64_t kAgedKey = 7;
 
-std::string stamped_write(ReadAges& ages, std::uint64_t sent, std::uint64_t acknowledged) {
+std::string stamped_write(ReadStaleness& ages, std::uint64_t sent, std::uint64_t acknowledged) {
   std::string value(kStampBytes + 3, 'f');
   ages.acknowledged(kAgedKey, ages.stamp(value, sent), acknowledged);
   return value;
 }
 
-TEST(ReadAges, CountFromTheFirstAnswerToAWriteThatCertainlyCameLater) {
-  ReadAges ages(100);
+TEST(ReadStaleness, CountFromTheFirstAnswerToAWriteThatCertainlyCameLater) {
+  ReadStaleness ages(100);
   const std::string first = stamped_write(ages, 200, 300);
   const std::string beside = stamped_write(ages, 250, 350);
   const std::string later = stamped_write(ages, 320, 400);
@@ -36,8 +36,8 @@ TEST(ReadAges, CountFromTheFirstAnswerToAWriteThatCertainlyCameLater) {
   EXPECT_EQ(ages.age_of(kAgedKey, unanswered, 1'000), 0U);
 }
 
-TEST(ReadAges, WhatIsForgottenMakesNoReadOlder) {
-  ReadAges ages(100, 2);
+TEST(ReadStaleness, WhatIsForgottenMakesNoReadOlder) {
+  ReadStaleness ages(100, 2);
   const std::string first = stamped_write(ages, 200, 300);
   stamped_write(ages, 400, 500);
   EXPECT_EQ(ages.age_of(kAgedKey, first, 1'000), 500U);

@@ -91,7 +91,7 @@ base::Status Connection::handshake(const tls::Credentials& credentials,
                                    const std::string& endpoint) {
   session_ = std::make_unique<tls::Session>(
       credentials, tls::Role{.is_client = true,
-                             .proof = tls::PeerVerification::required,
+                             .verification = tls::PeerVerification::required,
                              .host = std::string(port::host_of(endpoint))});
   const auto done = [&endpoint](ssize_t count) {
     return count > 0 ? base::Status()

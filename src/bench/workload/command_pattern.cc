@@ -19,19 +19,21 @@ void append_bulk(std::string& out, base::ByteView bytes) {
 
 CommandPattern::CommandPattern(const std::vector<std::string>& words, std::uint64_t seed)
     : head_("*" + std::to_string(words.size()) + "\r\n"), prng_(seed) {
-  constexpr std::array<std::pair<base::ByteView, Place>, 3> kPlaces{
-      {{"__key__", Place::key}, {"__value__", Place::value}, {"__random__", Place::random}}};
+  constexpr std::array<std::pair<base::ByteView, Placeholder>, 3> kPlaces{
+      {{"__key__", Placeholder::key},
+       {"__value__", Placeholder::value},
+       {"__random__", Placeholder::random}}};
   for (base::ByteView rest : words) {
-    pieces_.emplace_back();
+    segments_.emplace_back();
     while (!rest.empty()) {
       const auto* const place = std::ranges::find_if(
           kPlaces, [rest](const auto& known) { return rest.starts_with(known.first); });
       if (place == kPlaces.end()) {
-        pieces_.back().text.push_back(rest.front());
+        segments_.back().text.push_back(rest.front());
         rest.remove_prefix(1);
       } else {
-        pieces_.back().then = place->second;
-        pieces_.emplace_back();
+        segments_.back().then = place->second;
+        segments_.emplace_back();
         rest.remove_prefix(place->first.size());
       }
     }
@@ -41,19 +43,19 @@ CommandPattern::CommandPattern(const std::vector<std::string>& words, std::uint6
 void CommandPattern::encode(base::ByteView key, base::ByteView value, std::string& out) {
   constexpr std::uint64_t kSmallest = 100'000'000'000;  // with twelve digits
   out += head_;
-  for (const Piece& piece : pieces_) {
+  for (const Segment& piece : segments_) {
     word_ += piece.text;
     switch (piece.then) {
-      case Place::key:
+      case Placeholder::key:
         word_ += key;
         break;
-      case Place::value:
+      case Placeholder::value:
         word_ += value;
         break;
-      case Place::random:
+      case Placeholder::random:
         word_ += std::to_string(kSmallest + prng_.below(9 * kSmallest));
         break;
-      case Place::end_of_word:
+      case Placeholder::end_of_word:
         append_bulk(out, word_);
         word_.clear();
         break;

@@ -21,14 +21,14 @@ class CommandPattern {
   void encode(base::ByteView key, base::ByteView value, std::string& out);
 
  private:
-  enum class Place : std::uint8_t { key, value, random, end_of_word };
-  struct Piece {
+  enum class Placeholder : std::uint8_t { key, value, random, end_of_word };
+  struct Segment {
     std::string text;
-    Place then = Place::end_of_word;
+    Placeholder then = Placeholder::end_of_word;
   };
 
   std::string head_;
-  std::vector<Piece> pieces_;
+  std::vector<Segment> segments_;
   base::Prng prng_;
   std::string word_;  // scratch
 };

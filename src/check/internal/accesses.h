@@ -1,7 +1,7 @@
 // A history of transactions, indexed by who did what to which key. See check/transactions.h.
 #pragma once
 
-#include "check/internal/wording.h"
+#include "check/internal/history_formatter.h"
 #include "check/transactions.h"
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 
 #include "check/internal/accesses.h"
 #include "check/internal/cycles.h"
-#include "check/internal/wording.h"
+#include "check/internal/history_formatter.h"
 #include "check/transactions.h"
 
 #include <span>

@@ -69,7 +69,7 @@ class CycleFinder::Walk {
       path.emplace_back(place, finder_.first_out_[place / 2]);
     };
     for (Index root = 0; root < marks.size(); ++root) {
-      if (marks[root] == Mark::fresh && (root % 2 == 0 || shape_ == Shape::rw_apart)) {
+      if (marks[root] == Mark::fresh && (root % 2 == 0 || shape_ == Shape::rw_nonadjacent)) {
         enter(root);
       }
       while (!path.empty()) {
@@ -180,9 +180,9 @@ class CycleFinder::Walk {
       case Link::wr:
         return shape_ >= Shape::flow ? plain : kNoIndex;
       case Link::ww_implied:
-        return shape_ >= Shape::rw_apart ? plain : kNoIndex;
+        return shape_ >= Shape::rw_nonadjacent ? plain : kNoIndex;
       case Link::rw:
-        if (shape_ == Shape::rw_apart && after_rw == 0) {
+        if (shape_ == Shape::rw_nonadjacent && after_rw == 0) {
           return plain + 1;
         }
         return shape_ == Shape::any ? plain : kNoIndex;

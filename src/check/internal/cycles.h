@@ -14,7 +14,7 @@ enum class Shape : std::uint8_t {
   flow,    // ww and wr
   // No rw directly behind another: the cycles that snapshot isolation forbids (Cerone and Gotsman,
   // "Analysing snapshot isolation", 2016).
-  rw_apart,
+  rw_nonadjacent,
   any,
 };
 

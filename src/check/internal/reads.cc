@@ -20,7 +20,7 @@ class ReadResolver {
       return finding;
     }
     for (const Index index : key.touches) {
-      if (Finding finding = judge_source(accesses_.touches[index])) {
+      if (Finding finding = check_source(accesses_.touches[index])) {
         return finding;
       }
     }
@@ -105,7 +105,7 @@ class ReadResolver {
       }
       touch.found_write = key.order[touch.found_count - 1];
     }
-    return judge_order_of_appends(key, longest);
+    return check_order_of_appends(key, longest);
   }
 
   Finding disagreement(const KeyAccesses& key, const Touch& touch, const Touch& longest) {
@@ -143,7 +143,7 @@ class ReadResolver {
                      {touch.transaction});
   }
 
-  [[nodiscard]] Finding judge_order_of_appends(const KeyAccesses& key, const Touch& longest) const {
+  [[nodiscard]] Finding check_order_of_appends(const KeyAccesses& key, const Touch& longest) const {
     std::set<Index> before;
     for (const Index write : key.order) {
       const Touch& source = accesses_.touch_of(write);
@@ -160,7 +160,7 @@ class ReadResolver {
     return std::nullopt;
   }
 
-  [[nodiscard]] Finding judge_source(const Touch& touch) const {
+  [[nodiscard]] Finding check_source(const Touch& touch) const {
     if (touch.found_write == kNoIndex) {
       return std::nullopt;
     }

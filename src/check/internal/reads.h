@@ -2,7 +2,7 @@
 #pragma once
 
 #include "check/internal/accesses.h"
-#include "check/internal/wording.h"
+#include "check/internal/history_formatter.h"
 #include "check/transactions.h"
 
 #include <span>

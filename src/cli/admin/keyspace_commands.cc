@@ -77,7 +77,7 @@ class KeyspaceCommand final : public Command {
     }
     declare_create();
     changes_.declare(*app);
-    drop_->add_flag("--yes", sure_, "Skip the confirmation prompt");
+    drop_->add_flag("--yes", confirmed_, "Skip the confirmation prompt");
     list_->footer("Example: ostraka keyspace list --endpoint 127.0.0.1:8401");
     drop_->footer("Example: ostraka keyspace drop sessions");
     app->footer(std::string(kExitCodes) +
@@ -212,7 +212,7 @@ class KeyspaceCommand final : public Command {
   }
 
   int drop() {
-    if (!sure_) {
+    if (!confirmed_) {
       fmt::print("All data of keyspace '{}' will be deleted. Type its name to continue: ", name_);
       std::fflush(stdout);
       std::string typed;
@@ -248,7 +248,7 @@ class KeyspaceCommand final : public Command {
   std::string reads_;
   std::optional<std::string> pipeline_order_;
   ReplicationFlags replication_;
-  bool sure_ = false;
+  bool confirmed_ = false;
   KeyspaceChanges changes_;
   CLI::App* list_ = nullptr;
   CLI::App* create_ = nullptr;

@@ -71,7 +71,7 @@ void ShardRecover::declare(CLI::App& shard) {
   app_ = shard.add_subcommand(
       "recover", "Recover shards that have permanently lost their quorum (may lose data)");
   app_->add_option("shards,--shard", shards_, "Shard IDs (default: all shards without a quorum)");
-  app_->add_flag("--yes", sure_, "Skip the confirmation prompt");
+  app_->add_flag("--yes", confirmed_, "Skip the confirmation prompt");
   app_->add_flag("--dry-run", dry_run_, "Only report what may be lost");
   app_->add_flag("--force", force_, "Proceed even if a missing node was seen recently");
   endpoint_.declare(*app_);
@@ -108,7 +108,7 @@ int ShardRecover::run() {
     return kExitOk;
   }
   std::size_t possible = 0;
-  if (!endpoint_.json || !sure_) {
+  if (!endpoint_.json || !confirmed_) {
     for (const Json& shard : lost) {
       possible += print_lost(shard) ? 1 : 0;
     }
@@ -118,7 +118,7 @@ int ShardRecover::run() {
   if (dry_run_ || possible == 0) {
     return dry_run_ ? kExitOk : kExitFailed;
   }
-  if (!sure_) {
+  if (!confirmed_) {
     fmt::print(
         "{} {} will be recovered from these replicas. This cannot be undone. Type 'yes' to "
         "continue: ",

@@ -21,7 +21,7 @@ class ShardRecover {
 
   AdminEndpoint endpoint_;
   std::vector<std::uint64_t> shards_;
-  bool sure_ = false;
+  bool confirmed_ = false;
   bool force_ = false;
   bool dry_run_ = false;
   CLI::App* app_ = nullptr;

@@ -114,8 +114,8 @@ base::Result<std::vector<model::KeyspaceRecord>> BackupClient::keyspaces(
 }
 
 base::Result<std::vector<codec::SnapshotTimestamp>> BackupClient::hold(
-    std::vector<std::string> words, std::span<const backup::Hold> holds) {
-  for (const backup::Hold& each : holds) {
+    std::vector<std::string> words, std::span<const backup::RetentionHold> holds) {
+  for (const backup::RetentionHold& each : holds) {
     words.push_back(std::to_string(each.keyspace.value()));
     words.push_back(std::to_string(each.from));
   }
@@ -130,8 +130,8 @@ base::Result<std::vector<codec::SnapshotTimestamp>> BackupClient::hold(
   return fixed;
 }
 
-base::Result<std::vector<codec::SnapshotTimestamp>> BackupClient::fix(
-    std::span<const backup::Hold> holds) {
+base::Result<std::vector<codec::SnapshotTimestamp>> BackupClient::choose_timestamps(
+    std::span<const backup::RetentionHold> holds) {
   // Until it is renewed, which follows at once. This one cannot be given back.
   constexpr std::int64_t kFixedLeaseMs = 15'000;
   const char* const question = options_.allows_clock_skew ? "FORCE" : "FIX";
@@ -139,13 +139,14 @@ base::Result<std::vector<codec::SnapshotTimestamp>> BackupClient::fix(
 }
 
 base::Result<std::vector<codec::SnapshotTimestamp>> BackupClient::renew(
-    codec::Timestamp timestamp, std::span<const backup::Hold> holds) {
+    codec::Timestamp timestamp, std::span<const backup::RetentionHold> holds) {
   return hold(
       {kBackupCommand, "RENEW", std::to_string(timestamp), std::to_string(options_.lease_ms)},
       holds);
 }
 
-void BackupClient::let_go(codec::Timestamp timestamp, std::span<const backup::Hold> holds) {
+void BackupClient::release_holds(codec::Timestamp timestamp,
+                                 std::span<const backup::RetentionHold> holds) {
   static_cast<void>(hold({kBackupCommand, "RENEW", std::to_string(timestamp), "0"}, holds));
 }
 

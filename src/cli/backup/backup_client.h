@@ -40,11 +40,12 @@ class BackupClient final : public backup::Source {
   [[nodiscard]] base::Result<std::uint64_t> meta_shard_history_ms() override;
   [[nodiscard]] base::Result<std::vector<model::KeyspaceRecord>> keyspaces(
       codec::Timestamp timestamp) override;
-  [[nodiscard]] base::Result<std::vector<codec::SnapshotTimestamp>> fix(
-      std::span<const backup::Hold> holds) override;
+  [[nodiscard]] base::Result<std::vector<codec::SnapshotTimestamp>> choose_timestamps(
+      std::span<const backup::RetentionHold> holds) override;
   [[nodiscard]] base::Result<std::vector<codec::SnapshotTimestamp>> renew(
-      codec::Timestamp timestamp, std::span<const backup::Hold> holds) override;
-  void let_go(codec::Timestamp timestamp, std::span<const backup::Hold> holds) override;
+      codec::Timestamp timestamp, std::span<const backup::RetentionHold> holds) override;
+  void release_holds(codec::Timestamp timestamp,
+                     std::span<const backup::RetentionHold> holds) override;
   [[nodiscard]] base::Result<std::string> rows(const backup::Part& part, codec::Timestamp timestamp,
                                                const backup::Place& place) override;
   // Errors: also no_quorum, with who is missing.
@@ -55,7 +56,7 @@ class BackupClient final : public backup::Source {
   [[nodiscard]] base::Result<client::Reply> call_once(const std::vector<std::string>& words,
                                                       std::uint32_t database);
   [[nodiscard]] base::Result<std::vector<codec::SnapshotTimestamp>> hold(
-      std::vector<std::string> words, std::span<const backup::Hold> holds);
+      std::vector<std::string> words, std::span<const backup::RetentionHold> holds);
 
   client::RedisServer server_;
   Options options_;

@@ -28,13 +28,13 @@ namespace {
 constexpr double kBytesOfMb = 1 << 20;
 
 // Shows how far it is, and keeps the pace.
-class BackupWatcher final : public backup::Watcher {
+class BackupWatcher final : public backup::ProgressListener {
  public:
   BackupWatcher(console::Progress& progress, double mb_per_second)
       : progress_(progress), mb_per_second_(mb_per_second) {}
 
   std::int64_t now_ms() override { return client::now_ms(); }
-  void tell(const std::string& line) override {
+  void report(const std::string& line) override {
     progress_.end();
     print_error(line);
   }

@@ -166,7 +166,7 @@ int verify_backups(port::FileSystem& files, const backup::Folder& folder, std::u
       broken.insert(points[i].number);
     }
   }
-  bool is_all_whole = true;
+  bool is_all_intact = true;
   for (const std::uint32_t number : numbers) {
     const auto chain = folder.chain(number);
     std::string trouble = chain.has_value() ? "" : chain.error().context;
@@ -175,11 +175,11 @@ int verify_backups(port::FileSystem& files, const backup::Folder& folder, std::u
         trouble = fmt::format("it depends on the files of point {}", (*chain)[i].number);
       }
     }
-    is_all_whole = is_all_whole && trouble.empty();
+    is_all_intact = is_all_intact && trouble.empty();
     fmt::print("point {} is {}\n", number, trouble.empty() ? "intact" : "damaged: " + trouble);
   }
   print_begun(folder);
-  return is_all_whole ? kExitOk : kExitFailed;
+  return is_all_intact ? kExitOk : kExitFailed;
 }
 
 }  // namespace ostraka::cli

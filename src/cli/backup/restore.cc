@@ -152,7 +152,7 @@ class Restore {
     if (options_.wish.is_for_all()) {
       OSTRAKA_TRY(load_code());
     }
-    OSTRAKA_TRY(keyspaces_.set_history_and_waits(plan_, meta_shard_history_ms()));
+    OSTRAKA_TRY(keyspaces_.set_retention_and_commit_wait(plan_, meta_shard_history_ms()));
     if (refusals_.count() > 0) {
       return base::fail(base::ErrorCode::invalid_argument,
                         fmt::format("the cluster rejected {} writes", refusals_.count()));
@@ -283,7 +283,7 @@ class Restore {
     if (restored.keyspace.has_value()) {
       OSTRAKA_ASSIGN(own, open(restored.keyspace, timestamp_));
     }
-    migrate::ValueAssembler whole(options_.spool, [&](const rdb::Piece& key) -> base::Status {
+    migrate::ValueAssembler whole(options_.spool, [&](const rdb::FileItem& key) -> base::Status {
       OSTRAKA_ASSIGN(const bool is_wanted, is_due(loading, key.expires_ms, key.value.size()));
       return is_wanted ? loader_.add(key) : base::Status();
     });
@@ -309,7 +309,7 @@ class Restore {
     const auto engine = backup::open_part(files_, chain_, part.keyspace.id);
     const auto rows = engine->iterate({.family = port::Family::data, .lower = {}, .upper = {}});
     for (rows->seek_first(); rows->valid(); rows->next()) {
-      std::optional<codec::GatheredKey> key = codec::decode_gathered_key(rows->value());
+      std::optional<codec::MergedKey> key = codec::decode_merged_key(rows->value());
       if (!key.has_value() || rows->key().size() < codec::kRingHashBytes) {
         return base::fail(base::ErrorCode::format_unknown,
                           backup::name_of(part.keyspace) + " requires a newer release");
@@ -356,7 +356,7 @@ class Restore {
   console::Progress& progress_;
   const RestoreOptions& options_;
   RestoredKeyspaces keyspaces_{client_, options_.http};
-  migrate::Refusals refusals_{progress_};
+  migrate::Rejections refusals_{progress_};
   migrate::KeyLoader loader_{
       client_.server(), nullptr,
       [this](const std::string& key, const std::string& reason) { refusals_.add(key, reason); },

@@ -38,7 +38,7 @@ void add_shard_fields(const backup::RestoredDatabase& restored, nlohmann::ordere
   body["reads"] = kReadsNames.at(static_cast<std::size_t>(keyspace.reads));
   body["pipeline_order"] = model::pipeline_order_name(keyspace);
   if (is_range) {
-    body["split_at"] = restored.cuts;
+    body["split_at"] = restored.split_points;
   } else {
     body["shards"] = std::clamp<std::size_t>(restored.shards, 1, kRestoredShardsMax);
   }
@@ -140,8 +140,8 @@ base::Result<nlohmann::ordered_json> RestoredKeyspaces::ask(const std::string& w
       fmt::format("--http {}: {}", http_.address, cell(json, "text")));
 }
 
-base::Status RestoredKeyspaces::insist(const std::string& what,
-                                       const nlohmann::ordered_json& body) {
+base::Status RestoredKeyspaces::request_with_retries(const std::string& what,
+                                                     const nlohmann::ordered_json& body) {
   for (const auto since = std::chrono::steady_clock::now();;) {
     const auto answer = ask(what, body);
     if (answer.has_value() || answer.error().code != base::ErrorCode::busy) {
@@ -282,7 +282,7 @@ base::Status RestoredKeyspaces::make(const backup::RestoredDatabase& restored) {
   }
 }
 
-base::Status RestoredKeyspaces::set_history_and_waits(
+base::Status RestoredKeyspaces::set_retention_and_commit_wait(
     std::span<const backup::RestoredDatabase> plan, std::uint64_t meta_shard_history_ms) {
   OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
   for (const backup::RestoredDatabase& restored : plan) {
@@ -293,15 +293,15 @@ base::Status RestoredKeyspaces::set_history_and_waits(
                                      ? restored.keyspace->history_ms
                                      : 0;
     if (wanted != 0) {
-      OSTRAKA_TRY(insist("keyspace/alter",
-                         {{"name", is_whole ? std::to_string(restored.database) : at->name},
-                          {"history_ms", wanted}}));
+      OSTRAKA_TRY(request_with_retries(
+          "keyspace/alter", {{"name", is_whole ? std::to_string(restored.database) : at->name},
+                             {"history_ms", wanted}}));
     }
     if (!is_whole && at->commit_wait_ms == 0 && restored.keyspace.has_value() &&
         restored.keyspace->commit_wait_ms != 0) {
-      OSTRAKA_TRY(
-          insist("keyspace/alter",
-                 {{"name", at->name}, {"commit_wait_ms", restored.keyspace->commit_wait_ms}}));
+      OSTRAKA_TRY(request_with_retries(
+          "keyspace/alter",
+          {{"name", at->name}, {"commit_wait_ms", restored.keyspace->commit_wait_ms}}));
     }
   }
   return {};

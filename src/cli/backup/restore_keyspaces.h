@@ -35,8 +35,8 @@ class RestoredKeyspaces {
   // One that has the number already is taken as it is.
   [[nodiscard]] base::Status make(const backup::RestoredDatabase& restored);
   // Behind the keys, or each of them would leave a former value, and wait.
-  [[nodiscard]] base::Status set_history_and_waits(std::span<const backup::RestoredDatabase> plan,
-                                                   std::uint64_t meta_shard_history_ms);
+  [[nodiscard]] base::Status set_retention_and_commit_wait(
+      std::span<const backup::RestoredDatabase> plan, std::uint64_t meta_shard_history_ms);
   // As the cluster has it now.
   [[nodiscard]] base::Result<std::optional<model::KeyspaceRecord>> find(std::uint32_t database);
 
@@ -46,7 +46,8 @@ class RestoredKeyspaces {
   [[nodiscard]] base::Status check_node_count(const model::KeyspaceRecord& keyspace);
   [[nodiscard]] base::Result<nlohmann::ordered_json> ask(const std::string& what,
                                                          const nlohmann::ordered_json& body);
-  [[nodiscard]] base::Status insist(const std::string& what, const nlohmann::ordered_json& body);
+  [[nodiscard]] base::Status request_with_retries(const std::string& what,
+                                                  const nlohmann::ordered_json& body);
 
   BackupClient& client_;
   RestoreHttp http_;

@@ -112,7 +112,7 @@ class ImportCommand final : public Command {
   // A later command may renew a key that has expired in the snapshot, so such keys are loaded too.
   [[nodiscard]] bool applies_commands() const { return follows_ || survey_.commands > 0; }
 
-  [[nodiscard]] migrate::HeldExpiries held_expiries(bool of_all_kinds) const {
+  [[nodiscard]] migrate::DeferredExpiries held_expiries(bool of_all_kinds) const {
     return {.of_keys = of_all_kinds, .of_fields = of_all_kinds, .databases = databases_};
   }
 
@@ -127,12 +127,12 @@ class ImportCommand final : public Command {
   int load_and_apply() {
     migrate::LiveImport::catch_signals();
     print_error(migrate::how_to_release(databases_));
-    if (const base::Status told = migrate::announce_holding(target_.server(), databases_);
+    if (const base::Status told = migrate::announce_deferral(target_.server(), databases_);
         !told.has_value()) {
       print_error(told.error().context + "; nothing was written");
       return kExitFailed;
     }
-    migrate::HeldExpiries held = held_expiries(/*of_all_kinds=*/finds_unfinished_);
+    migrate::DeferredExpiries held = held_expiries(/*of_all_kinds=*/finds_unfinished_);
     int code = load(&held);
     std::fflush(stdout);
     if (code == kExitOk) {
@@ -145,7 +145,7 @@ class ImportCommand final : public Command {
     return code == kExitOk ? released : code;
   }
 
-  int follow(migrate::HeldExpiries& held) {
+  int follow(migrate::DeferredExpiries& held) {
     const int code = following_.run(target_.server(), survey_.stream_databases, held);
     return code == kExitOk ? check_slots_stayed() : code;
   }
@@ -158,7 +158,7 @@ class ImportCommand final : public Command {
     return same.has_value() ? kExitOk : kExitFailed;
   }
 
-  int release(migrate::HeldExpiries held) const {
+  int release(migrate::DeferredExpiries held) const {
     const auto released = migrate::release_expiries(target_.server(), held);
     if (!released.has_value()) {
       print_error(fmt::format("{}; keys do not expire until you run {}", released.error().context,
@@ -245,7 +245,7 @@ class ImportCommand final : public Command {
     client.set_limit(base::Duration::seconds(8));
     client::Reply reply;
     if (const int code =
-            ask_in(client, databases_.home(), {"EXISTS", migrate::kProgressKey}, reply);
+            ask_in(client, databases_.marker_database(), {"EXISTS", migrate::kProgressKey}, reply);
         code != kExitOk) {
       return code;
     }
@@ -299,9 +299,9 @@ class ImportCommand final : public Command {
     return kExitFailed;
   }
 
-  int load(migrate::HeldExpiries* held) {
+  int load(migrate::DeferredExpiries* held) {
     console::Progress progress;
-    migrate::Refusals refusals(progress);
+    migrate::Rejections refusals(progress);
     migrate::KeyLoader loader(
         target_.server(), held,
         [&refusals](const std::string& key, const std::string& reason) {
@@ -340,7 +340,7 @@ class ImportCommand final : public Command {
                              console::Progress& progress) {
     rdb::FileReader reader(dump, /*compares=*/false);
     for (;;) {
-      OSTRAKA_ASSIGN(std::optional<rdb::Piece> piece, reader.next());
+      OSTRAKA_ASSIGN(std::optional<rdb::FileItem> piece, reader.next());
       if (!piece.has_value()) {
         return {};
       }
@@ -353,7 +353,7 @@ class ImportCommand final : public Command {
       }
       piece->database = databases_.only.value_or(piece->database);
       OSTRAKA_TRY(loader.add(*piece));
-      sent_ += piece->kind == rdb::Piece::Kind::key ? 1 : 0;
+      sent_ += piece->kind == rdb::FileItem::Kind::key ? 1 : 0;
       if (progress.is_due()) {
         progress.show(
             fmt::format("{} of {} keys, {} %", sent_, survey_.keys - expired_,

@@ -187,9 +187,9 @@ int DemoCommand::verify(const DemoCluster& cluster, const BulkLoader& loader, co
   for (std::size_t i = 0; i < cluster.nodes().size(); ++i) {
     const DemoNode& node = cluster.nodes()[i];
     const CheckResult linear =
-        check_node(node, loader.acknowledged(), probe.acknowledged(), /*own_copy=*/false);
+        check_node(node, loader.acknowledged(), probe.acknowledged(), /*from_local_replica=*/false);
     const CheckResult own =
-        check_node(node, loader.acknowledged(), probe.acknowledged(), /*own_copy=*/true);
+        check_node(node, loader.acknowledged(), probe.acknowledged(), /*from_local_replica=*/true);
     const bool found = linear.found == linear.expected && own.found == own.expected;
     all_found = all_found && found;
     rows += fmt::format("  {:<5} {:<20} {:>8}/{:<8} {:>8}/{:<8} {}\n", node.name,

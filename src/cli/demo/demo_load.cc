@@ -215,7 +215,7 @@ void Probe::run() {
 }
 
 CheckResult check_node(const DemoNode& node, std::uint32_t records, std::uint32_t probes,
-                       bool own_copy) {
+                       bool from_local_replica) {
   CheckResult result;
   result.expected = records + probes;
   base::Result<client::RedisClient> client =
@@ -224,7 +224,7 @@ CheckResult check_node(const DemoNode& node, std::uint32_t records, std::uint32_
     result.problem = client.error().to_string();
     return result;
   }
-  if (own_copy) {
+  if (from_local_replica) {
     const base::Result<client::Reply> reply = client->call({"READONLY"});
     if (!reply.has_value() || !reply->is_ok()) {
       result.problem = "READONLY was rejected";

@@ -73,6 +73,6 @@ struct CheckResult {
 
 // Reads every record through this node: linearizable, or from its own copy (READONLY).
 [[nodiscard]] CheckResult check_node(const DemoNode& node, std::uint32_t records,
-                                     std::uint32_t probes, bool own_copy);
+                                     std::uint32_t probes, bool from_local_replica);
 
 }  // namespace ostraka::cli

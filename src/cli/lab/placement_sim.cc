@@ -5,7 +5,7 @@
 #include "cli/flags/number_validators.h"
 #include "placement/overview.h"
 #include "placement/placement.h"
-#include "placement/plan_simulation.h"
+#include "placement/placement_simulator.h"
 
 #include <CLI/CLI.hpp>
 
@@ -166,10 +166,10 @@ bool tell(const std::string& what, const Phase& phase, const placement::Placemen
               static_cast<unsigned long long>(least), even.replicas * 100, even.leaders * 100,
               even.load * 100, phase.plan_ms);
   std::fflush(stdout);
-  if (!cluster.harm().empty()) {
-    std::printf("VIOLATION: %s\n", cluster.harm().c_str());
+  if (!cluster.violation().empty()) {
+    std::printf("VIOLATION: %s\n", cluster.violation().c_str());
   }
-  return phase.is_done && cluster.harm().empty() &&
+  return phase.is_done && cluster.violation().empty() &&
          std::max({even.replicas, even.leaders, even.load}) <= kEven;
 }
 

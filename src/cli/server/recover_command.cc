@@ -47,18 +47,18 @@ void print_keyspace(const node::KeyspaceSurvey& keyspace, bool contributes) {
   const char* parts = is_leaderless ? "partitions" : "shards";
   fmt::print(
       "keyspace '{}' (database {}, {}): {} of {} {} are on this node{}\n", keyspace.name,
-      keyspace.database, model::name_of(keyspace.replication.kind), keyspace.parts_here,
+      keyspace.database, model::name_of(keyspace.replication.kind), keyspace.local_shards,
       keyspace.parts, parts,
       keyspace.written.as_milliseconds() == 0 ? "" : ", newest write " + time_of(keyspace.written));
   if (contributes) {
     return;
   }
-  if (keyspace.parts_here > 0) {
+  if (keyspace.local_shards > 0) {
     fmt::print("  may lose: writes to these {} that this node did not receive\n", parts);
   }
-  if (keyspace.parts_here < keyspace.parts) {
+  if (keyspace.local_shards < keyspace.parts) {
     fmt::print("  loses all keys of the other {} unless other nodes contribute them; held by: {}\n",
-               keyspace.parts - keyspace.parts_here, fmt::join(keyspace.others, ", "));
+               keyspace.parts - keyspace.local_shards, fmt::join(keyspace.others, ", "));
   }
   if (const int quorum =
           std::max(keyspace.replication.read_quorum, keyspace.replication.write_quorum);

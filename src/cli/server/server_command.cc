@@ -111,7 +111,7 @@ class ServerCommand final : public Command {
         password != nullptr && *password != '\0') {
       flags = server::merge(flags, {.requirepass = password});
     }
-    const base::Result<server::Settings> settings = server::settle(flags);
+    const base::Result<server::Settings> settings = server::resolve_flags(flags);
     if (!settings.has_value()) {
       print_error(settings.error().context);
       return kExitUsage;

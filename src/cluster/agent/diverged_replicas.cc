@@ -55,8 +55,8 @@ auto DivergedReplicas::while_working(Then then) {
   };
 }
 
-void DivergedReplicas::look_at(const std::vector<model::ShardId>& shards) {
-  if (work_ != nullptr || shards.empty() || parts_.executor.now() < again_at_) {
+void DivergedReplicas::check_shards(const std::vector<model::ShardId>& shards) {
+  if (work_ != nullptr || shards.empty() || parts_.executor.now() < retry_at_) {
     return;
   }
   for (const model::ShardId shard : shards) {
@@ -82,7 +82,7 @@ void DivergedReplicas::look_at(const std::vector<model::ShardId>& shards) {
 
 // If the new primary is gone as well, the replica here may be the last one.
 bool DivergedReplicas::has_other_primary(model::ShardId shard) const {
-  const ReceivedShardReport* heard = parts_.reports.lately(shard);
+  const ReceivedShardReport* heard = parts_.reports.recent_report(shard);
   return heard != nullptr && heard->leader != parts_.self;
 }
 
@@ -182,7 +182,7 @@ void DivergedReplicas::give_up(const base::Error& error) {
           "shard {}: writes lost in a failover cannot be saved yet, so the local replica waits: {}",
           work_->shard.value(), error.to_string()));
   work_.reset();
-  again_at_ = parts_.executor.now() + kDivergedRetryDelay;
+  retry_at_ = parts_.executor.now() + kDivergedRetryDelay;
 }
 
 }  // namespace ostraka::cluster

@@ -39,7 +39,7 @@ class DivergedReplicas {
 
   DivergedReplicas(const Parts& parts, std::function<void()> on_deleted);
 
-  void look_at(const std::vector<model::ShardId>& shards);
+  void check_shards(const std::vector<model::ShardId>& shards);
   // Since the start.
   [[nodiscard]] std::uint64_t lost_writes() const { return lost_writes_; }
   void stop() { work_.reset(); }
@@ -60,7 +60,7 @@ class DivergedReplicas {
   Parts parts_;
   std::function<void()> on_deleted_;
   std::shared_ptr<Work> work_;  // callbacks hold it weakly
-  base::Instant again_at_;
+  base::Instant retry_at_;
   std::uint64_t lost_writes_ = 0;
 };
 

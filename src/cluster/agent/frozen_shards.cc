@@ -30,11 +30,11 @@ const model::ShardRecord* neighbour_of(model::ShardId shard, const model::ShardB
 }  // namespace
 
 FrozenShards::FrozenShards(Parts parts)
-    : parts_(std::move(parts)), timer_(parts_.executor.make_timer([this] { look(); })) {}
+    : parts_(std::move(parts)), timer_(parts_.executor.make_timer([this] { tick(); })) {}
 
-void FrozenShards::begin(Admin& admin) {
+void FrozenShards::begin(AdminService& admin) {
   admin_ = &admin;
-  look();
+  tick();
 }
 
 void FrozenShards::stop() {
@@ -42,7 +42,7 @@ void FrozenShards::stop() {
   alive_.reset();
 }
 
-void FrozenShards::look() {
+void FrozenShards::tick() {
   const base::Instant now = parts_.executor.now();
   timer_->arm(now + kFrozenCheckInterval);
   std::map<model::ShardId, base::Instant> since;
@@ -77,13 +77,13 @@ void FrozenShards::ask(model::ShardId shard, const model::ShardFreeze& freeze,
                  .child = freeze.left,
                  .position = bounds.lower};
   step.merge = {.step = codec::MergeStep::renounce, .other = shard, .epoch = freeze.left_epoch};
-  admin_->ask_step(leader, step,
-                   [this, alive = std::weak_ptr<bool>(alive_), shard,
-                    freeze](const base::Result<std::string>& answer) {
-                     if (!alive.expired() && answer.has_value() && *answer == kRenounced) {
-                       thaw(shard, freeze);
-                     }
-                   });
+  admin_->request_step(leader, step,
+                       [this, alive = std::weak_ptr<bool>(alive_), shard,
+                        freeze](const base::Result<std::string>& answer) {
+                         if (!alive.expired() && answer.has_value() && *answer == kRenounced) {
+                           thaw(shard, freeze);
+                         }
+                       });
 }
 
 void FrozenShards::thaw(model::ShardId shard, const model::ShardFreeze& freeze) {

@@ -16,7 +16,7 @@
 
 namespace ostraka::cluster {
 
-class Admin;
+class AdminService;
 
 class FrozenShards {
  public:
@@ -29,17 +29,17 @@ class FrozenShards {
 
   explicit FrozenShards(Parts parts);
 
-  void begin(Admin& admin);
+  void begin(AdminService& admin);
   void stop();
 
  private:
-  void look();
+  void tick();
   void ask(model::ShardId shard, const model::ShardFreeze& freeze,
            const model::ShardBounds& bounds);
   void thaw(model::ShardId shard, const model::ShardFreeze& freeze);
 
   Parts parts_;
-  Admin* admin_ = nullptr;
+  AdminService* admin_ = nullptr;
   std::map<model::ShardId, base::Instant> since_;  // those that are led here, as it was first seen
   std::unique_ptr<port::Timer> timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

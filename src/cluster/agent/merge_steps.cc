@@ -21,7 +21,7 @@ Answer refuse(base::ErrorCode code, std::string text) {
 }
 
 // As it was applied; none while it is being changed, or somebody has no vote yet.
-std::optional<std::vector<model::ReplicaNode>> settled_members(replica::Replica& replica) {
+std::optional<std::vector<model::ReplicaNode>> stable_members(replica::Replica& replica) {
   const auto applied = replica.state_machine().configuration();
   const model::Configuration& newest = replica.protocol().configuration();
   if (applied == nullptr || *applied != newest || newest.is_joint() || !newest.learners.empty()) {
@@ -48,7 +48,7 @@ bool all_have(const replica::Replica& replica, model::LogIndex index) {
 }  // namespace
 
 MergeSteps::MergeSteps(port::Executor& executor, store::Store& store)
-    : executor_(executor), store_(store), timer_(executor.make_timer([this] { look(); })) {}
+    : executor_(executor), store_(store), timer_(executor.make_timer([this] { tick(); })) {}
 
 void MergeSteps::carry_out(const ShardStep& step, OnReply on_reply) {
   waiting_.push_back({.step = step,
@@ -58,7 +58,7 @@ void MergeSteps::carry_out(const ShardStep& step, OnReply on_reply) {
   timer_->arm(executor_.now());
 }
 
-void MergeSteps::look() {
+void MergeSteps::tick() {
   const base::Instant now = executor_.now();
   std::vector<std::pair<OnReply, base::Result<std::string>>> ended;
   for (std::size_t i = 0; i < waiting_.size();) {
@@ -122,7 +122,7 @@ base::Result<bool> MergeSteps::is_decided(Waiting& waiting, replica::Replica& re
 MergeSteps::Answer MergeSteps::freeze(Waiting& waiting, replica::Replica& replica) {
   const codec::ShardMerge& order = *waiting.step.merge;
   kv::StateMachine& state = replica.state_machine();
-  const auto members = settled_members(replica);
+  const auto members = stable_members(replica);
   const std::optional<model::ShardFreeze>& freeze = state.freeze();
   if (!freeze.has_value()) {
     const model::LogIndex last = replica.protocol().status().last_index;
@@ -161,7 +161,7 @@ MergeSteps::Answer MergeSteps::absorb(Waiting& waiting, replica::Replica& replic
   }
   if (!waiting.proposed) {
     // Every node that has a copy of the left shard needs one of the right shard.
-    const auto members = settled_members(replica);
+    const auto members = stable_members(replica);
     if (!members.has_value() || *members != waiting.step.nodes) {
       return refuse(base::ErrorCode::stale_epoch,
                     "the replicas of the two shards are not on the same nodes");

@@ -51,7 +51,7 @@ class MergeSteps {
     OnReply on_reply;
   };
 
-  void look();
+  void tick();
   [[nodiscard]] Answer advance(Waiting& waiting);
   [[nodiscard]] Answer freeze(Waiting& waiting, replica::Replica& replica);
   [[nodiscard]] Answer absorb(Waiting& waiting, replica::Replica& replica);

@@ -123,7 +123,7 @@ void PrimaryConfigSync::record(const ReadDirectory& now) {
                             if (status.has_value()) {
                               for (const auto& [shard, wish] : asked) {
                                 learn(shard, wish.primary_config);
-                                say(shard, *wish.primary_config);
+                                log_config(shard, *wish.primary_config);
                               }
                             } else if (status.error().code == base::ErrorCode::stale_epoch) {
                               config_requests_.merge(asked);  // something else has changed
@@ -138,7 +138,8 @@ void PrimaryConfigSync::end_round() {
   timer_->arm(parts_.executor.now());
 }
 
-void PrimaryConfigSync::say(model::ShardId shard, const model::PrimaryConfig& recorded) const {
+void PrimaryConfigSync::log_config(model::ShardId shard,
+                                   const model::PrimaryConfig& recorded) const {
   const std::vector<model::Member>& members = parts_.store.members();
   const auto name_of = [&members](model::NodeId node) {
     const auto at = std::ranges::find(members, node, &model::Member::id);

@@ -20,7 +20,7 @@
 
 namespace ostraka::cluster {
 
-class PrimaryConfigSync final : public replica::Appointer {
+class PrimaryConfigSync final : public replica::PrimaryConfigAuthority {
  public:
   struct Parts {
     port::Executor& executor;
@@ -53,7 +53,7 @@ class PrimaryConfigSync final : public replica::Appointer {
   void proceed();
   void record(const ReadDirectory& now);
   void learn(model::ShardId shard, const Shared& primary_config);
-  void say(model::ShardId shard, const model::PrimaryConfig& recorded) const;
+  void log_config(model::ShardId shard, const model::PrimaryConfig& recorded) const;
   void end_round();
 
   Parts parts_;

@@ -129,7 +129,7 @@ DirectoryChange adopt_replicas(model::Directory& directory,
   return change;
 }
 
-void Adoption::follow(const ReadDirectory& now) {
+void ReplicaAdoption::follow(const ReadDirectory& now) {
   std::vector<SalvagedReplica> salvaged;
   for (const model::ShardId shard : parts_.store.shards()) {
     const kv::StateMachine& state = parts_.store.find(shard)->state_machine();

@@ -30,7 +30,7 @@ struct SalvagedReplica {
                                              const model::ReplicaNode& self,
                                              const std::vector<model::Member>& members);
 
-class Adoption {
+class ReplicaAdoption {
  public:
   struct Parts {
     store::Store& store;
@@ -39,7 +39,7 @@ class Adoption {
     model::ReplicaNode self;
   };
 
-  explicit Adoption(const Parts& parts) : parts_(parts) {}
+  explicit ReplicaAdoption(const Parts& parts) : parts_(parts) {}
 
   // `now`: a linearizable read. A change that fails is tried again by the next call.
   void follow(const ReadDirectory& now);

@@ -39,7 +39,7 @@ constexpr base::Duration kDirectoryAge = base::Duration::milliseconds(500);
 constexpr base::Duration kClosedStay = base::Duration::seconds(1);
 constexpr std::size_t kStatelessReportedMax = 256;
 // In an ordinary move the evidence for a deletion arrives sooner; the operator is not told of that.
-constexpr base::Duration kKeptReportedAfter = base::Duration::seconds(5);
+constexpr base::Duration kReportRetainedAfter = base::Duration::seconds(5);
 
 std::shared_ptr<const model::Configuration> founders_of(const model::ShardRecord& record) {
   auto initial_members = std::make_shared<model::Configuration>();
@@ -68,7 +68,7 @@ bool holds_lost_writes(const replica::Replica* copy) {
 
 ReplicaManager::ReplicaManager(Parts parts)
     : parts_(std::move(parts)),
-      begin_timer_(parts_.executor.make_timer([this] { begin_some(); })),
+      begin_timer_(parts_.executor.make_timer([this] { begin_next_batch(); })),
       campaigns_timer_(parts_.executor.make_timer([this] { campaign(); })) {}
 
 void ReplicaManager::stop() {
@@ -116,7 +116,7 @@ void ReplicaManager::follow(model::Directory read) {
   begun_ = 0;
   read_at_ = parts_.executor.now();
   waits_ = false;
-  begin_some();
+  begin_next_batch();
   std::set<model::ShardId> here;
   for (const model::ShardId shard : parts_.store.shards()) {
     here.insert(shard);
@@ -125,27 +125,27 @@ void ReplicaManager::follow(model::Directory read) {
     here.insert(shard);
   }
   const std::set<model::ShardId> given = assigned(here);
-  const std::vector<model::ShardId> silenced = std::exchange(going_, {});
-  const std::map<model::ShardId, Kept> kept_before = std::exchange(kept_, {});
+  const std::vector<model::ShardId> silenced = std::exchange(pending_deletion_, {});
+  const std::map<model::ShardId, RetainedReplica> retained_before = std::exchange(retained_, {});
   for (const model::ShardId shard : here) {
     // What was split off since this directory was read is not in it.
     const bool is_surplus = shard != model::kMetaShard && !given.contains(shard) &&
                             model::shard_number_of(shard) < directory_.next_shard &&
                             !planted(base::PlantedBug::node_old_copies_stay);
     if (is_salvaged(shard)) {
-      given.contains(shard) ? going_.push_back(shard) : release(shard, kept_before);
+      given.contains(shard) ? pending_deletion_.push_back(shard) : release(shard, retained_before);
     } else if (is_surplus && (closed_.contains(shard) || is_needed(shard, directory_))) {
       waits_ = true;
-    } else if (is_surplus && may_be_given_again(shard) &&
+    } else if (is_surplus && may_be_reassigned(shard) &&
                (!std::ranges::binary_search(silenced, shard) ||
                 holds_lost_writes(parts_.store.find(shard)))) {
-      going_.push_back(shard);
+      pending_deletion_.push_back(shard);
     } else if (is_surplus) {
-      release(shard, kept_before);
+      release(shard, retained_before);
     }
   }
-  waits_ = waits_ || !going_.empty();
-  parts_.store.set_suspended(going_);
+  waits_ = waits_ || !pending_deletion_.empty();
+  parts_.store.set_suspended(pending_deletion_);
   listen(base::Instant::never());  // whatever is open now may take part
 }
 
@@ -185,7 +185,7 @@ bool ReplicaManager::is_salvaged(model::ShardId shard) const {
 }
 
 void ReplicaManager::release(model::ShardId shard,
-                             const std::map<model::ShardId, Kept>& kept_before) {
+                             const std::map<model::ShardId, RetainedReplica>& retained_before) {
   replica::Replica* copy = parts_.store.find(shard);
   OSTRAKA_ASSERT(shard != model::kMetaShard, "every member has a replica of the meta shard");
   SurplusReplica surplus{.shard = shard, .is_open = copy != nullptr};
@@ -212,13 +212,14 @@ void ReplicaManager::release(model::ShardId shard,
     stateless_.erase(shard);
     return;
   }
-  going_.push_back(shard);  // stale replicas must not form a second group
+  pending_deletion_.push_back(shard);  // stale replicas must not form a second group
   const base::Instant now = parts_.executor.now();
-  const auto before = kept_before.find(shard);
-  Kept& kept = kept_[shard];
-  kept = before == kept_before.end() ? Kept{.since = now, .reason = {}} : before->second;
+  const auto before = retained_before.find(shard);
+  RetainedReplica& kept = retained_[shard];
+  kept = before == retained_before.end() ? RetainedReplica{.since = now, .reason = {}}
+                                         : before->second;
   kept.reason = std::move(reason);
-  if (now - kept.since >= kKeptReportedAfter && !std::exchange(kept.is_reported, true)) {
+  if (now - kept.since >= kReportRetainedAfter && !std::exchange(kept.is_reported, true)) {
     parts_.log.write(LogLevel::warning,
                      fmt::format("keeping the replica of shard {}, which may be the last one: {}",
                                  shard.value(), kept.reason));
@@ -227,7 +228,7 @@ void ReplicaManager::release(model::ShardId shard,
 
 std::map<model::ShardId, std::string> ReplicaManager::kept() const {
   std::map<model::ShardId, std::string> reasons;
-  for (const auto& [shard, kept] : kept_) {
+  for (const auto& [shard, kept] : retained_) {
     if (kept.is_reported) {
       reasons[shard] = kept.reason;
     }
@@ -267,7 +268,7 @@ void ReplicaManager::note_closed(const model::Directory& next) {
 
 // That may have happened since the directory was read, and the copy may have acknowledged entries.
 // So it falls silent first: a reading that begins after that would name it.
-bool ReplicaManager::may_be_given_again(model::ShardId shard) const {
+bool ReplicaManager::may_be_reassigned(model::ShardId shard) const {
   const auto record = std::ranges::find(directory_.shards, shard, &model::ShardRecord::id);
   return record != directory_.shards.end() && !record->merged;
 }
@@ -277,18 +278,18 @@ bool ReplicaManager::is_missing(const model::ShardRecord& record) const {
          !is_recovered(directory_, record.id) && parts_.store.find(record.id) == nullptr;
 }
 
-void ReplicaManager::begin_some() {
+void ReplicaManager::begin_next_batch() {
   const base::Instant now = parts_.executor.now();
-  std::erase_if(young_, [this](model::ShardId shard) {
+  std::erase_if(recently_started_, [this](model::ShardId shard) {
     const replica::Replica* const copy = parts_.store.find(shard);
     return copy == nullptr || copy->quiesced() || copy->applied() > kUsed;
   });
-  if (young_.size() >= kUnquiescedMax && now - begun_at_ < kUnquiescedLimit) {
+  if (recently_started_.size() >= kUnquiescedMax && now - begun_at_ < kUnquiescedLimit) {
     begin_timer_->arm(now + kUnquiescedPause);
     return;
   }
   begun_at_ = now;
-  std::optional<std::vector<Held>> held;
+  std::optional<std::vector<LocalRange>> held;
   std::size_t count = 0;
   for (; begun_ < directory_.shards.size(); ++begun_) {
     const model::ShardRecord& record = directory_.shards[begun_];
@@ -304,7 +305,7 @@ void ReplicaManager::begin_some() {
       return;
     }
     if (!held) {
-      held = held_here();
+      held = local_ranges();
     }
     // The keys of a copy that is being deleted may be among these.
     if (parts_.store.is_deleting() || is_held(record, *held)) {
@@ -312,7 +313,7 @@ void ReplicaManager::begin_some() {
       continue;
     }
     begin(record);
-    young_.push_back(record.id);
+    recently_started_.push_back(record.id);
     held->push_back({.bounds = record.bounds});
     ++count;
   }
@@ -346,13 +347,13 @@ bool ReplicaManager::is_needed(model::ShardId merged, const model::Directory& di
 }
 
 bool ReplicaManager::is_merged_away(model::ShardId shard) const {
-  const auto kept = kept_.find(shard);
-  return kept != kept_.end() && kept->second.is_reported && !may_be_given_again(shard) &&
+  const auto kept = retained_.find(shard);
+  return kept != retained_.end() && kept->second.is_reported && !may_be_reassigned(shard) &&
          !is_salvaged(shard);
 }
 
-std::vector<ReplicaManager::Held> ReplicaManager::held_here() const {
-  std::vector<Held> held;
+std::vector<ReplicaManager::LocalRange> ReplicaManager::local_ranges() const {
+  std::vector<LocalRange> held;
   for (const model::ShardId shard : parts_.store.shards()) {
     const kv::StateMachine& state = parts_.store.find(shard)->state_machine();
     if (state.bounds().has_value() && !(state.freeze().has_value() && state.freeze()->absorbed)) {
@@ -366,11 +367,11 @@ std::vector<ReplicaManager::Held> ReplicaManager::held_here() const {
 // applies yet would overwrite newer data of the other. One that does not know yet what it holds,
 // after a restart or at its beginning, may be such a copy.
 bool ReplicaManager::is_held(const model::ShardRecord& wanted,
-                             const std::vector<Held>& held) const {
+                             const std::vector<LocalRange>& held) const {
   const model::ShardBounds& keys = wanted.bounds;
   // A merged replica is kept until its successor has a majority, and that may need this node. So
   // the successor begins beside it, and the successor's snapshot replaces it.
-  const auto is_in_the_way = [&keys](const Held& other) {
+  const auto is_in_the_way = [&keys](const LocalRange& other) {
     const bool is_replaced =
         other.is_merged_away && other.bounds.epoch < keys.epoch && other.bounds.lower >= keys.lower;
     return overlap(other.bounds, keys) && !is_replaced;

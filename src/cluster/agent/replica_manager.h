@@ -53,13 +53,15 @@ class ReplicaManager {
   [[nodiscard]] std::vector<model::ShardId> stateless() const;
   // For a while after the start the copies take part in nothing until follow() has come.
   void listen(base::Instant now);
-  [[nodiscard]] bool is_deaf() const { return ignore_messages_until_ != base::Instant::never(); }
+  [[nodiscard]] bool is_ignoring_messages() const {
+    return ignore_messages_until_ != base::Instant::never();
+  }
   // A shard that was split off here: as its parent's leader this node asks to lead it, too.
   void on_split(model::ShardId shard, model::ShardId child);
   void stop();
 
  private:
-  struct Kept {
+  struct RetainedReplica {
     base::Instant since;
     std::string reason;
     bool is_reported = false;
@@ -68,25 +70,27 @@ class ReplicaManager {
   [[nodiscard]] std::set<model::ShardId> assigned(const std::set<model::ShardId>& here) const;
   [[nodiscard]] bool is_salvaged(model::ShardId shard) const;
   // Deletes a replica that is not assigned to this node, or notes why it stays.
-  void release(model::ShardId shard, const std::map<model::ShardId, Kept>& kept_before);
+  void release(model::ShardId shard,
+               const std::map<model::ShardId, RetainedReplica>& retained_before);
   // A copy here that lags will need the keys of one that the directory does not know any more.
   [[nodiscard]] bool is_needed(model::ShardId merged, const model::Directory& directory) const;
-  [[nodiscard]] bool may_be_given_again(model::ShardId shard) const;
+  [[nodiscard]] bool may_be_reassigned(model::ShardId shard) const;
   // Before `next` takes the place of the directory that is followed.
   void note_closed(const model::Directory& next);
-  struct Held {
+  struct LocalRange {
     model::ShardBounds bounds;
     bool is_merged_away = false;  // its shard is gone, and it is kept for lack of evidence
   };
   // What the copies here hold, also those that the directory does not know any more.
-  [[nodiscard]] std::vector<Held> held_here() const;
+  [[nodiscard]] std::vector<LocalRange> local_ranges() const;
   [[nodiscard]] bool has_split_off(const model::ShardRecord& left,
                                    const model::ShardRecord& merged) const;
   [[nodiscard]] bool is_merged_away(model::ShardId shard) const;
-  [[nodiscard]] bool is_held(const model::ShardRecord& wanted, const std::vector<Held>& held) const;
+  [[nodiscard]] bool is_held(const model::ShardRecord& wanted,
+                             const std::vector<LocalRange>& held) const;
   [[nodiscard]] bool is_missing(const model::ShardRecord& record) const;
   // Begins the next copies of those that the directory gives this node.
-  void begin_some();
+  void begin_next_batch();
   void begin(const model::ShardRecord& record);
   // False: the disk has a log without state, usually from a deletion that was interrupted.
   [[nodiscard]] bool open(model::ShardId shard,
@@ -106,14 +110,15 @@ class ReplicaManager {
   model::Directory directory_;
   std::size_t begun_ = 0;
   base::Instant read_at_;
-  std::vector<model::ShardId> young_;  // begun, and awake since
-  base::Instant begun_at_;             // the last of them
+  std::vector<model::ShardId> recently_started_;  // begun, and awake since
+  base::Instant begun_at_;                        // the last of them
   std::unique_ptr<port::Timer> begin_timer_;
   std::map<model::ShardId, Campaign> campaigns_;
   std::unique_ptr<port::Timer> campaigns_timer_;
-  std::vector<model::ShardId> going_;  // silent: deleted if the next directory says so, too
+  std::vector<model::ShardId>
+      pending_deletion_;  // silent: deleted if the next directory says so, too
   std::map<model::ShardId, base::Instant> closed_;  // of a database that has left them; stay until
-  std::map<model::ShardId, Kept> kept_;
+  std::map<model::ShardId, RetainedReplica> retained_;
   std::set<model::KeyspaceId> listed_;  // of salvaged replicas, as seen in any directory
   std::set<model::ShardId> stateless_;  // until they are deleted
   bool waits_ = false;

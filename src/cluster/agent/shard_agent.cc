@@ -44,33 +44,34 @@ ShardAgent::ShardAgent(const Parts& parts, Listener& listener)
       local_(parts.store),
       directory_(parts.executor, router_, parts.store, local_),
       checkpoints_(parts.executor, parts.store),
-      replicas_({.executor = parts.executor,
-                 .store = parts.store,
-                 .report_of = [this](model::ShardId shard) { return reports_.lately(shard); },
-                 .log = log_,
-                 .self = parts.self,
-                 .state = parts.state}),
+      replicas_(
+          {.executor = parts.executor,
+           .store = parts.store,
+           .report_of = [this](model::ShardId shard) { return reports_.recent_report(shard); },
+           .log = log_,
+           .self = parts.self,
+           .state = parts.state}),
       adoption_({parts.store, directory_, log_, parts.self}),
       primary_configs_({parts.executor, parts.store, directory_, log_, parts.self.node}),
       diverged_({parts.executor, parts.store, parts.wal, parts.files, directory_, log_,
                  parts.self.node, reports_},
                 [this] { followed_ = 0; }),
       versions_(parts.store),
-      histories_({parts.executor, parts.store, router_, directory_}),
+      retention_({parts.executor, parts.store, router_, directory_}),
       recovery_responder_(parts.store, parts.self.node),
       frozen_(
           {.executor = parts.executor,
            .store = parts.store,
            .reports = reports_,
            .directory = [this]() -> const model::Directory& { return router_.map().directory(); }}),
-      timer_(parts.executor.make_timer([this] { look(); })) {
+      timer_(parts.executor.make_timer([this] { tick(); })) {
   router_.set_leaderless(leaderless_);
 }
 
 ShardAgent::~ShardAgent() { alive_.reset(); }
 
-void ShardAgent::attach(Admin& admin) {
-  admin.set_replica_query_handler([this](const std::string& body, Admin::OnReply on_reply) {
+void ShardAgent::attach(AdminService& admin) {
+  admin.set_replica_query_handler([this](const std::string& body, AdminService::OnReply on_reply) {
     recovery_responder_.answer(body, std::move(on_reply));
   });
   admin_ = &admin;
@@ -81,7 +82,7 @@ void ShardAgent::start() {
   if (const std::shared_ptr<const ReadDirectory> stored = local_.read(); stored != nullptr) {
     checkpoints_.begin(*stored);
   }
-  look();
+  tick();
 }
 
 // Who leads a shard that was only expected tells everybody that the split is done: nobody waits for
@@ -108,7 +109,7 @@ void ShardAgent::on_report(model::NodeId from, base::ByteView body) {
 void ShardAgent::on_role(model::ShardId shard) {
   reports_.on_change(shard);
   versions_.on_role(shard);
-  histories_.on_role(shard);
+  retention_.on_role(shard);
 }
 
 void ShardAgent::on_split(model::ShardId shard, model::ShardId child) {
@@ -154,7 +155,7 @@ void ShardAgent::refresh_routes() {
   }
 }
 
-void ShardAgent::look() {
+void ShardAgent::tick() {
   timer_->arm(parts_.executor.now() + kLook);
   replicas_.listen(parts_.executor.now());
   replica::Replica* meta_shard = parts_.store.find(model::kMetaShard);
@@ -166,10 +167,10 @@ void ShardAgent::look() {
   if (version != routed_) {
     route();
   }
-  histories_.tick();
-  if (!replicas_.is_deaf()) {  // else each would think that its primary is gone
+  retention_.tick();
+  if (!replicas_.is_ignoring_messages()) {  // else each would think that its primary is gone
     primary_configs_.notify_replicas();
-    diverged_.look_at(primary_configs_.shards());
+    diverged_.check_shards(primary_configs_.shards());
   }
   if (meta_shard->leads()) {
     listener_.on_leader_tick(router_.map().directory());
@@ -228,7 +229,7 @@ void ShardAgent::route() {
   }
   routed_ = read->version;
   checkpoints_.on_directory(*read);
-  histories_.on_directory(read->directory);
+  retention_.on_directory(read->directory);
   primary_configs_.on_directory(read->directory);
   listener_.on_directory(read->directory);
   reports_.begin();

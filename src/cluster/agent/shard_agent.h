@@ -8,13 +8,13 @@
 #include "cluster/agent/diverged_replicas.h"
 #include "cluster/agent/frozen_shards.h"
 #include "cluster/agent/leaderless_host.h"
-#include "cluster/agent/mvcc_retention_sync.h"
 #include "cluster/agent/primary_config_sync.h"
+#include "cluster/agent/recovery_responder.h"
 #include "cluster/agent/replica_adoption.h"
-#include "cluster/agent/replica_inspection.h"
 #include "cluster/agent/replica_manager.h"
 #include "cluster/agent/replica_shard.h"
-#include "cluster/agent/shard_versions.h"
+#include "cluster/agent/retention_reconciler.h"
+#include "cluster/agent/shard_version_upgrader.h"
 #include "cluster/directory/directory_access.h"
 #include "cluster/directory/directory_checkpoints.h"
 #include "cluster/log.h"
@@ -104,7 +104,7 @@ class ShardAgent {
   // Opens what the disk has. Blocks (start-up); the home shard is open.
   void open_stored() { replicas_.open_stored(); }
   // From then on the agent sends and answers requests through `admin`.
-  void attach(Admin& admin);
+  void attach(AdminService& admin);
   // Starts to follow the directory. Requires attach().
   void start();
   // Gives the router a new shard map at once if the local directory has changed.
@@ -128,7 +128,7 @@ class ShardAgent {
   void stop();
 
  private:
-  void look();
+  void tick();
   void route();
   void on_leader(model::ShardId shard);
   void announce_self(const model::Directory& directory);
@@ -148,11 +148,11 @@ class ShardAgent {
   DirectoryAccess directory_;
   DirectoryCheckpoints checkpoints_;
   ReplicaManager replicas_;
-  Adoption adoption_;
+  ReplicaAdoption adoption_;
   PrimaryConfigSync primary_configs_;
   DivergedReplicas diverged_;
   ShardVersionUpgrader versions_;
-  RetentionReconciler histories_;
+  RetentionReconciler retention_;
   RecoveryResponder recovery_responder_;
   FrozenShards frozen_;
   std::unique_ptr<port::Timer> timer_;
@@ -164,7 +164,7 @@ class ShardAgent {
   bool are_leaderless_keys_replicated_ = false;
   bool reading_ = false;
   std::map<std::string, std::string> cluster_addresses_;
-  Admin* admin_ = nullptr;
+  AdminService* admin_ = nullptr;
   base::Instant announce_again_at_;
   base::Instant read_again_at_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

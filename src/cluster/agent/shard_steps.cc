@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 #include "base/planted_bug.h"
-#include "cluster/agent/step_watch.h"
+#include "cluster/agent/step_observer.h"
 #include "cluster/reports/shard_report.h"
 #include "model/replication_descriptor.h"
 #include "replica/membership_target.h"
@@ -121,7 +121,7 @@ OnDone watched(const store::Store& store, const ShardStep& step, const model::Co
   StepObserver::OnEnd on_end = watch->on_step({.store = &store,
                                                .shard = step.shard,
                                                .controller = step.controller,
-                                               .judged_by = step.configuration,
+                                               .members_fingerprint = step.configuration,
                                                .members = fingerprint_of(now)});
   return [tell = std::move(on_end), done = std::move(on_done)](base::Status status) mutable {
     tell(status);

@@ -106,13 +106,13 @@ void CheckRun::ask(std::size_t replica) {
   if (exchange.finished || std::exchange(exchange.in_flight, true)) {
     return;
   }
-  parts_.admin.ask_about_check(replicas_[replica].node, AdminOp::checksum, request_for(replica),
-                               [this, replica, alive = std::weak_ptr<bool>(alive_)](
-                                   const base::Result<std::string>& answer) {
-                                 if (!alive.expired()) {
-                                   on_answer(replica, answer);
-                                 }
-                               });
+  parts_.admin.request_check(replicas_[replica].node, AdminOp::checksum, request_for(replica),
+                             [this, replica, alive = std::weak_ptr<bool>(alive_)](
+                                 const base::Result<std::string>& answer) {
+                               if (!alive.expired()) {
+                                 on_answer(replica, answer);
+                               }
+                             });
 }
 
 void CheckRun::on_answer(std::size_t replica, const base::Result<std::string>& answer) {

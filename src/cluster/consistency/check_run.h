@@ -26,7 +26,7 @@ class CheckRun {
   struct Parts {
     port::Executor& executor;
     store::Store& store;
-    Admin& admin;
+    AdminService& admin;
     model::ShardId shard;
     std::uint64_t check = 0;
     bool requested = false;  // by an operator

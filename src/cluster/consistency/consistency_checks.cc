@@ -15,8 +15,8 @@ namespace ostraka::cluster {
 namespace {
 
 constexpr std::size_t kRequestedChecksMax = 4;
-constexpr std::size_t kKeptChecksMax = 256;
-constexpr base::Duration kFinishedCheckKept = base::Duration::seconds(60);
+constexpr std::size_t kRetainedChecksMax = 256;
+constexpr base::Duration kFinishedCheckRetention = base::Duration::seconds(60);
 // A node that has just started is busy catching up.
 constexpr base::Duration kFirstCheckAfter = base::Duration::seconds(600);
 constexpr std::int64_t kChecksPerInterval = 8;
@@ -79,7 +79,7 @@ void ConsistencyChecks::forget_closed_shards() {
   parts_.checksums.forget_if(is_closed);
 }
 
-void ConsistencyChecks::verify(const std::string& body, Admin::OnReply on_reply) {
+void ConsistencyChecks::verify(const std::string& body, AdminService::OnReply on_reply) {
   const nlohmann::ordered_json request = parse_flat(body);
   const model::ShardId shard(number_field_or_zero(request, "shard"));
   const std::uint64_t coordinator = number_field_or_zero(request, "coordinator");
@@ -113,7 +113,7 @@ void ConsistencyChecks::verify(const std::string& body, Admin::OnReply on_reply)
                                     shard.value())));
     return;
   }
-  parts_.admin.ask_about_check(node, AdminOp::verify, to_text(request), std::move(on_reply));
+  parts_.admin.request_check(node, AdminOp::verify, to_text(request), std::move(on_reply));
 }
 
 base::Result<std::string> ConsistencyChecks::coordinate(const std::string& body) {
@@ -220,7 +220,7 @@ std::size_t ConsistencyChecks::running(bool requested) const {
 }
 
 std::uint64_t ConsistencyChecks::start(model::ShardId shard, bool requested) {
-  if (runs_.size() >= kKeptChecksMax) {
+  if (runs_.size() >= kRetainedChecksMax) {
     runs_.erase(std::ranges::min_element(runs_, {}, [](const auto& each) {
       return each.second->done() ? each.second->done_at() : base::Instant::never();
     }));
@@ -258,7 +258,7 @@ void ConsistencyChecks::tick() {
   const base::Instant now = parts_.executor.now();
   std::erase_if(runs_, [now](const auto& each) {
     const CheckRun& run = *each.second;
-    return run.done() && (!run.requested() || now - run.done_at() >= kFinishedCheckKept);
+    return run.done() && (!run.requested() || now - run.done_at() >= kFinishedCheckRetention);
   });
   forget_closed_shards();
   if (now >= next_check_) {

@@ -33,7 +33,7 @@ class ConsistencyChecks {
   struct Parts {
     port::Executor& executor;
     store::Store& store;
-    Admin& admin;
+    AdminService& admin;
     const ShardReports& reports;
     LocalChecksums& checksums;
     Log& log;
@@ -48,7 +48,7 @@ class ConsistencyChecks {
   void stop();
 
   // POST /admin/shard/verify, at any node: starts a check, or asks how far one is.
-  void verify(const std::string& body, Admin::OnReply on_reply);
+  void verify(const std::string& body, AdminService::OnReply on_reply);
 
   [[nodiscard]] ConsistencyFacts facts() const;
   void append_metrics(base::MetricsText& out) const;

@@ -24,17 +24,17 @@ ControlPlane::ControlPlane(const Parts& parts)
                  .replicas = parts.agent.replica_inspection(),
                  .self = parts.self,
                  .dead_after = parts.dead_after}),
-      merger_({.executor = parts.executor,
-               .reports = parts.agent.reports(),
-               .log = parts.agent.log(),
-               .merge_after = parts.merge_after}),
+      merge_controller_({.executor = parts.executor,
+                         .reports = parts.agent.reports(),
+                         .log = parts.agent.log(),
+                         .merge_after = parts.merge_after}),
       controller_({.executor = parts.executor,
                    .store = parts.store,
                    .transport = parts.transport,
                    .reports = parts.agent.reports(),
                    .nodes = parts.agent.node_reports(),
                    .directory = parts.agent.directory(),
-                   .merger = merger_,
+                   .merge_controller = merge_controller_,
                    .orders = orders_,
                    .recovery = recovery_,
                    .log = parts.agent.log(),
@@ -51,20 +51,22 @@ ControlPlane::ControlPlane(const Parts& parts)
                    .log = parts.agent.log()}),
       migration_timer_(parts.executor.make_timer([this] { poll_migrations(); })) {}
 
-void ControlPlane::start_controller(Admin& admin) {
-  admin.set_need([this](const model::Member& member, const std::set<model::NodeId>& silent) {
-    const model::Directory& now = directory();
-    const std::string need =
-        removal_rejection_reason(member, now, controller_.cluster_info_of(now), silent,
-                                 controller_.silence_duration(member.id));
-    return need.empty() && !silent.contains(member.id) ? rings_.need_of(member, now) : need;
-  });
+void ControlPlane::start_controller(AdminService& admin) {
+  admin.set_dependency_check(
+      [this](const model::Member& member, const std::set<model::NodeId>& silent) {
+        const model::Directory& now = directory();
+        const std::string need =
+            removal_rejection_reason(member, now, controller_.cluster_info_of(now), silent,
+                                     controller_.silence_duration(member.id));
+        return need.empty() && !silent.contains(member.id) ? rings_.removal_obstacle(member, now)
+                                                           : need;
+      });
   recovery_.begin(admin);
-  merger_.begin(admin);
+  merge_controller_.begin(admin);
   controller_.begin(admin);
 }
 
-void ControlPlane::start_voter_management(Admin& admin) {
+void ControlPlane::start_voter_management(AdminService& admin) {
   admin.set_voter_policy(voters_);
   voters_.begin();
 }
@@ -76,7 +78,7 @@ void ControlPlane::stop() {
   controller_.stop();
   voters_.stop();
   recovery_.stop();
-  merger_.stop();
+  merge_controller_.stop();
 }
 
 void ControlPlane::on_routed() {
@@ -105,7 +107,7 @@ void ControlPlane::poll_migrations() {
   }
   replica::Replica* meta_shard = parts_.store.find(model::kMetaShard);
   parts_.agent.refresh_routes();
-  migrations_.look(meta_shard != nullptr && meta_shard->leads());
+  migrations_.tick(meta_shard != nullptr && meta_shard->leads());
   if (is_migrating()) {
     migration_timer_->arm(parts_.executor.now() + kMigrationPoll);
   }

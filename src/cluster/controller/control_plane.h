@@ -8,11 +8,11 @@
 #include "base/time.h"
 #include "cluster/agent/shard_agent.h"
 #include "cluster/controller/controller.h"
-#include "cluster/controller/merge_coordinator.h"
-#include "cluster/controller/ring_manager.h"
-#include "cluster/controller/shard_orders.h"
+#include "cluster/controller/manual_placement.h"
+#include "cluster/controller/merge_controller.h"
+#include "cluster/controller/ring_controller.h"
 #include "cluster/controller/unsafe_recovery.h"
-#include "cluster/membership/voter_manager.h"
+#include "cluster/membership/voter_controller.h"
 #include "cluster/migration/migration_manager.h"
 #include "cluster/rpc/admin_service.h"
 #include "placement/overview.h"
@@ -36,8 +36,8 @@ class ControlPlane {
   explicit ControlPlane(const Parts& parts);
 
   // The controller sends its steps to the leaders of shards through `admin`.
-  void start_controller(Admin& admin);
-  void start_voter_management(Admin& admin);
+  void start_controller(AdminService& admin);
+  void start_voter_management(AdminService& admin);
   void stop();
 
   // The router has a new shard map. Starts or resumes the migrations that it shows.
@@ -48,7 +48,7 @@ class ControlPlane {
   [[nodiscard]] placement::Overview overview() const;
 
   [[nodiscard]] Controller& controller() { return controller_; }
-  [[nodiscard]] MergeController& merger() { return merger_; }
+  [[nodiscard]] MergeController& merge_controller() { return merge_controller_; }
   [[nodiscard]] ManualPlacement& orders() { return orders_; }
   [[nodiscard]] ShardRecovery& recovery() { return recovery_; }
   [[nodiscard]] RingController& rings() { return rings_; }
@@ -62,7 +62,7 @@ class ControlPlane {
   Parts parts_;
   ManualPlacement orders_;
   ShardRecovery recovery_;
-  MergeController merger_;
+  MergeController merge_controller_;
   Controller controller_;
   VoterController voters_;
   RingController rings_;

@@ -38,7 +38,7 @@ constexpr base::Duration kArrival = base::Duration::seconds(20);
 Controller::Controller(const Parts& parts)
     : parts_(parts), timer_(parts.executor.make_timer([this] { tick(); })) {}
 
-void Controller::begin(Admin& admin) {
+void Controller::begin(AdminService& admin) {
   admin_ = &admin;
   timer_->arm(parts_.executor.now() + kInterval);
 }
@@ -67,7 +67,7 @@ void Controller::tick() {
     present_.clear();
     stuck_.forget();
     balancing_ = false;
-    parts_.merger.forget();
+    parts_.merge_controller.forget();
     return;
   }
   note_nodes();
@@ -122,7 +122,7 @@ void Controller::work(const ReadDirectory& now) {
   if (is_electing()) {
     limits.transfers = 0;
   }
-  parts_.merger.mark(cluster_info);
+  parts_.merge_controller.mark(cluster_info);
   exclude_migrating(cluster_info);
   std::vector<placement::Step> steps = stuck_.removals(cluster_info, parts_.executor.now());
   const placement::Plan plan = placement::plan(cluster_info, limits);
@@ -144,7 +144,7 @@ bool Controller::can_merge() const {
 }
 
 const ShardReport* Controller::report_of(model::ShardId shard) const {
-  const ReceivedShardReport* heard = parts_.reports.lately(shard);
+  const ReceivedShardReport* heard = parts_.reports.recent_report(shard);
   return heard == nullptr ? nullptr : &heard->report;
 }
 
@@ -179,7 +179,7 @@ DirectoryChange Controller::corrections(const ReadDirectory& now) {
     }
   }
   recovering_ = parts_.recovery.proceed(now.directory, change);
-  parts_.merger.clear(now.directory.shards, change);
+  parts_.merge_controller.clear(now.directory.shards, change);
   return change;
 }
 
@@ -261,10 +261,8 @@ void Controller::carry_out(const ReadDirectory& now, const std::vector<placement
         const auto record =
             std::ranges::find(now.directory.shards, step.shard, &model::ShardRecord::id);
         model::ShardRecord wanted = *record;
-        if (std::ranges::find(wanted.replica_nodes, replica_node_of(step.node)) ==
-            wanted.replica_nodes.end()) {
-          wanted.replica_nodes.push_back(
-              replica_node_of(step.node));  // else by the controller before this one
+        if (std::ranges::count(wanted.replica_nodes, replica_node_of(step.node)) == 0) {
+          wanted.replica_nodes.push_back(replica_node_of(step.node));  // unless a past leader did
         }
         change.put(wanted);
         arriving_[{step.shard, step.node}] = parts_.executor.now() + kArrival;
@@ -292,7 +290,7 @@ void Controller::carry_out(const ReadDirectory& now, const std::vector<placement
         splits.emplace_back(step.shard, step.position);
         continue;
       case placement::StepKind::merge:
-        parts_.merger.merge(step.shard, step.other);
+        parts_.merge_controller.merge(step.shard, step.other);
         continue;
     }
     send(order, placement::to_text(step));
@@ -303,23 +301,23 @@ void Controller::carry_out(const ReadDirectory& now, const std::vector<placement
     return;
   }
   // Who is to have a copy must know it before the group sends it anything.
-  parts_.directory.change(next, change,
-                          [this, alive = std::weak_ptr<bool>(alive_),
-                           orders = std::move(after)](const base::Status& status) {
-                            if (alive.expired()) {
-                              return;
-                            }
-                            for (const auto& [order, reason] : orders) {
-                              if (status.has_value()) {
-                                send(order, reason);
-                              } else {
-                                changing_.erase(order.shard);
-                              }
-                            }
-                            if (expecting_) {
-                              timer_->arm(parts_.executor.now());  // for the splits
-                            }
-                          });
+  auto on_changed = [this, alive = std::weak_ptr<bool>(alive_),
+                     orders = std::move(after)](const base::Status& status) {
+    if (alive.expired()) {
+      return;
+    }
+    for (const auto& [order, reason] : orders) {
+      if (status.has_value()) {
+        send(order, reason);
+      } else {
+        changing_.erase(order.shard);
+      }
+    }
+    if (expecting_) {
+      timer_->arm(parts_.executor.now());  // for the splits
+    }
+  };
+  parts_.directory.change(next, change, std::move(on_changed));
 }
 
 // The directory names the new shard first: who has it after the split must not take it for one that
@@ -352,14 +350,14 @@ void Controller::ask(ShardStep step, std::move_only_function<void(base::Status)>
     step.controller = meta_shard_term(parts_.store);
   }
   changing_[step.shard] = parts_.executor.now() + kStepLimit;
-  admin_->ask_step(parts_.reports.leader_of(step.shard), step,
-                   [this, alive = std::weak_ptr<bool>(alive_), shard = step.shard,
-                    ended = std::move(on_done)](const base::Result<std::string>& done) mutable {
-                     if (!alive.expired()) {
-                       changing_.erase(shard);
-                     }
-                     ended(done.has_value() ? base::Status() : std::unexpected(done.error()));
-                   });
+  admin_->request_step(parts_.reports.leader_of(step.shard), step,
+                       [this, alive = std::weak_ptr<bool>(alive_), shard = step.shard,
+                        ended = std::move(on_done)](const base::Result<std::string>& done) mutable {
+                         if (!alive.expired()) {
+                           changing_.erase(shard);
+                         }
+                         ended(done.has_value() ? base::Status() : std::unexpected(done.error()));
+                       });
 }
 
 base::Result<std::vector<std::vector<model::ReplicaNode>>> Controller::choose_initial_members(

@@ -9,8 +9,8 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "cluster/agent/shard_steps.h"
-#include "cluster/controller/merge_coordinator.h"
-#include "cluster/controller/shard_orders.h"
+#include "cluster/controller/manual_placement.h"
+#include "cluster/controller/merge_controller.h"
 #include "cluster/controller/stuck_replicas.h"
 #include "cluster/controller/unsafe_recovery.h"
 #include "cluster/directory/directory_access.h"
@@ -33,7 +33,7 @@
 
 namespace ostraka::cluster {
 
-class Admin;
+class AdminService;
 
 class Controller {
  public:
@@ -44,7 +44,7 @@ class Controller {
     const ShardReports& reports;
     const NodeReports& nodes;
     DirectoryAccess& directory;
-    MergeController& merger;
+    MergeController& merge_controller;
     ManualPlacement& orders;
     ShardRecovery& recovery;
     Log& log;
@@ -55,7 +55,7 @@ class Controller {
 
   explicit Controller(const Parts& parts);
 
-  void begin(Admin& admin);
+  void begin(AdminService& admin);
   void stop();
   // A split may be over.
   void on_leader_heard(model::ShardId shard);
@@ -95,7 +95,7 @@ class Controller {
   [[nodiscard]] model::ReplicaNode replica_node_of(model::NodeId node) const;
 
   Parts parts_;
-  Admin* admin_ = nullptr;
+  AdminService* admin_ = nullptr;
   std::unique_ptr<port::Timer> timer_;
   bool working_ = false;
   std::optional<ReadDirectory> known_;  // as it was read last

@@ -43,7 +43,7 @@ void StuckReplicas::note_silent_learners(const placement::ClusterInfo& cluster_i
                                          base::Instant now) {
   const auto before = std::exchange(silent_since_, {});
   for (const placement::ShardInfo& shard : cluster_info.shards) {
-    const ReceivedShardReport* heard = shards_.lately(shard.id);
+    const ReceivedShardReport* heard = shards_.recent_report(shard.id);
     if (heard == nullptr) {
       continue;
     }

@@ -10,7 +10,7 @@
 #include "cluster/reports/node_reports.h"
 #include "cluster/reports/shard_reports.h"
 #include "model/ids.h"
-#include "placement/picture.h"
+#include "placement/cluster_info.h"
 #include "placement/placement.h"
 
 #include <map>

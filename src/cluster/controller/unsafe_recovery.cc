@@ -236,7 +236,7 @@ bool ShardRecovery::proceed(const model::Directory& directory, DirectoryChange& 
   const base::Instant now = parts_.executor.now();
   std::erase_if(asked_, [now](const auto& each) { return each.second <= now; });
   if (directory.recoveries.empty()) {
-    born_.clear();
+    created_.clear();
   }
   for (const model::RecoveryRecord& record : directory.recoveries) {
     const auto old = std::ranges::find(directory.shards, record.id.shard, &model::ShardRecord::id);
@@ -245,7 +245,7 @@ bool ShardRecovery::proceed(const model::Directory& directory, DirectoryChange& 
       continue;
     }
     const auto heard = parts_.reports.heard().find(record.successor);
-    if (born_.contains(record.successor) ||
+    if (created_.contains(record.successor) ||
         (heard != parts_.reports.heard().end() && now - heard->second.at <= kReportAge)) {
       change.put(successor_of(*old, record));
       change.remove(old->id);
@@ -262,7 +262,7 @@ bool ShardRecovery::proceed(const model::Directory& directory, DirectoryChange& 
       if (!alive.expired() && !answered.has_value()) {
         asked_[successor] = parts_.executor.now() + base::Duration::seconds(1);
       } else if (!alive.expired() && model::descriptor_of(successor).has_external_configuration) {
-        born_.insert(successor);
+        created_.insert(successor);
       }
     };
     if (record.survivor.node == parts_.self) {

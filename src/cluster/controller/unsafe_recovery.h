@@ -10,12 +10,12 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "cluster/agent/replica_inspection.h"
+#include "cluster/agent/recovery_responder.h"
 #include "cluster/controller/lost_shards.h"
 #include "cluster/directory/directory_access.h"
 #include "cluster/reports/shard_reports.h"
 #include "model/directory.h"
-#include "placement/picture.h"
+#include "placement/cluster_info.h"
 #include "port/executor.h"
 #include "store/store.h"
 
@@ -30,7 +30,7 @@
 
 namespace ostraka::cluster {
 
-class Admin;
+class AdminService;
 
 // Whether one of its copies is about to go on as another shard.
 [[nodiscard]] inline bool is_recovered(const model::Directory& directory, model::ShardId shard) {
@@ -56,11 +56,11 @@ class ShardRecovery {
 
   explicit ShardRecovery(const Parts& parts) : parts_(parts) {}
 
-  void begin(Admin& admin) { admin_ = &admin; }
+  void begin(AdminService& admin) { admin_ = &admin; }
   void stop() { alive_.reset(); }
   void forget() {
     asked_.clear();
-    born_.clear();
+    created_.clear();
   }
 
   // {"shards":[ID,…], "recover":BOOL, "force":BOOL}: those that can be recovered, of all that have
@@ -82,9 +82,9 @@ class ShardRecovery {
   void recover(Search& search, const std::vector<LostShard>& lost);
 
   Parts parts_;
-  Admin* admin_ = nullptr;
+  AdminService* admin_ = nullptr;
   std::map<model::ShardId, base::Instant> asked_;  // survivors, and until when
-  std::set<model::ShardId> born_;                  // successors that are appointed, and durable
+  std::set<model::ShardId> created_;               // successors that are appointed, and durable
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -258,7 +258,7 @@ std::string change_command(const ReadDirectory& now, const DirectoryChange& chan
                  .value = value});
   };
   std::string head = codec::encode_directory_head(now.directory);
-  if (version >= model::kClusterVersionOrders) {
+  if (version >= model::kClusterVersionManualPlacement) {
     codec::DirectoryStep step{.before = now.version, .keys = {}};
     for (const auto& [key, value] : change.records()) {
       step.keys.push_back(key);

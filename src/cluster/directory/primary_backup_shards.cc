@@ -96,7 +96,7 @@ std::unexpected<base::Error> unsupported_for_primary_backup(model::ShardId shard
                                 shard.value(), what));
 }
 
-std::uint64_t short_of_backups(const model::Directory& directory) {
+std::uint64_t shards_lacking_backups(const model::Directory& directory) {
   return static_cast<std::uint64_t>(std::ranges::count_if(directory.shards, is_short_of_backups));
 }
 
@@ -127,7 +127,7 @@ void add_primary_config(const model::ShardRecord& shard, const placement::NodeNa
 }
 
 void add_problems(const model::ShardRecord& shard, const placement::ClusterInfo& cluster_info,
-                  const placement::NodeNames& name_of, nlohmann::ordered_json& troubles) {
+                  const placement::NodeNames& name_of, nlohmann::ordered_json& problems) {
   if (!shard.primary_config) {
     return;
   }
@@ -141,18 +141,18 @@ void add_problems(const model::ShardRecord& shard, const placement::ClusterInfo&
   });
   const bool protects = model::has_mode(now.rules, model::BackupMode::protection);
   if (silent == named) {
-    troubles.push_back(
+    problems.push_back(
         fmt::format("no service until {} is back: no other replica has every write ('ostraka shard "
                     "recover' continues without them)",
                     fmt::join(names_of_nodes(named, name_of), " or ")));
   } else if (protects && (!silent.empty() || is_short_of_backups(shard))) {
-    troubles.push_back("no service until a backup is back, or another replica has caught up");
+    problems.push_back("no service until a backup is back, or another replica has caught up");
   } else if (is_short_of_backups(shard)) {
-    troubles.push_back(fmt::format("{}: new writes are on {} only", shortage_of(now),
+    problems.push_back(fmt::format("{}: new writes are on {} only", shortage_of(now),
                                    fmt::join(names_of_nodes(named, name_of), " and ")));
   }
   if (!shard.lost.node.is_none()) {
-    troubles.push_back(fmt::format("a failover lost {} {} from entry {}: {} keeps them in {}",
+    problems.push_back(fmt::format("a failover lost {} {} from entry {}: {} keeps them in {}",
                                    shard.lost.count, shard.lost.count == 1 ? "write" : "writes",
                                    shard.lost.from.value(), name_of(shard.lost.node),
                                    file_of(shard.id, shard.lost)));

@@ -4,8 +4,8 @@
 
 #include "base/result.h"
 #include "model/directory.h"
+#include "placement/cluster_info.h"
 #include "placement/overview.h"
-#include "placement/picture.h"
 
 #include <nlohmann/json.hpp>
 
@@ -31,7 +31,7 @@ void init_primary_config(const model::Replication& rules, model::ShardRecord& sh
                                                                           std::string_view what);
 
 // Shards in which fewer backups count than the keyspace says.
-[[nodiscard]] std::uint64_t short_of_backups(const model::Directory& directory);
+[[nodiscard]] std::uint64_t shards_lacking_backups(const model::Directory& directory);
 // Where a node keeps them, in its data directory.
 [[nodiscard]] std::string file_of(model::ShardId shard, const model::LostWrites& lost);
 
@@ -39,6 +39,6 @@ void init_primary_config(const model::Replication& rules, model::ShardRecord& sh
 void add_primary_config(const model::ShardRecord& shard, const placement::NodeNames& name_of,
                         nlohmann::ordered_json& row);
 void add_problems(const model::ShardRecord& shard, const placement::ClusterInfo& cluster_info,
-                  const placement::NodeNames& name_of, nlohmann::ordered_json& troubles);
+                  const placement::NodeNames& name_of, nlohmann::ordered_json& problems);
 
 }  // namespace ostraka::cluster

@@ -265,8 +265,8 @@ std::string MemberChanges::obstacle(const Pending& pending, const model::Member&
   }
   const base::Result<replica::Target> target = target_of(pending, member);
   const std::string why = target.has_value() ? rejection_reason(now, **target, pending.silent) : "";
-  return why.empty() && pending.request.op == AdminOp::member_remove && need_
-             ? need_(member, pending.silent)
+  return why.empty() && pending.request.op == AdminOp::member_remove && dependency_check_
+             ? dependency_check_(member, pending.silent)
              : why;
 }
 

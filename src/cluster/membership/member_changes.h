@@ -65,7 +65,7 @@ class MemberChanges {
   // Asks a node for a sign of life; every question ends.
   using Ask = std::move_only_function<void(model::NodeId, OnReply)>;
   // Why other shards cannot do without a member; empty when they can.
-  using Need =
+  using DependencyCheck =
       std::function<std::string(const model::Member&, const std::set<model::NodeId>& silent)>;
   struct Parts {
     port::Executor& executor;
@@ -83,7 +83,7 @@ class MemberChanges {
   void carry_out(const AdminRequest& request, OnReply on_reply);
   // Writes the incarnation of a member into the membership, if it is not there.
   void announce(model::NodeId node, model::Incarnation incarnation);
-  void set_need(Need need) { need_ = std::move(need); }
+  void set_dependency_check(DependencyCheck need) { dependency_check_ = std::move(need); }
   // Must stay valid while requests are handled.
   void set_voter_policy(VoterPolicy& policy) { voters_ = &policy; }
   void stop();
@@ -106,7 +106,7 @@ class MemberChanges {
 
   Parts parts_;
   Ask ask_;
-  Need need_;
+  DependencyCheck dependency_check_;
   VoterPolicy* voters_ = nullptr;
   std::vector<std::shared_ptr<Pending>> delayed_;  // by an obstacle that may pass
   std::unique_ptr<port::Timer> recheck_timer_;

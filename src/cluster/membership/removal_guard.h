@@ -5,7 +5,7 @@
 #include "base/time.h"
 #include "model/directory.h"
 #include "model/membership.h"
-#include "placement/picture.h"
+#include "placement/cluster_info.h"
 
 #include <set>
 #include <string>

@@ -35,7 +35,7 @@ model::ClusterVersion supported_by_all(const model::Configuration& members, mode
 
 void ClusterVersionUpgrade::tick(replica::Replica& replica) {
   // A replica whose engine has reopened shows an older version until it has replayed its log.
-  if (const model::ClusterVersion now = replica.cluster_version(); now > in_force_) {
+  if (const model::ClusterVersion now = replica.cluster_version(); now > active_version_) {
     announce(now);
   }
   const model::Configuration& members = replica.protocol().configuration();
@@ -45,7 +45,7 @@ void ClusterVersionUpgrade::tick(replica::Replica& replica) {
                                  supported_by_all(members, parts_.self, parts_.supported_here,
                                                   parts_.transport.status()))
                       : model::ClusterVersion();
-  if (next <= in_force_) {
+  if (next <= active_version_) {
     next_ = {};
     return;
   }
@@ -78,7 +78,7 @@ void ClusterVersionUpgrade::hear(const model::Configuration& members) {
 }
 
 void ClusterVersionUpgrade::announce(model::ClusterVersion version) {
-  in_force_ = version;
+  active_version_ = version;
   parts_.transport.set_cluster_version(version);
   parts_.log.write(
       LogLevel::info,

@@ -54,7 +54,7 @@ class ClusterVersionUpgrade {
   void await(model::ClusterVersion next);
 
   Parts parts_;
-  model::ClusterVersion in_force_ = model::kClusterVersionFirst;
+  model::ClusterVersion active_version_ = model::kClusterVersionFirst;
   model::ClusterVersion next_;  // what all know; none: nothing above the present one
   base::Instant due_;
   std::map<model::NodeId, model::ClusterVersion> heard_;

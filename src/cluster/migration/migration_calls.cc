@@ -13,7 +13,7 @@
 namespace ostraka::cluster {
 namespace {
 
-constexpr std::uint32_t kPieceBytes = std::uint32_t{256} << 10;
+constexpr std::uint32_t kChunkBytes = std::uint32_t{256} << 10;
 constexpr std::size_t kFencesAtOnce = 64;
 // A shard of the target is being split, or has too much to do.
 constexpr base::Duration kPutAgain = base::Duration::milliseconds(20);
@@ -138,7 +138,7 @@ void MigrationRun::on_fence(const std::shared_ptr<FenceScan>& scan, const std::s
   OSTRAKA_ASSERT(scan->open_calls > 0, "each migration fence answers once");
   MigrationFences& all = scan->fences;
   all.is_any_open = all.is_any_open || report->state == codec::FenceState::open;
-  all.is_any_spoiled = all.is_any_spoiled || report->is_invalidated;
+  all.is_any_invalidated = all.is_any_invalidated || report->is_invalidated;
   all.are_drained = all.are_drained && report->is_drained;
   all.round = std::max(all.round, report->round);
   all.log_time_ms = std::max(all.log_time_ms, report->log_time_ms);
@@ -151,7 +151,7 @@ void MigrationRun::on_fence(const std::shared_ptr<FenceScan>& scan, const std::s
 void MigrationRun::read_page() {
   const codec::MigrationPageRequest wish{.epoch = progress_.epoch,
                                          .pass = progress_.pass,
-                                         .bytes = kPieceBytes,
+                                         .bytes = kChunkBytes,
                                          .cursor = progress_.cursor};
   calls_.read(codec::export_chunks_command(source(), progress_.position, wish),
               on_success([this, requested_at = parts_.executor.now()](const std::string& answer) {
@@ -172,7 +172,7 @@ void MigrationRun::read_page() {
 void MigrationRun::put_page(const std::shared_ptr<Page>& page) {
   std::map<model::ShardId, codec::CommandBuilder> commands;
   std::string position;
-  for (const codec::Piece& piece : page->content.pieces) {
+  for (const codec::MigrationChunk& piece : page->content.pieces) {
     position.clear();
     codec::append_position(position, partition_, piece.key);
     const model::ShardRecord* const shard = parts_.router.map().find(target(), position);
@@ -180,7 +180,7 @@ void MigrationRun::put_page(const std::shared_ptr<Page>& page) {
         codec::import_chunk_operation(target(), progress_.epoch, piece));
   }
   OSTRAKA_ASSERT(page->open_calls == 0, "a page is resent only after all its answers");
-  page->goes_again = false;
+  page->will_retry = false;
   page->open_calls = commands.size();
   for (auto& [shard, command] : commands) {
     calls_.write(command.take(), [this, page](const auto& answer) { on_put(page, answer); });
@@ -207,11 +207,11 @@ void MigrationRun::on_put(const std::shared_ptr<Page>& page,
     fail(answer.error());
     return;
   }
-  page->goes_again = page->goes_again || !answer.has_value();
+  page->will_retry = page->will_retry || !answer.has_value();
   if (--page->open_calls > 0) {
     return;
   }
-  if (page->goes_again) {
+  if (page->will_retry) {
     ++page->attempts;
     after(kPutAgain, [this, page] { put_page(page); });
   } else {
@@ -233,13 +233,13 @@ void MigrationRun::after(base::Duration pause, Then then) {
   timer_->arm(parts_.executor.now() + std::max(pause, base::Duration()));
 }
 
-void MigrationRun::tell(const std::string& what) {
+void MigrationRun::log_progress(const std::string& what) {
   parts_.log.write(LogLevel::info, fmt::format("database {}: {}", database_, what));
 }
 
 void MigrationRun::fail(const base::Error& error) {
   has_ended_ = true;
-  tell("its migration was interrupted and will resume: " + error.to_string());
+  log_progress("its migration was interrupted and will resume: " + error.to_string());
 }
 
 }  // namespace ostraka::cluster

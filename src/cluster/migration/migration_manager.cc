@@ -12,7 +12,7 @@ constexpr unsigned kRunPauseDoublingsMax = 6;
 
 }  // namespace
 
-void MigrationManager::look(bool leads) {
+void MigrationManager::tick(bool leads) {
   const router::ShardMap& map = parts_.router.map();
   // A run that has dropped its keyspace has nothing more to do.
   std::erase_if(moves_, [&](const auto& each) {

@@ -20,7 +20,7 @@ class MigrationManager {
   explicit MigrationManager(const MigrationRun::Parts& parts) : parts_(parts) {}
 
   // Often. Goes by the map of the router, which may be old: a run reads the directory itself.
-  void look(bool leads);
+  void tick(bool leads);
   void stop() { moves_.clear(); }
 
  private:

@@ -41,7 +41,7 @@ void MigrationRun::proceed() {
   if (phase_ == MigrationPhase::serving) {
     vacate_meta_shard();
   } else if (progress_.is_rolled_back) {
-    take_back();
+    roll_back();
   } else {
     fence();
   }
@@ -55,25 +55,25 @@ void MigrationRun::fence() {
     source_timestamp_ = from.timestamp;
     const bool has_begun = from.round > 1 || !progress_.position.empty() ||
                            !progress_.cursor.empty() || progress_.pass > 0;
-    set_fences(target(), FenceState::filling, has_begun ? 1 : 0,
-               [this, from](const MigrationFences& to) {
-                 if (to.is_any_open) {
-                   open_target();
-                   return;
-                 }
-                 if (to.is_any_spoiled) {
-                   restart_copy();
-                   return;
-                 }
-                 if (from.round > progress_.pass + 1) {
-                   progress_.pass = from.round - 1;
-                   progress_.position.clear();
-                   progress_.cursor.clear();
-                 }
-                 tell(targets_meta_shard(phase_) ? "it is being copied to the meta shard"
-                                                 : "it is being copied to shards of its own");
-                 begin_pass();
-               });
+    set_fences(
+        target(), FenceState::filling, has_begun ? 1 : 0, [this, from](const MigrationFences& to) {
+          if (to.is_any_open) {
+            open_target();
+            return;
+          }
+          if (to.is_any_invalidated) {
+            restart_copy();
+            return;
+          }
+          if (from.round > progress_.pass + 1) {
+            progress_.pass = from.round - 1;
+            progress_.position.clear();
+            progress_.cursor.clear();
+          }
+          log_progress(targets_meta_shard(phase_) ? "it is being copied to the meta shard"
+                                                  : "it is being copied to shards of its own");
+          begin_pass();
+        });
   });
 }
 
@@ -84,7 +84,7 @@ void MigrationRun::begin_pass() {
                source_time_ms_ = from.log_time_ms;
                source_timestamp_ = from.timestamp;
                is_anything_overdue_ = !from.are_drained;
-               from.is_any_spoiled ? restart_copy() : read_page();
+               from.is_any_invalidated ? restart_copy() : read_page();
              });
 }
 
@@ -146,7 +146,7 @@ void MigrationRun::end_pass() {
 void MigrationRun::check_target(Then then) {
   set_fences(target(), FenceState::filling, 1,
              [this, next = std::move(then)](const MigrationFences& to) {
-               to.is_any_spoiled ? restart_copy() : next();
+               to.is_any_invalidated ? restart_copy() : next();
              });
 }
 
@@ -167,11 +167,11 @@ void MigrationRun::close() {
 void MigrationRun::open_target() {
   set_fences(target(), FenceState::open, 0, [this](const MigrationFences& /*to*/) {
     if (targets_meta_shard(phase_)) {
-      tell("it is in the meta shard again");
+      log_progress("it is in the meta shard again");
       write(Writing::drop, [this] { has_ended_ = true; });
       return;
     }
-    tell("it is served by its shards");
+    log_progress("it is served by its shards");
     phase_ = MigrationPhase::serving;
     write(Writing::progress, [this] { vacate_meta_shard(); });
   });
@@ -187,8 +187,8 @@ void MigrationRun::vacate_meta_shard() {
   });
 }
 
-void MigrationRun::take_back() {
-  tell("the migration was cancelled");
+void MigrationRun::roll_back() {
+  log_progress("the migration was cancelled");
   set_fences(source(), FenceState::open, 0, [this](const MigrationFences& /*from*/) {
     targets_meta_shard(phase_) ? vacate_meta_shard()
                                : write(Writing::drop, [this] { has_ended_ = true; });
@@ -197,9 +197,10 @@ void MigrationRun::take_back() {
 
 // By the next run, whose epoch names the attempt.
 void MigrationRun::restart_copy() {
-  tell(targets_meta_shard(phase_)
-           ? "it was emptied meanwhile, or a shard recovered: the copy begins again"
-           : "it was emptied or swapped meanwhile, or a shard recovered: the copy begins again");
+  log_progress(
+      targets_meta_shard(phase_)
+          ? "it was emptied meanwhile, or a shard recovered: the copy begins again"
+          : "it was emptied or swapped meanwhile, or a shard recovered: the copy begins again");
   has_copied_ = true;
   progress_ = {.epoch = progress_.epoch};
   write(Writing::progress, [this] { has_ended_ = true; });

@@ -52,7 +52,7 @@ class MigrationRun : public std::enable_shared_from_this<MigrationRun> {
   // What all shards of a keyspace have answered.
   struct MigrationFences {
     bool is_any_open = false;
-    bool is_any_spoiled = false;
+    bool is_any_invalidated = false;
     bool are_drained = true;
     std::uint64_t round = 0;       // the highest
     std::int64_t log_time_ms = 0;  // the same
@@ -72,7 +72,7 @@ class MigrationRun : public std::enable_shared_from_this<MigrationRun> {
   void close();
   void open_target();
   void vacate_meta_shard();
-  void take_back();
+  void roll_back();
   void restart_copy();
 
   // What they ask of the directory and of shards (mover_calls.cc).
@@ -87,7 +87,7 @@ class MigrationRun : public std::enable_shared_from_this<MigrationRun> {
   void on_put(const std::shared_ptr<Page>& page, const base::Result<std::string>& answer);
   [[nodiscard]] RouterCalls::OnAnswer on_success(std::function<void(const std::string&)> then);
   void after(base::Duration pause, Then then);
-  void tell(const std::string& what);
+  void log_progress(const std::string& what);
   void fail(const base::Error& error);
 
   [[nodiscard]] model::KeyspaceId meta_shard() const { return model::KeyspaceId(database_ + 1); }
@@ -126,7 +126,7 @@ struct MigrationRun::Page {
   base::Instant requested_at;
   unsigned attempts = 0;
   std::size_t open_calls = 0;
-  bool goes_again = false;
+  bool will_retry = false;
 };
 
 }  // namespace ostraka::cluster

@@ -24,7 +24,7 @@ void LoadSample::take(base::ByteView command, model::Partition partition) {
 }
 
 void LoadSample::keep(base::ByteView key, model::Partition partition) {
-  std::string& place = positions_[taken_++ % kKept];
+  std::string& place = positions_[taken_++ % kSamplesMax];
   place.clear();
   codec::append_position(place, partition, key);
 }
@@ -41,7 +41,7 @@ void LoadSample::note_write(base::ByteView command, model::Partition partition) 
         continue;
       }
       ++keys;
-      if (++seen_ % kEvery == 0) {
+      if (++seen_ % kSampleInterval == 0) {
         keep(operation.key, partition);
       }
     }
@@ -49,7 +49,7 @@ void LoadSample::note_write(base::ByteView command, model::Partition partition) 
   if (keys == 0) {
     note(command, partition);
   } else {
-    further_keys_ += keys - 1;
+    extra_keys_ += keys - 1;
   }
 }
 
@@ -74,10 +74,11 @@ std::optional<std::string> LoadSample::middle_of_keys(const model::ShardBounds& 
   return cut > bounds.lower ? std::optional(std::move(cut)) : std::nullopt;
 }
 
-std::vector<base::ByteView> LoadSample::asked_within(const model::ShardBounds& bounds) const {
+std::vector<base::ByteView> LoadSample::sampled_keys_within(
+    const model::ShardBounds& bounds) const {
   constexpr std::size_t kEnough = 64;
   std::vector<base::ByteView> held;
-  for (std::size_t i = 0; i < std::min(taken_, kKept); ++i) {
+  for (std::size_t i = 0; i < std::min(taken_, kSamplesMax); ++i) {
     if (bounds.holds(positions_[i])) {
       held.push_back(positions_[i]);
     }
@@ -90,7 +91,7 @@ std::vector<base::ByteView> LoadSample::asked_within(const model::ShardBounds& b
 }
 
 std::optional<std::string> LoadSample::hot_key(const model::ShardBounds& bounds) const {
-  const std::vector<base::ByteView> held = asked_within(bounds);
+  const std::vector<base::ByteView> held = sampled_keys_within(bounds);
   if (held.empty()) {
     return std::nullopt;
   }
@@ -109,17 +110,18 @@ std::optional<std::string> LoadSample::hot_key(const model::ShardBounds& bounds)
   return std::nullopt;
 }
 
-std::optional<std::string> LoadSample::cut(const model::ShardBounds& bounds, bool is_large) const {
+std::optional<std::string> LoadSample::split_key(const model::ShardBounds& bounds,
+                                                 bool is_large) const {
   if (is_large) {
     const std::optional<std::string> by_keys = middle_of_keys(bounds);
     return by_keys.has_value() ? by_keys : middle(bounds);
   }
   // Where the load cannot be halved, halving the keys would be done again and again, for nothing.
-  return asked_within(bounds).empty() ? middle_of_keys(bounds) : middle(bounds);
+  return sampled_keys_within(bounds).empty() ? middle_of_keys(bounds) : middle(bounds);
 }
 
 std::optional<std::string> LoadSample::middle(const model::ShardBounds& bounds) const {
-  const std::vector<base::ByteView> held = asked_within(bounds);
+  const std::vector<base::ByteView> held = sampled_keys_within(bounds);
   // The first key behind the middle one, or the middle one itself: whichever leaves less on the
   // larger side.
   std::optional<std::string> best;

@@ -24,7 +24,7 @@ class LoadSample {
  public:
   // An encoded command of the shard.
   void note(base::ByteView command, model::Partition partition) {
-    if (++seen_ % kEvery == 0) {
+    if (++seen_ % kSampleInterval == 0) {
       take(command, partition);
     }
   }
@@ -32,7 +32,7 @@ class LoadSample {
   // one command.
   void note_write(base::ByteView command, model::Partition partition);
   // The keys beyond the first of each write, since the last call.
-  [[nodiscard]] std::uint64_t take_further_keys() { return std::exchange(further_keys_, 0); }
+  [[nodiscard]] std::uint64_t take_extra_key_count() { return std::exchange(extra_keys_, 0); }
 
   // Any key of the shard, drawn evenly: what says where it is cut when it is large and little
   // asked.
@@ -44,23 +44,24 @@ class LoadSample {
   // key takes three quarters of it.
   [[nodiscard]] std::optional<std::string> middle(const model::ShardBounds& bounds) const;
   // Whichever of the two helps. `is_large`: the shard is to be cut for its size.
-  [[nodiscard]] std::optional<std::string> cut(const model::ShardBounds& bounds,
-                                               bool is_large) const;
+  [[nodiscard]] std::optional<std::string> split_key(const model::ShardBounds& bounds,
+                                                     bool is_large) const;
   // The key that takes more than half of the load, or "{tag}*" when those of one tag do.
   [[nodiscard]] std::optional<std::string> hot_key(const model::ShardBounds& bounds) const;
 
  private:
-  static constexpr std::uint64_t kEvery = 64;
-  static constexpr std::size_t kKept = 128;
+  static constexpr std::uint64_t kSampleInterval = 64;
+  static constexpr std::size_t kSamplesMax = 128;
 
   void take(base::ByteView command, model::Partition partition);
   void keep(base::ByteView key, model::Partition partition);
   // Sorted; none while they are too few to judge by.
-  [[nodiscard]] std::vector<base::ByteView> asked_within(const model::ShardBounds& bounds) const;
+  [[nodiscard]] std::vector<base::ByteView> sampled_keys_within(
+      const model::ShardBounds& bounds) const;
 
   std::uint64_t seen_ = 0;
-  std::uint64_t further_keys_ = 0;
-  std::array<std::string, kKept> positions_;  // the newest; a ring
+  std::uint64_t extra_keys_ = 0;
+  std::array<std::string, kSamplesMax> positions_;  // the newest; a ring
   std::size_t taken_ = 0;
   static constexpr std::size_t kDraws = 15;
   std::array<std::string, kDraws> drawn_;  // positions; a ring

@@ -48,8 +48,8 @@ TEST(LoadSample, CountsEveryKeyOfARunOfWrites) {
     sample.note_write(run, Partition::range);
   }
   EXPECT_EQ(sample.hot_key(all(Partition::range)), "hot");
-  EXPECT_EQ(sample.take_further_keys(), 4000U);
-  EXPECT_EQ(sample.take_further_keys(), 0U);
+  EXPECT_EQ(sample.take_extra_key_count(), 4000U);
+  EXPECT_EQ(sample.take_extra_key_count(), 0U);
 }
 
 TEST(LoadSample, SeesTheKeyBehindWhatRoutersPutInFront) {
@@ -82,8 +82,8 @@ TEST(LoadSample, AHotKeyIsNamedAndItsShardIsSplitOnlyForSize) {
   EXPECT_EQ(sample.hot_key(all(Partition::range)), std::nullopt);
   ask(sample, "hot", Partition::range, 120);
   EXPECT_EQ(sample.hot_key(all(Partition::range)), "hot");
-  EXPECT_EQ(sample.cut(all(Partition::range), /*is_large=*/false), std::nullopt);
-  EXPECT_EQ(sample.cut(all(Partition::range), /*is_large=*/true), "h");
+  EXPECT_EQ(sample.split_key(all(Partition::range), /*is_large=*/false), std::nullopt);
+  EXPECT_EQ(sample.split_key(all(Partition::range), /*is_large=*/true), "h");
 }
 
 TEST(LoadSample, AHotTagIsNamed) {

@@ -48,7 +48,7 @@ class NodeReports {
     std::uint64_t reads = 0;
     std::uint64_t writes = 0;
   };
-  struct Heard {
+  struct ReceivedReport {
     base::Instant at;
     NodeReport report;
   };
@@ -57,7 +57,7 @@ class NodeReports {
 
   Parts parts_;
   std::optional<Totals> last_;
-  std::map<model::NodeId, Heard> heard_;
+  std::map<model::NodeId, ReceivedReport> heard_;
 };
 
 }  // namespace ostraka::cluster

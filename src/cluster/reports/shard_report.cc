@@ -103,9 +103,9 @@ base::Result<std::vector<ShardReport>> decode_shard_reports(base::ByteView body)
     report.split_at = in.bytes();
     read_replicas(in, report.replicas);
     if (version == kVersionWithUpper) {
-      const bool is_said = in.u8() != 0;
+      const bool is_present = in.u8() != 0;
       std::string upper(in.bytes());
-      report.upper = is_said ? std::optional(std::move(upper)) : std::nullopt;
+      report.upper = is_present ? std::optional(std::move(upper)) : std::nullopt;
     }
   }
   if (!in.finished()) {

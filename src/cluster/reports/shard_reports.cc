@@ -69,7 +69,7 @@ ShardReport report_of(model::ShardId shard, const replica::Replica& replica) {
 ShardReports::ShardReports(const Parts& parts, OnLeader on_leader)
     : parts_(parts),
       on_leader_(std::move(on_leader)),
-      timer_(parts.executor.make_timer([this] { tell(); })) {}
+      timer_(parts.executor.make_timer([this] { send_reports(); })) {}
 
 void ShardReports::begin() {
   if (!std::exchange(active_, true)) {
@@ -111,14 +111,15 @@ std::vector<model::ShardId> ShardReports::take_due() {
   return {due.begin(), due.end()};
 }
 
-std::vector<ShardReport> ShardReports::led_here(const std::vector<model::ShardId>& among) {
+std::vector<ShardReport> ShardReports::local_leader_reports(
+    const std::vector<model::ShardId>& among) {
   const base::Instant now = parts_.executor.now();
   std::vector<ShardReport> reports;
   for (const model::ShardId shard : among) {
     const replica::Replica* const found = parts_.store.find(shard);
     if (shard == model::kMetaShard || found == nullptr || !found->leads()) {
       counted_.erase(shard);
-      sleep_.erase(shard);
+      quiescence_.erase(shard);
       parts_.samples.erase(shard);
       continue;
     }
@@ -126,7 +127,7 @@ std::vector<ShardReport> ShardReports::led_here(const std::vector<model::ShardId
     // It may have been awake since, and fallen asleep right behind a change that nobody has been
     // told of: an entry, or a member that is there again.
     const std::uint64_t sleep = replica.quiesced() ? replica.counters().quiesce_count : 0;
-    const bool is_told = std::exchange(sleep_[shard], sleep) == sleep && sleep != 0;
+    const bool is_told = std::exchange(quiescence_[shard], sleep) == sleep && sleep != 0;
     if (const auto last = heard_.find(shard); is_told && last != heard_.end() &&
                                               last->second.leader == parts_.self &&
                                               now < counted_.at(shard).holds_until) {
@@ -141,7 +142,7 @@ std::vector<ShardReport> ShardReports::led_here(const std::vector<model::ShardId
     const bool counts = passed >= kReportInterval / 2;
     const bool is_large = measure(shard, report, counts);
     if (counts) {
-      const std::uint64_t further_keys = parts_.samples[shard].take_further_keys();
+      const std::uint64_t further_keys = parts_.samples[shard].take_extra_key_count();
       report.operations = (operations - before.operations + further_keys) * 1000 /
                           static_cast<std::uint64_t>(passed.as_milliseconds());
       before = {operations, now};
@@ -184,7 +185,7 @@ bool ShardReports::measure(model::ShardId shard, ShardReport& report, bool draws
   }
   const std::uint64_t bytes_max = split_bytes_[bounds->keyspace];
   const bool is_large = bytes_max != 0 && report.bytes > bytes_max;
-  report.split_at = sample.cut(*bounds, is_large).value_or("");
+  report.split_at = sample.split_key(*bounds, is_large).value_or("");
   return is_large;
 }
 
@@ -206,15 +207,15 @@ std::map<model::ShardId, std::string> ShardReports::hot_keys() const {
   return keys;
 }
 
-const ReceivedShardReport* ShardReports::lately(model::ShardId shard) const {
+const ReceivedShardReport* ShardReports::recent_report(model::ShardId shard) const {
   const auto heard = heard_.find(shard);
   return heard == heard_.end() || parts_.executor.now() - heard->second.at > kReportAge
              ? nullptr
              : &heard->second;
 }
 
-void ShardReports::tell() {
-  const std::vector<ShardReport> reports = led_here(take_due());
+void ShardReports::send_reports() {
+  const std::vector<ShardReport> reports = local_leader_reports(take_due());
   timer_->arm(round_due_);
   for (const ShardReport& report : reports) {
     take(parts_.self, report);

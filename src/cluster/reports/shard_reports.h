@@ -80,17 +80,18 @@ class ShardReports {
     return heard_;
   }
   // Null when nobody has said lately that it leads the shard.
-  [[nodiscard]] const ReceivedShardReport* lately(model::ShardId shard) const;
+  [[nodiscard]] const ReceivedShardReport* recent_report(model::ShardId shard) const;
   // As NodeReport has them.
   [[nodiscard]] std::map<model::ShardId, std::string> hot_keys() const;
 
  private:
-  void tell();
+  void send_reports();
   // Those that it is time to tell of.
   [[nodiscard]] std::vector<model::ShardId> take_due();
   void watch_silence();
   void take(model::NodeId from, ShardReport report);
-  [[nodiscard]] std::vector<ShardReport> led_here(const std::vector<model::ShardId>& among);
+  [[nodiscard]] std::vector<ShardReport> local_leader_reports(
+      const std::vector<model::ShardId>& among);
   // True when it is larger than its keyspace allows.
   [[nodiscard]] bool measure(model::ShardId shard, ShardReport& report, bool draws);
 
@@ -110,8 +111,8 @@ class ShardReports {
     base::Instant at;
     base::Instant holds_until = {};  // the report, while the shard sleeps
   };
-  std::map<model::ShardId, Count> counted_;        // at the last report
-  std::map<model::ShardId, std::uint64_t> sleep_;  // which one, at the last report; 0: awake
+  std::map<model::ShardId, Count> counted_;             // at the last report
+  std::map<model::ShardId, std::uint64_t> quiescence_;  // which one, at the last report; 0: awake
   std::map<model::KeyspaceId, std::uint64_t> split_bytes_;
   std::set<model::ShardId> changed_;
   model::ShardId next_;      // the round of all shards goes on there

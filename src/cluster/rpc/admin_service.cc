@@ -22,27 +22,28 @@ const base::Duration kChangeLimit = base::Duration::seconds(10);
 
 }  // namespace
 
-Admin::Admin(Parts parts, LocalStatus local_status)
+AdminService::AdminService(Parts parts, LocalStatus local_status)
     : parts_(parts),
       local_status_(std::move(local_status)),
-      changes_(
-          {parts.executor, parts.store, parts.shard, parts.self},
-          [this](model::NodeId node, OnReply on_reply) { ask_status(node, std::move(on_reply)); }),
+      changes_({parts.executor, parts.store, parts.shard, parts.self},
+               [this](model::NodeId node, OnReply on_reply) {
+                 request_status(node, std::move(on_reply));
+               }),
       merges_(parts.executor, parts.store),
       timer_(parts.executor.make_timer([this] { expire(); })) {}
 
-const model::Configuration* Admin::configuration() const {
+const model::Configuration* AdminService::configuration() const {
   const replica::Replica* replica = parts_.store.find(parts_.shard);
   return replica == nullptr ? nullptr : &replica->protocol().configuration();
 }
 
-std::string Admin::name_of(model::NodeId node) const {
+std::string AdminService::name_of(model::NodeId node) const {
   const std::vector<model::Member>& members = parts_.store.members();
   const auto at = std::ranges::find(members, node, &model::Member::id);
   return at == members.end() ? std::string() : at->name;
 }
 
-std::string Admin::leader_address() const {
+std::string AdminService::leader_address() const {
   const replica::Replica* replica = parts_.store.find(parts_.shard);
   const std::vector<model::Member>& members = parts_.store.members();
   const auto at = replica == nullptr
@@ -51,7 +52,7 @@ std::string Admin::leader_address() const {
   return at == members.end() ? std::string() : at->peer_address;
 }
 
-void Admin::execute(AdminRequest request, OnReply on_reply) {
+void AdminService::execute(AdminRequest request, OnReply on_reply) {
   if (request.op == AdminOp::status || changes_.leading() != nullptr) {
     run_here(request, std::move(on_reply));
     return;
@@ -65,11 +66,12 @@ void Admin::execute(AdminRequest request, OnReply on_reply) {
   send_to(leader, std::move(request), kChangeLimit, std::move(on_reply));
 }
 
-void Admin::ask_status(model::NodeId node, OnReply on_reply) {
+void AdminService::request_status(model::NodeId node, OnReply on_reply) {
   send_to(node, AdminRequest{.op = AdminOp::status}, kStatusLimit, std::move(on_reply));
 }
 
-void Admin::ask_log_progress(model::NodeId leader, model::ShardId shard, OnReply on_reply) {
+void AdminService::request_log_progress(model::NodeId leader, model::ShardId shard,
+                                        OnReply on_reply) {
   AdminRequest request{.op = AdminOp::status, .name = log_progress_request(shard)};
   if (leader == parts_.self) {
     run_here(request, std::move(on_reply));
@@ -78,7 +80,7 @@ void Admin::ask_log_progress(model::NodeId leader, model::ShardId shard, OnReply
   }
 }
 
-void Admin::ask_step(model::NodeId leader, const ShardStep& step, OnReply on_reply) {
+void AdminService::request_step(model::NodeId leader, const ShardStep& step, OnReply on_reply) {
   AdminRequest request{.op = AdminOp::shard_step, .name = encode(step)};
   if (leader == parts_.self) {
     run_here(request, std::move(on_reply));
@@ -87,12 +89,13 @@ void Admin::ask_step(model::NodeId leader, const ShardStep& step, OnReply on_rep
   }
 }
 
-void Admin::query_replicas(model::NodeId node, std::string body, OnReply on_reply) {
+void AdminService::query_replicas(model::NodeId node, std::string body, OnReply on_reply) {
   send_to(node, {.op = AdminOp::replicas, .name = std::move(body)}, kChangeLimit,
           std::move(on_reply));
 }
 
-void Admin::ask_about_check(model::NodeId node, AdminOp op, std::string body, OnReply on_reply) {
+void AdminService::request_check(model::NodeId node, AdminOp op, std::string body,
+                                 OnReply on_reply) {
   AdminRequest request{.op = op, .name = std::move(body)};
   if (node == parts_.self) {
     run_here(request, std::move(on_reply));
@@ -101,8 +104,8 @@ void Admin::ask_about_check(model::NodeId node, AdminOp op, std::string body, On
   }
 }
 
-void Admin::send_to(model::NodeId node, AdminRequest request, base::Duration limit,
-                    OnReply on_reply) {
+void AdminService::send_to(model::NodeId node, AdminRequest request, base::Duration limit,
+                           OnReply on_reply) {
   if (waiting_.size() >= kWaitingMax) {
     on_reply(base::fail(base::ErrorCode::busy, "too many administrative requests"));
     return;
@@ -120,7 +123,7 @@ void Admin::send_to(model::NodeId node, AdminRequest request, base::Duration lim
   arm();
 }
 
-bool Admin::on_frame(model::NodeId from, peer::FrameType type, base::ByteView body) {
+bool AdminService::on_frame(model::NodeId from, peer::FrameType type, base::ByteView body) {
   if (type == peer::FrameType::admin_request) {
     on_request(from, body);
     return true;
@@ -132,7 +135,7 @@ bool Admin::on_frame(model::NodeId from, peer::FrameType type, base::ByteView bo
   return false;
 }
 
-void Admin::on_request(model::NodeId from, base::ByteView body) {
+void AdminService::on_request(model::NodeId from, base::ByteView body) {
   const base::Result<AdminRequest> request = decode_admin_request(body);
   if (!request.has_value()) {
     return;  // the asker's time limit ends it
@@ -155,7 +158,7 @@ void Admin::on_request(model::NodeId from, base::ByteView body) {
   run_here(*request, std::move(answer));
 }
 
-void Admin::on_reply(model::NodeId from, base::ByteView body) {
+void AdminService::on_reply(model::NodeId from, base::ByteView body) {
   base::Result<AdminReply> reply = decode_admin_reply(body);
   if (!reply.has_value()) {
     return;
@@ -174,7 +177,7 @@ void Admin::on_reply(model::NodeId from, base::ByteView body) {
   }
 }
 
-void Admin::run_here(const AdminRequest& request, OnReply on_reply) {
+void AdminService::run_here(const AdminRequest& request, OnReply on_reply) {
   if (request.op == AdminOp::status) {
     on_reply(request.name.empty() ? local_status_()
                                   : log_progress_reply(parts_.store, request.name));
@@ -223,7 +226,7 @@ void Admin::run_here(const AdminRequest& request, OnReply on_reply) {
   }
 }
 
-void Admin::step(const AdminRequest& request, OnReply on_reply) {
+void AdminService::step(const AdminRequest& request, OnReply on_reply) {
   const base::Result<ShardStep> step = decode_shard_step(request.name);
   if (!step.has_value()) {
     on_reply(std::unexpected(step.error()));
@@ -236,17 +239,17 @@ void Admin::step(const AdminRequest& request, OnReply on_reply) {
   step_when_confirmed(*step, confirmations_for(parts_.store, *step), std::move(on_reply));
 }
 
-void Admin::step_when_confirmed(const ShardStep& step, std::vector<ShardStep> confirmations,
-                                OnReply on_reply) {
+void AdminService::step_when_confirmed(const ShardStep& step, std::vector<ShardStep> confirmations,
+                                       OnReply on_reply) {
   if (!confirmations.empty()) {
     const ShardStep asked = confirmations.back();
     confirmations.pop_back();
-    ask_step(asked.nodes.front().node, asked,
-             [this, step, left = std::move(confirmations),
-              done = std::move(on_reply)](base::Result<std::string> answer) mutable {
-               answer.has_value() ? step_when_confirmed(step, std::move(left), std::move(done))
-                                  : done(std::move(answer));
-             });
+    request_step(asked.nodes.front().node, asked,
+                 [this, step, left = std::move(confirmations),
+                  done = std::move(on_reply)](base::Result<std::string> answer) mutable {
+                   answer.has_value() ? step_when_confirmed(step, std::move(left), std::move(done))
+                                      : done(std::move(answer));
+                 });
     return;
   }
   carry_out(parts_.store, step, [done = std::move(on_reply)](base::Status status) mutable {
@@ -255,7 +258,7 @@ void Admin::step_when_confirmed(const ShardStep& step, std::vector<ShardStep> co
   });
 }
 
-void Admin::transfer(const AdminRequest& request, OnReply on_reply) {
+void AdminService::transfer(const AdminRequest& request, OnReply on_reply) {
   changes_.carry_out(request, [name = request.name, done = std::move(on_reply)](
                                   base::Result<std::string> result) mutable {
     done(result.has_value() ? to_text(nlohmann::ordered_json{{"leader", name}})
@@ -263,7 +266,7 @@ void Admin::transfer(const AdminRequest& request, OnReply on_reply) {
   });
 }
 
-void Admin::change(const AdminRequest& request, OnReply on_reply) {
+void AdminService::change(const AdminRequest& request, OnReply on_reply) {
   const bool adds = request.op == AdminOp::member_add || request.op == AdminOp::join;
   if (adds && is_valid_address(request.address)) {
     std::vector<model::Member> members = all_members(*configuration());
@@ -281,8 +284,8 @@ void Admin::change(const AdminRequest& request, OnReply on_reply) {
       });
 }
 
-void Admin::on_join(base::ByteView body, const JoinCheck& objection,
-                    std::move_only_function<void(std::string)> answer) {
+void AdminService::on_join(base::ByteView body, const JoinCheck& objection,
+                           std::move_only_function<void(std::string)> answer) {
   base::Result<AdminRequest> request = decode_admin_request(body);
   if (request.has_value() && request->op == AdminOp::greet) {
     answer(encode(greet(*request)));
@@ -329,7 +332,7 @@ void Admin::on_join(base::ByteView body, const JoinCheck& objection,
   });
 }
 
-JoinReply Admin::greet(const AdminRequest& request) {
+JoinReply AdminService::greet(const AdminRequest& request) {
   JoinReply reply;
   reply.cluster = parts_.cluster;
   reply.node = parts_.self;
@@ -344,7 +347,7 @@ JoinReply Admin::greet(const AdminRequest& request) {
 }
 
 // A node is sent away only by what was agreed on; what stands in the log here may never be.
-void Admin::judge(const AdminRequest& request, JoinReply& reply) {
+void AdminService::judge(const AdminRequest& request, JoinReply& reply) {
   store::MemberStanding standing = store::MemberStanding::member;
   model::NodeId asker(static_cast<std::uint32_t>(request.id));
   if (request.id != 0 && request.id <= kNodeIdMax && is_valid_address(request.address)) {
@@ -378,7 +381,7 @@ void Admin::judge(const AdminRequest& request, JoinReply& reply) {
 }
 
 // A node does not see by itself whether the others reach it.
-void Admin::reply_with_address(model::NodeId node, JoinReply& reply) const {
+void AdminService::reply_with_address(model::NodeId node, JoinReply& reply) const {
   for (const peer::PeerConnectionStatus& peer : parts_.transport.status()) {
     if (peer.id == node && peer.connected) {
       reply.redirect = peer.address;
@@ -388,7 +391,7 @@ void Admin::reply_with_address(model::NodeId node, JoinReply& reply) const {
   }
 }
 
-std::string Admin::members_json() const {
+std::string AdminService::members_json() const {
   nlohmann::ordered_json list = nlohmann::ordered_json::array();
   const model::Configuration* now = configuration();
   if (now != nullptr) {
@@ -405,7 +408,7 @@ std::string Admin::members_json() const {
   return to_text(nlohmann::ordered_json{{"members", std::move(list)}});
 }
 
-void Admin::on_disconnected(model::NodeId peer) {
+void AdminService::on_disconnected(model::NodeId peer) {
   std::vector<OnReply> ended;
   for (auto at = waiting_.begin(); at != waiting_.end();) {
     if (at->second.asked == peer) {
@@ -420,7 +423,7 @@ void Admin::on_disconnected(model::NodeId peer) {
   }
 }
 
-void Admin::expire() {
+void AdminService::expire() {
   const base::Instant now = parts_.executor.now();
   std::vector<OnReply> ended;
   for (auto at = waiting_.begin(); at != waiting_.end();) {
@@ -437,7 +440,7 @@ void Admin::expire() {
   }
 }
 
-void Admin::arm() {
+void AdminService::arm() {
   base::Instant at = base::Instant::never();
   for (const auto& [id, waiting] : waiting_) {
     at = std::min(at, waiting.deadline);
@@ -445,7 +448,7 @@ void Admin::arm() {
   timer_->arm(at);
 }
 
-void Admin::stop() {
+void AdminService::stop() {
   timer_->disarm();
   changes_.stop();
   merges_.stop();

@@ -27,7 +27,7 @@
 
 namespace ostraka::cluster {
 
-class Admin {
+class AdminService {
  public:
   using OnReply = std::move_only_function<void(base::Result<std::string>)>;
   using LocalStatus = std::move_only_function<std::string()>;
@@ -46,16 +46,16 @@ class Admin {
     const Origin& origin;
   };
 
-  Admin(Parts parts, LocalStatus local_status);
+  AdminService(Parts parts, LocalStatus local_status);
 
   // Done here when this node leads, else by the leader. The text is JSON.
   void execute(AdminRequest request, OnReply on_reply);
   // The status that another node gives of itself.
-  void ask_status(model::NodeId node, OnReply on_reply);
+  void request_status(model::NodeId node, OnReply on_reply);
   // How far the replicas of a shard have its log, as its leader knows (log_progress.h).
-  void ask_log_progress(model::NodeId leader, model::ShardId shard, OnReply on_reply);
+  void request_log_progress(model::NodeId leader, model::ShardId shard, OnReply on_reply);
   // A change of a shard's group, by the node that leads it.
-  void ask_step(model::NodeId leader, const ShardStep& step, OnReply on_reply);
+  void request_step(model::NodeId leader, const ShardStep& step, OnReply on_reply);
   // About the node's own copies of shards that nobody leads.
   void query_replicas(model::NodeId node, std::string body, OnReply on_reply);
   void set_replica_query_handler(
@@ -63,10 +63,12 @@ class Admin {
     on_replica_query_ = std::move(on_replica_query);
   }
   // AdminOp::checksum or AdminOp::verify, at any node, this one included.
-  void ask_about_check(model::NodeId node, AdminOp op, std::string body, OnReply on_reply);
+  void request_check(model::NodeId node, AdminOp op, std::string body, OnReply on_reply);
   using OnCheck = std::move_only_function<base::Result<std::string>(AdminOp, const std::string&)>;
   void set_checks(OnCheck on_check) { on_check_ = std::move(on_check); }
-  void set_need(MemberChanges::Need need) { changes_.set_need(std::move(need)); }
+  void set_dependency_check(MemberChanges::DependencyCheck need) {
+    changes_.set_dependency_check(std::move(need));
+  }
   void set_voter_policy(VoterPolicy& policy) { changes_.set_voter_policy(policy); }
   // Who answers AdminOp::keyspaces where the home shard is led.
   void set_keyspaces(OnKeyspaces on_keyspaces) { on_keyspaces_ = std::move(on_keyspaces); }

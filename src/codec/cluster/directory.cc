@@ -299,18 +299,18 @@ void read_recovery(base::Reader& in, model::RecoveryRecord& record) {
   record.survivor.incarnation = model::Incarnation(in.u64());
 }
 
-void read_order(base::Reader& in, model::OrderRecord& record) {
+void read_order(base::Reader& in, model::ManualPlacementRecord& record) {
   record.id.shard = model::ShardId(in.varint());
   const std::uint8_t kind = in.u8();
   const std::uint8_t state = in.u8();
-  if (kind < static_cast<std::uint8_t>(model::OrderKind::move) ||
-      kind > static_cast<std::uint8_t>(model::OrderKind::merge) ||
-      state > static_cast<std::uint8_t>(model::OrderState::failed)) {
+  if (kind < static_cast<std::uint8_t>(model::ManualPlacementKind::move) ||
+      kind > static_cast<std::uint8_t>(model::ManualPlacementKind::merge) ||
+      state > static_cast<std::uint8_t>(model::ManualPlacementState::failed)) {
     in.mark_bad();
   }
   // NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange): it has a fixed type
-  record.id.kind = static_cast<model::OrderKind>(kind);
-  record.state = static_cast<model::OrderState>(state);
+  record.id.kind = static_cast<model::ManualPlacementKind>(kind);
+  record.state = static_cast<model::ManualPlacementState>(state);
   record.from = read_id<model::NodeId>(in);
   record.to = read_id<model::NodeId>(in);
   record.since = base::WallTime::from_milliseconds(static_cast<std::int64_t>(in.u64()));
@@ -329,7 +329,7 @@ std::string directory_key(model::RecoveryId recovery) {
   return key_of(Kind::recovery, recovery.shard.value());
 }
 
-std::string directory_key(model::OrderId order) {
+std::string directory_key(model::ManualPlacementId order) {
   return key_of(Kind::order, order.shard.value()) + static_cast<char>(order.kind);
 }
 
@@ -416,7 +416,7 @@ std::string encode(const model::RecoveryRecord& record) {
   return out;
 }
 
-std::string encode(const model::OrderRecord& record) {
+std::string encode(const model::ManualPlacementRecord& record) {
   std::string out;
   base::Writer writer(out);
   writer.u8(kDirectoryFormat);
@@ -494,7 +494,7 @@ void sort_directory(model::Directory& directory) {
   });
   std::ranges::sort(directory.nodes, {}, &model::NodeRecord::id);
   std::ranges::sort(directory.recoveries, {}, &model::RecoveryRecord::id);
-  std::ranges::sort(directory.orders, {}, &model::OrderRecord::id);
+  std::ranges::sort(directory.orders, {}, &model::ManualPlacementRecord::id);
 }
 
 void encode_bounds(const model::ShardBounds& bounds, std::string& out) {

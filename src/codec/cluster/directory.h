@@ -17,7 +17,7 @@ namespace ostraka::codec {
 [[nodiscard]] std::string directory_key(model::ShardId shard);
 [[nodiscard]] std::string directory_key(model::NodeId node);
 [[nodiscard]] std::string directory_key(model::RecoveryId recovery);
-[[nodiscard]] std::string directory_key(model::OrderId order);
+[[nodiscard]] std::string directory_key(model::ManualPlacementId order);
 // Of next_keyspace and next_shard. Every change of the directory writes it, so that its version is
 // that of the whole.
 inline constexpr base::ByteView kDirectoryHead = "h";
@@ -26,7 +26,7 @@ inline constexpr base::ByteView kDirectoryHead = "h";
 [[nodiscard]] std::string encode(const model::ShardRecord& record);
 [[nodiscard]] std::string encode(const model::NodeRecord& record);
 [[nodiscard]] std::string encode(const model::RecoveryRecord& record);
-[[nodiscard]] std::string encode(const model::OrderRecord& record);
+[[nodiscard]] std::string encode(const model::ManualPlacementRecord& record);
 [[nodiscard]] std::string encode_directory_head(const model::Directory& directory);
 
 // Adds what the key's record says to `directory`, in any order; sort_directory() ends it.

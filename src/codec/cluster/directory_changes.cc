@@ -147,8 +147,8 @@ base::Status replace_record(base::ByteView key, std::optional<base::ByteView> va
       return {};
     case 'o':
       replace(directory.orders,
-              model::OrderId{.shard = model::ShardId(id),
-                             .kind = static_cast<model::OrderKind>(key.back())},
+              model::ManualPlacementId{.shard = model::ShardId(id),
+                                       .kind = static_cast<model::ManualPlacementKind>(key.back())},
               now.orders, by_id);
       return {};
     default:

@@ -63,13 +63,13 @@ model::Directory sample() {
        .cluster_addresses = {{"sessions", "10.0.0.2:6380"}}}};
   directory.recoveries = {
       {.id = {model::ShardId(2)}, .successor = model::ShardId(300), .survivor = replica_nodes[1]}};
-  directory.orders = {{.id = {model::ShardId(2), model::OrderKind::move},
-                       .state = model::OrderState::failed,
+  directory.orders = {{.id = {model::ShardId(2), model::ManualPlacementKind::move},
+                       .state = model::ManualPlacementState::failed,
                        .from = model::NodeId(1),
                        .to = model::NodeId(300),
                        .since = base::WallTime::from_milliseconds(1'766'000'000'000),
                        .reason = "'n4' does not answer"},
-                      {.id = {model::ShardId(2), model::OrderKind::merge},
+                      {.id = {model::ShardId(2), model::ManualPlacementKind::merge},
                        .since = base::WallTime::from_milliseconds(1)}};
   return directory;
 }

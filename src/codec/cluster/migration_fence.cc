@@ -74,14 +74,14 @@ std::optional<FenceReport> read_fence_report(base::ByteView result) {
 }
 
 std::string export_chunks_command(model::KeyspaceId keyspace, base::ByteView position,
-                                  const MigrationPageRequest& wish) {
+                                  const MigrationPageRequest& page_request) {
   const Operation operation{.code = OpCode::export_chunks,
                             .keyspace = keyspace,
-                            .flags = wish.bytes,
-                            .number = static_cast<std::int64_t>(wish.epoch),
-                            .number2 = static_cast<std::int64_t>(wish.pass),
+                            .flags = page_request.bytes,
+                            .number = static_cast<std::int64_t>(page_request.epoch),
+                            .number2 = static_cast<std::int64_t>(page_request.pass),
                             .key = position,
-                            .key2 = wish.cursor};
+                            .key2 = page_request.cursor};
   return command_of({&operation, 1});
 }
 
@@ -92,14 +92,14 @@ MigrationPageRequest read_migration_page_request(const Operation& export_chunks)
           .cursor = export_chunks.key2};
 }
 
-void append_piece(std::string& list, const Piece& piece) {
+void append_chunk(std::string& list, const MigrationChunk& piece) {
   base::Writer out(list);
   out.bytes(piece.key);
   out.bytes(piece.content);
 }
 
 Operation import_chunk_operation(model::KeyspaceId keyspace, std::uint64_t epoch,
-                                 const Piece& piece) {
+                                 const MigrationChunk& piece) {
   return {.code = OpCode::import_chunk,
           .keyspace = keyspace,
           .number = static_cast<std::int64_t>(epoch),

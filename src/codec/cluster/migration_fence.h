@@ -62,24 +62,24 @@ struct MigrationPageRequest {
   base::ByteView cursor = {};
 };
 [[nodiscard]] std::string export_chunks_command(model::KeyspaceId keyspace, base::ByteView position,
-                                                const MigrationPageRequest& wish);
+                                                const MigrationPageRequest& page_request);
 [[nodiscard]] MigrationPageRequest read_migration_page_request(const Operation& export_chunks);
 
 // Only shards know what is in it.
-struct Piece {
+struct MigrationChunk {
   base::ByteView key;
   base::ByteView content;
 };
-void append_piece(std::string& list, const Piece& piece);
+void append_chunk(std::string& list, const MigrationChunk& piece);
 [[nodiscard]] Operation import_chunk_operation(model::KeyspaceId keyspace, std::uint64_t epoch,
-                                               const Piece& piece);
+                                               const MigrationChunk& piece);
 
 // Views point into what was read.
 struct MigrationPage {
   base::ByteView upper = {};   // as of a FenceReport
   base::ByteView cursor = {};  // empty: this shard has no more in this pass
   std::uint64_t keys = 0;      // that it begins
-  std::vector<Piece> pieces = {};
+  std::vector<MigrationChunk> pieces = {};
 };
 // The pieces are those of `list`.
 void write_migration_page(const MigrationPage& page, base::ByteView list, ResultWriter& out);

@@ -114,7 +114,8 @@ enum class OpCode : std::uint8_t {
   // key, value = a command on it, number = so many of its operations are earlier ones: what the
   // others would answer -> array [stamp, log time, their results]. Nothing is done.
   view = 79,
-  has_turn = 80,      // key, value = identifier -> integer 0/1: its claim need not wait any longer
+  is_lock_granted =
+      80,             // key, value = identifier -> integer 0/1: its claim need not wait any longer
   scan_horizon = 81,  // number = a version: walks do not wait for what was staged later
   // key -> nil | bytes: all that it holds, of any type, with its deadline, as put_value takes it
   value_of = 82,
@@ -172,7 +173,7 @@ enum class OpCode : std::uint8_t {
   // the same, value = name, value, ...; key2 = a deadline for each, or nothing -> integer 0/1
   field_put = 128,
   put_value = 129,  // key, value = what value_of gave: in place of what is there -> ok
-  // A range of a whole keyspace, pattern and type as of scan; number = the sum of weight_of_key()
+  // A range of a whole keyspace, pattern and type as of scan; number = the sum of key_check_hash()
   // over the keys that are there: another sum -> the whole command has no effect, result aborted
   check_keys = 130,
   // key, value = score, member, ..., flags kScore* -> integer; kScoreIncrement: the score | nil
@@ -257,9 +258,10 @@ enum class OpCode : std::uint8_t {
   // number2 = the latest and the earliest moment of that. The decision, and the others are done
   // -> ok, its moment, their results
   commit = 174,
-  release = 175,  // key, value = identifier, number = the moment, kRelease* -> ok
-  settle = 176,   // key = anchor, key2 = name: aborts what is not decided -> its moment; 0: aborted
-  forget = 177,   // key = anchor, value = identifier: the decision goes -> ok
+  resolve = 175,  // key, value = identifier, number = the moment, kRelease* -> ok
+  check_status =
+      176,       // key = anchor, key2 = name: aborts what is not decided -> its moment; 0: aborted
+  forget = 177,  // key = anchor, value = identifier: the decision goes -> ok
   // In stage, commit and view; key, expiry_ms = the log time for what follows, 0: now -> ok
   at_time = 178,
   // Alone, or with its like. key = a position, key2 = name: the shard turns everything away ->

@@ -11,7 +11,7 @@ namespace ostraka::codec {
 
 // Why a value is written, where the operation does not say it: `number2` of those below. It has no
 // effect on the state, and is for who listens to events of keys.
-enum class Reason : std::uint8_t {
+enum class WriteReason : std::uint8_t {
   itself = 0,
   part_of_another = 1,  // no event of its own
   incrbyfloat = 2,
@@ -22,18 +22,19 @@ enum class Reason : std::uint8_t {
   georadius = 7,
 };
 
-[[nodiscard]] constexpr std::int64_t because(Reason reason) {
+[[nodiscard]] constexpr std::int64_t encode_write_reason(WriteReason reason) {
   return static_cast<std::int64_t>(reason);
 }
-[[nodiscard]] constexpr Reason reason_of(const Operation& operation) {
+[[nodiscard]] constexpr WriteReason write_reason_of(const Operation& operation) {
   const OpCode code = operation.code;
   const bool has_one = code == OpCode::set || code == OpCode::remove || code == OpCode::expire_at ||
                        code == OpCode::expire_in || code == OpCode::element_put ||
                        code == OpCode::list_push || code == OpCode::sorted_put ||
                        code == OpCode::field_put;
-  return has_one && operation.number2 > 0 && operation.number2 <= because(Reason::georadius)
-             ? static_cast<Reason>(operation.number2)
-             : Reason::itself;
+  return has_one && operation.number2 > 0 &&
+                 operation.number2 <= encode_write_reason(WriteReason::georadius)
+             ? static_cast<WriteReason>(operation.number2)
+             : WriteReason::itself;
 }
 
 }  // namespace ostraka::codec

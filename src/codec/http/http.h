@@ -83,7 +83,7 @@ struct HttpResponse {
   std::vector<std::pair<std::string, std::string>> headers = {};  // further ones; no line breaks
 };
 
-[[nodiscard]] std::string_view reason_of(int status);
+[[nodiscard]] std::string_view write_reason_of(int status);
 
 // The status that tells a client what was wrong with its request.
 [[nodiscard]] int http_status_of(base::ErrorCode code);

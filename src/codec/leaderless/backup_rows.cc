@@ -5,14 +5,14 @@
 namespace ostraka::codec {
 namespace {
 
-constexpr std::uint8_t kGatheredKeyFormat = 1;
+constexpr std::uint8_t kMergedKeyFormat = 1;
 
 }  // namespace
 
-std::string encode(const GatheredKey& key) {
+std::string encode(const MergedKey& key) {
   std::string encoded;
   base::Writer out(encoded);
-  out.u8(kGatheredKeyFormat);
+  out.u8(kMergedKeyFormat);
   out.varint(static_cast<std::uint64_t>(key.expiry_ms));
   for (const std::string& value : key.values) {
     out.bytes(value);
@@ -20,12 +20,12 @@ std::string encode(const GatheredKey& key) {
   return encoded;
 }
 
-std::optional<GatheredKey> decode_gathered_key(base::ByteView encoded) {
+std::optional<MergedKey> decode_merged_key(base::ByteView encoded) {
   base::Reader in(encoded);
-  if (in.u8() != kGatheredKeyFormat) {
+  if (in.u8() != kMergedKeyFormat) {
     return std::nullopt;
   }
-  GatheredKey key{.expiry_ms = static_cast<std::int64_t>(in.varint())};
+  MergedKey key{.expiry_ms = static_cast<std::int64_t>(in.varint())};
   while (in.remaining() > 0) {
     key.values.emplace_back(in.bytes());
   }
@@ -33,7 +33,7 @@ std::optional<GatheredKey> decode_gathered_key(base::ByteView encoded) {
                                                               : std::nullopt;
 }
 
-void write_gathered_rows(const GatheredRows& gathered, ResultWriter& out) {
+void write_merged_key_rows(const MergedKeyRows& gathered, ResultWriter& out) {
   out.array(static_cast<std::uint32_t>(gathered.absent.size()));
   for (const std::string& name : gathered.absent) {
     out.bytes(name);
@@ -41,13 +41,13 @@ void write_gathered_rows(const GatheredRows& gathered, ResultWriter& out) {
   write_mvcc_rows(gathered.rows, out);
 }
 
-std::optional<GatheredRows> read_gathered_rows(base::ByteView results) {
+std::optional<MergedKeyRows> read_merged_key_rows(base::ByteView results) {
   ResultReader reader(results);
   ResultValue names;
   if (!reader.take(names) || names.kind != ValueKind::array) {
     return std::nullopt;
   }
-  GatheredRows gathered;
+  MergedKeyRows gathered;
   for (std::int64_t left = names.integer; left > 0; --left) {
     ResultValue name;
     if (!reader.take(name) || name.kind != ValueKind::bytes) {

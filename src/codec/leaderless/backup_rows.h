@@ -14,23 +14,23 @@
 namespace ostraka::codec {
 
 // Members that are away are left out, and named.
-inline constexpr std::uint32_t kGatherSkipsAbsent = 1;
+inline constexpr std::uint32_t kMergeSkipsAbsent = 1;
 
 // The value of a row: what clients can see of a key. It is stored in backups.
-struct GatheredKey {
+struct MergedKey {
   std::int64_t expiry_ms = 0;            // 0: none
   std::vector<std::string> values = {};  // at least one; the last is the one that GET gives
-  friend bool operator==(const GatheredKey&, const GatheredKey&) = default;
+  friend bool operator==(const MergedKey&, const MergedKey&) = default;
 };
-[[nodiscard]] std::string encode(const GatheredKey& key);
-[[nodiscard]] std::optional<GatheredKey> decode_gathered_key(base::ByteView encoded);
+[[nodiscard]] std::string encode(const MergedKey& key);
+[[nodiscard]] std::optional<MergedKey> decode_merged_key(base::ByteView encoded);
 
-struct GatheredRows {
+struct MergedKeyRows {
   std::vector<std::string> absent = {};  // names of members
   MvccRows rows = {};                    // records; their keys are positions on the ring
 };
-void write_gathered_rows(const GatheredRows& gathered, ResultWriter& out);
+void write_merged_key_rows(const MergedKeyRows& gathered, ResultWriter& out);
 // Views point into `results`. None when they are something else.
-[[nodiscard]] std::optional<GatheredRows> read_gathered_rows(base::ByteView results);
+[[nodiscard]] std::optional<MergedKeyRows> read_merged_key_rows(base::ByteView results);
 
 }  // namespace ostraka::codec

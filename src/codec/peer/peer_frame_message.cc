@@ -178,9 +178,9 @@ void encode_message(const protocol::Message& m, std::string& out) {
   if ((fields & kCommit) != 0) {
     writer.varint(zigzag(static_cast<std::int64_t>(m.commit.value() - m.index.value())));
   }
-  const std::pair<std::uint64_t, std::uint64_t> behind_commit[] = {
+  const std::pair<std::uint64_t, std::uint64_t> after_commit[] = {
       {kHintIndex, m.hint_index.value()}, {kHintTerm, m.hint_term.value()}, {kContext, m.context}};
-  for (const auto& [bit, value] : behind_commit) {
+  for (const auto& [bit, value] : after_commit) {
     if ((fields & bit) != 0) {
       writer.varint(value);
     }

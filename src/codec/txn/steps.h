@@ -135,7 +135,7 @@ struct ResolveStep {
   Resolution resolution = {};
 
   [[nodiscard]] Operation encode() const {
-    return {.code = OpCode::release,
+    return {.code = OpCode::resolve,
             .keyspace = keyspace,
             .flags = resolution.flags(),
             .number = resolution.timestamp,
@@ -158,7 +158,7 @@ struct CheckStatusStep {
   base::ByteView name = {};
 
   [[nodiscard]] Operation encode() const {
-    return {.code = OpCode::settle, .keyspace = keyspace, .key = key, .key2 = name};
+    return {.code = OpCode::check_status, .keyspace = keyspace, .key = key, .key2 = name};
   }
   [[nodiscard]] static CheckStatusStep decode(const Operation& step) {
     return {.keyspace = step.keyspace, .key = step.key, .name = step.key2};

@@ -94,7 +94,7 @@ std::optional<LockConflict> read_lock_conflict(base::ByteView results) {
   return refusal;
 }
 
-std::uint64_t weight_of_key(const Operation& check, base::ByteView key) {
+std::uint64_t key_check_hash(const Operation& check, base::ByteView key) {
   return (check.flags & kCheckCount) != 0 ? 1 : base::hash64(key);
 }
 
@@ -107,13 +107,13 @@ bool changes_locks(base::ByteView command) {
 bool is_low_priority(base::ByteView command) {
   // Of fewer than 128 operations that is the first code: plain commands are not decoded for this.
   const auto code = static_cast<std::uint8_t>(command.size() > 2 ? command[2] : 0);
-  if (code != std::to_underlying(OpCode::release) && code != std::to_underlying(OpCode::forget)) {
+  if (code != std::to_underlying(OpCode::resolve) && code != std::to_underlying(OpCode::forget)) {
     return false;
   }
   Operation first;
   return CommandReader(command).next(first).value_or(false) &&
          (first.code == OpCode::forget ||
-          (first.code == OpCode::release && (first.flags & kResolveDeferrable) != 0));
+          (first.code == OpCode::resolve && (first.flags & kResolveDeferrable) != 0));
 }
 
 base::Result<std::vector<Operation>> operations_of(base::ByteView command) {

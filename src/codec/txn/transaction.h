@@ -95,8 +95,8 @@ void write_lock_conflict(const LockConflict& refusal, ResultWriter& out);
 [[nodiscard]] std::optional<LockConflict> read_lock_conflict(base::ByteView results);
 
 // What key_version says of a key with this stamp.
-[[nodiscard]] constexpr std::int64_t version_in(std::int64_t stamp) {
-  return stamp > 0 ? stamp : 0;
+[[nodiscard]] constexpr std::int64_t key_version_from(std::int64_t read_version) {
+  return read_version > 0 ? read_version : 0;
 }
 
 // Of what is about transactions, and not about values.
@@ -121,13 +121,13 @@ void write_lock_conflict(const LockConflict& refusal, ResultWriter& out);
          code == OpCode::random_key || code == OpCode::flush_keyspace ||
          code == OpCode::swap_keyspaces || is_shard_operation(code);
 }
-[[nodiscard]] constexpr bool is_guard(OpCode code) {
+[[nodiscard]] constexpr bool is_read_set_check(OpCode code) {
   return code == OpCode::check_version || code == OpCode::check_element ||
          code == OpCode::set_if_absent_all || code == OpCode::check_keys;
 }
 // Flag of check_keys: only how many there are.
 inline constexpr std::uint32_t kCheckCount = 4;
-[[nodiscard]] std::uint64_t weight_of_key(const Operation& check, base::ByteView key);
+[[nodiscard]] std::uint64_t key_check_hash(const Operation& check, base::ByteView key);
 // Its result and its effect do not depend on what is there, nor on the time.
 [[nodiscard]] constexpr bool is_blind_write(const Operation& operation) {
   return (operation.code == OpCode::set && operation.flags == 0 && operation.expiry_ms == 0) ||

@@ -10,9 +10,9 @@ namespace ostraka::engine_rocksdb {
 namespace {
 
 // In one `idle_interval`. Below it even merging at two files costs a few per cent of a core.
-constexpr std::size_t kRestingBytesMax = std::size_t{512} << 10;
+constexpr std::size_t kIdleBytesMax = std::size_t{512} << 10;
 // Each byte is written once by a flush and two to four times by merges.
-constexpr std::int64_t kPacePerByte = 6;
+constexpr std::int64_t kRatePerByte = 6;
 // That wait to be looked at; the space of others comes back with the usual merges.
 constexpr std::size_t kRemovedRangesMax = 1024;
 // Copies leave one after the other, and each merge rewrites those that are still there. So under
@@ -25,7 +25,7 @@ constexpr int kRemovedIntervalsMax = 30;
 
 std::int64_t background_rate(std::size_t written_bytes, base::Duration time) {
   const std::int64_t wanted =
-      static_cast<std::int64_t>(written_bytes) * kPacePerByte * 1000 / time.as_milliseconds();
+      static_cast<std::int64_t>(written_bytes) * kRatePerByte * 1000 / time.as_milliseconds();
   return std::clamp(wanted, kBackgroundRateMin, kBackgroundRateMax);
 }
 
@@ -37,9 +37,9 @@ void WriteLoad::add(const Batch& batch) {
   }
 }
 
-bool WriteLoad::is_light() const { return written_bytes_ <= kRestingBytesMax; }
+bool WriteLoad::is_light() const { return written_bytes_ <= kIdleBytesMax; }
 
-std::int64_t WriteLoad::wanted_pace() const { return background_rate(written_bytes_, interval_); }
+std::int64_t WriteLoad::wanted_rate() const { return background_rate(written_bytes_, interval_); }
 
 std::vector<port::FamilyRange> WriteLoad::take_removed(bool at_once) {
   if (removed_ranges_.empty()) {

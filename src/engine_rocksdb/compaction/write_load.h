@@ -27,7 +27,7 @@ class WriteLoad {
   // So little was written that eager compaction is cheap.
   [[nodiscard]] bool is_light() const;
   // For background work, in bytes a second.
-  [[nodiscard]] std::int64_t wanted_pace() const;
+  [[nodiscard]] std::int64_t wanted_rate() const;
   // The removed ranges that are due for compaction; all of them if `at_once`. Call it once an
   // interval.
   [[nodiscard]] std::vector<port::FamilyRange> take_removed(bool at_once);

@@ -9,9 +9,9 @@
 
 namespace ostraka::engine_rocksdb {
 
-base::Result<port::Verified> verify_from(Database& database, const port::EnginePosition& from,
-                                         std::uint64_t bytes_max) {
-  port::Verified verified;
+base::Result<port::VerifyProgress> verify_from(Database& database, const port::EnginePosition& from,
+                                               std::uint64_t bytes_max) {
+  port::VerifyProgress verified;
   rocksdb::ReadOptions options;
   options.fill_cache = false;
   for (const port::Family family : kFamilies) {

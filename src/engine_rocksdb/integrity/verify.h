@@ -10,8 +10,8 @@
 namespace ostraka::engine_rocksdb {
 
 // As Engine::verify. The caller holds a Database::Use.
-[[nodiscard]] base::Result<port::Verified> verify_from(Database& database,
-                                                       const port::EnginePosition& from,
-                                                       std::uint64_t bytes_max);
+[[nodiscard]] base::Result<port::VerifyProgress> verify_from(Database& database,
+                                                             const port::EnginePosition& from,
+                                                             std::uint64_t bytes_max);
 
 }  // namespace ostraka::engine_rocksdb

@@ -13,7 +13,7 @@ rocksdb::ColumnFamilyHandle* handle_of(port::Family family) {
   return &handles[static_cast<std::size_t>(family)];
 }
 
-bool behind_end(base::ByteView key) {
+bool after_end(base::ByteView key) {
   // The first byte decides for all keys but the strangest.
   return !key.empty() && key.front() == '\xff' && key >= end_of_keys();
 }
@@ -64,7 +64,7 @@ const std::string& end_of_keys() {
 
 void Batch::put(port::Family family, base::ByteView key, base::ByteView value) {
   refused_ =
-      refused_ || behind_end(key) || !batch_.Put(handle_of(family), slice(key), slice(value)).ok();
+      refused_ || after_end(key) || !batch_.Put(handle_of(family), slice(key), slice(value)).ok();
 }
 
 void Batch::remove(port::Family family, base::ByteView key) {

@@ -65,7 +65,7 @@ void set_compaction(rocksdb::Options& to, const Options& options) {
 }
 
 // What clients notice of flushes and merges.
-void set_disk_manners(rocksdb::Options& to) {
+void set_io_limits(rocksdb::Options& to) {
   // To the disk as soon as it is in the page cache, not all of a file at its end.
   to.bytes_per_sync = std::uint64_t{256} << 10;
   // A disk that is told what becomes free (discard) does nothing else meanwhile: 20 to 40 ms for a
@@ -120,7 +120,7 @@ rocksdb::Options make_options(const Location& location, const Options& options,
   set_compaction(to, options);
   to.disable_auto_compactions = !location.compactions || !compacts;
   to.rate_limiter = std::move(pace);  // how fast is decided in WriteLoad, by what is written
-  set_disk_manners(to);
+  set_io_limits(to);
   set_formats(to);
   set_housekeeping(to);
   return to;

@@ -49,8 +49,8 @@ class RocksEngine final : public port::Engine {
                                               port::WriteBatch& extra) override;
   void replace_all(std::vector<port::FamilyRange> ranges, std::vector<port::TableFile> tables,
                    OnFlushed on_done) override;
-  [[nodiscard]] base::Result<port::Verified> verify(const port::EnginePosition& from,
-                                                    std::uint64_t bytes_max) override;
+  [[nodiscard]] base::Result<port::VerifyProgress> verify(const port::EnginePosition& from,
+                                                          std::uint64_t bytes_max) override;
   [[nodiscard]] port::EngineStats stats() override;
   [[nodiscard]] std::uint64_t approximate_bytes(const port::FamilyRange& range) override;
   [[nodiscard]] std::uint64_t epoch() const override { return epoch_; }

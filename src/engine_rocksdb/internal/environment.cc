@@ -21,7 +21,7 @@ namespace {
 using Name = std::array<char, 24>;  // "000012.blob" and its like; longer ones are cut
 
 constinit thread_local Name last_read = {};
-constinit thread_local const std::atomic<std::uint64_t>* merging_thread = nullptr;
+constinit thread_local const std::atomic<std::uint64_t>* compaction_thread = nullptr;
 
 constexpr std::uint64_t kSpareMax = std::uint64_t{64} << 20;
 constexpr std::uint64_t kSpareShare = 10;
@@ -71,10 +71,10 @@ class NamedFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
 };
 
 // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of the text in an IOStatus
-class MergeOutput final : public rocksdb::FSWritableFileOwnerWrapper {
+class CompactionOutput final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
-  MergeOutput(std::unique_ptr<rocksdb::FSWritableFile> file, std::string path,
-              const std::atomic<std::uint64_t>& left_to_others)
+  CompactionOutput(std::unique_ptr<rocksdb::FSWritableFile> file, std::string path,
+                   const std::atomic<std::uint64_t>& left_to_others)
       : FSWritableFileOwnerWrapper(std::move(file)),
         path_(std::move(path)),
         left_to_others_(left_to_others) {}
@@ -126,13 +126,13 @@ class Files final : public rocksdb::FileSystemWrapper {
                                     std::unique_ptr<rocksdb::FSWritableFile>* file,
                                     rocksdb::IODebugContext* debug) override {
     rocksdb::IOStatus status = open_for_writing(path, options, file, debug);
-    if (status.ok() && merging_thread != nullptr) {
+    if (status.ok() && compaction_thread != nullptr) {
       if (path.ends_with(".sst") && !reserve_empty_table(path)) {
         file->reset();
         ::unlink(path.c_str());
         return rocksdb::IOStatus::NoSpace("no space for the output of a compaction");
       }
-      *file = std::make_unique<MergeOutput>(std::move(*file), path, *merging_thread);
+      *file = std::make_unique<CompactionOutput>(std::move(*file), path, *compaction_thread);
     }
     return status;
   }
@@ -200,7 +200,7 @@ DiskSpace disk_space_at(const std::string& path) {
 }
 
 void set_compaction_thread(const std::atomic<std::uint64_t>* left_to_others) {
-  merging_thread = left_to_others;
+  compaction_thread = left_to_others;
 }
 
 std::string last_file_read() { return last_read.data(); }

@@ -114,7 +114,7 @@ base::ByteView Iterator::key() const {
 }
 
 base::ByteView Iterator::value() const {
-  OSTRAKA_ASSERT(valid() && !is_gap(), "read an invalid iterator");
+  OSTRAKA_ASSERT(valid() && !is_in_tombstone_run(), "read an invalid iterator");
   return view(native_->value());
 }
 

@@ -45,7 +45,7 @@ class Iterator final : public port::EngineIterator {
   [[nodiscard]] bool valid() const override {
     return native_ != nullptr && (gap_.has_value() || native_->Valid());
   }
-  [[nodiscard]] bool is_gap() const override { return gap_.has_value(); }
+  [[nodiscard]] bool is_in_tombstone_run() const override { return gap_.has_value(); }
   [[nodiscard]] base::ByteView key() const override;
   [[nodiscard]] base::ByteView value() const override;
   [[nodiscard]] base::Status status() const override;

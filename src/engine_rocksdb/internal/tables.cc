@@ -55,7 +55,7 @@ class RangeExport {
         OSTRAKA_TRY(begin(range.family));
       }
       OSTRAKA_TRY(to_status(writer_->Put(it->key(), it->value())));
-      keep_pace(it->key().size() + it->value().size());
+      throttle(it->key().size() + it->value().size());
       if (writer_->FileSize() >= target_.table_bytes_max) {
         OSTRAKA_TRY(end());
       }
@@ -68,7 +68,7 @@ class RangeExport {
   using Clock = std::chrono::steady_clock;
 
   // In steps of a fraction of a millisecond: a reactor that wakes on this processor waits for one.
-  void keep_pace(std::size_t bytes) {
+  void throttle(std::size_t bytes) {
     constexpr std::size_t kStepBytes = std::size_t{32} << 10;
     // What a pause took beyond this is not made up for; and hurry() is noticed within it.
     constexpr std::chrono::milliseconds kSlack(10);
@@ -76,7 +76,7 @@ class RangeExport {
     if (unbooked_ < kStepBytes || target_.pace.is_unlimited()) {
       return;
     }
-    const base::Duration takes = target_.pace.book(std::exchange(unbooked_, 0));
+    const base::Duration takes = target_.pace.reserve_time(std::exchange(unbooked_, 0));
     due_ = std::max(due_, Clock::now() - kSlack) + std::chrono::nanoseconds(takes.as_nanoseconds());
     while (Clock::now() < due_ && !target_.pace.is_unlimited() && !database_.retired()) {
       std::this_thread::sleep_until(std::min(due_, Clock::now() + kSlack));

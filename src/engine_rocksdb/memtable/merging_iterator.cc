@@ -68,8 +68,8 @@ void MergingIterator::place(const Key& key, bool with_key) {
     return order < 0 || (with_key && order == 0);
   };
   for (Cursor& cursor : cursors_) {
-    const auto first_behind = std::ranges::partition_point(*cursor.run, before);
-    cursor.at = static_cast<std::size_t>(first_behind - cursor.run->begin());
+    const auto first_after = std::ranges::partition_point(*cursor.run, before);
+    cursor.at = static_cast<std::size_t>(first_after - cursor.run->begin());
   }
 }
 

@@ -159,7 +159,7 @@ std::string change_passwords(User& user, base::ByteView rule) {
 }
 
 // Rules that are words. False: it is none of them.
-bool apply_word(const CommandCatalog& catalog, User& user, std::string_view word) {
+bool apply_keyword_rule(const CommandCatalog& catalog, User& user, std::string_view word) {
   if (word == "on" || word == "off") {
     user.is_on = word == "on";
   } else if (word == "nopass" || word == "resetpass") {
@@ -250,7 +250,7 @@ std::string password_hash(base::ByteView password) {
 
 std::string apply_rule(const CommandCatalog& catalog, User& user, base::ByteView rule) {
   const std::string word = lower(rule);
-  if (apply_word(catalog, user, word)) {
+  if (apply_keyword_rule(catalog, user, word)) {
     return {};
   }
   if (word == "resetdbs" || word.starts_with("db=")) {

@@ -14,8 +14,8 @@ constexpr base::Duration kTimeout = base::Duration::seconds(2);
 
 }  // namespace
 
-MemoryShare::MemoryShare(ClientMemory& memory, MemoryConsumer& holder)
-    : memory_(memory), holder_(holder), id_(++memory.last_id_) {}
+MemoryShare::MemoryShare(ClientMemory& memory, MemoryConsumer& consumer)
+    : memory_(memory), consumer_(consumer), id_(++memory.last_id_) {}
 
 MemoryShare::~MemoryShare() { memory_.forget(*this); }
 
@@ -43,7 +43,7 @@ bool MemoryShare::reserve(std::size_t bytes) {
 ClientMemory::ClientMemory(port::Executor& executor, std::size_t limit_bytes)
     : executor_(executor),
       limit_(limit_bytes),
-      timer_(executor.make_timer([this] { relieve(); })) {}
+      timer_(executor.make_timer([this] { reclaim(); })) {}
 
 ClientMemory::~ClientMemory() {
   OSTRAKA_ASSERT(shares_.empty() && waiting_.empty(), "the shares are destroyed before the budget");
@@ -98,7 +98,7 @@ MemoryShare* ClientMemory::longest_idle(bool waits) const {
     if (share->waits() != waits) {
       continue;
     }
-    if (const base::Instant progress = share->holder_.last_progress(); progress < oldest) {
+    if (const base::Instant progress = share->consumer_.last_progress(); progress < oldest) {
       oldest = progress;
       found = share;
     }
@@ -106,10 +106,10 @@ MemoryShare* ClientMemory::longest_idle(bool waits) const {
   return found;
 }
 
-void ClientMemory::cut(MemoryShare& share) {
+void ClientMemory::evict(MemoryShare& share) {
   ++evicted_;
   forget(share);
-  share.holder_.evict_for_memory();
+  share.consumer_.evict_for_memory();
 }
 
 // What is held already cannot be refused.
@@ -118,7 +118,7 @@ void ClientMemory::make_room() {
     MemoryShare* share = longest_idle(false);
     share = share == nullptr ? longest_idle(true) : share;
     OSTRAKA_ASSERT(share != nullptr, "a share either waits or does not");
-    cut(*share);
+    evict(*share);
   }
 }
 
@@ -128,11 +128,11 @@ void ClientMemory::serve_waiting() {
     waiting_.pop_front();
     set(share, share.wanted_);
     share.wanted_ = 0;
-    share.holder_.on_memory_reserved();
+    share.consumer_.on_memory_reserved();
   }
 }
 
-void ClientMemory::relieve() {
+void ClientMemory::reclaim() {
   serve_waiting();
   if (waiting_.empty()) {
     return;
@@ -141,9 +141,9 @@ void ClientMemory::relieve() {
   MemoryShare* const idle = longest_idle(false);
   if (idle == nullptr) {
     // All that hold something wait for more: nobody would ever go on.
-    cut(*longest_idle(true));
-  } else if (now - idle->holder_.last_progress() >= kTimeout) {
-    cut(*idle);
+    evict(*longest_idle(true));
+  } else if (now - idle->consumer_.last_progress() >= kTimeout) {
+    evict(*idle);
   }
   timer_->arm(now + kCheckInterval);
 }

@@ -38,7 +38,7 @@ class MemoryShare {
   // Up to here nothing is counted.
   static constexpr std::size_t kUncountedBytes = 64U << 10;
 
-  MemoryShare(ClientMemory& memory, MemoryConsumer& holder);
+  MemoryShare(ClientMemory& memory, MemoryConsumer& consumer);
   ~MemoryShare();
   MemoryShare(const MemoryShare&) = delete;
   MemoryShare& operator=(const MemoryShare&) = delete;
@@ -61,7 +61,7 @@ class MemoryShare {
   void change(std::size_t counted);
 
   ClientMemory& memory_;
-  MemoryConsumer& holder_;
+  MemoryConsumer& consumer_;
   std::uint64_t id_;
   std::size_t bytes_ = 0;
   std::size_t wanted_ = 0;  // not 0: waits for so much in all
@@ -94,8 +94,8 @@ class ClientMemory {
   void forget(MemoryShare& share);
   void make_room();
   void serve_waiting();
-  void relieve();
-  void cut(MemoryShare& share);
+  void reclaim();
+  void evict(MemoryShare& share);
   // The one without progress for longest, of those that wait or of the others; null: none.
   [[nodiscard]] MemoryShare* longest_idle(bool waits) const;
 

@@ -18,7 +18,7 @@ ostraka_module(
     connection/slow_commands.cc
     connection/watched_keys.cc
     pubsub/keyspace_notifications.cc
-    pubsub/key_change_feed.cc
+    pubsub/keyspace_notifier.cc
     tracking/tracking.cc
     acl/command_catalog.cc
     command/argument_docs.cc
@@ -130,7 +130,7 @@ ostraka_module(
     cluster/cluster_view.h
     command_table.h
     pubsub/keyspace_notifications.h
-    pubsub/key_change_feed.h
+    pubsub/keyspace_notifier.h
     tracking/tracking.h
     options.h
     script/script_runner.h

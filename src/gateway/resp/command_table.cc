@@ -265,8 +265,8 @@ namespace {
 
 // Behind a word that says how many there are, and that may stand behind the destination, a script,
 // or the timeout of a command that waits.
-KeyPositions counted_keys(Arguments args, bool has_destination, bool has_word_in_front) {
-  const std::size_t at = has_destination || has_word_in_front ? 2 : 1;
+KeyPositions counted_keys(Arguments args, bool has_destination, bool has_leading_argument) {
+  const std::size_t at = has_destination || has_leading_argument ? 2 : 1;
   const auto count = codec::parse_resp_integer(args[at]);
   if (!count || *count < 1 || static_cast<std::uint64_t>(*count) >= args.size() - at) {
     return {};

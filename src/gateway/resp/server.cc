@@ -72,12 +72,12 @@ class Server::Impl final : public ConnectionOwner {
       return;  // its keyspace is named, not numbered
     }
     const DatabaseMigrations::MigrationEvent news =
-        context_.moves.look(context_.router, context_.executor.now());
+        context_.moves.detect_changes(context_.router, context_.executor.now());
     if (news == DatabaseMigrations::MigrationEvent::none) {
       return;
     }
     context_.pause.ask_always();
-    if (news == DatabaseMigrations::MigrationEvent::of_places) {
+    if (news == DatabaseMigrations::MigrationEvent::location_changed) {
       context_.tracking.on_all_written();
     }
     each_connection([](Connection& connection) { connection.on_databases_changed(); });
@@ -153,12 +153,12 @@ class Server::Impl final : public ConnectionOwner {
 
   // Says why before it closes, as Redis does.
   void refuse(std::unique_ptr<port::Stream> stream) {
-    class Deaf final : public port::StreamHandler {
+    class DiscardingHandler final : public port::StreamHandler {
      public:
       std::size_t on_bytes(base::ByteView bytes) override { return bytes.size(); }
       void on_closed(const base::Error& /*reason*/) override {}
     };
-    static Deaf deaf;
+    static DiscardingHandler deaf;
     stream->start(deaf);
     stream->write(base::ByteView("-ERR max number of clients reached\r\n"));
     stream->close();

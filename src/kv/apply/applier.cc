@@ -27,7 +27,7 @@ constexpr std::size_t kArenaKept = std::size_t{4} << 20;
 base::Status Applier::apply(std::span<const port::LogEntry> entries, ApplyListener& listener) {
   OSTRAKA_TRY(state_.buffer.check_epoch());
   if (!state_.buffer.is_writing()) {
-    OSTRAKA_TRY(state_.buffer.settle());
+    OSTRAKA_TRY(state_.buffer.wait_for_write());
   }
   OSTRAKA_TRY(flush_if_full());  // nothing new while the engine does not take what waits
   for (const port::LogEntry& entry : entries) {
@@ -53,9 +53,9 @@ base::Status Applier::flush_if_full() {
   if (state_.buffer.is_writing() && state_.buffer.waiting_bytes() <= 2 * limit) {
     return {};
   }
-  OSTRAKA_TRY(state_.buffer.settle());
+  OSTRAKA_TRY(state_.buffer.wait_for_write());
   state_.begin_write();
-  return state_.buffer.is_writing() ? base::Status() : state_.buffer.settle();
+  return state_.buffer.is_writing() ? base::Status() : state_.buffer.wait_for_write();
 }
 
 base::Status Applier::apply_one(const port::LogEntry& entry, ApplyListener& listener) {
@@ -105,7 +105,7 @@ base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& lis
   if (header.type == codec::EntryType::merge_shards) {
     OSTRAKA_TRY(prepare_merge(reader, listener));
   }
-  if (state_.mvcc.is_kept() && state_.locks.shard_lock().has_value() &&
+  if (state_.mvcc.is_retained() && state_.locks.shard_lock().has_value() &&
       header.type == codec::EntryType::commands) [[unlikely]] {
     OSTRAKA_TRY(prepare_flush(reader, entry.meta.index, listener));
   }
@@ -425,7 +425,7 @@ void Applier::deliver(ApplyListener& listener) {
     listener.on_awaited({kAwaitedByTransactions});
   }
   if (state_.changes.has_any()) {
-    state_.changes.tell();
+    state_.changes.notify();
   }
 }
 

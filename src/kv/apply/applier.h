@@ -9,7 +9,7 @@
 #include "kv/apply/sessions.h"
 #include "kv/mvcc/mvcc_flush.h"
 #include "kv/state/shard_state.h"
-#include "kv/txn/steps.h"
+#include "kv/txn/participant.h"
 #include "port/log_store.h"
 
 #include <cstdint>

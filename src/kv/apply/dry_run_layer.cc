@@ -24,7 +24,7 @@ std::optional<model::Serial> DryRunLayer::begin_entry(model::SessionId session, 
                                                       std::uint32_t count) {
   index_ = index_.next();
   {
-    const Overlay::Turn turn(overlay_, log_time_);
+    const Overlay::Scope turn(overlay_, log_time_);
     state_.begin_entry();
   }
   auto tried = tried_.find(session);
@@ -57,7 +57,7 @@ base::Status DryRunLayer::execute(base::ByteView command, std::string& results) 
     out.failure(codec::Failure::wrong_shard);
     return {};
   }
-  const Overlay::Turn turn(overlay_, log_time_);
+  const Overlay::Scope turn(overlay_, log_time_);
   std::swap(state_.locks.refusals, refusals_);
   base::Status status = steps_.execute(decoded_, index_ + state_.meta.merge.version_offset, out);
   std::swap(state_.locks.refusals, refusals_);

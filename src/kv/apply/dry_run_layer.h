@@ -5,9 +5,9 @@
 
 #include "kv/apply/overlay.h"
 #include "kv/apply/sessions.h"
+#include "kv/dry_run.h"
 #include "kv/state/shard_state.h"
-#include "kv/trial.h"
-#include "kv/txn/steps.h"
+#include "kv/txn/participant.h"
 
 #include <map>
 #include <string>

@@ -1,9 +1,10 @@
 // A trial says what the next entries will do, and leaves nothing behind.
+#include "kv/dry_run.h"
+
 #include "base/prng.h"
 #include "codec/types/collection.h"
 #include "codec/types/score.h"
 #include "kv/test_world.h"
-#include "kv/trial.h"
 
 #include <gtest/gtest.h>
 

@@ -23,12 +23,12 @@ base::Status Operations::execute(std::span<const Operation> operations, model::L
     out.failure(state_.meta.extent.rejection_of(operations));
     return {};
   }
-  OSTRAKA_ASSIGN(const bool passed, check_guards(operations, out));
+  OSTRAKA_ASSIGN(const bool passed, check_read_set(operations, out));
   return passed ? perform_all(operations, index, out) : base::Status();
 }
 
-base::Result<bool> Operations::check_guards(std::span<const Operation> operations, Writer& out) {
-  OSTRAKA_ASSIGN(const Operation* const guard, failing_guard(operations));
+base::Result<bool> Operations::check_read_set(std::span<const Operation> operations, Writer& out) {
+  OSTRAKA_ASSIGN(const Operation* const guard, first_failed_check(operations));
   if (guard != nullptr) {
     guard->code != OpCode::set_if_absent_all ? out.aborted() : out.integer(0);
   }
@@ -79,10 +79,10 @@ bool Operations::holds_all(std::span<const Operation> operations) const {
   return true;
 }
 
-base::Result<const codec::Operation*> Operations::failing_guard(
+base::Result<const codec::Operation*> Operations::first_failed_check(
     std::span<const Operation> operations) {
   for (const Operation& operation : operations) {
-    if (!codec::is_guard(operation.code)) [[likely]] {
+    if (!codec::is_read_set_check(operation.code)) [[likely]] {
       continue;
     }
     if (operation.code == OpCode::check_element || operation.code == OpCode::check_keys) {

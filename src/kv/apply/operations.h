@@ -75,8 +75,8 @@ class Operations {
                                      model::LogIndex index, codec::ResultWriter& out);
   // The three parts of that. A guard that does not hold writes the answer of the whole command.
   [[nodiscard]] bool holds_all(std::span<const codec::Operation> operations) const;
-  [[nodiscard]] base::Result<bool> check_guards(std::span<const codec::Operation> operations,
-                                                codec::ResultWriter& out);
+  [[nodiscard]] base::Result<bool> check_read_set(std::span<const codec::Operation> operations,
+                                                  codec::ResultWriter& out);
   [[nodiscard]] base::Status perform_all(std::span<const codec::Operation> operations,
                                          model::LogIndex index, codec::ResultWriter& out);
   // Whether the key, or a field of it, has a deadline.
@@ -100,7 +100,8 @@ class Operations {
   using Writer = codec::ResultWriter;
 
   // The guard that fails first, or null.
-  [[nodiscard]] base::Result<const Operation*> failing_guard(std::span<const Operation> operations);
+  [[nodiscard]] base::Result<const Operation*> first_failed_check(
+      std::span<const Operation> operations);
   // Says which keys that changes, and why.
   [[nodiscard]] base::Status perform_watched(std::span<const Operation> operations, Writer& out);
   // The one place that knows what every operation does; codec knows which ones there are.

@@ -10,7 +10,7 @@ Overlay::Overlay(ShardState& state)
       batch_(state.engine.new_batch()),
       expiry_min_(state.expiry_min) {}
 
-Overlay::Turn::Turn(Overlay& overlay, base::WallTime log_time)
+Overlay::Scope::Scope(Overlay& overlay, base::WallTime log_time)
     : overlay_(overlay), observers_(overlay.state_.enter_dry_run()) {
   ShardState& state = overlay.state_;
   overlay.log_time_ = log_time;
@@ -20,7 +20,7 @@ Overlay::Turn::Turn(Overlay& overlay, base::WallTime log_time)
   overlay.exchange();
 }
 
-Overlay::Turn::~Turn() {
+Overlay::Scope::~Scope() {
   ShardState& state = overlay_.state_;
   overlay_.exchange();
   state.buffer.elements.end_dry_run(overlay_.elements_);

@@ -21,12 +21,12 @@ class Overlay {
 
   // As long as it lives, operations see the overlay and write into it, at this log time. Nobody is
   // told of changes, and a read that is under way does not notice.
-  class Turn {
+  class Scope {
    public:
-    Turn(Overlay& overlay, base::WallTime log_time);
-    Turn(const Turn&) = delete;
-    Turn& operator=(const Turn&) = delete;
-    ~Turn();
+    Scope(Overlay& overlay, base::WallTime log_time);
+    Scope(const Scope&) = delete;
+    Scope& operator=(const Scope&) = delete;
+    ~Scope();
 
    private:
     Overlay& overlay_;

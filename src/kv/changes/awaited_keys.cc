@@ -30,12 +30,13 @@ void AwaitedKeys::remove(std::uint64_t number) {
   }
 }
 
-void AwaitedKeys::look_at(base::ByteView stored_key) {
+void AwaitedKeys::note_if_awaited(base::ByteView stored_key) {
   const auto key = versioned::decode_key(stored_key);
   if (!key.has_value()) {
     return;
   }
-  const std::uint64_t number = number_of(keyspaces_.seen_as(key->prefix.keyspace), key->user_key);
+  const std::uint64_t number =
+      number_of(keyspaces_.logical_keyspace_of(key->prefix.keyspace), key->user_key);
   if (waits_for_.contains(number) && (written_.empty() || written_.back() != number)) {
     written_.push_back(number);
   }

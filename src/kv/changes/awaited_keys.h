@@ -28,7 +28,7 @@ class AwaitedKeys {
   // waits.
   void note(base::ByteView stored_key) {
     if (!waits_for_.empty()) {
-      look_at(stored_key);
+      note_if_awaited(stored_key);
     }
   }
   [[nodiscard]] bool has_any() const { return !waits_for_.empty(); }
@@ -38,7 +38,7 @@ class AwaitedKeys {
   [[nodiscard]] std::vector<std::uint64_t> take_written();
 
  private:
-  void look_at(base::ByteView stored_key);
+  void note_if_awaited(base::ByteView stored_key);
 
   const Keyspaces& keyspaces_;
   std::unordered_map<std::uint64_t, std::uint32_t> waits_for_;  // how many do

@@ -16,7 +16,7 @@ namespace {
 using codec::DataType;
 using codec::OpCode;
 using codec::Operation;
-using codec::Reason;
+using codec::WriteReason;
 
 struct Row {
   OpCode code;
@@ -81,22 +81,22 @@ std::string_view name_of_range(const Operation& operation) {
   return has_flag(operation, codec::kSortedByName) ? "zremrangebylex" : "zremrangebyrank";
 }
 
-EventName by_reason(Reason reason) {
+EventName by_reason(WriteReason reason) {
   switch (reason) {
-    case Reason::incrbyfloat:
+    case WriteReason::incrbyfloat:
       return {EventKind::string, "incrbyfloat"};
-    case Reason::hincrbyfloat:
+    case WriteReason::hincrbyfloat:
       return {EventKind::hash, "hincrbyfloat"};
-    case Reason::restore:
+    case WriteReason::restore:
       return {EventKind::generic, "restore"};
-    case Reason::sort:
+    case WriteReason::sort:
       return {EventKind::list, "sortstore"};
-    case Reason::geosearch:
+    case WriteReason::geosearch:
       return {EventKind::sorted_set, "geosearchstore"};
-    case Reason::georadius:
+    case WriteReason::georadius:
       return {EventKind::sorted_set, "georadiusstore"};
-    case Reason::itself:
-    case Reason::part_of_another:
+    case WriteReason::itself:
+    case WriteReason::part_of_another:
       break;
   }
   return {};
@@ -114,7 +114,7 @@ EventName by_flags(const Operation& operation) {
       if (codec::type_in(operation.flags) == DataType::sorted_set) {
         event = {EventKind::sorted_set, "zrem"};
       }
-      event.is_of_removal = true;
+      event.is_removal_event = true;
       return event;
     }
     case OpCode::set_store:
@@ -148,7 +148,7 @@ EventName by_code(const Operation& operation) {
 
 // Without a value it is the side of the source.
 EventName of_put_value(const Operation& put) {
-  const OpCode whole = code_of_whole(put);
+  const OpCode whole = parent_op_code(put);
   const bool is_source = put.value.empty();
   if (whole == OpCode::rename) {
     return {EventKind::generic, is_source ? "rename_from" : "rename_to", is_source};
@@ -162,14 +162,14 @@ EventName of_put_value(const Operation& put) {
 
 }  // namespace
 
-OpCode code_of_whole(const Operation& operation) {
+OpCode parent_op_code(const Operation& operation) {
   return operation.code == OpCode::put_value
              ? static_cast<OpCode>(static_cast<std::uint8_t>(operation.number))
              : operation.code;
 }
 
 EventName event_name(const Operation& operation) {
-  if (const Reason reason = codec::reason_of(operation); reason != Reason::itself) {
+  if (const WriteReason reason = codec::write_reason_of(operation); reason != WriteReason::itself) {
     return by_reason(reason);
   }
   return operation.code == OpCode::put_value ? of_put_value(operation) : by_code(operation);

@@ -14,12 +14,12 @@ struct EventName {
   EventKind kind = EventKind::generic;
   std::string_view name;  // empty: no event
   // When nothing is left of the key there is another event for that, behind this one.
-  bool is_of_removal = false;
+  bool is_removal_event = false;
 };
 
 // Of the key that an operation changes; not of those that move something from one key to another.
 [[nodiscard]] EventName event_name(const codec::Operation& operation);
 // Of a put_value: the operation with several keys that it is a part of. Else its own.
-[[nodiscard]] codec::OpCode code_of_whole(const codec::Operation& operation);
+[[nodiscard]] codec::OpCode parent_op_code(const codec::Operation& operation);
 
 }  // namespace ostraka::kv

@@ -22,7 +22,7 @@ constexpr std::string_view kCreated = "new";
 
 // What is there is replaced as if it had been removed first.
 bool recreates_key(const Operation& operation) {
-  const OpCode code = code_of_whole(operation);
+  const OpCode code = parent_op_code(operation);
   return code == OpCode::rename || code == OpCode::copy;
 }
 
@@ -30,8 +30,8 @@ bool recreates_key(const Operation& operation) {
 
 void KeyChanges::begin() {
   if (watcher_ != nullptr) {
-    wishes_ = watcher_->wishes(shard_);
-    is_on_ = wishes_.changes || wishes_.events != 0;
+    subscription_ = watcher_->subscription(shard_);
+    is_on_ = subscription_.changes || subscription_.events != 0;
   }
 }
 
@@ -68,19 +68,19 @@ void KeyChanges::note(base::ByteView stored_key, Before before, bool is_there) {
 
 void KeyChanges::end_operation(const Operation& operation) {
   if (!touched_.empty() && !is_repeated_) {
-    if (wishes_.changes) {
+    if (subscription_.changes) {
       for (const Touched& touched : touched_) {
         notifications_.push_back({.keyspace = keyspace_of(touched),
                                   .key = std::string(key_of(touched)),
                                   .writer = writer_});
       }
     }
-    if (wishes_.events != 0) {
+    if (subscription_.events != 0) {
       emit_events(operation);
     }
   }
   has_cleared_ = operation.code == OpCode::remove &&
-                 codec::reason_of(operation) == codec::Reason::part_of_another &&
+                 codec::write_reason_of(operation) == codec::WriteReason::part_of_another &&
                  !touched_.empty() && touched_.front().before == Before::live;
   touched_.clear();
   expired_fields_ = false;
@@ -88,7 +88,8 @@ void KeyChanges::end_operation(const Operation& operation) {
 }
 
 model::KeyspaceId KeyChanges::keyspace_of(const Touched& touched) const {
-  return keyspaces_.seen_as(model::KeyspaceId(versioned::get_u32_be(touched.stored_key.data())));
+  return keyspaces_.logical_keyspace_of(
+      model::KeyspaceId(versioned::get_u32_be(touched.stored_key.data())));
 }
 
 base::ByteView KeyChanges::key_of(const Touched& touched) const {
@@ -125,11 +126,11 @@ void KeyChanges::emit_events(const Operation& operation) {
       add_event(keyspace, key_of(touched), EventKind::generic, kRemoved);
     }
     // Of RESTORE Redis tells that the key is new, of what SORT and GEOSEARCH store it does not.
-    const codec::Reason reason = codec::reason_of(operation);
-    const bool replaces =
-        has_cleared_ && reason != codec::Reason::itself && reason != codec::Reason::restore;
+    const codec::WriteReason reason = codec::write_reason_of(operation);
+    const bool replaces = has_cleared_ && reason != codec::WriteReason::itself &&
+                          reason != codec::WriteReason::restore;
     const bool is_new = (touched.before != Before::live && !replaces) || recreates_key(operation);
-    if (touched.is_there && is_new && code_of_whole(operation) != OpCode::swap_keyspaces) {
+    if (touched.is_there && is_new && parent_op_code(operation) != OpCode::swap_keyspaces) {
       add_event(keyspace, key_of(touched), EventKind::created, kCreated);
     }
   }
@@ -157,32 +158,32 @@ void KeyChanges::emit_two_key_events(const Operation& operation) {
   const model::KeyspaceId from = operation.keyspace;
   const model::KeyspaceId to = operation.keyspace2.is_none() ? from : operation.keyspace2;
   const auto flag = [&](std::uint32_t which) { return (operation.flags & which) != 0; };
-  const auto tell = [&](bool of_source, EventKind kind, std::string_view name) {
+  const auto notify = [&](bool of_source, EventKind kind, std::string_view name) {
     add_event(of_source ? from : to, of_source ? operation.key : operation.key2, kind, name);
   };
   const auto notify_if_emptied = [&] {
     const Touched* const source = find(from, operation.key);
     if (source != nullptr && !source->is_there) {
-      tell(true, EventKind::generic, kRemoved);
+      notify(true, EventKind::generic, kRemoved);
     }
   };
   if (operation.code == OpCode::rename) {
-    tell(true, EventKind::generic, "rename_from");
-    tell(false, EventKind::generic, "rename_to");
+    notify(true, EventKind::generic, "rename_from");
+    notify(false, EventKind::generic, "rename_to");
   } else if (operation.code == OpCode::copy && flag(codec::kCopyMove)) {
-    tell(true, EventKind::generic, "move_from");
-    tell(false, EventKind::generic, "move_to");
+    notify(true, EventKind::generic, "move_from");
+    notify(false, EventKind::generic, "move_to");
   } else if (operation.code == OpCode::copy) {
-    tell(false, EventKind::generic, "copy_to");
+    notify(false, EventKind::generic, "copy_to");
   } else if (operation.code == OpCode::list_move) {
-    tell(false, EventKind::list, flag(codec::kListToLeft) ? "lpush" : "rpush");
-    tell(true, EventKind::list, flag(codec::kListLeft) ? "lpop" : "rpop");
+    notify(false, EventKind::list, flag(codec::kListToLeft) ? "lpush" : "rpush");
+    notify(true, EventKind::list, flag(codec::kListLeft) ? "lpop" : "rpop");
     notify_if_emptied();
   } else if (operation.code == OpCode::set_move) {
-    tell(true, EventKind::set, "srem");
+    notify(true, EventKind::set, "srem");
     notify_if_emptied();
     if (find(to, operation.key2) != nullptr) {
-      tell(false, EventKind::set, "sadd");
+      notify(false, EventKind::set, "sadd");
     }
   }
 }
@@ -195,7 +196,7 @@ void KeyChanges::emit_key_event(const Operation& operation, const Touched& touch
   }
   const EventName event = event_name(operation);
   const bool sets = operation.code == OpCode::set || operation.code == OpCode::set_for;
-  if (touched.is_there || event.is_of_removal || sets) {
+  if (touched.is_there || event.is_removal_event || sets) {
     add_event(keyspace, key, event.kind, event.name);
   }
   if (operation.code == OpCode::field_expire || operation.code == OpCode::field_put) {
@@ -209,7 +210,7 @@ void KeyChanges::emit_key_event(const Operation& operation, const Touched& touch
   }
   const bool has_moved_away = recreates_key(operation) && operation.value.empty();
   if (touched.is_there || has_moved_away ||
-      codec::reason_of(operation) == codec::Reason::part_of_another) {
+      codec::write_reason_of(operation) == codec::WriteReason::part_of_another) {
     return;
   }
   if (sets) {  // for a time that has passed
@@ -219,7 +220,7 @@ void KeyChanges::emit_key_event(const Operation& operation, const Touched& touch
   }
 }
 
-void KeyChanges::tell() {
+void KeyChanges::notify() {
   const std::vector<Notification> told = std::exchange(notifications_, {});
   for (const Notification& each : told) {
     if (each.name.empty()) {

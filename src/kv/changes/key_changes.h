@@ -39,7 +39,7 @@ class KeyChanges {
   [[nodiscard]] bool is_on() const { return is_on_; }
   // Whether a key that is overwritten unseen has to be looked at for its event.
   [[nodiscard]] bool wants(EventKind kind) const {
-    return (wishes_.events & static_cast<std::uint16_t>(kind)) != 0;
+    return (subscription_.events & static_cast<std::uint16_t>(kind)) != 0;
   }
 
   // A command in the entry of this version begins.
@@ -59,7 +59,7 @@ class KeyChanges {
   void reload();
 
   [[nodiscard]] bool has_any() const { return all_changed_ || !notifications_.empty(); }
-  void tell();
+  void notify();
 
  private:
   struct Touched {
@@ -90,7 +90,7 @@ class KeyChanges {
   KeyWatcher* const watcher_;
   const Keyspaces& keyspaces_;
   const Extent& extent_;
-  KeyWatcher::Subscription wishes_;
+  KeyWatcher::Subscription subscription_;
   bool is_on_ = false;
   bool all_changed_ = false;
   bool trimmed_ = false;

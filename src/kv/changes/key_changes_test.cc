@@ -18,7 +18,7 @@ constexpr std::uint16_t kAllKinds = 0xffff;
 
 class Listener final : public KeyWatcher {
  public:
-  Subscription wishes(model::ShardId /*shard*/) override { return wanted; }
+  Subscription subscription(model::ShardId /*shard*/) override { return wanted; }
   void on_change(model::ShardId /*shard*/, const KeyChange& change) override {
     told += std::string(change.key) +
             (change.writer != 0 ? "/" + std::to_string(change.writer) : "") + " ";
@@ -121,7 +121,7 @@ TEST_F(Watched, EventsHaveTheNamesOfRedis) {
   pop.number = 1;
   EXPECT_EQ(events(pop), "rpop:l del:l ");
   Operation put = op(OpCode::set, "f", "1.5");
-  put.number2 = static_cast<std::int64_t>(codec::Reason::incrbyfloat);
+  put.number2 = static_cast<std::int64_t>(codec::WriteReason::incrbyfloat);
   EXPECT_EQ(events(put), "new:f incrbyfloat:f ");
 }
 

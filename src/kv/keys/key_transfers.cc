@@ -115,7 +115,7 @@ base::Result<bool> KeyTransfers::move_value(const Operation& operation, Slot& fr
   std::string owner;
   append_rows_of(owner, from.key, root);
   owner.push_back(static_cast<char>(Part::owner));
-  if (root.home == position_of(to)) {
+  if (root.origin_position == position_of(to)) {
     state_.buffer.elements.remove(owner);
   } else {
     state_.buffer.elements.put(owner, position_of(to));
@@ -140,7 +140,7 @@ base::Result<bool> KeyTransfers::copy_value(const Slot& from, const Slot& to, st
   first.push_back(static_cast<char>(Part::members));  // behind the owner's row
   std::string last = first;
   last.back() = '\xff';
-  root.home = position_of(to);
+  root.origin_position = position_of(to);
   root.serial = state_.next_serial();
   state_.orphans.note_rows();
   std::string rows;
@@ -148,11 +148,11 @@ base::Result<bool> KeyTransfers::copy_value(const Slot& from, const Slot& to, st
   state_.buffer.elements.fence(rows);
   std::vector<std::pair<std::string, std::string>> piece;
   do {  // piece by piece, since writing ends a walk
-    constexpr std::size_t kPieceRows = 1024;
+    constexpr std::size_t kChunkRows = 1024;
     piece.clear();
     const auto iter =
-        state_.buffer.elements.iter({.lower = first, .upper = last}, Elements::Kept::no);
-    for (; iter->valid() && piece.size() < kPieceRows; iter->step()) {
+        state_.buffer.elements.iter({.lower = first, .upper = last}, Elements::CacheFill::no);
+    for (; iter->valid() && piece.size() < kChunkRows; iter->step()) {
       piece.emplace_back(iter->key(), iter->value());
     }
     OSTRAKA_TRY(iter->status());

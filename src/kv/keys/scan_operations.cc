@@ -26,7 +26,9 @@ std::string prefix_end(base::ByteView prefix) {
 
 int byte_at(base::ByteView key, std::size_t i) { return static_cast<unsigned char>(key[i]); }
 
-Cursor::Gaps gaps_of(bool timed) { return timed ? Cursor::Gaps::shown : Cursor::Gaps::passed; }
+Cursor::TombstoneRuns gaps_of(bool timed) {
+  return timed ? Cursor::TombstoneRuns::shown : Cursor::TombstoneRuns::passed;
+}
 
 bool is_wanted(const codec::Operation& iter, base::ByteView key, const LiveRecord& live) {
   return ((iter.flags & codec::kScanOfType) == 0 || live.type == iter.number2) &&
@@ -55,12 +57,13 @@ class StepTime {
     }
   }
   [[nodiscard]] bool is_over(std::size_t examined) const {
-    return now_ != nullptr && examined != 0 && examined % kKeysPerLook == 0 && (*now_)() >= end_;
+    return now_ != nullptr && examined != 0 && examined % kKeysPerTimeCheck == 0 &&
+           (*now_)() >= end_;
   }
 
  private:
   static constexpr base::Duration kStepMax = base::Duration::milliseconds(2);
-  static constexpr std::size_t kKeysPerLook = 8;
+  static constexpr std::size_t kKeysPerTimeCheck = 8;
 
   const std::function<base::Instant()>* now_;  // null: there is no end
   base::Instant end_;
@@ -131,13 +134,13 @@ base::Status ScanOperations::scan(const Operation& operation, Writer& out) {
 // not hold up the log.
 base::Result<bool> ScanOperations::has_keys(const Operation& check) {
   const Scan iter(cursor_);
-  cursor_.seek_forward(check.keyspace, check.key, check.key2, Cursor::Gaps::passed);
+  cursor_.seek_forward(check.keyspace, check.key, check.key2, Cursor::TombstoneRuns::passed);
   std::uint64_t weight = 0;
   for (std::size_t i = 0; i < 2 * kCountKeysMax && cursor_.valid(); ++i, cursor_.advance()) {
     LiveRecord live;
     OSTRAKA_ASSIGN(const bool present, cursor_.read(live));
     if (present && is_wanted(check, cursor_.user_key(), live)) {
-      weight += codec::weight_of_key(check, cursor_.user_key());
+      weight += codec::key_check_hash(check, cursor_.user_key());
     }
   }
   OSTRAKA_TRY(cursor_.status());

@@ -2,7 +2,7 @@
 // former rows say what was seen anyway. The other way round its writes would be seen without them.
 #include "kv/mvcc/mvcc_engine.h"
 
-#include "kv/mvcc/old_version_key.h"
+#include "kv/mvcc/version_key.h"
 
 #include <optional>
 #include <utility>
@@ -56,8 +56,8 @@ class MvccRowIterator final : public port::EngineIterator {
   [[nodiscard]] base::ByteView value() const override {
     return at_ == At::present ? present_->value() : decode_old_version(value_).value_or("");
   }
-  [[nodiscard]] bool is_gap() const override {
-    return at_ == At::gap || (at_ == At::present && present_->is_gap());
+  [[nodiscard]] bool is_in_tombstone_run() const override {
+    return at_ == At::gap || (at_ == At::present && present_->is_in_tombstone_run());
   }
   [[nodiscard]] base::Status status() const override {
     OSTRAKA_TRY(status_);

@@ -1,7 +1,7 @@
 #include "kv/mvcc/mvcc_flush.h"
 
 #include "codec/txn/transaction.h"
-#include "kv/mvcc/old_version_key.h"
+#include "kv/mvcc/version_key.h"
 
 #include <algorithm>
 #include <utility>

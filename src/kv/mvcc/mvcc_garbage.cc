@@ -1,6 +1,6 @@
 #include "kv/mvcc/mvcc_garbage.h"
 
-#include "kv/mvcc/old_version_key.h"
+#include "kv/mvcc/version_key.h"
 #include "versioned/key.h"
 
 #include <algorithm>
@@ -27,8 +27,9 @@ void MvccGarbageCollector::reset() {
 
 bool MvccGarbageCollector::is_due() {
   const MvccState& mvcc = state_.mvcc;
-  may_have_rows_ = state_.buffer.old_versions.take_changed() || may_have_rows_ || mvcc.is_kept();
-  if (!mvcc.is_kept()) {
+  may_have_rows_ =
+      state_.buffer.old_versions.take_changed() || may_have_rows_ || mvcc.is_retained();
+  if (!mvcc.is_retained()) {
     return std::exchange(may_have_rows_, false);
   }
   return mvcc.since() - last_gc_threshold_ >=
@@ -40,7 +41,7 @@ base::Result<bool> MvccGarbageCollector::collect(port::WriteBatch& batch) {
     return false;
   }
   if (!from_.has_value()) {
-    if (!state_.mvcc.is_kept() &&
+    if (!state_.mvcc.is_retained() &&
         state_.buffer.old_versions.is_unwritten(state_.mvcc.now())) {  // the last ones
       may_have_rows_ = true;
       OSTRAKA_TRY(state_.write());
@@ -63,7 +64,7 @@ base::Result<bool> MvccGarbageCollector::collect(port::WriteBatch& batch) {
       if (const std::string first = prefix + static_cast<char>(OldVersionKind::record);
           it->key() < first) {
         it->seek(first);  // past the elements of a whole keyspace
-      } else if (state_.mvcc.is_kept()) {
+      } else if (state_.mvcc.is_retained()) {
         OSTRAKA_TRY(remove_old(*it, batch));
       } else {
         remove_all(*it, upper, batch);

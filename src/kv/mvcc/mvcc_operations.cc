@@ -26,7 +26,7 @@ void hold_history(ShardState& state, const codec::Operation& operation) {
 void retain_history(ShardState& state, const codec::Operation& operation,
                     codec::ResultWriter& out) {
   const codec::Timestamp closed = MvccState::bounded(operation.expiry_ms);
-  if ((operation.flags & codec::kRetainAnySkew) == 0 && !state.mvcc.is_near(closed)) {
+  if ((operation.flags & codec::kRetainAnySkew) == 0 && !state.mvcc.is_within_skew(closed)) {
     out.failure(codec::Failure::clocks_differ);
     return;
   }

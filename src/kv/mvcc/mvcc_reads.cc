@@ -6,7 +6,7 @@
 #include "kv/apply/operations.h"
 #include "kv/mvcc/mvcc_rows.h"
 #include "kv/mvcc/mvcc_view.h"
-#include "kv/txn/steps.h"
+#include "kv/txn/participant.h"
 
 #include <algorithm>
 #include <vector>
@@ -98,7 +98,7 @@ bool MvccReads::admits(std::span<const codec::Operation> operations,
                return !state_.meta.extent.holds(each);
              })) {
     out.failure(state_.meta.extent.rejection_of(operations));
-  } else if (!state_.mvcc.is_kept() || earliest < state_.mvcc.since()) {
+  } else if (!state_.mvcc.is_retained() || earliest < state_.mvcc.since()) {
     out.failure(codec::Failure::past_is_gone);
   } else if (!is_closed) {
     out.failure(codec::Failure::not_closed);

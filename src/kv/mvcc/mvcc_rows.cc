@@ -2,7 +2,7 @@
 // it may be behind the cursor, and moves on when a shard has no more.
 #include "kv/mvcc/mvcc_rows.h"
 
-#include "kv/mvcc/old_version_key.h"
+#include "kv/mvcc/version_key.h"
 #include "versioned/key.h"
 
 #include <algorithm>
@@ -162,8 +162,8 @@ class RowPageBuilder {
         from_ = it->key();
         return true;
       }
-      examined += it->is_gap() ? kRowsOfGap : 1;
-      if (!it->is_gap()) {
+      examined += it->is_in_tombstone_run() ? kRowsOfGap : 1;
+      if (!it->is_in_tombstone_run()) {
         OSTRAKA_TRY(consider(it->key(), it->value()));
       }
     }

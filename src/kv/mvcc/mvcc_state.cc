@@ -24,7 +24,8 @@ void MvccState::advance_slow_path() {
     lead_ = 0;
     is_dirty_ = true;
   }
-  is_dirty_ |= std::erase_if(holds_, [this](const Hold& each) { return each.until <= log_; }) > 0;
+  is_dirty_ |=
+      std::erase_if(holds_, [this](const RetentionHold& each) { return each.until <= log_; }) > 0;
   is_dirty_ |=
       std::erase_if(owned_, [this](const auto& each) { return each.second.until <= log_; }) > 0;
   set_since();
@@ -39,7 +40,7 @@ void MvccState::set_since() {
     for (const auto& [owner, hold] : owned_) {
       wanted = std::min(wanted, hold.from);
     }
-    since = is_kept() ? std::max(since_, wanted) : std::max<Timestamp>(now_, 1);
+    since = is_retained() ? std::max(since_, wanted) : std::max<Timestamp>(now_, 1);
   }
   is_dirty_ |= since != since_;
   since_ = since;
@@ -53,7 +54,7 @@ void MvccState::reach(Timestamp timestamp) {
   }
 }
 
-bool MvccState::is_near(Timestamp timestamp) const {
+bool MvccState::is_within_skew(Timestamp timestamp) const {
   return timestamp <= now_ + codec::kTimestampSkewMax ||
          planted(base::PlantedBug::kv_merges_any_moment);
 }
@@ -78,25 +79,25 @@ void MvccState::hold(Timestamp from, std::int64_t ms, std::uint64_t owner) {
 }
 
 // One too many counts as nobody's: it cannot be ended before its time.
-void MvccState::add_hold(std::uint64_t owner, const Hold& added) {
+void MvccState::add_hold(std::uint64_t owner, const RetentionHold& added) {
   if (owner == 0 || owned_.size() >= kHoldsMax) {
     add_hold(added);
     return;
   }
-  Hold& hold = owned_.try_emplace(owner, added).first->second;
+  RetentionHold& hold = owned_.try_emplace(owner, added).first->second;
   hold = {.from = std::min(hold.from, added.from), .until = std::max(hold.until, added.until)};
   is_dirty_ = true;
 }
 
-void MvccState::add_hold(const Hold& added) {
-  const auto covers = [](const Hold& a, const Hold& b) {
+void MvccState::add_hold(const RetentionHold& added) {
+  const auto covers = [](const RetentionHold& a, const RetentionHold& b) {
     return a.from <= b.from && a.until >= b.until;
   };
-  if (std::ranges::any_of(holds_, [&](const Hold& each) { return covers(each, added); })) {
+  if (std::ranges::any_of(holds_, [&](const RetentionHold& each) { return covers(each, added); })) {
     return;
   }
-  std::erase_if(holds_, [&](const Hold& each) { return covers(added, each); });
-  holds_.insert(std::ranges::upper_bound(holds_, added.from, {}, &Hold::from), added);
+  std::erase_if(holds_, [&](const RetentionHold& each) { return covers(added, each); });
+  holds_.insert(std::ranges::upper_bound(holds_, added.from, {}, &RetentionHold::from), added);
   if (holds_.size() > kHoldsMax) {
     // The closest two: else a reader that comes every second would keep one of them for ever.
     auto closest = holds_.begin();
@@ -111,8 +112,8 @@ void MvccState::add_hold(const Hold& added) {
   is_dirty_ = true;
 }
 
-void MvccState::begin_anew() {
-  if (is_kept()) {
+void MvccState::reset_history() {
+  if (is_retained()) {
     since_ = std::max<Timestamp>(now_, 1);
     is_dirty_ = true;
   }
@@ -121,10 +122,10 @@ void MvccState::begin_anew() {
 void MvccState::absorb(const MvccState& other, base::WallTime log_time) {
   advance(log_time);
   reach(other.lead_);
-  const bool is_whole = is_kept() && other.is_kept();
+  const bool is_whole = is_retained() && other.is_retained();
   since_ = is_whole ? std::max(since_, other.since_) : 0;
   retention_ms_ = std::max(retention_ms_, other.retention_ms_);
-  for (const Hold& hold : other.holds_) {
+  for (const RetentionHold& hold : other.holds_) {
     add_hold(hold);
   }
   for (const auto& [owner, hold] : other.owned_) {
@@ -149,7 +150,7 @@ base::Status MvccState::load(port::Engine& engine, model::ShardId shard, base::W
     retention_ms_ = span_of(in.i64()) / codec::kTimestampsPerMs;
     while (in.ok() && in.remaining() > 0) {
       const Timestamp from = bounded(in.i64());
-      const Hold hold{.from = from, .until = std::max<Timestamp>(in.i64(), 0)};
+      const RetentionHold hold{.from = from, .until = std::max<Timestamp>(in.i64(), 0)};
       if (const std::uint64_t owner = in.u64(); owner == 0) {
         holds_.push_back(hold);
       } else {
@@ -167,7 +168,7 @@ base::Status MvccState::load(port::Engine& engine, model::ShardId shard, base::W
 
 std::string MvccState::encode() const {
   std::string out;
-  if (lead_ == 0 && !is_kept()) {
+  if (lead_ == 0 && !is_retained()) {
     return out;
   }
   base::Writer writer(out);
@@ -175,12 +176,12 @@ std::string MvccState::encode() const {
   writer.i64(lead_);
   writer.i64(since_);
   writer.i64(retention_ms_);
-  const auto write = [&writer](const Hold& hold, std::uint64_t owner) {
+  const auto write = [&writer](const RetentionHold& hold, std::uint64_t owner) {
     writer.i64(hold.from);
     writer.i64(hold.until);
     writer.u64(owner);
   };
-  for (const Hold& hold : holds_) {
+  for (const RetentionHold& hold : holds_) {
     write(hold, 0);
   }
   for (const auto& [owner, hold] : owned_) {

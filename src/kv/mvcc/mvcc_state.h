@@ -37,7 +37,7 @@ class MvccState {
   void advance(base::WallTime log_time) {
     log_ = timestamp_of(log_time);
     now_ = log_;
-    if (lead_ != 0 || is_kept()) [[unlikely]] {
+    if (lead_ != 0 || is_retained()) [[unlikely]] {
       advance_slow_path();
     }
   }
@@ -46,9 +46,9 @@ class MvccState {
   // No write has an earlier moment from here on.
   void reach(Timestamp timestamp);
   // Whether the moment may be reached on the word of somebody else.
-  [[nodiscard]] bool is_near(Timestamp timestamp) const;
+  [[nodiscard]] bool is_within_skew(Timestamp timestamp) const;
 
-  [[nodiscard]] bool is_kept() const { return since_ != 0; }
+  [[nodiscard]] bool is_retained() const { return since_ != 0; }
   // The earliest moment that can be read; 0: none.
   [[nodiscard]] Timestamp since() const { return since_; }
   [[nodiscard]] std::int64_t retention_ms() const { return retention_ms_; }
@@ -59,7 +59,7 @@ class MvccState {
   // place of that one's last, so 0 ms end it.
   void hold(Timestamp from, std::int64_t ms, std::uint64_t owner = 0);
   // Keys have changed without leaving their former rows: nothing before now can be read.
-  void begin_anew();
+  void reset_history();
   // Takes over the clock and the promises of a neighbour whose keys come here.
   void absorb(const MvccState& other, base::WallTime log_time);
 
@@ -74,15 +74,15 @@ class MvccState {
   [[nodiscard]] MvccState without_retention() const;
 
  private:
-  struct Hold {
+  struct RetentionHold {
     Timestamp from = 0;
     Timestamp until = 0;  // by log time
   };
   static constexpr Timestamp kTimestampMax = Timestamp{1} << 61;
 
   void advance_slow_path();
-  void add_hold(const Hold& added);
-  void add_hold(std::uint64_t owner, const Hold& added);
+  void add_hold(const RetentionHold& added);
+  void add_hold(std::uint64_t owner, const RetentionHold& added);
   void set_since();
 
   Timestamp log_ = 0;
@@ -92,8 +92,8 @@ class MvccState {
   Timestamp lead_ = 0;
   Timestamp since_ = 0;
   std::int64_t retention_ms_ = 0;
-  std::vector<Hold> holds_;  // both members rise
-  std::map<std::uint64_t, Hold> owned_;
+  std::vector<RetentionHold> holds_;  // both members rise
+  std::map<std::uint64_t, RetentionHold> owned_;
   bool is_dirty_ = false;
 };
 

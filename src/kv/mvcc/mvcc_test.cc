@@ -32,8 +32,8 @@ class MvccTest : public ::testing::Test {
     shard->run({{.code = OpCode::prepare, .keyspace = kInPieces, .key2 = name},
                 on(OpCode::set, key, value)});
   }
-  void release(base::ByteView key, codec::Timestamp timestamp) {
-    Operation step = on(OpCode::release, key, id);
+  void resolve(base::ByteView key, codec::Timestamp timestamp) {
+    Operation step = on(OpCode::resolve, key, id);
     step.flags = codec::kResolveCommitted;
     step.number = timestamp;
     shard->run(step);
@@ -117,7 +117,7 @@ TEST_F(MvccTest, ATransactionIsSeenFromItsTimestampOnAndAwaitedUntilThatIsKnown)
   EXPECT_THAT(text_of(read_as_of(*shard, prepared, on(OpCode::count, ""))), StartsWith("!claimed"));
   EXPECT_EQ(get(prepared, "other"), "nil");
   shard->run(on(OpCode::remove_expired, "k"));
-  release("k", prepared + 5000);
+  resolve("k", prepared + 5000);
   EXPECT_EQ(get(prepared + 4999, "k"), "\"old\"");
   EXPECT_EQ(get(prepared + 5000, "k"), "\"new\"");
 }
@@ -125,26 +125,26 @@ TEST_F(MvccTest, ATransactionIsSeenFromItsTimestampOnAndAwaitedUntilThatIsKnown)
 // Both values have the entry's version. A transaction on a snapshot between them must not write
 // over the second one, which it has not seen.
 TEST_F(MvccTest, WhatAnEntryMakesAndReplacesAtALaterTimestampPassesNoGuard) {
-  const std::unique_ptr<Replica> home = open_shard(world, 1);
-  set_retention(*home, kHourMs);
+  const std::unique_ptr<Replica> origin_position = open_shard(world, 1);
+  set_retention(*origin_position, kHourMs);
   const model::KeyspaceId other(2);
   const Operation set = op(OpCode::set, "k", "v");
   const Operation swap{.code = OpCode::swap_keyspaces, .keyspace = kSpace, .keyspace2 = other};
   const auto write_as_of = [&](codec::Timestamp timestamp) {
-    close(*home, timestamp);
+    close(*origin_position, timestamp);
     Operation guard = op(OpCode::check_version, "k");
-    guard.number =
-        std::stoll(text_of(read_as_of(*home, timestamp, op(OpCode::key_read_version, "k"))));
-    return home->run({guard, set});
+    guard.number = std::stoll(
+        text_of(read_as_of(*origin_position, timestamp, op(OpCode::key_read_version, "k"))));
+    return origin_position->run({guard, set});
   };
   for (const std::string& first : {command({set}), command({swap})}) {
     for (const std::string& second :
          {command({set}), command({swap}), command({op(OpCode::flush_keyspace), set})}) {
-      home->run({set, {.code = OpCode::set, .keyspace = other, .key = "k"}});
-      const codec::Timestamp between = status_of(*home).now;
+      origin_position->run({set, {.code = OpCode::set, .keyspace = other, .key = "k"}});
+      const codec::Timestamp between = status_of(*origin_position).now;
       const Operation closing{
           .code = OpCode::retain_history, .keyspace = kSpace, .expiry_ms = between};
-      home->apply({}, {first, command({closing}), second});
+      origin_position->apply({}, {first, command({closing}), second});
       EXPECT_EQ(write_as_of(between), "aborted");
       EXPECT_EQ(write_as_of(between + 1), "nil ok");
     }
@@ -155,7 +155,7 @@ TEST_F(MvccTest, WritesBehindATransactionHaveNoEarlierTimestamp) {
   set_retention(*shard, kHourMs);
   prepare("k", "staged");
   const codec::Timestamp ahead = now() + 2'000'000;
-  release("k", ahead);
+  resolve("k", ahead);
   shard->advance_time(1000);
   shard->run(on(OpCode::set, "k", "later"));
   close(*shard, ahead);
@@ -199,7 +199,7 @@ TEST_F(MvccTest, ATransactionWithoutATimestampEndsAHistoryThatWasBegunMeanwhile)
   set_retention(*shard, kHourMs);
   const codec::Timestamp between = now();
   shard->advance_time(10);
-  release("k", codec::kUnorderedTimestamp);
+  resolve("k", codec::kUnorderedTimestamp);
   EXPECT_EQ(get(between, "k"), "!past_is_gone");
 }
 
@@ -321,7 +321,7 @@ TEST_F(MvccTest, AShardThatIsRecoveredByForceHasNoHistory) {
   set_retention(*shard, kHourMs);
   const codec::Timestamp read = now();
   close(*shard, read + 5);
-  ASSERT_TRUE(shard->machine().succeed(model::ShardId(3), nullptr).has_value());
+  ASSERT_TRUE(shard->machine().recover_as(model::ShardId(3), nullptr).has_value());
   const std::unique_ptr<Replica> successor = open_shard(world, 3);
   EXPECT_EQ(get(read, "k", successor.get()), "!past_is_gone");
   EXPECT_EQ(status_of(*successor).now, read + 6);

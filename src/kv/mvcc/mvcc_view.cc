@@ -1,6 +1,6 @@
 #include "kv/mvcc/mvcc_view.h"
 
-#include "kv/mvcc/old_version_key.h"
+#include "kv/mvcc/version_key.h"
 
 #include <string>
 

@@ -38,8 +38,8 @@ class ReadOnlyEngine : public port::Engine {
                    std::vector<port::TableFile> /*tables*/, OnFlushed /*on_done*/) override {
     never();
   }
-  base::Result<port::Verified> verify(const port::EnginePosition& /*from*/,
-                                      std::uint64_t /*bytes_max*/) override {
+  base::Result<port::VerifyProgress> verify(const port::EnginePosition& /*from*/,
+                                            std::uint64_t /*bytes_max*/) override {
     never();
   }
 

@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::size_t kPageBytesMax = std::size_t{256} << 10;
 // What it costs to look at anything, however small: it bounds the time that a page takes.
-constexpr std::size_t kLookBytes = 128;
+constexpr std::size_t kExaminedBytesMax = 128;
 // Of a long string so many times a page goes at once: each part writes all of it again.
 constexpr std::size_t kPagesOfPart = 128;
 constexpr char kRowsEnd = '\xff';
@@ -66,7 +66,7 @@ class MigrationPageBuilder {
 
   [[nodiscard]] base::Result<bool> add_all_keys() {
     Cursor cursor(state_);
-    cursor.seek_forward(keyspace_, place_.at, {}, Cursor::Gaps::shown);
+    cursor.seek_forward(keyspace_, place_.at, {}, Cursor::TombstoneRuns::shown);
     for (; cursor.valid(); cursor.advance()) {
       if (!go_to(cursor.position())) {
         return false;
@@ -120,8 +120,8 @@ class MigrationPageBuilder {
 
  private:
   [[nodiscard]] bool has_room() {
-    const bool has = list_.size() + rows_.size() + looked_bytes_ < bytes_max_;
-    looked_bytes_ += kLookBytes;
+    const bool has = list_.size() + rows_.size() + examined_bytes_ < bytes_max_;
+    examined_bytes_ += kExaminedBytesMax;
     return has;
   }
 
@@ -136,7 +136,7 @@ class MigrationPageBuilder {
            base::ByteView rest = {}) {
     content_.assign(1, static_cast<char>(kind));
     content_.append(head).append(rest);
-    codec::append_piece(list_, {.key = key, .content = content_});
+    codec::append_chunk(list_, {.key = key, .content = content_});
   }
 
   void add_row(base::ByteView element, std::optional<base::ByteView> value) {
@@ -183,7 +183,7 @@ class MigrationPageBuilder {
     std::string rows;
     append_rows_of(rows, prefix_, root);
     const auto iter = state_.buffer.elements.iter(
-        {.lower = rows + place_.row, .upper = rows + kRowsEnd}, Elements::Kept::no);
+        {.lower = rows + place_.row, .upper = rows + kRowsEnd}, Elements::CacheFill::no);
     // One row at least: the page may have begun here.
     for (; iter->valid() && (rows_.empty() || has_room()); iter->step()) {
       add_row(iter->key().substr(rows.size()), iter->value());
@@ -208,20 +208,20 @@ class MigrationPageBuilder {
   }
 
   // The key that has the collection now; false: none has.
-  [[nodiscard]] base::Result<bool> find_owner(const std::string& rows, std::string home,
+  [[nodiscard]] base::Result<bool> find_owner(const std::string& rows, std::string origin_position,
                                               std::string& key, LiveRecord& live) {
     std::string renamed;
     OSTRAKA_ASSIGN(const bool was_renamed,
                    state_.buffer.elements.get(rows + static_cast<char>(Part::owner), renamed));
-    key = state_.meta.extent.key_at(was_renamed ? renamed : home);
+    key = state_.meta.extent.key_at(was_renamed ? renamed : origin_position);
     OSTRAKA_ASSIGN(const bool is_live, keys_.find(keyspace_, key, live));
     if (!is_stored(is_live, live) || live.type == 0 || !is_row_encoded(live.value)) {
       return false;
     }
     OSTRAKA_ASSIGN(const CollectionHeader root, decode_collection_header(live.value));
-    home.clear();
-    append_rows_of(home, prefix_, root);
-    return home == rows;
+    origin_position.clear();
+    append_rows_of(origin_position, prefix_, root);
+    return origin_position == rows;
   }
 
   // All marks of the collection at which `marks` stands, and leaves it behind them. A collection
@@ -230,8 +230,9 @@ class MigrationPageBuilder {
   [[nodiscard]] base::Result<bool> add_marked_collection(port::EngineIterator& marks,
                                                          const std::string& first) {
     base::ByteView rest = base::ByteView(place_.at).substr(place_.at.empty() ? 0 : 1);
-    std::string home;
-    if (!versioned::take_terminated(rest, home) || rest.size() < versioned::kVersionBytes) {
+    std::string origin_position;
+    if (!versioned::take_terminated(rest, origin_position) ||
+        rest.size() < versioned::kVersionBytes) {
       return base::fail(base::ErrorCode::corruption, "mark of a row");
     }
     rest.remove_prefix(versioned::kVersionBytes);
@@ -241,7 +242,7 @@ class MigrationPageBuilder {
     const std::string own_marks = first + name;
     std::string key;
     LiveRecord live;
-    OSTRAKA_ASSIGN(const bool is_owned, find_owner(rows, std::move(home), key, live));
+    OSTRAKA_ASSIGN(const bool is_owned, find_owner(rows, std::move(origin_position), key, live));
     if (is_owned && !has_come) {
       return add_marked_rows(marks, own_marks, rows, key);
     }
@@ -275,7 +276,7 @@ class MigrationPageBuilder {
   std::string list_;
   std::string rows_;  // of the piece that is being made
   std::string content_;
-  std::size_t looked_bytes_ = 0;
+  std::size_t examined_bytes_ = 0;
   std::uint64_t keys_begun_ = 0;
 };
 
@@ -284,16 +285,17 @@ class MigrationPageBuilder {
 base::Status answer_export_chunks(LiveKeys& keys, const codec::Operation& operation,
                                   codec::ResultWriter& out) {
   ShardState& state = keys.state();
-  const codec::MigrationPageRequest wish = codec::read_migration_page_request(operation);
-  std::optional<MigrationCursor> place = decode_migration_cursor(wish.cursor);
+  const codec::MigrationPageRequest page_request = codec::read_migration_page_request(operation);
+  std::optional<MigrationCursor> place = decode_migration_cursor(page_request.cursor);
   // Where pages end depends on what the engine has collected: that is nothing for an entry.
-  if (!state.is_reading() || !place.has_value() || wish.bytes == 0) {
+  if (!state.is_reading() || !place.has_value() || page_request.bytes == 0) {
     out.failure(codec::Failure::bad_arguments);
     return {};
   }
   const MigrationFence* const fence = state.fences.find(operation.keyspace);
-  if (fence == nullptr || !fence->marks() || fence->epoch != wish.epoch ||
-      fence->round != wish.pass + 1 || state.fences.is_invalidated(operation.keyspace, *fence)) {
+  if (fence == nullptr || !fence->marks() || fence->epoch != page_request.epoch ||
+      fence->round != page_request.pass + 1 ||
+      state.fences.is_invalidated(operation.keyspace, *fence)) {
     out.nil();
     return {};
   }
@@ -301,11 +303,12 @@ base::Status answer_export_chunks(LiveKeys& keys, const codec::Operation& operat
     OSTRAKA_TRY(state.write());  // marks are read from the engine
   }
   MigrationPageBuilder page(keys, operation.keyspace,
-                            std::min<std::size_t>(wish.bytes, kPageBytesMax), *std::move(place));
+                            std::min<std::size_t>(page_request.bytes, kPageBytesMax),
+                            *std::move(place));
   // A key whose time is just over by the clock must not send the read back.
   const ShardState::Observers observers = state.enter_dry_run();
   const base::Result<bool> is_last =
-      wish.pass == 0 ? page.add_all_keys() : page.add_marked(wish.pass);
+      page_request.pass == 0 ? page.add_all_keys() : page.add_marked(page_request.pass);
   state.leave_dry_run(observers);
   OSTRAKA_TRY(is_last);
   page.write(*is_last, out);

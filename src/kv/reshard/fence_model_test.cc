@@ -29,7 +29,7 @@ class FenceModel : public ::testing::TestWithParam<std::uint64_t> {
          .lower = {},
          .upper = {}});
     // Its keys are stored under another number.
-    home_.run({.code = OpCode::swap_keyspaces, .keyspace = kSpace, .keyspace2 = kOther});
+    origin_position_.run({.code = OpCode::swap_keyspaces, .keyspace = kSpace, .keyspace2 = kOther});
   }
 
   // Most have one tag, so that a rename leaves the rows where they are.
@@ -165,7 +165,7 @@ class FenceModel : public ::testing::TestWithParam<std::uint64_t> {
       }
       if (is_served && below(3) == 0) {
         change();
-        tend(meta_shard_world_, home_);
+        tend(meta_shard_world_, origin_position_);
         tend(sharded_world_, sharded_);
       }
       if (dies) {
@@ -199,7 +199,7 @@ class FenceModel : public ::testing::TestWithParam<std::uint64_t> {
       change();
     }
     // Whichever clock is ahead, the copy expires nothing that the source has not.
-    from_.replica->now_ms = std::max(home_.now_ms, sharded_.now_ms);
+    from_.replica->now_ms = std::max(origin_position_.now_ms, sharded_.now_ms);
     from_.replica->advance_time(0);
     const std::vector<std::string> expected = content_of(from_);
     from_.expect_set({.state = FenceState::closed, .epoch = epoch_, .attempt = attempt_});
@@ -221,10 +221,11 @@ class FenceModel : public ::testing::TestWithParam<std::uint64_t> {
   base::Prng prng_{GetParam()};
   World meta_shard_world_;
   World sharded_world_;
-  Replica home_{meta_shard_world_, model::kMetaShard, {}, {.write_behind_bytes = 20'000}};
+  Replica origin_position_{
+      meta_shard_world_, model::kMetaShard, {}, {.write_behind_bytes = 20'000}};
   Replica sharded_{
       sharded_world_, model::ShardId(2), {}, {.learns_bounds = true, .write_behind_bytes = 20'000}};
-  FencedPlace from_{.replica = &home_, .keyspace = kSpace};
+  FencedPlace from_{.replica = &origin_position_, .keyspace = kSpace};
   FencedPlace to_{.replica = &sharded_, .keyspace = model::kPartitionedFirst};
   std::uint64_t epoch_ = 0;
   std::uint64_t attempt_ = 0;

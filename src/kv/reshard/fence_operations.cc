@@ -60,7 +60,7 @@ void open_filled(ShardState& state, const codec::FenceRequest& order) {
   state.mvcc.reach(MvccState::bounded(order.timestamp) +
                    1);  // behind the transactions that it holds
   state.write_at(state.mvcc.now());
-  state.mvcc.begin_anew();  // pieces leave no former rows
+  state.mvcc.reset_history();  // pieces leave no former rows
   state.note_removals();
   state.awaited.note_all();
 }
@@ -80,19 +80,19 @@ base::Status FenceOperations::set_fence(const Operation& operation, bool in_scri
     out.nil();
     return {};
   }
-  const bool is_anew = before.attempt != order->attempt;
+  const bool is_restart = before.attempt != order->attempt;
   // As a copy that went on by force without ever having heard of the attempt.
   const bool has_lost_chunks = order->state == FenceState::filling && order->round != 0;
   MigrationFence fence{.state = state_after(before, *order),
                        .epoch = order->epoch,
                        .attempt = order->attempt,
-                       .is_invalidated = is_anew ? has_lost_chunks : before.is_invalidated};
+                       .is_invalidated = is_restart ? has_lost_chunks : before.is_invalidated};
   if (fence.marks()) {
     begin_round(state_, keyspace, before, *order, fence);
   } else if (before.marks()) {
     state_.fences.drop_dirty_marks_before(keyspace, before.round + 1);
   }
-  if ((fence.state == FenceState::filling && is_anew && !is_first) ||
+  if ((fence.state == FenceState::filling && is_restart && !is_first) ||
       (fence.state == FenceState::vacated && before.state != fence.state)) {
     std::string result;
     Writer dropped(result);

@@ -33,7 +33,7 @@ class FenceStates : public ::testing::Test {
   }
   // The first piece of the home shard.
   std::pair<std::string, std::string> piece_of(const Operation& write) {
-    home_.run(write);
+    origin_position_.run(write);
     on_meta_shard_.expect_set(order(FenceState::leaving));
     return page_of(on_meta_shard_, 0).value().pieces.at(0);
   }
@@ -44,9 +44,9 @@ class FenceStates : public ::testing::Test {
   }
 
   World world_;
-  Replica home_{world_, model::kMetaShard};
+  Replica origin_position_{world_, model::kMetaShard};
   Replica shard_{world_, model::ShardId(2), {}, {.learns_bounds = true, .write_behind_bytes = 0}};
-  const FencedPlace on_meta_shard_{.replica = &home_, .keyspace = kSpace};
+  const FencedPlace on_meta_shard_{.replica = &origin_position_, .keyspace = kSpace};
   const FencedPlace sharded_{.replica = &shard_, .keyspace = kFenced};
   const std::string id_ = std::string(codec::kTransactionIdBytes, 'i');
 };
@@ -56,22 +56,24 @@ TEST_F(FenceStates, ClosedRejectsWholeCommandsForGoodAndLeavesOtherDatabasesAlon
   on_meta_shard_.expect_set(order(FenceState::closed));
   on_meta_shard_.expect_set(order(FenceState::open));
   on_meta_shard_.expect_set(order(FenceState::leaving));
-  EXPECT_EQ(home_.read(op(OpCode::get, "k")), kBarred);
-  EXPECT_EQ(home_.read(op(OpCode::scan)), kBarred);
-  EXPECT_EQ(home_.run({beside, op(OpCode::set, "k", "v")}), kBarred);
-  EXPECT_EQ(home_.run({.code = OpCode::swap_keyspaces, .keyspace = kBeside, .keyspace2 = kSpace}),
+  EXPECT_EQ(origin_position_.read(op(OpCode::get, "k")), kBarred);
+  EXPECT_EQ(origin_position_.read(op(OpCode::scan)), kBarred);
+  EXPECT_EQ(origin_position_.run({beside, op(OpCode::set, "k", "v")}), kBarred);
+  EXPECT_EQ(origin_position_.run(
+                {.code = OpCode::swap_keyspaces, .keyspace = kBeside, .keyspace2 = kSpace}),
             kBarred);
-  EXPECT_EQ(home_.read({.code = OpCode::get, .keyspace = kBeside, .key = "b"}), "nil");
-  EXPECT_EQ(home_.run(beside), "ok");
+  EXPECT_EQ(origin_position_.read({.code = OpCode::get, .keyspace = kBeside, .key = "b"}), "nil");
+  EXPECT_EQ(origin_position_.run(beside), "ok");
 }
 
 TEST_F(FenceStates, TheMetaShardDecidesTransactionsWithoutDatabaseZero) {
   on_meta_shard_.expect_set(order(FenceState::vacated));
   const std::string name = name_at(kSpace, "");
   const Operation commit{.code = OpCode::commit, .keyspace = kSpace, .key2 = name};
-  EXPECT_EQ(home_.run({commit, op(OpCode::set, "k", "v")}), kBarred);
-  EXPECT_THAT(home_.run({commit, {.code = OpCode::set, .keyspace = kBeside, .key = "k"}}),
-              StartsWith("ok"));
+  EXPECT_EQ(origin_position_.run({commit, op(OpCode::set, "k", "v")}), kBarred);
+  EXPECT_THAT(
+      origin_position_.run({commit, {.code = OpCode::set, .keyspace = kBeside, .key = "k"}}),
+      StartsWith("ok"));
 }
 
 TEST_F(FenceStates, WhatIsPreparedEndsBehindItAndIsMarked) {
@@ -83,7 +85,7 @@ TEST_F(FenceStates, WhatIsPreparedEndsBehindItAndIsMarked) {
   EXPECT_EQ(shard_.run({prepare, {.code = OpCode::get, .keyspace = kFenced, .key = "x"}}), kBarred);
   EXPECT_EQ(
       sharded_.run(
-          {.code = OpCode::release, .flags = codec::kResolveCommitted, .key = "k", .value = id_}),
+          {.code = OpCode::resolve, .flags = codec::kResolveCommitted, .key = "k", .value = id_}),
       "ok");
   EXPECT_THAT(sharded_.set(order(FenceState::closed, 2)), HasSubstr("2, 2, 0, 1,"));
   EXPECT_EQ(page_of(sharded_, 1).value().pieces.at(0).first, "k");
@@ -134,13 +136,15 @@ TEST_F(FenceStates, TheTargetOpensBehindTheTimestampOfTheSource) {
 TEST_F(FenceStates, ExpiredKeysOfADatabaseThatMovesHideNoOthers) {
   for (int i = 0; i < 10; ++i) {
     const std::string key = std::to_string(i);
-    home_.run({.code = OpCode::set_for, .keyspace = kSpace, .expiry_ms = 1, .key = key});
+    origin_position_.run({.code = OpCode::set_for, .keyspace = kSpace, .expiry_ms = 1, .key = key});
   }
-  home_.run({.code = OpCode::set_for, .keyspace = kBeside, .expiry_ms = 2, .key = "beside"});
+  origin_position_.run(
+      {.code = OpCode::set_for, .keyspace = kBeside, .expiry_ms = 2, .key = "beside"});
   on_meta_shard_.expect_set(order(FenceState::closed));
   std::string commands;
   for (int look = 0; look < 3; ++look) {
-    commands += home_.machine().expired_command(base::WallTime::from_milliseconds(2'000'000), 1);
+    commands +=
+        origin_position_.machine().expired_command(base::WallTime::from_milliseconds(2'000'000), 1);
   }
   EXPECT_THAT(commands, HasSubstr("beside"));
 }
@@ -162,7 +166,7 @@ TEST_F(FenceStates, AStaleMigrationChangesNothing) {
 
 TEST_F(FenceStates, AFlushOrASwapSpoilsTheAttemptAndTheNextOneBeginsEmpty) {
   const auto piece = piece_of(op(OpCode::set, "k", "v"));
-  home_.run({.code = OpCode::swap_keyspaces, .keyspace = kBeside, .keyspace2 = kSpace});
+  origin_position_.run({.code = OpCode::swap_keyspaces, .keyspace = kBeside, .keyspace2 = kSpace});
   EXPECT_FALSE(page_of(on_meta_shard_, 0).has_value());
   EXPECT_THAT(on_meta_shard_.set(order(FenceState::leaving)), HasSubstr("1, 1, 1,"));
   sharded_.expect_set(order(FenceState::filling));
@@ -182,7 +186,7 @@ TEST_F(FenceStates, NothingExpiresWhileItFillsAndNothingComesBackWhenItOpens) {
       piece_of({.code = OpCode::set_for, .keyspace = kSpace, .expiry_ms = 100, .key = "k"});
   sharded_.expect_set(order(FenceState::filling));
   ASSERT_EQ(put_one(sharded_, 5, piece), "ok");
-  const auto late = base::WallTime::from_milliseconds(home_.now_ms + 100);
+  const auto late = base::WallTime::from_milliseconds(origin_position_.now_ms + 100);
   EXPECT_EQ(shard_.machine().expired_command(late, 10), "");
   codec::FenceRequest open = order(FenceState::open);
   open.log_time_ms = late.as_milliseconds();
@@ -229,7 +233,7 @@ TEST_F(FenceStates, IsPartOfTheHashWithItsMarks) {
   const FencedPlace there{.replica = &other, .keyspace = kSpace};
   on_meta_shard_.expect_set(order(FenceState::leaving, 1));
   there.expect_set(order(FenceState::leaving, 2));
-  EXPECT_NE(home_.hash(), other.hash());
+  EXPECT_NE(origin_position_.hash(), other.hash());
 }
 
 TEST_F(FenceStates, RefusesChunksThatNoShardHasMade) {

@@ -45,17 +45,18 @@ struct CopiedPage {
 
 // None: the gate refuses.
 inline std::optional<CopiedPage> read_page(const FencedPlace& from,
-                                           const codec::MigrationPageRequest& wish) {
+                                           const codec::MigrationPageRequest& page_request) {
   std::string results;
-  EXPECT_TRUE(from.replica->machine()
-                  .read(codec::export_chunks_command(from.keyspace, from.position, wish), results)
-                  .has_value());
+  EXPECT_TRUE(
+      from.replica->machine()
+          .read(codec::export_chunks_command(from.keyspace, from.position, page_request), results)
+          .has_value());
   const std::optional<codec::MigrationPage> page = codec::read_migration_page(results);
   if (!page.has_value()) {
     return std::nullopt;
   }
   CopiedPage copied{.cursor = std::string(page->cursor), .pieces = {}};
-  for (const codec::Piece& piece : page->pieces) {
+  for (const codec::MigrationChunk& piece : page->pieces) {
     copied.pieces.emplace_back(piece.key, piece.content);
   }
   return copied;

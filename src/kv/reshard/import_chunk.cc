@@ -41,7 +41,7 @@ class ChunkImporter {
   }
 
  private:
-  [[nodiscard]] base::Result<bool> take_record(base::Reader& in, bool is_anew) {
+  [[nodiscard]] base::Result<bool> take_record(base::Reader& in, bool is_restart) {
     const std::uint8_t type = in.u8();
     const std::int64_t expiry_ms = in.i64();
     const base::ByteView value = in.rest();
@@ -50,7 +50,7 @@ class ChunkImporter {
     }
     if (type != 0 && is_row_encoded(value)) {
       return take_collection_header({.value = value, .expiry_ms = expiry_ms, .type = type},
-                                    is_anew);
+                                    is_restart);
     }
     if (type != 0 && !packed::check(value).has_value()) {
       return false;
@@ -65,14 +65,15 @@ class ChunkImporter {
 
   // Its identity is one of this shard, and its rows lie with its key: nothing says that it was ever
   // renamed.
-  [[nodiscard]] base::Result<bool> take_collection_header(const LiveRecord& given, bool is_anew) {
+  [[nodiscard]] base::Result<bool> take_collection_header(const LiveRecord& given,
+                                                          bool is_restart) {
     base::Result<CollectionHeader> root = decode_collection_header(given.value);
     if (!root.has_value()) {
       return false;
     }
     OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation_.keyspace, operation_.key));
-    root->home = base::ByteView(slot->key).substr(versioned::kKeyPrefixBytes);
-    if (!is_anew && holds_rows(*slot)) {
+    root->origin_position = base::ByteView(slot->key).substr(versioned::kKeyPrefixBytes);
+    if (!is_restart && holds_rows(*slot)) {
       OSTRAKA_ASSIGN(const CollectionHeader own, decode_collection_header(slot->value));
       root->serial = own.serial;
     } else {

@@ -36,7 +36,7 @@ void raise_epoch(ShardState& state) {
 
 void thaw(ShardState& state) {
   OSTRAKA_ASSERT(state.meta.extent.frozen(), "only a frozen shard is thawed");
-  refuse_followers(state);
+  reject_pipelined_successors(state);
   MergeRecord now = state.meta.merge;
   now.freeze.reset();
   state.set_merge(now);
@@ -81,7 +81,7 @@ void build_index_from(ShardState& state, std::string position) {
   state.expiry_min = std::numeric_limits<std::int64_t>::min();
 }
 
-void refuse_followers(ShardState& state) {
+void reject_pipelined_successors(ShardState& state) {
   if (state.meta.applied.cluster_version >= model::kClusterVersionPipelineOrder) {
     state.locks.refusals.note_all(state.locks.refusals.add());
   }

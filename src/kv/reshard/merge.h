@@ -30,6 +30,6 @@ namespace ostraka::kv {
 void build_index_from(ShardState& state, std::string position);
 // The shard has answered wrong_shard for keys that it serves from now on. A pipelined command that
 // was sent behind such a command must be rejected too, or it would overtake the retry.
-void refuse_followers(ShardState& state);
+void reject_pipelined_successors(ShardState& state);
 
 }  // namespace ostraka::kv

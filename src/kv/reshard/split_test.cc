@@ -110,7 +110,7 @@ TEST_F(Split, ASuccessorHasAllOfItAtOnceAndNothingIsLeftOfTheFirst) {
   parent->run(at(OpCode::set, "b", "2"));  // waits for the engine
   const auto alone = std::make_shared<model::Configuration>();
   alone->voters = {{model::NodeId(1), model::Incarnation(3), "", ""}};
-  ASSERT_TRUE(parent->machine().succeed(kChild, alone).has_value());
+  ASSERT_TRUE(parent->machine().recover_as(kChild, alone).has_value());
   EXPECT_EQ(stored(), std::vector<model::ShardId>{kChild});
   const model::LogIndex index = parent->last();
   parent->stop();

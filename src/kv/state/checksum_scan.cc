@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
-#include "kv/mvcc/old_version_key.h"
+#include "kv/mvcc/version_key.h"
 #include "kv/state/lifetime.h"
 #include "kv/state/shard_part.h"
 #include "kv/state/stored_keys.h"
@@ -115,8 +115,8 @@ class SnapshotChecksum final : public ChecksumScan {
     const auto it = engine_.iterate(range.rest, snapshot_.get());
     std::optional<Range> elements;
     for (it->seek_first(); it->valid() && !is_step_full() && !elements.has_value(); it->next()) {
-      rows_ += it->is_gap() ? kChecksumGapRows : 1;
-      if (!it->is_gap()) {
+      rows_ += it->is_in_tombstone_run() ? kChecksumGapRows : 1;
+      if (!it->is_in_tombstone_run()) {
         bytes_ += it->key().size() + it->value().size();
         elements = add_row(range.rows, it->key(), it->value());
       }

@@ -21,7 +21,7 @@ struct Later {
 }  // namespace
 
 void Cursor::seek_forward(model::KeyspaceId keyspace, base::ByteView lower, base::ByteView upper,
-                          Gaps gaps) {
+                          TombstoneRuns gaps) {
   forward_ = true;
   seek(keyspace, lower, upper, gaps);
   engine_->seek_first();
@@ -30,18 +30,19 @@ void Cursor::seek_forward(model::KeyspaceId keyspace, base::ByteView lower, base
 
 void Cursor::seek_reverse(model::KeyspaceId keyspace, base::ByteView lower, base::ByteView upper) {
   forward_ = false;
-  seek(keyspace, lower, upper, Gaps::passed);
+  seek(keyspace, lower, upper, TombstoneRuns::passed);
   engine_->seek_last();
   settle();
 }
 
-void Cursor::seek(model::KeyspaceId keyspace, base::ByteView from, base::ByteView to, Gaps gaps) {
+void Cursor::seek(model::KeyspaceId keyspace, base::ByteView from, base::ByteView to,
+                  TombstoneRuns gaps) {
   const versioned::KeyPrefix prefix = state_.prefix(keyspace);
   const auto [lower, upper] = state_.meta.extent.clamp(from, to);
   port::FamilyRange range{.family = port::Family::data,
                           .lower = {},
                           .upper = {},
-                          .yields_at_tombstones = gaps == Gaps::shown};
+                          .yields_at_tombstones = gaps == TombstoneRuns::shown};
   versioned::append_key(range.lower, prefix, lower);
   if (upper.empty()) {
     versioned::append_prefix_end(range.upper, prefix);
@@ -108,7 +109,7 @@ base::ByteView Cursor::position() const {
 }
 
 base::Result<bool> Cursor::read(LiveRecord& live) const {
-  if (source_ == Source::engine && engine_->is_gap()) {
+  if (source_ == Source::engine && engine_->is_in_tombstone_run()) {
     live = {};
     return false;
   }

@@ -23,11 +23,11 @@ class Cursor {
 
   // Whether places among removed keys are walked like keys that have expired, so that no move takes
   // long. Replicas have different ones: not for what an entry does.
-  enum class Gaps : bool { passed, shown };
+  enum class TombstoneRuns : bool { passed, shown };
 
   // First key of [lower, upper), positions; an empty upper is the end of the keyspace.
   void seek_forward(model::KeyspaceId keyspace, base::ByteView lower, base::ByteView upper,
-                    Gaps gaps = Gaps::passed);
+                    TombstoneRuns gaps = TombstoneRuns::passed);
   // Last key of [lower, upper).
   void seek_reverse(model::KeyspaceId keyspace, base::ByteView lower, base::ByteView upper);
   [[nodiscard]] bool valid() const { return source_ != Source::none; }
@@ -45,7 +45,7 @@ class Cursor {
  private:
   enum class Source : std::uint8_t { none, engine, pending, both };
 
-  void seek(model::KeyspaceId keyspace, base::ByteView from, base::ByteView to, Gaps gaps);
+  void seek(model::KeyspaceId keyspace, base::ByteView from, base::ByteView to, TombstoneRuns gaps);
   void settle();
   void step_engine();
   void step_pending();

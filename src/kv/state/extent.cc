@@ -3,7 +3,7 @@
 #include "base/planted_bug.h"
 #include "codec/txn/transaction.h"
 #include "codec/types/collection.h"
-#include "kv/mvcc/old_version_key.h"
+#include "kv/mvcc/version_key.h"
 #include "versioned/key.h"
 #include "versioned/terminated.h"
 
@@ -15,8 +15,8 @@ namespace {
 using codec::OpCode;
 
 // Appends the stored keys of all generations of [first, last], of which there may be none.
-void append_whole(model::KeyspaceId first, model::KeyspaceId last,
-                  std::vector<std::pair<std::string, std::string>>& out) {
+void append_unsharded(model::KeyspaceId first, model::KeyspaceId last,
+                      std::vector<std::pair<std::string, std::string>>& out) {
   if (first > last) {
     return;
   }
@@ -25,7 +25,7 @@ void append_whole(model::KeyspaceId first, model::KeyspaceId last,
   versioned::append_prefix_end(upper, {.keyspace = last, .generation = ~std::uint32_t{0}});
 }
 
-constexpr model::KeyspaceId kWholeLast{model::kPartitionedFirst.value() - 1};
+constexpr model::KeyspaceId kUnshardedLast{model::kPartitionedFirst.value() - 1};
 
 // What is about the shard, and the ends of transactions. The home shard decides those of others
 // under the name of database 0, wherever that is.
@@ -35,8 +35,8 @@ bool bypasses_fences(const codec::Operation& operation) {
     return (operation.flags & codec::kShardLockEnds) != 0;
   }
   return codec::has_no_key(code) || codec::is_shard_operation(code) ||
-         code == OpCode::import_chunk || code == OpCode::release || code == OpCode::settle ||
-         code == OpCode::forget || code == OpCode::has_turn ||
+         code == OpCode::import_chunk || code == OpCode::resolve || code == OpCode::check_status ||
+         code == OpCode::forget || code == OpCode::is_lock_granted ||
          (code == OpCode::commit && !model::is_partitioned(operation.keyspace));
 }
 
@@ -44,9 +44,9 @@ bool bypasses_fences(const codec::Operation& operation) {
 
 Extent::Extent(const StateMachineOptions& options) : options_(options) { set_fenced({}); }
 
-void Extent::set_fenced(std::vector<model::KeyspaceId> barred) {
-  fenced_ = std::move(barred);
-  const model::KeyspaceId last = std::min(options_.keyspace_last, kWholeLast);
+void Extent::set_fenced(std::vector<model::KeyspaceId> fenced) {
+  fenced_ = std::move(fenced);
+  const model::KeyspaceId last = std::min(options_.keyspace_last, kUnshardedLast);
   const bool has_fast_path =
       !options_.learns_bounds && options_.keyspace_first <= last && fenced_.empty();
   fast_path_first_ = options_.keyspace_first.value();
@@ -69,14 +69,14 @@ codec::Failure Extent::rejection_of(std::span<const codec::Operation> command) c
              : codec::Failure::wrong_shard;
 }
 
-bool Extent::holds_whole(model::KeyspaceId keyspace) const {
+bool Extent::holds_unsharded(model::KeyspaceId keyspace) const {
   return keyspace >= options_.keyspace_first && keyspace <= options_.keyspace_last &&
          !model::is_partitioned(keyspace);
 }
 
 bool Extent::overlaps_keyspace(model::KeyspaceId keyspace) const {
   return options_.learns_bounds ? bounds_.has_value() && !frozen_ && keyspace == bounds_->keyspace
-                                : holds_whole(keyspace);
+                                : holds_unsharded(keyspace);
 }
 
 bool Extent::holds(model::KeyspaceId keyspace, base::ByteView position) const {
@@ -159,9 +159,10 @@ std::vector<std::pair<std::string, std::string>> Extent::stored() const {
   if (bounds_.has_value()) {
     intervals.push_back(stored_interval(*bounds_));
   } else if (!options_.learns_bounds) {
-    append_whole(options_.keyspace_first, std::min(options_.keyspace_last, kWholeLast), intervals);
-    append_whole(std::max(options_.keyspace_first, model::kPartitionedEnd), options_.keyspace_last,
-                 intervals);
+    append_unsharded(options_.keyspace_first, std::min(options_.keyspace_last, kUnshardedLast),
+                     intervals);
+    append_unsharded(std::max(options_.keyspace_first, model::kPartitionedEnd),
+                     options_.keyspace_last, intervals);
   }
   return intervals;
 }

@@ -39,15 +39,15 @@ class Extent {
   }
   [[nodiscard]] bool frozen() const { return frozen_; }
   // Keyspaces whose gates let no client in (gates.h): holds() says no to all that does not pass.
-  void set_fenced(std::vector<model::KeyspaceId> barred);
+  void set_fenced(std::vector<model::KeyspaceId> fenced);
   [[nodiscard]] bool is_fenced(model::KeyspaceId keyspace) const;
   // The answer to a command of which holds() has refused an operation.
   [[nodiscard]] codec::Failure rejection_of(std::span<const codec::Operation> command) const;
 
   // Whether all that the operation looks at or changes is here.
   [[nodiscard]] bool holds(const codec::Operation& operation) const {
-    const bool in_usual = operation.keyspace.value() - fast_path_first_ < fast_path_count_;
-    return (in_usual && operation.keyspace2.is_none()) || holds_slow_path(operation);
+    const bool in_fast_path = operation.keyspace.value() - fast_path_first_ < fast_path_count_;
+    return (in_fast_path && operation.keyspace2.is_none()) || holds_slow_path(operation);
   }
   // Whether any key of the keyspace may be here.
   [[nodiscard]] bool overlaps_keyspace(model::KeyspaceId keyspace) const;
@@ -85,7 +85,7 @@ class Extent {
  private:
   [[nodiscard]] bool holds_slow_path(const codec::Operation& operation) const;
   [[nodiscard]] bool is_blocked_by_fence(const codec::Operation& operation) const;
-  [[nodiscard]] bool holds_whole(model::KeyspaceId keyspace) const;
+  [[nodiscard]] bool holds_unsharded(model::KeyspaceId keyspace) const;
   // Both require bounds.
   [[nodiscard]] bool holds_positions(const codec::Operation& operation) const;
   [[nodiscard]] bool holds_key(base::ByteView key) const;

@@ -62,7 +62,7 @@ model::KeyspaceId Keyspaces::stored_as(model::KeyspaceId keyspace) const {
   return prefix(keyspace).keyspace;
 }
 
-model::KeyspaceId Keyspaces::seen_as(model::KeyspaceId stored_as) const {
+model::KeyspaceId Keyspaces::logical_keyspace_of(model::KeyspaceId stored_as) const {
   for (const auto& [keyspace, state] : states_) {
     if (state.stored_as == stored_as) {
       return keyspace;
@@ -100,10 +100,10 @@ void Keyspaces::flush(model::ShardId shard, model::KeyspaceId keyspace, port::Wr
   store(shard, stored, batch);
 }
 
-void Keyspaces::set_collected(model::ShardId shard, versioned::KeyPrefix first_left,
+void Keyspaces::set_collected(model::ShardId shard, versioned::KeyPrefix first_remaining,
                               port::WriteBatch& batch) {
-  states_[first_left.keyspace].collected = first_left.generation;
-  store(shard, first_left.keyspace, batch);
+  states_[first_remaining.keyspace].collected = first_remaining.generation;
+  store(shard, first_remaining.keyspace, batch);
 }
 
 std::string Keyspaces::encode() const {

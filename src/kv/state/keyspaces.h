@@ -35,7 +35,7 @@ class Keyspaces {
   // Of the keys under this number.
   [[nodiscard]] std::uint32_t generation(model::KeyspaceId stored_as) const;
   // Whose keys are stored under this number.
-  [[nodiscard]] model::KeyspaceId seen_as(model::KeyspaceId stored_as) const;
+  [[nodiscard]] model::KeyspaceId logical_keyspace_of(model::KeyspaceId stored_as) const;
   // One generation further.
   void flush(model::ShardId shard, model::KeyspaceId keyspace, port::WriteBatch& batch);
   // Each has the keys of the other one from `version` on.
@@ -45,7 +45,7 @@ class Keyspaces {
   // another value.
   [[nodiscard]] std::uint64_t swapped_at(model::KeyspaceId keyspace) const;
   // Everything before that generation is deleted.
-  void set_collected(model::ShardId shard, versioned::KeyPrefix first_left,
+  void set_collected(model::ShardId shard, versioned::KeyPrefix first_remaining,
                      port::WriteBatch& batch);
   // All but what is collected, which differs between replicas.
   [[nodiscard]] std::string encode() const;

@@ -71,7 +71,8 @@ void Maintenance::note_indexed(std::int64_t expiry_ms) {
 
 base::Status Maintenance::find_front() {
   const auto it = scan_expiry_index(front_);
-  for (std::size_t gaps = 0; gaps < kGapsToFront && it->valid() && it->is_gap(); ++gaps) {
+  for (std::size_t gaps = 0; gaps < kGapsToFront && it->valid() && it->is_in_tombstone_run();
+       ++gaps) {
     it->next();
   }
   OSTRAKA_TRY(it->status());
@@ -127,8 +128,8 @@ base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::
     if (deadline > now.as_milliseconds()) {
       break;
     }
-    examined += it->is_gap() ? kEntriesOfGap : 1;
-    if (it->is_gap()) {
+    examined += it->is_in_tombstone_run() ? kEntriesOfGap : 1;
+    if (it->is_in_tombstone_run()) {
       continue;
     }
     OSTRAKA_ASSIGN(const ExpiryTarget ending, expiry_target_at(it->key()));
@@ -139,10 +140,10 @@ base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::
     OSTRAKA_ASSIGN(const versioned::StoredKey key,
                    versioned::decode_key(it->key().substr(kExpiryPrefixBytes)));
     if (state_.locks.is_prepared(state_.meta.extent.key_at(key.user_key)) ||
-        state_.meta.extent.is_fenced(state_.keyspaces.seen_as(key.prefix.keyspace))) {
+        state_.meta.extent.is_fenced(state_.keyspaces.logical_keyspace_of(key.prefix.keyspace))) {
       continue;  // it would be proposed again and again, in vain
     }
-    due.push_back({.keyspace = state_.keyspaces.seen_as(key.prefix.keyspace),
+    due.push_back({.keyspace = state_.keyspaces.logical_keyspace_of(key.prefix.keyspace),
                    .key = std::string(state_.meta.extent.key_at(key.user_key)),
                    .loses_fields = ending == ExpiryTarget::fields});
   }
@@ -237,7 +238,7 @@ base::Result<std::vector<versioned::KeyPrefix>> Maintenance::old_generations() c
       found.push_back({.keyspace = keyspace, .generation = state.generation});
     }
   }
-  if (found.empty() || !state_.mvcc.is_kept()) {
+  if (found.empty() || !state_.mvcc.is_retained()) {
     return found;
   }
   OSTRAKA_ASSIGN(const Keyspaces first, keyspaces_at(state_.engine, state_.options,
@@ -268,13 +269,13 @@ base::Result<bool> Maintenance::has_garbage() {
 // every large value.
 base::Status Maintenance::collect_generations() {
   OSTRAKA_ASSIGN(const std::vector<versioned::KeyPrefix> generations, old_generations());
-  for (const versioned::KeyPrefix& first_left : generations) {
-    const model::KeyspaceId keyspace = first_left.keyspace;
+  for (const versioned::KeyPrefix& first_remaining : generations) {
+    const model::KeyspaceId keyspace = first_remaining.keyspace;
     const KeyspaceState& state = state_.keyspaces.all().at(keyspace);
     for (const port::Family family : {port::Family::data, kElementFamily}) {
       port::FamilyRange range{.family = family, .lower = {}, .upper = {}};
       versioned::append_prefix(range.lower, {.keyspace = keyspace, .generation = state.collected});
-      versioned::append_prefix(range.upper, first_left);
+      versioned::append_prefix(range.upper, first_remaining);
       const auto it = state_.engine.iterate(range);
       it->seek_first();
       if (it->valid()) {
@@ -282,7 +283,7 @@ base::Status Maintenance::collect_generations() {
       }
       OSTRAKA_TRY(it->status());
     }
-    state_.keyspaces.set_collected(state_.shard, first_left, *batch_);
+    state_.keyspaces.set_collected(state_.shard, first_remaining, *batch_);
   }
   return {};
 }
@@ -300,8 +301,8 @@ base::Result<bool> Maintenance::sweep_index(std::size_t& budget) {
       sweep_from_.assign(it->key());
       return true;
     }
-    budget -= std::min(budget, it->is_gap() ? kEntriesOfGap : 1);
-    if (it->is_gap()) {
+    budget -= std::min(budget, it->is_in_tombstone_run() ? kEntriesOfGap : 1);
+    if (it->is_in_tombstone_run()) {
       continue;
     }
     OSTRAKA_ASSIGN(const ExpiryTarget ending, expiry_target_at(it->key()));

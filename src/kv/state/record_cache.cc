@@ -163,7 +163,7 @@ void RecordCache::clear() {
   written_bytes_ = 0;
 }
 
-void RecordCache::give_back() {
+void RecordCache::shrink_to_budget() {
   const std::uint64_t reads = status_.hits + status_.misses;
   const bool is_read = std::exchange(reads_at_last_trim_, reads) != reads;
   if (!share_.others_ask() || is_read) {

@@ -62,7 +62,7 @@ class RecordCache {
   void clear();
   // Called now and then: gives back what the caches of other shards need; in the end all of it,
   // while nobody reads here. A little each time.
-  void give_back();
+  void shrink_to_budget();
 
   [[nodiscard]] const CacheStatus& status() const { return status_; }
 
@@ -124,7 +124,7 @@ class RecordCache {
   CacheStatus status_;
   bool takes_writes_ = false;
   std::uint64_t reads_before_ = 0;        // the last begin_writes()
-  std::uint64_t reads_at_last_trim_ = 0;  // the last give_back()
+  std::uint64_t reads_at_last_trim_ = 0;  // the last shrink_to_budget()
   std::size_t written_bytes_ = 0;         // taken since the cache was empty
 };
 

@@ -127,7 +127,7 @@ TEST(RecordCache, CachesOfManyShardsShareOneBound) {
   EXPECT_LE(budget.used(), kShared + kShared / 64);  // an index may grow by what it needs
   for (int i = 0; i < 10; ++i) {
     EXPECT_NE(get(hot, key_of(19'999)), "-");  // is not idle
-    hot.give_back();
+    hot.shrink_to_budget();
     fill(other);
   }
   EXPECT_GT(other.status().bytes, kShared / 4);
@@ -149,7 +149,7 @@ TEST(RecordCache, WhoIsNotReadGivesBackWhatOthersNeedAndTakesNoWritesForIt) {
   };
   write(idle);
   for (int round = 0; round < 40; ++round) {
-    idle.give_back();
+    idle.shrink_to_budget();
     write(idle);
     for (std::uint64_t i = 0; i < 10'000; ++i) {
       put(read, key_of(i), std::string(256, 'v'));
@@ -187,8 +187,8 @@ TEST(RecordCache, SaysNothingOld) {
       if (prng.chance(1, 100)) {
         others.hold(prng.below(bound));
         others.ask();
-        cache.give_back();
-        cache.give_back();
+        cache.shrink_to_budget();
+        cache.shrink_to_budget();
       }
       if (prng.chance(1, 2)) {
         const std::string value = get(cache, key);

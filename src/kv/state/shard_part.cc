@@ -5,7 +5,7 @@
 #include "codec/cluster/directory.h"
 #include "codec/log/configuration.h"
 #include "kv/apply/sessions.h"
-#include "kv/mvcc/old_version_key.h"
+#include "kv/mvcc/version_key.h"
 #include "kv/reshard/merge.h"
 #include "kv/state/meta_record.h"
 #include "kv/state/shard_state.h"
@@ -347,7 +347,7 @@ class MvccPart final : public ShardPart {
 
   void checksum(const ShardState& state, ChecksumPlan& plan) const override {
     base::Writer(plan.fixed_metadata).bytes(state.mvcc.encode());
-    if (!state.meta.extent.frozen() && state.mvcc.is_kept()) {
+    if (!state.meta.extent.frozen() && state.mvcc.is_retained()) {
       append_ranges(kOldVersionFamily, state.meta.extent.old_version_ranges(), plan.old_versions);
     }
   }
@@ -383,7 +383,7 @@ class LocksPart final : public ShardPart {
   base::Status merge(ShardState& state, const codec::ShardMerge& right,
                      model::LogIndex) const override {
     OSTRAKA_TRY(state.locks.adopt(state.engine, right.other));
-    refuse_followers(state);
+    reject_pipelined_successors(state);
     return {};
   }
 

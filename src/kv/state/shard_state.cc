@@ -69,11 +69,11 @@ void ShardState::remove_all_keys() {
   for (const auto& [lower, upper] : meta.extent.stored()) {
     buffer.batch->remove_range(port::Family::data, lower, upper);
   }
-  if (std::exchange(flush_copied_for, {}) == meta.applied.index.next() && mvcc.is_kept()) {
+  if (std::exchange(flush_copied_for, {}) == meta.applied.index.next() && mvcc.is_retained()) {
     orphans.note_rows();  // former records name them
     orphans.request_sweep(meta.applied.index.next());
   } else {
-    mvcc.begin_anew();
+    mvcc.reset_history();
     for (const auto& [lower, upper] : meta.extent.element_ranges()) {
       buffer.batch->remove_range(kElementFamily, lower, upper);
     }
@@ -115,7 +115,7 @@ void ShardState::emit_pending() {
 
 base::Status ShardState::write() {
   OSTRAKA_TRY(buffer.check_epoch());
-  OSTRAKA_TRY(buffer.settle());
+  OSTRAKA_TRY(buffer.wait_for_write());
   if (buffer.stored_index == meta.applied.index && buffer.batch->empty() &&
       buffer.replies.empty()) {
     return {};

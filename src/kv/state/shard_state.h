@@ -15,7 +15,7 @@
 #include "kv/state/shard_meta.h"
 #include "kv/state/write_buffer.h"
 #include "kv/state_machine.h"
-#include "kv/txn/locks.h"
+#include "kv/txn/lock_table.h"
 #include "kv/types/collection/elements.h"
 #include "port/engine.h"
 #include "versioned/key.h"
@@ -71,8 +71,8 @@ class ShardState {
   }
   // The moment of the entry's writes from here on.
   void write_at(codec::Timestamp timestamp) {
-    if (mvcc.is_kept() || buffer.old_versions.is_on()) [[unlikely]] {
-      buffer.old_versions.write_at(mvcc.is_kept() ? timestamp : 0,
+    if (mvcc.is_retained() || buffer.old_versions.is_on()) [[unlikely]] {
+      buffer.old_versions.write_at(mvcc.is_retained() ? timestamp : 0,
                                    meta.applied.index.next().value() + meta.merge.version_offset);
     }
   }

@@ -102,10 +102,10 @@ TEST_F(Shard, KeepsItsBoundsWhenAFailedApplyReloadsTheState) {
 TEST_F(Shard, BoundsThatWouldReachIntoAnotherShardStopApply) {
   model::ShardBounds whole = between("", "");
   whole.keyspace = kSpace;
-  Replica home(world, model::kMetaShard);
+  Replica origin_position(world, model::kMetaShard);
   for (const auto& [shard, bounds] :
        {std::pair(&replica, whole), std::pair(&replica, between("m", "b")),
-        std::pair(&home, between("", ""))}) {
+        std::pair(&origin_position, between("", ""))}) {
     codec::EntryHeader header;
     header.type = codec::EntryType::define_shard;
     std::string body;
@@ -299,11 +299,11 @@ TEST_F(Shard, TheLeaderFindsWhatHasExpiredByItsKey) {
 }
 
 TEST_F(Shard, TheMetaShardHasEverythingButShardedKeyspaces) {
-  Replica home(world, model::kMetaShard);
+  Replica origin_position(world, model::kMetaShard);
   const auto set_in = [&](model::KeyspaceId keyspace) {
     Operation set = op(OpCode::set, "a", "1");
     set.keyspace = keyspace;
-    return home.run(set);
+    return origin_position.run(set);
   };
   EXPECT_EQ(set_in(model::KeyspaceId(15)), "ok");
   EXPECT_EQ(set_in(model::KeyspaceId(0xffff)), "ok");
@@ -313,17 +313,17 @@ TEST_F(Shard, TheMetaShardHasEverythingButShardedKeyspaces) {
   EXPECT_EQ(set_in(model::kDirectoryKeyspace), "ok");
   replica.define(between("", ""));
   replica.run(at(OpCode::set, "a", "1"));
-  const std::uint64_t hash = home.hash();
+  const std::uint64_t hash = origin_position.hash();
   replica.run(at(OpCode::set, "b", "1"));
-  EXPECT_EQ(home.hash(), hash);
+  EXPECT_EQ(origin_position.hash(), hash);
   KeyCount counted;
   std::string next;
-  EXPECT_EQ(home.machine().count_keys(kCut, next, 100, counted), std::size_t{0});
+  EXPECT_EQ(origin_position.machine().count_keys(kCut, next, 100, counted), std::size_t{0});
   EXPECT_EQ(replica.machine().count_keys(kCut, next, 100, counted), std::size_t{2});
   EXPECT_EQ(counted.keys, 2U);
   for (const std::string& key : keys_in(world, port::Family::data)) {
     int owners = 0;
-    for (Replica* owner : {&home, &replica}) {
+    for (Replica* owner : {&origin_position, &replica}) {
       for (const port::FamilyRange& range : owner->machine().ranges()) {
         owners += range.family == port::Family::data && key >= range.lower &&
                           (range.upper.empty() || key < range.upper)

@@ -34,7 +34,7 @@ base::Status add_keys(ShardState& state, const port::FamilyRange& range, StateHa
       continue;
     }
     base::Writer writer(piece);
-    writer.u32(state.keyspaces.seen_as(key.prefix.keyspace).value());
+    writer.u32(state.keyspaces.logical_keyspace_of(key.prefix.keyspace).value());
     writer.u64(record.header.version.high);
     writer.i64(record.header.expiry_ms);
     writer.bytes(key.user_key);

@@ -57,9 +57,9 @@ bool WriteBuffer::is_write_due() {
          (bytes > kWaitingBytesMin && bytes > waiting_share_.allowance());
 }
 
-void WriteBuffer::set_clears_engine(bool batch_is, bool leaving_is) {
-  batch_clears_engine_ = batch_is;
-  in_flight_clears_engine_ = leaving_is;
+void WriteBuffer::set_clears_engine(bool batch_clears, bool in_flight_clears) {
+  batch_clears_engine_ = batch_clears;
+  in_flight_clears_engine_ = in_flight_clears;
   elements.set_engine_cleared(is_engine_cleared());
 }
 
@@ -93,7 +93,7 @@ void WriteBuffer::begin_write(model::LogIndex applied) {
   writing_ = engine_.begin_write(*in_flight_batch_);
 }
 
-base::Status WriteBuffer::settle() {
+base::Status WriteBuffer::wait_for_write() {
   if (in_flight_batch_->empty()) {
     return {};
   }

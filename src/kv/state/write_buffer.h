@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "kv/apply/unwritten_replies.h"
-#include "kv/mvcc/old_version_writer.h"
+#include "kv/mvcc/version_writer.h"
 #include "kv/state/pending.h"
 #include "kv/state/record_cache.h"
 #include "kv/state_machine.h"
@@ -42,12 +42,12 @@ class WriteBuffer {
   // Writes `batch`, which holds the state at `applied`. After an error everything stays buffered.
   // Requires emit(), and that nothing is leaving.
   [[nodiscard]] base::Status write(model::LogIndex applied);
-  // As write(), but asynchronous: the writes are `leaving` until settle().
+  // As write(), but asynchronous: the writes are `leaving` until wait_for_write().
   void begin_write(model::LogIndex applied);
   // True while the engine is at it.
   [[nodiscard]] bool is_writing() const { return writing_ != nullptr && !writing_->done(); }
   // The end of what is leaving; does nothing when nothing is. After an error it goes on waiting.
-  [[nodiscard]] base::Status settle();
+  [[nodiscard]] base::Status wait_for_write();
   // The newest slot of the key that is older than `pending`; null: none waits.
   [[nodiscard]] const Slot* find_older(base::ByteView stored_key, std::uint64_t hash) const {
     const Slot* const slot = leaving.find(stored_key, hash);
@@ -94,7 +94,7 @@ class WriteBuffer {
     std::uint32_t position = 0;  // in index_changes_; keeps equal expiry times in key order
   };
 
-  void set_clears_engine(bool batch_is, bool leaving_is);
+  void set_clears_engine(bool batch_clears, bool in_flight_clears);
   void emit(Slot& slot);
   void emit_index_changes();
 

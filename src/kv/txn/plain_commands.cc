@@ -22,7 +22,7 @@ bool can_dry_run(const codec::Operation& operation) {
 }
 
 // True also of a claim that is gone: whoever made it must not wait for ever.
-bool PlainCommands::has_turn(base::ByteView key, base::ByteView id) const {
+bool PlainCommands::is_lock_granted(base::ByteView key, base::ByteView id) const {
   const LockQueue* const queue = state_.locks.find(key);
   if (queue == nullptr) {
     return true;
@@ -47,7 +47,7 @@ std::optional<base::ByteView> PlainCommands::conflicting_key(const Operation& op
   const OpCode code = operation.code;
   // A key at random need not be the latest news.
   if (!state_.locks.has_locks() || codec::has_no_key(code) || code == OpCode::random_key ||
-      code == OpCode::script_done || code == OpCode::has_turn || is_mvcc_operation(code)) {
+      code == OpCode::script_done || code == OpCode::is_lock_granted || is_mvcc_operation(code)) {
     return std::nullopt;
   }
   if (code == OpCode::set_fence || code == OpCode::export_chunks) {
@@ -84,7 +84,7 @@ std::optional<base::ByteView> PlainCommands::conflicting_key(const Operation& op
   return reads && planted(base::PlantedBug::kv_reads_past_staged) ? std::nullopt : found;
 }
 
-std::uint64_t PlainCommands::last_refusal(Command command) const {
+std::uint64_t PlainCommands::last_conflict(Command command) const {
   const LockConflicts& refusals = state_.locks.refusals;
   std::uint64_t last = 0;
   for (const Operation& operation : command) {
@@ -151,7 +151,7 @@ base::Status PlainCommands::execute(Command command, model::LogIndex version, Wr
         state_.locks.refusals.count() > known && !planted(base::PlantedBug::kv_follower_overtakes);
     const std::uint64_t last = !is_any      ? 0
                                : by_any_key ? state_.locks.refusals.count()
-                                            : last_refusal(command);
+                                            : last_conflict(command);
     if (last > known) {
       record_lock_conflict(command, last);  // for what follows this one by another of its keys
       codec::write_lock_conflict(lock_conflict_for(std::nullopt), out);
@@ -177,8 +177,8 @@ base::Status PlainCommands::read(const Operation& operation, Reading& reading, W
     reading.id = operation.value;
     return {};
   }
-  if (operation.code == OpCode::has_turn) {
-    out.integer(has_turn(operation.key, operation.value) ? 1 : 0);
+  if (operation.code == OpCode::is_lock_granted) {
+    out.integer(is_lock_granted(operation.key, operation.value) ? 1 : 0);
     return {};
   }
   if (const auto key = conflicting_key(operation, reading);
@@ -206,7 +206,7 @@ base::Status PlainCommands::view(const Operation& operation, Writer& out) {
   Overlay overlay(state_);
   base::WallTime time = present;
   {
-    const Overlay::Turn turn(overlay, time);
+    const Overlay::Scope turn(overlay, time);
     OSTRAKA_ASSIGN(const std::int64_t observed_version, operations_.read_version_of(operation));
     out.array(static_cast<std::uint32_t>(2 + inner->size() - earlier));
     out.integer(observed_version);
@@ -223,7 +223,7 @@ base::Status PlainCommands::view(const Operation& operation, Writer& out) {
       answer.ok();
       continue;
     }
-    const Overlay::Turn turn(overlay, time);
+    const Overlay::Scope turn(overlay, time);
     OSTRAKA_TRY(operations_.execute({&each, 1}, kDryRunVersion, answer));
     if (out.size() > kResultBytesMax * 2) {
       return base::fail(base::ErrorCode::too_large, "the answer to one command");

@@ -43,7 +43,7 @@ class PlainCommands {
   [[nodiscard]] base::Status read(const Operation& operation, Reading& reading, Writer& out);
 
   // Whether the lock of transaction `id` on the key is granted.
-  [[nodiscard]] bool has_turn(base::ByteView key, base::ByteView id) const;
+  [[nodiscard]] bool is_lock_granted(base::ByteView key, base::ByteView id) const;
   // Without a key: for a command that follows a refused command in its pipeline.
   [[nodiscard]] codec::LockConflict lock_conflict_for(std::optional<base::ByteView> key) const;
 
@@ -51,7 +51,7 @@ class PlainCommands {
   [[nodiscard]] bool reject_script(const Operation& done, Writer& out);
   [[nodiscard]] std::optional<base::ByteView> conflicting_key(const Operation& operation,
                                                               const Reading& reading) const;
-  [[nodiscard]] std::uint64_t last_refusal(Command command) const;
+  [[nodiscard]] std::uint64_t last_conflict(Command command) const;
   void record_lock_conflict(Command command, std::uint64_t count);
   [[nodiscard]] base::Status view(const Operation& operation, Writer& out);
 

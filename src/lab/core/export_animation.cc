@@ -85,9 +85,9 @@ std::string cells_of(const LogView& log, std::int64_t y) {
   return out;
 }
 
-class Film {
+class Animation {
  public:
-  explicit Film(const Record& record)
+  explicit Animation(const Record& record)
       : record_(record),
         frame_{kFirstLane.left, kFirstLane.top, kFirstLane.width,
                kLaneHeight * std::max<std::int64_t>(std::ssize(record.processes) - 1, 0)},
@@ -230,6 +230,6 @@ class Film {
 
 }  // namespace
 
-std::string to_animation(const Record& record) { return Film(record).draw(); }
+std::string to_animation(const Record& record) { return Animation(record).draw(); }
 
 }  // namespace ostraka::lab

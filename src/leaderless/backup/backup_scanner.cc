@@ -112,7 +112,7 @@ base::Result<BackupScanner::Run> BackupScanner::plan(const codec::Operation& ope
     }
   }
   const std::string away = fmt::format("away: {}", fmt::join(run.absent, ", "));
-  if (!run.absent.empty() && (operation.flags & codec::kGatherSkipsAbsent) == 0) {
+  if (!run.absent.empty() && (operation.flags & codec::kMergeSkipsAbsent) == 0) {
     return base::fail(base::ErrorCode::no_quorum, away);
   }
   // Else keys that were on all their copies would count as removed.
@@ -135,7 +135,7 @@ void BackupScanner::ask(Run run) {
   base::Writer(body).u64(run.members);
   base::Writer(body).bytes(run.page.end());
   const Message question{.kind = Kind::gather,
-                         .id = context_.next_id(Requester::gatherer),
+                         .id = context_.next_id(Requester::backup_scanner),
                          .number = run.has_hints ? kGatherOwned : kGatherHints,
                          .key = run.page.begin(),
                          .body = body};
@@ -187,7 +187,7 @@ void BackupScanner::on_answer(model::NodeId from, const Message& answer) {
   }
 }
 
-void BackupScanner::look() {
+void BackupScanner::tick() {
   const auto is_away = [this](model::NodeId node) { return !context_.liveness.is_live(node); };
   // Whoever is told may begin another one.
   for (auto at = runs_.begin(); at != runs_.end();) {

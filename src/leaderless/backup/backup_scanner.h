@@ -40,7 +40,7 @@ class BackupScanner {
   void start(const codec::Operation& operation, base::Instant deadline, OnDone on_done);
   void on_answer(model::NodeId from, const Message& answer);
   // Several times a second.
-  void look();
+  void tick();
   void stop();
 
  private:

@@ -52,8 +52,8 @@ void MergedPage::write(std::vector<std::string> absent, codec::ResultWriter& res
   for (const auto& [position, record] : records_) {
     if (position >= begin_ && (end_.empty() || position < end_) && record.has_content()) {
       append_pair(rows, position,
-                  codec::encode(codec::GatheredKey{.expiry_ms = record.lifetime.expiry_ms,
-                                                   .values = visible_values(record)}));
+                  codec::encode(codec::MergedKey{.expiry_ms = record.lifetime.expiry_ms,
+                                                 .values = visible_values(record)}));
     }
   }
   // What nodes read behind the end of a page is in vain: the next one reaches as far as fitted.
@@ -61,7 +61,7 @@ void MergedPage::write(std::vector<std::string> absent, codec::ResultWriter& res
       is_truncated_ ? (leaf_at(end_) / kLeavesOfPartition) - first_partition() : 2 * partitions_;
   const std::string cursor(end_.empty() ? 0 : 1,
                            static_cast<char>(std::clamp(fitting, 1U, kPagePartitionsMax)));
-  codec::write_gathered_rows(
+  codec::write_merged_key_rows(
       {.absent = std::move(absent), .rows = {.rows = rows, .position = end_, .cursor = cursor}},
       results);
 }

@@ -16,7 +16,7 @@ namespace {
 class MergedPages : public ::testing::Test {
  protected:
   struct Written {
-    std::map<std::string, codec::GatheredKey> keys;
+    std::map<std::string, codec::MergedKey> keys;
     std::string position;
     std::string cursor;
   };
@@ -24,10 +24,10 @@ class MergedPages : public ::testing::Test {
   static std::string place(std::uint32_t partition, const std::string& key) {
     return partition_begin(partition) + "position of " + key;
   }
-  static Record value_of(std::uint64_t actor, HlcTimestamp stamp, const std::string& value) {
+  static Record value_of(std::uint64_t actor, HlcTimestamp timestamp, const std::string& value) {
     Record record;
-    record.seen.add({stamp, Actor(actor)});
-    record.versions.push_back({.dot = {stamp, Actor(actor)}, .value = value});
+    record.seen.add({timestamp, Actor(actor)});
+    record.versions.push_back({.dot = {timestamp, Actor(actor)}, .value = value});
     return record;
   }
   static Record share_of(std::uint64_t actor, std::uint64_t total) {
@@ -48,11 +48,11 @@ class MergedPages : public ::testing::Test {
     codec::ResultWriter results(encoded);
     page_.write({}, results);
     const codec::MvccRows rows =
-        codec::read_gathered_rows(encoded).value_or(codec::GatheredRows()).rows;
+        codec::read_merged_key_rows(encoded).value_or(codec::MergedKeyRows()).rows;
     Written all{{}, std::string(rows.position), std::string(rows.cursor)};
     for (const Pair& pair : parse_pairs(rows.rows).value_or(std::vector<Pair>())) {
       all.keys[std::string(pair.key)] =
-          codec::decode_gathered_key(pair.value).value_or(codec::GatheredKey());
+          codec::decode_merged_key(pair.value).value_or(codec::MergedKey());
     }
     return all;
   }
@@ -70,8 +70,8 @@ TEST_F(MergedPages, HaveWhatNoReplicaHasAlone) {
         {place(1, "n"), share_of(2, 4)},
         {place(2, "gone"), value_of(1, 5, "old")}});
   EXPECT_EQ(written().keys,
-            (std::map<std::string, codec::GatheredKey>{{place(0, "cart"), {777, {"milk", "eggs"}}},
-                                                       {place(1, "n"), {0, {"7"}}}}));
+            (std::map<std::string, codec::MergedKey>{{place(0, "cart"), {777, {"milk", "eggs"}}},
+                                                     {place(1, "n"), {0, {"7"}}}}));
 }
 
 TEST_F(MergedPages, EndWhereTheFirstNodeHasStopped) {

@@ -73,7 +73,7 @@ Dot Context::next_dot(const Keyspace& keyspace, std::uint32_t partition,
   const auto own = keyspace.writer.actors.find(partition);
   const HlcTimestamp wall =
       static_cast<HlcTimestamp>(std::max<std::int64_t>(wall_ms(), 0)) * kTimestampsPerMs;
-  return {.stamp = std::max({wall, keyspace.writer.last + 1, record.highest_timestamp() + 1}),
+  return {.timestamp = std::max({wall, keyspace.writer.last + 1, record.highest_timestamp() + 1}),
           .actor = own == keyspace.writer.actors.end() ? actor : own->second};
 }
 
@@ -85,8 +85,8 @@ std::optional<base::Instant> Context::stable_until(const Keyspace& keyspace) con
   base::Instant since = started_at;
   base::Instant until = now();
   for (const model::Member& member : members) {
-    const auto witness = keyspace.witnesses.find(member.id);
-    if (witness == keyspace.witnesses.end()) {
+    const auto witness = keyspace.peer_stability.find(member.id);
+    if (witness == keyspace.peer_stability.end()) {
       return std::nullopt;
     }
     since = std::max(since, witness->second.since());
@@ -98,7 +98,7 @@ std::optional<base::Instant> Context::stable_until(const Keyspace& keyspace) con
 bool Context::is_stable(const Keyspace& keyspace) const {
   const std::optional<base::Instant> until = stable_until(keyspace);
   // The other half of the age is for clocks that differ.
-  const base::Duration lately = std::max(options.actor_age / 2 - options.grace, kAwayMax);
+  const base::Duration lately = std::max(options.actor_age / 2 - options.grace, kPauseMax);
   const auto is_live = [this](const model::Member& member) { return liveness.is_live(member.id); };
   return until.has_value() && now() - *until <= lately &&
          std::ranges::all_of(environment.host.members(), is_live);

@@ -46,13 +46,19 @@ struct Keyspace {
   // This node has been running without a stray since then; what the members, and it, have
   // testified.
   base::Instant stable_since = base::Instant::never();
-  std::map<model::NodeId, Witness> witnesses;
+  std::map<model::NodeId, PeerStability> peer_stability;
   base::Instant known_since;
   Ticket taken = 0;  // behind all that these have brought
 };
 
 // The low bits of a request's identifier say who waits for its answer.
-enum class Requester : std::uint8_t { coordinator, repair, hand_off, reaper, gatherer };
+enum class Requester : std::uint8_t {
+  coordinator,
+  repair,
+  hand_off,
+  tombstone_collector,
+  backup_scanner
+};
 inline constexpr unsigned kRequesterBits = 3;
 
 struct Context {

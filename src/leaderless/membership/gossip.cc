@@ -16,7 +16,7 @@ namespace {
 namespace swim = protocol::swim;
 
 constexpr unsigned kTicksPerReport = 2;
-// Twice within kAwayMax.
+// Twice within kPauseMax.
 constexpr unsigned kTicksPerOffRingPing = 8;
 
 }  // namespace
@@ -31,11 +31,11 @@ void Gossip::stop() {
   timer_->disarm();
   swim_.reset();
   members_.clear();
-  looks_ = 0;
+  checks_ = 0;
   context_.liveness.forget_silence();
 }
 
-void Gossip::look() {
+void Gossip::tick() {
   if (context_.keyspaces.empty()) {
     stop();
     return;
@@ -51,14 +51,14 @@ void Gossip::look() {
                                                      .now = context_.now()},
                                          swim::Options());
   }
-  if (looks_++ % kTicksPerReport == 0) {
+  if (checks_++ % kTicksPerReport == 0) {
     check_self();
   }
   follow_members();
-  for (const model::NodeId doubted : context_.liveness.look()) {
-    swim_->ping(context_.now(), doubted, effects_);
+  for (const model::NodeId suspected : context_.liveness.tick()) {
+    swim_->ping(context_.now(), suspected, effects_);
   }
-  if (looks_ % kTicksPerOffRingPing == 0) {
+  if (checks_ % kTicksPerOffRingPing == 0) {
     ping_those_off_rings();
   }
   carry_out();
@@ -66,10 +66,11 @@ void Gossip::look() {
 
 void Gossip::check_self() {
   const base::Instant now = context_.now();
-  const bool is_steady = stability_.look(now, context_.wall_ms());
+  const bool is_steady = stability_.tick(now, context_.wall_ms());
   // Trees have only what is durable: a stray may wait behind a disk that hangs.
-  const bool hangs = syncs_.hangs(now, context_.local_store.last(), context_.local_store.durable());
-  const bool is_known = context_.local_store.write_out().has_value() && !hangs;
+  const bool is_stalled =
+      syncs_.is_stalled(now, context_.local_store.last(), context_.local_store.durable());
+  const bool is_known = context_.local_store.write_out().has_value() && !is_stalled;
   Reports reports;
   for (auto& [id, keyspace] : context_.keyspaces) {
     const Report report{.epoch = keyspace.epoch(),
@@ -81,7 +82,7 @@ void Gossip::check_self() {
     keyspace.stable_since = report.has_hints ? base::Instant::never()
                             : is_steady      ? std::min(keyspace.stable_since, now)
                                              : now;
-    keyspace.witnesses[context_.self()].add(
+    keyspace.peer_stability[context_.self()].add(
         {.asked = now, .answered = now, .stable_for = own_stability_report(keyspace).stable_for});
   }
   swim_->set_value(encode(reports));
@@ -195,7 +196,7 @@ void Gossip::on_stability_report(model::NodeId from, const Message& message) {
   }
   const StabilityReport stability_report = parse_stability_report(message.body);
   const std::int64_t skew_ms_max = context_.options.actor_age.as_milliseconds() / 2;
-  keyspace->witnesses[from].add(
+  keyspace->peer_stability[from].add(
       {.asked = asked,
        .answered = context_.now(),
        .stable_for =
@@ -209,7 +210,7 @@ void Gossip::on_connection(model::NodeId node, bool is_up) {
   context_.liveness.on_connection(node, is_up);
   for (auto& [id, keyspace] : context_.keyspaces) {
     keyspace.reports.erase(node);
-    keyspace.witnesses.erase(node);
+    keyspace.peer_stability.erase(node);
   }
   send_definition(node);
   if (swim_ != nullptr && is_up) {

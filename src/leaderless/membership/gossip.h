@@ -25,7 +25,7 @@ class Gossip {
   explicit Gossip(Context& context);
 
   // Twenty times a second.
-  void look();
+  void tick();
   void on_packet(model::NodeId from, const Message& message);
   void on_stability_report(model::NodeId from, const Message& message);
   void on_connection(model::NodeId node, bool is_up);
@@ -57,7 +57,7 @@ class Gossip {
   std::vector<model::NodeId> members_;  // as `swim_` has them
   SyncStallDetector syncs_;
   StabilityMonitor stability_;
-  unsigned looks_ = 0;
+  unsigned checks_ = 0;
   std::unique_ptr<port::Timer> timer_;
 };
 

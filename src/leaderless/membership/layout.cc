@@ -31,7 +31,7 @@ RingStep step_of(const Candidate& member, const model::KeyspaceRecord& keyspace)
 }
 
 // A new controller has not been waiting for anybody yet.
-bool stays_given_up(const Candidate& member, const Layout& layout) {
+bool stays_declared_dead(const Candidate& member, const Layout& layout) {
   return !member.is_live && (member.is_declared_dead ||
                              std::ranges::binary_search(layout.declared_dead, member.step.node));
 }
@@ -48,7 +48,8 @@ RingNodes wanted_nodes(const Layout& layout, std::span<const Candidate> members,
     }
   };
   take(members.size(), [&layout](const Candidate& member, bool is_there) {
-    return !member.is_draining && (is_there ? !stays_given_up(member, layout) : member.is_live);
+    return !member.is_draining &&
+           (is_there ? !stays_declared_dead(member, layout) : member.is_live);
   });
   take(keyspace.replicas,
        [](const Candidate& member, bool is_there) { return is_there && member.is_live; });
@@ -140,7 +141,7 @@ Layout plan_layout(const Layout& layout, std::span<const Candidate> members,
   planned.next = {planned.steps.size(), keyspace.replicas, labels_to_spread(keyspace)};
   planned.declared_dead.clear();
   for (const Candidate& member : members) {
-    if (planned.is_changing() && stays_given_up(member, layout)) {
+    if (planned.is_changing() && stays_declared_dead(member, layout)) {
       planned.declared_dead.push_back(member.step.node);
     }
   }

@@ -38,14 +38,14 @@ class Liveness {
     peer.silent_ticks = std::max<std::uint64_t>(peer.silent_ticks, kSuspicionTicks - 1);
   }
   // Who is to be pinged now: silence may be a disk that is slow, or a message that was lost.
-  [[nodiscard]] std::vector<model::NodeId> look() {
-    std::vector<model::NodeId> doubted;
+  [[nodiscard]] std::vector<model::NodeId> tick() {
+    std::vector<model::NodeId> suspected;
     for (auto& [node, peer] : peers_) {
       if (peer.is_connected && peer.owed > 0 && ++peer.silent_ticks % kSuspicionTicks == 0) {
-        doubted.push_back(node);
+        suspected.push_back(node);
       }
     }
-    return doubted;
+    return suspected;
   }
   // Nobody answers from now on.
   void forget_silence() {

@@ -15,7 +15,7 @@ class LivenessTest : public ::testing::Test {
   std::size_t pings_in(unsigned looks) {
     std::size_t pings = 0;
     for (; looks > 0; --looks) {
-      pings += liveness_.look().size();
+      pings += liveness_.tick().size();
     }
     return pings;
   }

@@ -9,7 +9,7 @@ namespace ostraka::leaderless {
 namespace {
 
 // Whatever a node says, sums of them do not overflow.
-constexpr HlcTimestamp kReadStampMax = std::numeric_limits<HlcTimestamp>::max() / 4;
+constexpr HlcTimestamp kReadTimestampMax = std::numeric_limits<HlcTimestamp>::max() / 4;
 
 // What a node's next write may get.
 struct TimestampRange {
@@ -18,15 +18,15 @@ struct TimestampRange {
 };
 
 // Of a reading that is between so and so old. It lacks the fraction of its millisecond.
-TimestampRange stamps_after(ClockReading reading, base::Duration least, base::Duration most) {
+TimestampRange timestamps_after(ClockReading reading, base::Duration least, base::Duration most) {
   const HlcTimestamp wall =
       std::min(static_cast<HlcTimestamp>(std::max<std::int64_t>(reading.wall_ms, 0)),
-               kReadStampMax / kTimestampsPerMs) *
+               kReadTimestampMax / kTimestampsPerMs) *
       kTimestampsPerMs;
   return {.lowest = wall + static_cast<HlcTimestamp>(least.as_microseconds()),
           .highest =
               std::max(wall + kTimestampsPerMs + static_cast<HlcTimestamp>(most.as_microseconds()),
-                       std::min(reading.last, kReadStampMax))};
+                       std::min(reading.last, kReadTimestampMax))};
 }
 
 }  // namespace
@@ -34,7 +34,7 @@ TimestampRange stamps_after(ClockReading reading, base::Duration least, base::Du
 LossWindow MemberClocks::window(ClockReading own, std::span<const model::NodeId> others,
                                 base::Instant now) const {
   LossWindow window;
-  TimestampRange all = stamps_after(own, {}, {});
+  TimestampRange all = timestamps_after(own, {}, {});
   for (const model::NodeId node : others) {
     const auto found = measured_.find(node);
     if (found == measured_.end() || now - found->second.answered > kRecentWindow) {
@@ -43,7 +43,7 @@ LossWindow MemberClocks::window(ClockReading own, std::span<const model::NodeId>
     if (found != measured_.end()) {
       const Measured& measured = found->second;
       const TimestampRange range =
-          stamps_after(measured.reading, now - measured.answered, now - measured.asked);
+          timestamps_after(measured.reading, now - measured.answered, now - measured.asked);
       all.highest = std::max(all.highest, range.highest);
       if (!planted(base::PlantedBug::leaderless_slow_clocks_unseen)) {
         all.lowest = std::min(all.lowest, range.lowest);

@@ -32,7 +32,7 @@ std::vector<std::uint32_t> shared_partitions(const Owners& owners, model::NodeId
 AntiEntropy::AntiEntropy(Context& context)
     : context_(context), timer_(context.environment.executor.make_timer([this] { step(); })) {}
 
-void AntiEntropy::look() {
+void AntiEntropy::tick() {
   const base::Instant now = context_.now();
   if (round_.has_value()) {
     if (keyspace_of_round() == nullptr || now - round_->requested_at >= kBackgroundTimeout) {
@@ -147,7 +147,7 @@ base::Status AntiEntropy::request_records(const Keyspace& keyspace, Round& round
     }
     hashes.clear();
     const std::string from =
-        count++ == 0 && !round.goes_on.empty() ? round.goes_on : leaf_begin(leaf);
+        count++ == 0 && !round.resume_from.empty() ? round.resume_from : leaf_begin(leaf);
     if (tree.hash(Level::leaf, leaf) != 0) {
       OSTRAKA_TRY(rows.visit(from, leaf_begin(leaf + 1), list));
     }
@@ -155,7 +155,7 @@ base::Status AntiEntropy::request_records(const Keyspace& keyspace, Round& round
     out.varint(leaf);
     out.bytes(hashes);
   }
-  ask(keyspace, round, {.kind = Kind::records, .key = round.goes_on, .body = leaves});
+  ask(keyspace, round, {.kind = Kind::records, .key = round.resume_from, .body = leaves});
   return {};
 }
 
@@ -187,7 +187,7 @@ base::Status AntiEntropy::take(const Keyspace& keyspace, Round& round, const Mes
         parse_pairs(answer.body).value_or(std::vector<Pair>()).size();
     const std::size_t done = std::min<std::size_t>(answer.number, leaves.size());
     leaves.erase(leaves.begin(), leaves.begin() + static_cast<std::ptrdiff_t>(done));
-    round.goes_on = answer.key;
+    round.resume_from = answer.key;
     return {};
   }
   if (round.asked == Kind::roots && answer.body.empty()) {

@@ -32,7 +32,7 @@ class AntiEntropy {
   explicit AntiEntropy(Context& context);
 
   // Several times a second.
-  void look();
+  void tick();
   void on_answer(model::NodeId from, const Message& answer);
   // Everybody is due: nodes or epochs have changed.
   void hurry() { due_at_.clear(); }
@@ -46,7 +46,7 @@ class AntiEntropy {
     base::Instant began;
     // By level: nodes of the tree that differ and have not been looked into, rising.
     std::array<std::deque<std::uint32_t>, 3> differing = {};
-    std::string goes_on = {};  // within the first of these leaves
+    std::string resume_from = {};  // within the first of these leaves
     Kind asked = Kind::roots;
     Level level = Level::partition;
     std::vector<std::uint32_t> asked_for = {};

@@ -43,7 +43,7 @@ std::size_t partitions_with_hints(const Context& context, const Keyspace& keyspa
 HintedHandoff::HintedHandoff(Context& context)
     : context_(context), timer_(context.environment.executor.make_timer([this] { step(); })) {}
 
-void HintedHandoff::look() {
+void HintedHandoff::tick() {
   const base::Instant now = context_.now();
   if (offer_.id != 0) {
     std::erase_if(offer_.awaited,
@@ -51,7 +51,7 @@ void HintedHandoff::look() {
     if (offer_.awaited.empty() || now - offer_.at >= kBackgroundTimeout) {
       conclude();
     }
-  } else if (!is_passing_ && now >= again_at_) {
+  } else if (!is_passing_ && now >= retry_at_) {
     is_passing_ = true;
     pass_ = {};
     step();
@@ -62,25 +62,25 @@ void HintedHandoff::step() {
   for (auto at = context_.keyspaces.lower_bound(pass_.keyspace); at != context_.keyspaces.end();
        ++at) {
     if (pass_.keyspace != at->first) {
-      pass_ = {.keyspace = at->first, .has_left_some = pass_.has_left_some};
+      pass_ = {.keyspace = at->first, .has_remaining = pass_.has_remaining};
     }
     if (find_hints(at->second)) {
       if (offer(at->second).has_value()) {
         return;
       }
-      pass_.has_left_some = true;
+      pass_.has_remaining = true;
       break;
     }
   }
   is_passing_ = false;
-  again_at_ = context_.now() + (pass_.has_left_some ? kIdlePassDelay : kPassPause);
+  retry_at_ = context_.now() + (pass_.has_remaining ? kIdlePassDelay : kPassPause);
 }
 
 // The pass goes on to a partition that has some, and an owner who is there.
 bool HintedHandoff::find_hints(const Keyspace& keyspace) {
   const MerkleTree& tree = context_.local_store.stored().tree(keyspace.id());
   const auto is_live = [this](model::NodeId node) { return context_.liveness.is_live(node); };
-  for (; pass_.partition < kPartitions; ++pass_.partition, pass_.goes_on.clear()) {
+  for (; pass_.partition < kPartitions; ++pass_.partition, pass_.resume_from.clear()) {
     if (has_hints_in(context_, keyspace, tree, pass_.partition) &&
         std::ranges::any_of(keyspace.owners.all(pass_.partition), is_live)) {
       return true;
@@ -105,10 +105,10 @@ base::Status HintedHandoff::offer(const Keyspace& keyspace) {
     append_pair(pairs, key, record);
     return true;
   };
-  const std::string from = std::max(pass_.goes_on, partition_begin(next.partition));
+  const std::string from = std::max(pass_.resume_from, partition_begin(next.partition));
   RowIterator rows = context_.local_store.iter(keyspace.id(), RowKind::record);
-  OSTRAKA_ASSIGN(pass_.goes_on, rows.visit(from, partition_begin(next.partition + 1), add));
-  pass_.partition += pass_.goes_on.empty() ? 1U : 0U;
+  OSTRAKA_ASSIGN(pass_.resume_from, rows.visit(from, partition_begin(next.partition + 1), add));
+  pass_.partition += pass_.resume_from.empty() ? 1U : 0U;
   for (const model::NodeId owner : keyspace.owners.all(next.partition)) {
     if (context_.liveness.is_live(owner)) {
       next.awaited.insert(owner);
@@ -142,7 +142,7 @@ void HintedHandoff::conclude() {
   const std::size_t quorum = keyspace->definition.write_quorum;
   if (!is_safe_with(over.taken_by, keyspace->owners.now(over.partition), quorum) ||
       !is_safe_with(over.taken_by, keyspace->owners.next(over.partition), quorum)) {
-    pass_.has_left_some = true;
+    pass_.has_remaining = true;
     return;
   }
   OSTRAKA_ASSERT(!keyspace->owners.has(over.partition, context_.self()),

@@ -27,10 +27,10 @@ class HintedHandoff {
   explicit HintedHandoff(Context& context);
 
   // Several times a second.
-  void look();
+  void tick();
   void on_answer(model::NodeId from, const Message& answer);
   // Nodes or epochs have changed.
-  void hurry() { again_at_ = {}; }
+  void hurry() { retry_at_ = {}; }
   void stop() { timer_->disarm(); }
 
  private:
@@ -38,8 +38,8 @@ class HintedHandoff {
   struct Pass {
     model::KeyspaceId keyspace = {};
     std::uint32_t partition = 0;
-    std::string goes_on = {};  // within it
-    bool has_left_some = false;
+    std::string resume_from = {};  // within it
+    bool has_remaining = false;
   };
   struct Offer {
     std::uint64_t id = 0;  // 0: there is none
@@ -61,7 +61,7 @@ class HintedHandoff {
   bool is_passing_ = false;
   Pass pass_;
   Offer offer_;
-  base::Instant again_at_;
+  base::Instant retry_at_;
   std::unique_ptr<port::Timer> timer_;
 };
 

@@ -16,22 +16,22 @@
 namespace ostraka::leaderless {
 
 // Longer without a look at itself: the member was away.
-inline constexpr base::Duration kAwayMax = base::Duration::seconds(1);
+inline constexpr base::Duration kPauseMax = base::Duration::seconds(1);
 
 // Whether this node has run without a pause, and its wall clock without a step.
 class StabilityMonitor {
  public:
   // Several times a second. False: not since the last look.
-  [[nodiscard]] bool look(base::Instant now, std::int64_t wall_ms) {
+  [[nodiscard]] bool tick(base::Instant now, std::int64_t wall_ms) {
     const std::int64_t offset_ms = wall_ms - (now - base::Instant()).as_milliseconds();
     const bool has_stepped =
-        std::abs(offset_ms - std::exchange(offset_ms_, offset_ms)) > kAwayMax.as_milliseconds();
+        std::abs(offset_ms - std::exchange(offset_ms_, offset_ms)) > kPauseMax.as_milliseconds();
     const bool has_run = has_checked_recently(now);
     checked_at_ = now;
     return has_run && !has_stepped;
   }
   [[nodiscard]] bool has_checked_recently(base::Instant now) const {
-    return checked_at_.has_value() && now - *checked_at_ <= kAwayMax;
+    return checked_at_.has_value() && now - *checked_at_ <= kPauseMax;
   }
 
  private:
@@ -40,7 +40,7 @@ class StabilityMonitor {
 };
 
 // What one member has answered. Times are those of the node that asked.
-class Witness {
+class PeerStability {
  public:
   struct Answer {
     base::Instant asked;
@@ -66,7 +66,7 @@ class Witness {
   [[nodiscard]] base::Instant until() const { return last_.asked; }
   // Whatever its clock is.
   [[nodiscard]] bool has_no_hints(base::Instant now) const {
-    return last_.stable_for.has_value() && now - last_.asked <= kAwayMax;
+    return last_.stable_for.has_value() && now - last_.asked <= kPauseMax;
   }
 
  private:
@@ -74,7 +74,7 @@ class Witness {
   // from one answer to the next its clock has to have run as far as ours.
   [[nodiscard]] bool has_run_until(base::Duration stable_for, base::Instant answered) const {
     return since_ != base::Instant::never() && last_.stable_for.has_value() &&
-           stable_for - *last_.stable_for + kAwayMax >= answered - last_.asked;
+           stable_for - *last_.stable_for + kPauseMax >= answered - last_.asked;
   }
 
   base::Instant since_ = base::Instant::never();

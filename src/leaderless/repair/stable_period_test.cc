@@ -15,20 +15,20 @@ base::Instant second(std::int64_t count) {
   return base::Instant() + base::Duration::seconds(count);
 }
 
-Witness::Answer stable(std::int64_t asked, std::int64_t answered, std::int64_t stable_for) {
+PeerStability::Answer stable(std::int64_t asked, std::int64_t answered, std::int64_t stable_for) {
   return {second(asked), second(answered), base::Duration::seconds(stable_for)};
 }
 
-TEST(Witness, TwoAnswersCoverTheTimeBetweenThemAndNoMore) {
-  Witness witness;
+TEST(PeerStability, TwoAnswersCoverTheTimeBetweenThemAndNoMore) {
+  PeerStability witness;
   witness.add(stable(100, 100, 90));
   witness.add(stable(130, 131, 120));
   EXPECT_EQ(witness.since(), second(100));
   EXPECT_EQ(witness.until(), second(130));
 }
 
-TEST(Witness, AHintThatCameAndWentBetweenTwoPingsIsDetected) {
-  Witness witness;
+TEST(PeerStability, AHintThatCameAndWentBetweenTwoPingsIsDetected) {
+  PeerStability witness;
   witness.add(stable(100, 100, 90));
   witness.add(stable(130, 130, 25));
   EXPECT_EQ(witness.since(), second(130));
@@ -37,9 +37,9 @@ TEST(Witness, AHintThatCameAndWentBetweenTwoPingsIsDetected) {
   EXPECT_FALSE(witness.has_no_hints(second(131)));
 }
 
-TEST(Witness, AMachineThatWasSuspendedIsNotBelieved) {
+TEST(PeerStability, AMachineThatWasSuspendedIsNotBelieved) {
   for (const std::int64_t asked : {101, 160}) {  // the question has waited for it, or not
-    Witness witness;
+    PeerStability witness;
     witness.add(stable(100, 100, 90));
     witness.add(stable(asked, 160, 91));
     witness.add(stable(161, 161, 92));
@@ -47,9 +47,9 @@ TEST(Witness, AMachineThatWasSuspendedIsNotBelieved) {
   }
 }
 
-TEST(Witness, ClockSkewEndsTheStablePeriodButHidesNoHints) {
-  Witness witness;
-  Witness::Answer answer = stable(100, 100, 90);
+TEST(PeerStability, ClockSkewEndsTheStablePeriodButHidesNoHints) {
+  PeerStability witness;
+  PeerStability::Answer answer = stable(100, 100, 90);
   answer.has_clock_skew = true;
   witness.add(answer);
   EXPECT_EQ(witness.since(), base::Instant::never());
@@ -59,12 +59,12 @@ TEST(Witness, ClockSkewEndsTheStablePeriodButHidesNoHints) {
 
 TEST(StabilityMonitor, EndsWithAPauseOrAStepOfTheWallClock) {
   StabilityMonitor steadiness;
-  EXPECT_FALSE(steadiness.look(second(1), 1'000));
-  EXPECT_TRUE(steadiness.look(second(2), 2'000));
+  EXPECT_FALSE(steadiness.tick(second(1), 1'000));
+  EXPECT_TRUE(steadiness.tick(second(2), 2'000));
   EXPECT_FALSE(steadiness.has_checked_recently(second(4)));
-  EXPECT_FALSE(steadiness.look(second(4), 4'000));
-  EXPECT_FALSE(steadiness.look(second(5), 1'000));
-  EXPECT_TRUE(steadiness.look(second(6), 2'000));
+  EXPECT_FALSE(steadiness.tick(second(4), 4'000));
+  EXPECT_FALSE(steadiness.tick(second(5), 1'000));
+  EXPECT_TRUE(steadiness.tick(second(6), 2'000));
 }
 
 TEST(Reports, OfAllKeyspacesFitIntoOneValue) {

@@ -27,7 +27,7 @@ bool TombstoneCollector::may_collect(const Keyspace& keyspace) const {
   return context_.is_stable(keyspace) || collects_early();
 }
 
-void TombstoneCollector::look() {
+void TombstoneCollector::tick() {
   collect_due();
   const base::Instant now = context_.now();
   if (!awaited_.empty() && now - checking_.at < kBackgroundTimeout) {
@@ -66,13 +66,13 @@ base::Status TombstoneCollector::check_next(const Keyspace& keyspace) {
     const base::ByteView key = name.substr(sizeof end);
     if (keyspace.owners.now(partition_of(key)).front() == context_.self()) {
       batch.candidates.push_back({.key = std::string(key)});
-      batch.bytes += sizeof(ReapCandidate) + key.size();
+      batch.bytes += sizeof(CollectionCandidate) + key.size();
     }
     return true;
   };
   RowIterator index = context_.local_store.iter(keyspace.id(), RowKind::due);
   OSTRAKA_ASSIGN(goes_on_, index.visit(goes_on_, big_endian(end, sizeof end), add));
-  for (ReapCandidate& candidate : batch.candidates) {
+  for (CollectionCandidate& candidate : batch.candidates) {
     OSTRAKA_ASSIGN(const CachedRecord* const kept,
                    context_.local_store.find(keyspace.id(), candidate.key));
     const std::uint64_t due = due_of(kept->bytes);
@@ -82,7 +82,7 @@ base::Status TombstoneCollector::check_next(const Keyspace& keyspace) {
                               may_forget(context_, *kept);
   }
   checking_ = std::move(batch);
-  id_ = context_.next_id(Requester::reaper);
+  id_ = context_.next_id(Requester::tombstone_collector);
   awaited_ = collects_early() ? Shares() : notify_owners(keyspace, checking_, Kind::check);
   if (awaited_.empty()) {
     on_checked();
@@ -133,7 +133,7 @@ void TombstoneCollector::on_checked() {
   if (keyspace == nullptr || keyspace->epoch() != batch.epoch) {
     return;
   }
-  std::erase_if(batch.candidates, [&](const ReapCandidate& candidate) {
+  std::erase_if(batch.candidates, [&](const CollectionCandidate& candidate) {
     return !candidate.is_everywhere || tombstone_expired(*keyspace, candidate).value_or(true);
   });
   if (!batch.candidates.empty()) {
@@ -145,7 +145,7 @@ void TombstoneCollector::on_checked() {
 
 // False: it is the tombstone that was checked. Else a later pass meets it again.
 base::Result<bool> TombstoneCollector::tombstone_expired(const Keyspace& keyspace,
-                                                         const ReapCandidate& candidate) {
+                                                         const CollectionCandidate& candidate) {
   OSTRAKA_ASSIGN(const CachedRecord* const kept,
                  context_.local_store.find(keyspace.id(), candidate.key));
   if (kept->hash != candidate.hash || due_of(kept->bytes) == 0) {
@@ -187,7 +187,7 @@ void TombstoneCollector::collect_due() {
     return;
   }
   notify_owners(*keyspace, batch, Kind::forget);
-  for (const ReapCandidate& candidate : batch.candidates) {
+  for (const CollectionCandidate& candidate : batch.candidates) {
     OSTRAKA_ASSERT(candidate.is_everywhere,
                    "a tombstone is collected only when all owners have it");
     const bool is_gone = forget(context_, *keyspace, candidate.key, candidate.hash).value_or(false);

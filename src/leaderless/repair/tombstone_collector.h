@@ -24,11 +24,11 @@ class TombstoneCollector {
   explicit TombstoneCollector(Context& context) : context_(context) {}
 
   // Several times a second.
-  void look();
+  void tick();
   void on_answer(model::NodeId from, const Message& answer);
 
  private:
-  struct ReapCandidate {
+  struct CollectionCandidate {
     std::string key;
     std::uint64_t hash = 0;
     bool is_everywhere = true;
@@ -36,7 +36,7 @@ class TombstoneCollector {
   struct Batch {
     model::KeyspaceId keyspace;
     std::uint64_t epoch = 0;
-    std::vector<ReapCandidate> candidates = {};
+    std::vector<CollectionCandidate> candidates = {};
     base::Instant at;  // asked, or found to be everywhere
     std::size_t bytes = 0;
   };
@@ -48,7 +48,7 @@ class TombstoneCollector {
   Shares notify_owners(const Keyspace& keyspace, const Batch& batch, Kind kind);
   void on_checked();
   [[nodiscard]] base::Result<bool> tombstone_expired(const Keyspace& keyspace,
-                                                     const ReapCandidate& candidate);
+                                                     const CollectionCandidate& candidate);
   void collect_due();
 
   Context& context_;

@@ -51,11 +51,11 @@ void ClientSession::submit(router::Call& call) {
   }
   call.reached = {};
   waiting_.push_back(calls_.insert(calls_.end(), std::move(pending)));
-  begin_some();
+  begin_next_batch();
 }
 
 // A part may end at once, and its client the session.
-void ClientSession::begin_some() {
+void ClientSession::begin_next_batch() {
   if (std::exchange(is_beginning_, true)) {
     return;
   }
@@ -97,11 +97,12 @@ void ClientSession::begin_next(Calls::iterator pending, std::uint64_t key) {
                                                                  router::QuorumAcks reached) {
                        if (*alive) {
                          std::erase(busy_keys_, key);
-                         pending->has_done_some = pending->has_done_some || results.has_value();
+                         pending->has_partial_effect =
+                             pending->has_partial_effect || results.has_value();
                          on_done(pending, index, std::move(results), reached);
                        }
                        if (*alive) {
-                         begin_some();
+                         begin_next_batch();
                        }
                      });
 }
@@ -130,7 +131,7 @@ void ClientSession::on_done(Calls::iterator pending, std::size_t index,
   Pending whole = std::move(*pending);
   calls_.erase(pending);
   if (whole.error.has_value()) {
-    call.complete(whole.has_done_some && !call.read_only
+    call.complete(whole.has_partial_effect && !call.read_only
                       ? base::fail(base::ErrorCode::unknown_outcome,
                                    "for some of the keys: " + whole.error->to_string())
                       : std::unexpected(*whole.error));

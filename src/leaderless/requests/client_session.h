@@ -43,11 +43,11 @@ class ClientSession final : public router::Session {
     std::size_t ended = 0;
     std::size_t result_bytes = 0;
     std::optional<base::Error> error = {};  // the first one, or the first that is indefinite
-    bool has_done_some = false;
+    bool has_partial_effect = false;
   };
   using Calls = std::list<Pending>;
 
-  void begin_some();
+  void begin_next_batch();
   void begin_next(Calls::iterator pending, std::uint64_t key);
   void on_done(Calls::iterator pending, std::size_t index, base::Result<std::string> results,
                router::QuorumAcks reached);

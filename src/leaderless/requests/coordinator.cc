@@ -129,9 +129,9 @@ void Coordinator::begin_reading(At at, const Keyspace& keyspace) {
                   static_cast<HlcTimestamp>(std::max<std::int64_t>(old_ms, 0)) * kTimestampsPerMs);
     run.floor = run.floor.has_value() && context_.is_stable(keyspace) ? run.floor : std::nullopt;
   }
-  run.quorum.seat(keyspace.owners, run.partition,
-                  run.floor.has_value() ? router::ConsistencyLevel::all : run.request.level,
-                  keyspace.definition.read_quorum, context_.self());
+  run.quorum.participant(keyspace.owners, run.partition,
+                         run.floor.has_value() ? router::ConsistencyLevel::all : run.request.level,
+                         keyspace.definition.read_quorum, context_.self());
   if (!run.request.grantor.is_none()) {
     request_lease(at, keyspace);
   }
@@ -143,20 +143,21 @@ void Coordinator::begin_storing(At at, const Keyspace& keyspace) {
   Run& run = at->second;
   OSTRAKA_ASSERT(run.phase > Phase::reading, "a record is read before it is stored");
   const Definition& definition = keyspace.definition;
-  run.quorum.seat(keyspace.owners, run.partition, run.request.level,
-                  run.phase == Phase::writing ? definition.write_quorum : definition.read_quorum,
-                  context_.self());
+  run.quorum.participant(
+      keyspace.owners, run.partition, run.request.level,
+      run.phase == Phase::writing ? definition.write_quorum : definition.read_quorum,
+      context_.self());
   advance(at);
 }
 
 QuorumStatus Coordinator::select_participants(Run& run, const Keyspace& keyspace) const {
-  for (Participant& seat : run.quorum.participants()) {
-    seat.is_live = context_.liveness.is_live(seat.node);
+  for (Participant& participant : run.quorum.participants()) {
+    participant.is_live = context_.liveness.is_live(participant.node);
   }
-  QuorumStatus standing = run.quorum.standing();
-  if (standing.missing == 0 || !run.quorum.is_sloppy() ||
+  QuorumStatus status = run.quorum.status();
+  if (status.missing == 0 || !run.quorum.is_sloppy() ||
       context_.now() - context_.started_at < kAcquainted) [[likely]] {
-    return standing;
+    return status;
   }
   std::vector<model::NodeId> others = keyspace.owners.preference(run.partition);
   // A node that has left the ring may be removed at any time, and its hints would be lost with it.
@@ -164,56 +165,55 @@ QuorumStatus Coordinator::select_participants(Run& run, const Keyspace& keyspace
     others.insert(others.begin(), context_.self());
   }
   for (const model::NodeId node : others) {
-    if (standing.missing > 0 && context_.liveness.is_live(node) &&
-        run.quorum.find(node) == nullptr) {
+    if (status.missing > 0 && context_.liveness.is_live(node) && run.quorum.find(node) == nullptr) {
       run.quorum.add_fallback_replica(node);
-      standing = run.quorum.standing();
+      status = run.quorum.status();
     }
   }
-  return standing;
+  return status;
 }
 
 void Coordinator::advance(At at) {
   Run& run = at->second;
   OSTRAKA_ASSERT(run.phase >= Phase::reading, "only these phases have a quorum");
   Keyspace& keyspace = keyspace_of(run);
-  QuorumStatus standing = select_participants(run, keyspace);
+  QuorumStatus status = select_participants(run, keyspace);
   Participant* const own = run.quorum.find(context_.self());
   if (own != nullptr && own->answer == Answer::unasked) {
     request_local(at, keyspace, *own);
-    standing = run.quorum.standing();
+    status = run.quorum.status();
   }
   if (run.phase != Phase::reading || own == nullptr || !run.quorum.needs_only(*own)) {
     request_remote(at, keyspace);
   }
   const bool is_hasty =
       run.phase == Phase::repairing && planted(base::PlantedBug::leaderless_repair_after_reply);
-  if (!standing.is_reached && !is_hasty) {
+  if (!status.is_reached && !is_hasty) {
     return;
   }
   if (run.phase != Phase::reading) {
-    succeed(at, standing.reached);
+    succeed(at, status.reached);
   } else if (!lacks_lease(run)) {
-    on_read(at, keyspace, standing.reached);
+    on_read(at, keyspace, status.reached);
   }
 }
 
 // What a write has read need not be durable: the write takes it along.
-void Coordinator::request_local(At at, const Keyspace& keyspace, Participant& seat) {
+void Coordinator::request_local(At at, const Keyspace& keyspace, Participant& participant) {
   Run& run = at->second;
   base::Result<Ticket> ticket = may_write(run.request) ? 0 : run.kept.ticket;
   if (run.phase != Phase::reading) {
     ticket = context_.local_store.merge_in(keyspace.id(), keyspace.definition.conflicts,
                                            run.request.operation.key, run.kept.bytes);
   }
-  seat.hash = run.kept.hash;
+  participant.hash = run.kept.hash;
   if (!ticket.has_value()) {
-    seat.answer = Answer::refused;
+    participant.answer = Answer::refused;
     run.refusal = ticket.error();
   } else if (*ticket <= context_.local_store.durable()) {
-    seat.answer = Answer::given;
+    participant.answer = Answer::given;
   } else {
-    seat.answer = Answer::awaited;
+    participant.answer = Answer::awaited;
     awaiting_disk_.emplace_back(*ticket, at->first);
   }
 }
@@ -230,10 +230,10 @@ void Coordinator::request_remote(At at, const Keyspace& keyspace) {
     const Participant* const own = run.quorum.find(context_.self());
     question.is_low_priority = own != nullptr && run.quorum.needs_only(*own);
   }
-  for (Participant& seat : run.quorum.participants()) {
-    if (seat.answer == Answer::unasked && seat.is_live) {
-      seat.answer = Answer::awaited;
-      context_.send(seat.node, keyspace, question);
+  for (Participant& participant : run.quorum.participants()) {
+    if (participant.answer == Answer::unasked && participant.is_live) {
+      participant.answer = Answer::awaited;
+      context_.send(participant.node, keyspace, question);
     }
   }
 }
@@ -248,14 +248,14 @@ void Coordinator::on_answer(model::NodeId from, const Message& answer) {
     on_forwarded_answer(at, answer);
     return;
   }
-  Participant* const seat = run.quorum.find(from);
-  if (seat == nullptr || seat->answer == Answer::given) {
+  Participant* const participant = run.quorum.find(from);
+  if (participant == nullptr || participant->answer == Answer::given) {
     return;
   }
   base::Result<Record> record =
       answer.kind == Kind::done ? decode_record(answer.body) : std::unexpected(error_in(answer));
-  seat->answer = record.has_value() ? Answer::given : Answer::refused;
-  seat->hash = answer.number;
+  participant->answer = record.has_value() ? Answer::given : Answer::refused;
+  participant->hash = answer.number;
   if (!record.has_value()) {
     run.refusal = std::move(record).error();
   } else if (!answer.body.empty()) {
@@ -311,15 +311,15 @@ void Coordinator::on_read(At at, Keyspace& keyspace, router::QuorumAcks reached)
     carry_out(operation, {.dot = {}, .now_ms = context_.wall_ms()}, run.record, results);
   }
   const bool are_equal =
-      std::ranges::all_of(run.quorum.participants(), [&run](const Participant& seat) {
-        return seat.answer != Answer::given || seat.hash == run.kept.hash;
+      std::ranges::all_of(run.quorum.participants(), [&run](const Participant& participant) {
+        return participant.answer != Answer::given || participant.hash == run.kept.hash;
       });
   // Equal copies may still lack what the answer tells: that the deadline has passed, or on their
   // disks what a write has read.
-  const bool tells_more =
+  const bool has_new_information =
       is_of_session(run.request.level) && (note_expiry(run.record, context_.wall_ms()) ||
                                            (may_write(run.request) && run.record != Record()));
-  if (are_equal && !tells_more) {
+  if (are_equal && !has_new_information) {
     succeed(at, reached);
     return;
   }
@@ -335,13 +335,14 @@ base::Status Coordinator::check_write_quorum(const Run& run, const Keyspace& key
   if (keyspace.definition.write_quorum <= keyspace.definition.read_quorum && run.unable.empty()) {
     return {};
   }
-  Run trial{.request = {}, .on_done = {}, .partition = run.partition};
-  trial.quorum.seat(keyspace.owners, run.partition, run.request.level,
-                    keyspace.definition.write_quorum, context_.self());
-  for (Participant& seat : trial.quorum.participants()) {
-    seat.answer = is_among(run.unable, seat.node) ? Answer::refused : seat.answer;
+  Run dry_run{.request = {}, .on_done = {}, .partition = run.partition};
+  dry_run.quorum.participant(keyspace.owners, run.partition, run.request.level,
+                             keyspace.definition.write_quorum, context_.self());
+  for (Participant& participant : dry_run.quorum.participants()) {
+    participant.answer =
+        is_among(run.unable, participant.node) ? Answer::refused : participant.answer;
   }
-  if (select_participants(trial, keyspace).missing == 0) {
+  if (select_participants(dry_run, keyspace).missing == 0) {
     return {};
   }
   ++context_.counters.without_quorum;
@@ -366,7 +367,7 @@ base::Result<bool> Coordinator::write(Run& run, Keyspace& keyspace) {
   const Writing writing{.dot = context_.next_dot(keyspace, run.partition, run.record),
                         .now_ms = context_.wall_ms(),
                         .rule = rule,
-                        .clocks_apart_ms = context_.options.actor_age.as_milliseconds()};
+                        .clock_skew_ms = context_.options.actor_age.as_milliseconds()};
   codec::ResultWriter results(run.results);
   if (!carry_out(operation, writing, run.record, results)) {
     return false;
@@ -378,7 +379,7 @@ base::Result<bool> Coordinator::write(Run& run, Keyspace& keyspace) {
   if (!is_well_formed(run.record)) {
     return base::fail(base::ErrorCode::malformed, "the record that this write would leave");
   }
-  OSTRAKA_ASSERT(run.record.highest_timestamp() >= writing.dot.stamp,
+  OSTRAKA_ASSERT(run.record.highest_timestamp() >= writing.dot.timestamp,
                  "the record has the version of this write, so its actor never uses it again");
   keyspace.writer.last = run.record.highest_timestamp();
   run.kept.bytes = encode(run.record);
@@ -389,9 +390,9 @@ base::Result<bool> Coordinator::write(Run& run, Keyspace& keyspace) {
 void Coordinator::on_connection(model::NodeId node) {
   for_each_run([this, node](At at) {
     Run& run = at->second;
-    Participant* const seat = run.phase >= Phase::reading ? run.quorum.find(node) : nullptr;
-    if (seat != nullptr && seat->answer != Answer::given) {
-      seat->answer = Answer::unasked;
+    Participant* const participant = run.phase >= Phase::reading ? run.quorum.find(node) : nullptr;
+    if (participant != nullptr && participant->answer != Answer::given) {
+      participant->answer = Answer::unasked;
       advance(at);
     } else if (run.phase == Phase::forwarded && run.forwarding.to == node) {
       on_coordinator_lost(at);
@@ -417,11 +418,11 @@ void Coordinator::on_defined(model::KeyspaceId keyspace) {
   });
 }
 
-void Coordinator::look() {
-  for_each_run([this](At at) { look_at(at); });
+void Coordinator::tick() {
+  for_each_run([this](At at) { advance_run(at); });
 }
 
-void Coordinator::look_at(At at) {
+void Coordinator::advance_run(At at) {
   Run& run = at->second;
   if (run.phase == Phase::forwarded) {
     check_forwarded(at);
@@ -443,10 +444,11 @@ void Coordinator::look_at(At at) {
              (run.phase == Phase::reading && (lacks_nodes || has_waited_for_lease(run)))) {
     begin(at);
   } else if (run.phase >= Phase::reading) {
-    for (Participant& seat : run.quorum.participants()) {
-      const bool is_lost = seat.answer == Answer::awaited && seat.node != context_.self();
-      if (is_overdue && (is_lost || seat.answer == Answer::refused)) {
-        seat.answer = Answer::unasked;
+    for (Participant& participant : run.quorum.participants()) {
+      const bool is_lost =
+          participant.answer == Answer::awaited && participant.node != context_.self();
+      if (is_overdue && (is_lost || participant.answer == Answer::refused)) {
+        participant.answer = Answer::unasked;
       }
     }
     run.requested_at = is_overdue ? now : run.requested_at;

@@ -51,8 +51,8 @@ class Coordinator {
  public:
   using OnDone = std::move_only_function<void(base::Result<std::string>, router::QuorumAcks)>;
 
-  Coordinator(Context& context, BackupScanner& gatherer)
-      : context_(context), backup_scanner_(gatherer) {}
+  Coordinator(Context& context, BackupScanner& backup_scanner)
+      : context_(context), backup_scanner_(backup_scanner) {}
 
   // May call back from within.
   void start(Request request, OnDone on_done);
@@ -66,7 +66,7 @@ class Coordinator {
   // It has another epoch, or is gone.
   void on_defined(model::KeyspaceId keyspace);
   // Several times a second.
-  void look();
+  void tick();
   void stop();
 
  private:
@@ -118,12 +118,12 @@ class Coordinator {
   void begin_storing(At at, const Keyspace& keyspace);
   void advance(At at);
   [[nodiscard]] QuorumStatus select_participants(Run& run, const Keyspace& keyspace) const;
-  void request_local(At at, const Keyspace& keyspace, Participant& seat);
+  void request_local(At at, const Keyspace& keyspace, Participant& participant);
   void request_remote(At at, const Keyspace& keyspace);
   void on_read(At at, Keyspace& keyspace, router::QuorumAcks reached);
   [[nodiscard]] base::Status check_write_quorum(const Run& run, const Keyspace& keyspace) const;
   [[nodiscard]] base::Result<bool> write(Run& run, Keyspace& keyspace);
-  void look_at(At at);
+  void advance_run(At at);
   void give_up(At at, const base::Error& reason);
   void succeed(At at, router::QuorumAcks reached);
   void finish(At at, base::Result<std::string> results, router::QuorumAcks reached);

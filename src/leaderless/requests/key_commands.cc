@@ -151,7 +151,7 @@ bool has_room_beside(const Record& record, const Seen& replaced, std::size_t byt
   return siblings <= kSiblingsMax && bytes <= kSiblingBytesMax;
 }
 
-HlcTimestamp stamp_at(std::int64_t ms) {
+HlcTimestamp timestamp_at(std::int64_t ms) {
   return static_cast<HlcTimestamp>(std::max<std::int64_t>(ms, 0)) * kTimestampsPerMs;
 }
 
@@ -167,7 +167,7 @@ base::ByteView rejection_reason(const Record& context, const Record& record,
                                 const Writing& writing) {
   // The writer's stamps, of all keys, go on from there.
   if (context.highest_timestamp() >
-      std::max(record.highest_timestamp(), stamp_at(writing.now_ms + writing.clocks_apart_ms))) {
+      std::max(record.highest_timestamp(), timestamp_at(writing.now_ms + writing.clock_skew_ms))) {
     return "ERR the context is too far ahead of this node's clock";
   }
   // A share that was collected would return with less than its actor had counted, who would go on
@@ -210,11 +210,11 @@ bool set_value(const codec::Operation& operation, const Writing& writing, Record
     record.clear();
   }
   // The context may have been read from copies that knew more than those which were read now.
-  const Dot dot{std::max(writing.dot.stamp, record.highest_timestamp() + 1), writing.dot.actor};
+  const Dot dot{std::max(writing.dot.timestamp, record.highest_timestamp() + 1), writing.dot.actor};
   record.seen.add(dot);
   record.versions.push_back({.dot = dot, .value = std::string(operation.value)});
   if ((operation.flags & codec::kSetKeepTtl) == 0 || !is_alive) {
-    record.lifetime = {dot.stamp, requested_expiry(operation, writing.now_ms)};
+    record.lifetime = {dot.timestamp, requested_expiry(operation, writing.now_ms)};
   }
   results.ok();
   return true;
@@ -239,7 +239,7 @@ bool add_to_counter(std::int64_t amount, const Writing& writing, Record& record,
   Tally& tally = own != record.tallies.rend()
                      ? *own
                      : record.tallies.emplace_back(Tally{.first = writing.dot, .counted = {}});
-  tally.counted = {writing.dot.stamp, tally.counted.total + static_cast<std::uint64_t>(amount)};
+  tally.counted = {writing.dot.timestamp, tally.counted.total + static_cast<std::uint64_t>(amount)};
   results.integer(after);
   return true;
 }
@@ -266,7 +266,7 @@ bool change_lifetime(const codec::Operation& operation, const Writing& writing, 
   if (!persists && expiry_ms <= writing.now_ms) {
     return remove_key(writing, record, results);
   }
-  record.lifetime = {writing.dot.stamp, expiry_ms};
+  record.lifetime = {writing.dot.timestamp, expiry_ms};
   results.integer(1);
   return true;
 }
@@ -345,14 +345,14 @@ bool write_tombstone(Record& record) {
   record.clear();
   if (record.lifetime.expiry_ms != 0) {
     // Just above this deadline: one that was set later and is not known here still counts.
-    record.lifetime = {record.lifetime.stamp + 1, 0};
+    record.lifetime = {record.lifetime.timestamp + 1, 0};
   }
   return changes;
 }
 
 bool note_expiry(Record& record, std::int64_t now_ms) {
   return record.has_content() && !record.is_alive(now_ms) &&
-         std::exchange(record.lifetime.expiry_ms, Lifetime::kOver) != Lifetime::kOver;
+         std::exchange(record.lifetime.expiry_ms, Lifetime::kExpired) != Lifetime::kExpired;
 }
 
 std::size_t merge_at(Record& into, Record other, model::ConflictRule rule, std::int64_t now_ms) {
@@ -365,7 +365,7 @@ std::size_t merge_at(Record& into, Record other, model::ConflictRule rule, std::
 }
 
 bool is_behind_clock(const Record& record, std::int64_t now_ms) {
-  return record.highest_timestamp() < stamp_at(now_ms);
+  return record.highest_timestamp() < timestamp_at(now_ms);
 }
 
 std::optional<HlcTimestamp> floor_for(const Seen& seen, HlcTimestamp limit) {
@@ -374,8 +374,8 @@ std::optional<HlcTimestamp> floor_for(const Seen& seen, HlcTimestamp limit) {
   }
   std::vector<Dot> dots = seen.latest;
   std::ranges::sort(dots);
-  const HlcTimestamp floor = std::min(limit, dots[dots.size() - kActorsKept].stamp - 1);
-  return dots.front().stamp <= floor ? std::optional(floor) : std::nullopt;
+  const HlcTimestamp floor = std::min(limit, dots[dots.size() - kActorsKept].timestamp - 1);
+  return dots.front().timestamp <= floor ? std::optional(floor) : std::nullopt;
 }
 
 }  // namespace ostraka::leaderless

@@ -28,7 +28,7 @@ struct Writing {
   Dot dot;  // above Record::highest_timestamp(); of writes only
   std::int64_t now_ms = 0;
   model::ConflictRule rule = model::ConflictRule::siblings;
-  std::int64_t clocks_apart_ms = 0;  // no other node's clock is further ahead
+  std::int64_t clock_skew_ms = 0;  // no other node's clock is further ahead
 };
 
 // Whether it needs no more than one key, and no agreement on what that holds.

@@ -26,7 +26,7 @@ class LeaderlessKeyCommands : public ::testing::Test {
     std::string encoded;
     codec::ResultWriter results(encoded);
     const Dot dot{std::max(clock(), record.highest_timestamp() + 1), actor_};
-    carry_out(operation, {.dot = dot, .now_ms = now_ms_, .rule = rule_, .clocks_apart_ms = kSkewMs},
+    carry_out(operation, {.dot = dot, .now_ms = now_ms_, .rule = rule_, .clock_skew_ms = kSkewMs},
               record, results);
     EXPECT_TRUE(decode_record(encode(record)).has_value());
     codec::ResultReader reader(encoded);

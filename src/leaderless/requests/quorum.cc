@@ -29,8 +29,8 @@ std::size_t needed_of(std::size_t owners, router::ConsistencyLevel level, std::s
 
 }  // namespace
 
-void Quorum::seat(const Owners& owners, std::uint32_t partition, router::ConsistencyLevel level,
-                  std::size_t usual, model::NodeId self) {
+void Quorum::participant(const Owners& owners, std::uint32_t partition,
+                         router::ConsistencyLevel level, std::size_t usual, model::NodeId self) {
   participants_.clear();
   groups_ = 0;
   is_sloppy_ = level == router::ConsistencyLevel::usual || level == router::ConsistencyLevel::one;
@@ -57,9 +57,9 @@ void Quorum::add_group(Nodes nodes, std::size_t needed) {
   participants_.reserve(nodes.size());
   for (const model::NodeId node : nodes) {
     Participant* const known = find(node);
-    Participant& seat =
+    Participant& participant =
         known != nullptr ? *known : participants_.emplace_back(Participant{.node = node});
-    seat.groups |= static_cast<std::uint8_t>(1U << groups_);
+    participant.groups |= static_cast<std::uint8_t>(1U << groups_);
   }
   needed_.at(groups_++) = needed;
 }
@@ -74,38 +74,40 @@ Participant* Quorum::find(model::NodeId node) {
   return at == participants_.end() ? nullptr : &*at;
 }
 
-bool Quorum::needs_only(const Participant& seat) const {
-  return groups_ == 1 && needed_[0] == 1 && seat.groups != 0 && seat.answer != Answer::refused;
+bool Quorum::needs_only(const Participant& participant) const {
+  return groups_ == 1 && needed_[0] == 1 && participant.groups != 0 &&
+         participant.answer != Answer::refused;
 }
 
-QuorumStatus Quorum::standing() const {
+QuorumStatus Quorum::status() const {
   OSTRAKA_ASSERT(groups_ > 0, "a quorum without owners would count as reached");
-  QuorumStatus standing;
+  QuorumStatus status;
   for (std::size_t group = 0; group < groups_; ++group) {
     struct Count {
       std::size_t given = 0;
       std::size_t possible = 0;
     } owners, others;
-    for (const Participant& seat : participants_) {
-      const bool is_owner = ((seat.groups >> group) & 1U) != 0;
+    for (const Participant& participant : participants_) {
+      const bool is_owner = ((participant.groups >> group) & 1U) != 0;
       if (is_owner || is_sloppy_) {
         Count& count = is_owner ? owners : others;
-        const bool has_given = seat.answer == Answer::given;
+        const bool has_given = participant.answer == Answer::given;
         count.given += has_given ? 1 : 0;
-        count.possible += has_given || (seat.is_live && seat.answer != Answer::refused) ? 1 : 0;
+        count.possible +=
+            has_given || (participant.is_live && participant.answer != Answer::refused) ? 1 : 0;
       }
     }
     const std::size_t needed = needed_.at(group);
     const std::size_t vacant = needed - std::min(needed, owners.possible);
     const std::size_t fallback_replicas = std::min(vacant, others.given);
-    standing.is_reached = standing.is_reached && owners.given + fallback_replicas >= needed;
-    standing.missing = std::max(standing.missing, vacant - std::min(vacant, others.possible));
-    if (group == 0 || owners.given < standing.reached.owners) {
-      standing.reached = {.owners = static_cast<std::uint8_t>(owners.given),
-                          .fallback_replicas = static_cast<std::uint8_t>(fallback_replicas)};
+    status.is_reached = status.is_reached && owners.given + fallback_replicas >= needed;
+    status.missing = std::max(status.missing, vacant - std::min(vacant, others.possible));
+    if (group == 0 || owners.given < status.reached.owners) {
+      status.reached = {.owners = static_cast<std::uint8_t>(owners.given),
+                        .fallback_replicas = static_cast<std::uint8_t>(fallback_replicas)};
     }
   }
-  return standing;
+  return status;
 }
 
 }  // namespace ostraka::leaderless

@@ -47,8 +47,8 @@ struct QuorumStatus {
 class Quorum {
  public:
   // For a request of `self` at that level; `usual`: the keyspace's quorum for it.
-  void seat(const Owners& owners, std::uint32_t partition, router::ConsistencyLevel level,
-            std::size_t usual, model::NodeId self);
+  void participant(const Owners& owners, std::uint32_t partition, router::ConsistencyLevel level,
+                   std::size_t usual, model::NodeId self);
   void add_fallback_replica(model::NodeId node);
 
   [[nodiscard]] bool is_sloppy() const { return is_sloppy_; }
@@ -56,8 +56,8 @@ class Quorum {
   // Null when it has none.
   [[nodiscard]] Participant* find(model::NodeId node);
   // Whether the answer of this node is all that is needed.
-  [[nodiscard]] bool needs_only(const Participant& seat) const;
-  [[nodiscard]] QuorumStatus standing() const;
+  [[nodiscard]] bool needs_only(const Participant& participant) const;
+  [[nodiscard]] QuorumStatus status() const;
 
  private:
   void add_group(Nodes nodes, std::size_t needed);

@@ -25,13 +25,13 @@ Quorum quorum_of(ConsistencyLevel level, bool changes = false) {
     layout = plan_layout(layout, members, {});
   }
   Quorum quorum;
-  quorum.seat(Owners(layout), kPartitions - 1, level, 2, NodeId(1));
+  quorum.participant(Owners(layout), kPartitions - 1, level, 2, NodeId(1));
   return quorum;
 }
 
 bool is_enough(Quorum& quorum, std::uint32_t node) {
   quorum.find(NodeId(node))->answer = Answer::given;
-  return quorum.standing().is_reached;
+  return quorum.status().is_reached;
 }
 
 TEST(LeaderlessQuorum, EachLevelCountsItsOwn) {
@@ -59,11 +59,11 @@ TEST(LeaderlessQuorum, AStandInCountsOnlyForAnOwnerWhoCannotAnswer) {
     quorum.find(NodeId(2))->is_live = false;
     EXPECT_FALSE(is_enough(quorum, 1) || is_enough(quorum, 9));
     quorum.find(NodeId(3))->answer = Answer::refused;
-    const QuorumStatus standing = quorum.standing();
+    const QuorumStatus status = quorum.status();
     const bool is_sloppy = level == ConsistencyLevel::usual;
-    EXPECT_EQ(standing.is_reached, is_sloppy);
-    EXPECT_EQ(standing.missing, is_sloppy ? 0U : 1U);
-    EXPECT_EQ(standing.reached.fallback_replicas, is_sloppy ? 1 : 0);
+    EXPECT_EQ(status.is_reached, is_sloppy);
+    EXPECT_EQ(status.missing, is_sloppy ? 0U : 1U);
+    EXPECT_EQ(status.reached.fallback_replicas, is_sloppy ? 1 : 0);
   }
 }
 

@@ -138,12 +138,12 @@ base::Status answer_repair(Context& context, const Keyspace& keyspace, model::No
     return {};
   }
   // Every member asks for the roots now and then: the clock needs no message of its own.
-  std::string last_stamp;
-  base::Writer(last_stamp).u64(keyspace.writer.last);
+  std::string last_timestamp;
+  base::Writer(last_timestamp).u64(keyspace.writer.last);
   context.answer(from, 0,
                  {.id = request.id,
                   .number = static_cast<std::uint64_t>(context.wall_ms()),
-                  .key = last_stamp,
+                  .key = last_timestamp,
                   .body = roots_asked_for(tree, request)});
   return {};
 }

@@ -149,7 +149,7 @@ bool LocalStore::is_idle() const {
   return journal_.entries().empty() && journal_.last() == journal_.durable() && cache_.bytes() == 0;
 }
 
-void LocalStore::look() {
+void LocalStore::tick() {
   const bool is_written = write_out().has_value();
   is_stalled_ = !is_written || environment_.engine.stats().write_stalled;
   cache_.give_back(stored_.written(), !stored_.definitions().empty());

@@ -66,7 +66,7 @@ class LocalStore {
   [[nodiscard]] bool is_idle() const;
   void seal() { journal_.seal(); }
   // Several times a second.
-  void look();
+  void tick();
 
  private:
   [[nodiscard]] base::Result<CachedRecord*> fetch(model::KeyspaceId keyspace, base::ByteView key);

@@ -88,7 +88,7 @@ base::Result<std::string> RowIterator::visit(base::ByteView from, base::ByteView
     if (!end.empty() && name >= end) {
       break;
     }
-    if (rows_->is_gap() ? ++gaps > kGapsOfVisitMax : !visit(name, rows_->value())) {
+    if (rows_->is_in_tombstone_run() ? ++gaps > kGapsOfVisitMax : !visit(name, rows_->value())) {
       return std::string(name);
     }
   }

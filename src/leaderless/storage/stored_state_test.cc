@@ -66,7 +66,7 @@ class LeaderlessStoredState : public ::testing::Test {
       const std::string bytes = encode({.seen = {.latest = {dot}},
                                         .versions = {{dot, "v"}},
                                         .tallies = {},
-                                        .lifetime = {dot.stamp, stamp_ % 3 == 0 ? 77 : 0}});
+                                        .lifetime = {dot.timestamp, stamp_ % 3 == 0 ? 77 : 0}});
       life_->journal->add({.keyspace = kStoredKeyspace,
                            .key = key,
                            .value = bytes,

@@ -14,7 +14,7 @@ class SyncStallDetector {
   static constexpr base::Duration kTimeout = base::Duration::seconds(1);
 
   // Several times a second.
-  [[nodiscard]] bool hangs(base::Instant now, Ticket last, Ticket durable) {
+  [[nodiscard]] bool is_stalled(base::Instant now, Ticket last, Ticket durable) {
     if (durable >= awaited_) {
       // What came during a long wait may be nearly as old.
       was_late_ = now - since_ >= kTimeout && durable < last;

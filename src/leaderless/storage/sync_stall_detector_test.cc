@@ -14,17 +14,17 @@ TEST(LeaderlessSyncStallDetector, ADiskThatIsAlwaysALittleBehindDoesNotHang) {
   SyncStallDetector watch;
   for (std::int64_t beat = 0; beat < 50; ++beat) {
     const auto durable = static_cast<Ticket>(beat);
-    EXPECT_FALSE(watch.hangs(at_beat(beat), durable + 3, durable));
+    EXPECT_FALSE(watch.is_stalled(at_beat(beat), durable + 3, durable));
   }
 }
 
 TEST(LeaderlessSyncStallDetector, AHangLastsUntilWhatCameMeanwhileIsDurable) {
   SyncStallDetector watch;
-  EXPECT_FALSE(watch.hangs(at_beat(0), 1, 0));
-  EXPECT_TRUE(watch.hangs(at_beat(10), 2, 0));
-  EXPECT_TRUE(watch.hangs(at_beat(400), 2, 1));
-  EXPECT_FALSE(watch.hangs(at_beat(401), 2, 2));
-  EXPECT_FALSE(watch.hangs(at_beat(900), 2, 2));
+  EXPECT_FALSE(watch.is_stalled(at_beat(0), 1, 0));
+  EXPECT_TRUE(watch.is_stalled(at_beat(10), 2, 0));
+  EXPECT_TRUE(watch.is_stalled(at_beat(400), 2, 1));
+  EXPECT_FALSE(watch.is_stalled(at_beat(401), 2, 2));
+  EXPECT_FALSE(watch.is_stalled(at_beat(900), 2, 2));
 }
 
 }  // namespace

@@ -5,7 +5,7 @@
 #include "console/printable.h"
 #include "migrate/dump/large_value.h"
 #include "rdb/encoding.h"
-#include "rdb/timed_hash.h"
+#include "rdb/hash_with_expiries.h"
 #include "rdb/value.h"
 
 #include <fmt/format.h>

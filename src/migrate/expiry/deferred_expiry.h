@@ -17,24 +17,24 @@ namespace ostraka::migrate {
 
 // Deadlines before the year 2286 are held, in the years 3554 to 3871: a span that ways to say
 // "never" (powers of two or ten, the year 9999) miss, and that HPEXPIREAT takes (below 2^46).
-inline constexpr std::int64_t kHeldFromMs = 50'000'000'000'000;
-inline constexpr std::int64_t kHeldSpanMs = 10'000'000'000'000;
+inline constexpr std::int64_t kDeferredFromMs = 50'000'000'000'000;
+inline constexpr std::int64_t kDeferredSpanMs = 10'000'000'000'000;
 
-[[nodiscard]] constexpr bool is_held(std::int64_t ms) {
-  return ms > kHeldFromMs && ms < kHeldFromMs + kHeldSpanMs;
+[[nodiscard]] constexpr bool is_deferred(std::int64_t ms) {
+  return ms > kDeferredFromMs && ms < kDeferredFromMs + kDeferredSpanMs;
 }
 
 // Shifts deadlines, in ms since 1970, and remembers of which kinds there are any to release.
-struct HeldExpiries {
+struct DeferredExpiries {
   bool of_keys = false;
   bool of_fields = false;
   TargetDatabases databases = {};  // deadlines are held in those that take commands
 
-  [[nodiscard]] std::int64_t hold_key(std::int64_t ms) {
+  [[nodiscard]] std::int64_t defer_key(std::int64_t ms) {
     of_keys = true;
     return shifted(ms);
   }
-  [[nodiscard]] std::int64_t hold_field(std::int64_t ms) {
+  [[nodiscard]] std::int64_t defer_field(std::int64_t ms) {
     of_fields = true;
     return shifted(ms);
   }
@@ -42,10 +42,10 @@ struct HeldExpiries {
  private:
   // One that only looks held leaves the span, or its release would remove the key.
   static std::int64_t shifted(std::int64_t ms) {
-    if (ms < kHeldSpanMs) {
-      return kHeldFromMs + std::max<std::int64_t>(ms, 1);
+    if (ms < kDeferredSpanMs) {
+      return kDeferredFromMs + std::max<std::int64_t>(ms, 1);
     }
-    return is_held(ms) ? kHeldFromMs + kHeldSpanMs : ms;
+    return is_deferred(ms) ? kDeferredFromMs + kDeferredSpanMs : ms;
   }
 };
 

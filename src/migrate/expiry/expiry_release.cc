@@ -158,7 +158,7 @@ class ReleaseScan {
     std::vector<Suspect> suspects;
     auto reply = replies.begin();
     for (const client::Reply& key : keys) {
-      const bool has_held = is_held((reply++)->integer);
+      const bool has_held = is_deferred((reply++)->integer);
       const bool is_hash = has_fields_ && (reply++)->text == "hash";
       if (has_held || is_hash) {
         suspects.push_back({.key = key.text, .cursor = is_hash ? "0" : ""});
@@ -168,8 +168,8 @@ class ReleaseScan {
   }
 
   static Pipeline scripts_for(std::span<const Suspect> suspects) {
-    const std::string from = std::to_string(kHeldFromMs);
-    const std::string span = std::to_string(kHeldSpanMs);
+    const std::string from = std::to_string(kDeferredFromMs);
+    const std::string span = std::to_string(kDeferredSpanMs);
     Pipeline requests;
     while (!suspects.empty()) {
       const auto some = suspects.first(std::min(suspects.size(), kKeysInScriptMax));
@@ -232,21 +232,23 @@ std::string progress_text(std::string_view place, const TargetDatabases& databas
   return fmt::format("{} ({})", place, how_to_release(databases));
 }
 
-base::Status announce_holding(const client::RedisServer& target, const TargetDatabases& databases) {
-  OSTRAKA_TRY(RetryingClient(target, databases.home())
+base::Status announce_deferral(const client::RedisServer& target,
+                               const TargetDatabases& databases) {
+  OSTRAKA_TRY(RetryingClient(target, databases.marker_database())
                   .ask_one({"SET", kProgressKey, progress_text("loading", databases)}));
   return {};
 }
 
-base::Result<std::uint64_t> release_expiries(const client::RedisServer& target, HeldExpiries held) {
+base::Result<std::uint64_t> release_expiries(const client::RedisServer& target,
+                                             DeferredExpiries held) {
   ReleaseScan scan(held.of_fields);
-  const std::uint64_t home = held.databases.home();
-  for (std::uint64_t database = home;
+  const std::uint64_t marker_database = held.databases.marker_database();
+  for (std::uint64_t database = marker_database;
        (held.of_keys || held.of_fields) && held.databases.takes_commands(database); ++database) {
     RetryingClient client(target, database);
     OSTRAKA_TRY(scan.scan(client));
   }
-  OSTRAKA_TRY(RetryingClient(target, home).ask_one({"DEL", kProgressKey}));
+  OSTRAKA_TRY(RetryingClient(target, marker_database).ask_one({"DEL", kProgressKey}));
   return scan.released();
 }
 

@@ -22,11 +22,11 @@ inline constexpr std::string_view kProgressKey = "ostraka:import";
 // The value of kProgressKey.
 [[nodiscard]] std::string progress_text(std::string_view place, const TargetDatabases& databases);
 
-[[nodiscard]] base::Status announce_holding(const client::RedisServer& target,
-                                            const TargetDatabases& databases);
+[[nodiscard]] base::Status announce_deferral(const client::RedisServer& target,
+                                             const TargetDatabases& databases);
 // Walks through all keys, with progress on standard error, and then removes kProgressKey. What has
 // expired meanwhile goes. Gives the number of deadlines.
 [[nodiscard]] base::Result<std::uint64_t> release_expiries(const client::RedisServer& target,
-                                                           HeldExpiries held);
+                                                           DeferredExpiries held);
 
 }  // namespace ostraka::migrate

@@ -85,9 +85,9 @@ base::Status replay_to_end(StreamFollower& follower, console::Progress& progress
 }  // namespace
 
 int replay_commands(const SourceParts& parts, const client::RedisServer& target,
-                    const std::set<std::uint64_t>& databases, HeldExpiries& held) {
+                    const std::set<std::uint64_t>& databases, DeferredExpiries& held) {
   console::Progress progress;
-  Refusals refusals(progress);
+  Rejections refusals(progress);
   AofCommands commands(parts);
   StreamFollower follower(target, commands, {.flushed_databases = databases}, held, refusals);
   const base::Status status = replay_to_end(follower, progress);

@@ -15,6 +15,6 @@ namespace ostraka::migrate {
 // `parts` have been surveyed and their snapshot is loaded. `databases` are those of the cluster
 // that the file writes to: a FLUSHALL in the file empties no other.
 [[nodiscard]] int replay_commands(const SourceParts& parts, const client::RedisServer& target,
-                                  const std::set<std::uint64_t>& databases, HeldExpiries& held);
+                                  const std::set<std::uint64_t>& databases, DeferredExpiries& held);
 
 }  // namespace ostraka::migrate

@@ -3,7 +3,7 @@
 #include "client/redis_server.h"
 #include "codec/resp/resp_number.h"
 #include "rdb/encoding.h"
-#include "rdb/timed_hash.h"
+#include "rdb/hash_with_expiries.h"
 
 #include <algorithm>
 #include <initializer_list>
@@ -44,12 +44,13 @@ constexpr TimeForm kTimeForms[] = {{"EX", "EXPIRE", "HEXPIRE", 1000, true},
 
 const TimeForm* find_time_form(std::string_view word, std::string_view TimeForm::* column) {
   const auto* const form = std::ranges::find_if(
-      kTimeForms, [&](const TimeForm& each) { return is_word(word, each.*column); });
+      kTimeForms, [&](const TimeForm& each) { return is_keyword(word, each.*column); });
   return form == std::end(kTimeForms) ? nullptr : form;
 }
 
-bool is_any_word(std::string_view word, std::initializer_list<std::string_view> names) {
-  return std::ranges::any_of(names, [word](std::string_view name) { return is_word(word, name); });
+bool is_any_keyword(std::string_view word, std::initializer_list<std::string_view> names) {
+  return std::ranges::any_of(names,
+                             [word](std::string_view name) { return is_keyword(word, name); });
 }
 
 char capital_of(char letter) {
@@ -58,7 +59,7 @@ char capital_of(char letter) {
 
 class Translator {
  public:
-  Translator(CommandArguments words, std::int64_t now_ms, HeldExpiries& held)
+  Translator(CommandArguments words, std::int64_t now_ms, DeferredExpiries& held)
       : words_(std::move(words)), now_ms_(now_ms), held_(held) {
     std::ranges::transform(words_[0], words_[0].begin(), capital_of);
   }
@@ -87,9 +88,9 @@ class Translator {
       words_.resize(3);
     } else if ((name == "SETEX" || name == "PSETEX") && words_.size() == 4) {
       words_ = {"SET", words_[1], std::move(words_[3]), name == "SETEX" ? "EX" : "PX", words_[2]};
-      settle_options(words_, 3, Owner::key);
+      translate_options(words_, 3, Owner::key);
     } else if (name == "SET" || name == "GETEX") {
-      settle_options(words_, name == "SET" ? 3 : 2, Owner::key);
+      translate_options(words_, name == "SET" ? 3 : 2, Owner::key);
     } else if (name == "MSETEX") {
       set_each();
     } else if (name == "DELEX" || name == "DELIFEQ") {
@@ -109,7 +110,7 @@ class Translator {
       return;
     }
     if (form == nullptr) {
-      settle_options(words_, 2, Owner::field);
+      translate_options(words_, 2, Owner::field);
     } else {
       // A condition stays: it may have been met by some of the fields only.
       const auto time = std::find_if(words_.begin() + 2, words_.end(), [](const std::string& word) {
@@ -125,7 +126,7 @@ class Translator {
 
   void translate_for_streams(std::string_view name) {
     if (name == "XADD" || name == "XTRIM") {
-      settle_stream_options();
+      translate_stream_options();
     } else if (name == "XCFGSET") {
       out_.caveat = kCaveatProducers;
       words_.clear();
@@ -140,10 +141,10 @@ class Translator {
   void translate_for_code(std::string_view name) {
     if (name == "EVAL" || name == "EVALSHA") {
       out_.caveat = kCaveatScripts;
-    } else if (name == "FUNCTION" && words_.size() == 3 && is_word(words_[1], "LOAD")) {
+    } else if (name == "FUNCTION" && words_.size() == 3 && is_keyword(words_[1], "LOAD")) {
       words_.insert(words_.begin() + 2, "REPLACE");
-    } else if (name == "FUNCTION" && words_.size() >= 3 && is_word(words_[1], "RESTORE") &&
-               !is_word(words_.back(), "FLUSH")) {
+    } else if (name == "FUNCTION" && words_.size() >= 3 && is_keyword(words_[1], "RESTORE") &&
+               !is_keyword(words_.back(), "FLUSH")) {
       words_.resize(3);
       words_.emplace_back("REPLACE");
     }
@@ -160,12 +161,12 @@ class Translator {
     if (form.is_relative) {
       out_.caveat = kCaveatRelative;
     }
-    word = std::to_string(owner == Owner::key ? held_.hold_key(ms) : held_.hold_field(ms));
+    word = std::to_string(owner == Owner::key ? held_.defer_key(ms) : held_.defer_field(ms));
     return true;
   }
 
   // Those of SET and its kind, from `at` to the end.
-  void settle_options(CommandArguments& words, std::size_t at, Owner owner) {
+  void translate_options(CommandArguments& words, std::size_t at, Owner owner) {
     while (at < words.size()) {
       const auto word = words.begin() + static_cast<std::ptrdiff_t>(at);
       const bool has_value = at + 1 < words.size();
@@ -173,9 +174,9 @@ class Translator {
       if (has_value && form != nullptr && hold(word[1], *form, owner)) {
         *word = "PXAT";
         at += 2;
-      } else if (has_value && is_any_word(*word, {"IFEQ", "IFNE", "IFDEQ", "IFDNE"})) {
+      } else if (has_value && is_any_keyword(*word, {"IFEQ", "IFNE", "IFDEQ", "IFDNE"})) {
         words.erase(word, word + 2);
-      } else if (is_any_word(*word, {"NX", "XX", "FNX", "FXX"})) {
+      } else if (is_any_keyword(*word, {"NX", "XX", "FNX", "FXX"})) {
         words.erase(word);
       } else {
         ++at;
@@ -191,7 +192,7 @@ class Translator {
     }
     CommandArguments options(words_.begin() + static_cast<std::ptrdiff_t>(2 + 2 * count),
                              words_.end());
-    settle_options(options, 0, Owner::key);
+    translate_options(options, 0, Owner::key);
     if (options.size() > 2) {
       return;
     }
@@ -206,8 +207,9 @@ class Translator {
   // RESTORE key time payload options
   void restore() {
     words_[0] = "RESTORE";
-    const bool is_absolute = std::any_of(words_.begin() + 4, words_.end(),
-                                         [](const auto& word) { return is_word(word, "ABSTTL"); });
+    const bool is_absolute = std::any_of(words_.begin() + 4, words_.end(), [](const auto& word) {
+      return is_keyword(word, "ABSTTL");
+    });
     const TimeForm& form = *find_time_form(is_absolute ? "PXAT" : "PX", &TimeForm::option);
     if (words_[2] != "0" && hold(words_[2], form, Owner::key) && !is_absolute) {
       words_.emplace_back("ABSTTL");
@@ -218,7 +220,7 @@ class Translator {
     }
     std::optional<std::string> hash = rdb::rewrite_hash_with_expiries(
         static_cast<std::uint8_t>(body->front()), body->substr(1), rdb::dialect_of(words_[3]),
-        2 * client::kArgumentBytesMax, [this](std::int64_t ms) { return held_.hold_field(ms); });
+        2 * client::kArgumentBytesMax, [this](std::int64_t ms) { return held_.defer_field(ms); });
     if (hash) {
       rdb::append_footer(*hash, rdb::kVersionWithFieldExpiry);
       words_[3] = *std::move(hash);
@@ -228,7 +230,7 @@ class Translator {
   // Takes `label`, the count behind it and what that counts out of the command. Empty: not there.
   CommandArguments take_counted(std::string_view label, std::size_t arguments_each) {
     const auto first = std::find_if(words_.begin() + 2, words_.end(),
-                                    [label](const auto& word) { return is_word(word, label); });
+                                    [label](const auto& word) { return is_keyword(word, label); });
     const auto left = static_cast<std::size_t>(words_.end() - first);
     const std::uint64_t count = left > 2 ? codec::parse_resp_unsigned(first[1]).value_or(0) : 0;
     if (count == 0 || count > (left - 2) / arguments_each) {
@@ -242,20 +244,20 @@ class Translator {
 
   // Those of XADD and XTRIM. A source turns `~` into the exact threshold that it has reached, and
   // leaves the LIMIT that goes only with `~`.
-  void settle_stream_options() {
+  void translate_stream_options() {
     for (auto word = words_.begin() + 2; word != words_.end();) {
       const std::ptrdiff_t left = words_.end() - word;
-      if (left >= 2 && is_any_word(*word, {"MAXLEN", "MINID"})) {
+      if (left >= 2 && is_any_keyword(*word, {"MAXLEN", "MINID"})) {
         word += left >= 3 && (word[1] == "=" || word[1] == "~") ? 3 : 2;
-      } else if (is_any_word(*word, {"NOMKSTREAM", "DELREF", "ACKED"})) {
+      } else if (is_any_keyword(*word, {"NOMKSTREAM", "DELREF", "ACKED"})) {
         ++word;
-      } else if (is_word(*word, "KEEPREF")) {
+      } else if (is_keyword(*word, "KEEPREF")) {
         word = words_.erase(word);
-      } else if (left >= 2 && is_word(*word, "LIMIT")) {
+      } else if (left >= 2 && is_keyword(*word, "LIMIT")) {
         word = words_.erase(word, word + 2);
-      } else if (left >= 3 && is_any_word(*word, {"IDMP", "IDMPAUTO"})) {
+      } else if (left >= 3 && is_any_keyword(*word, {"IDMP", "IDMPAUTO"})) {
         out_.caveat = kCaveatProducers;
-        word = words_.erase(word, word + (is_word(*word, "IDMP") ? 3 : 2));
+        word = words_.erase(word, word + (is_keyword(*word, "IDMP") ? 3 : 2));
       } else {
         return;  // the id: fields follow
       }
@@ -265,12 +267,12 @@ class Translator {
   // From `at` on: IDS count id ..., and KEEPREF in front or behind. Other modes have no equal.
   void delete_entries(CommandArguments command, std::size_t at) {
     std::span<const std::string> rest = std::span(words_).subspan(at);
-    if (!rest.empty() && is_word(rest.front(), "KEEPREF")) {
+    if (!rest.empty() && is_keyword(rest.front(), "KEEPREF")) {
       rest = rest.subspan(1);
-    } else if (!rest.empty() && is_word(rest.back(), "KEEPREF")) {
+    } else if (!rest.empty() && is_keyword(rest.back(), "KEEPREF")) {
       rest = rest.first(rest.size() - 1);
     }
-    if (rest.size() > 2 && is_word(rest[0], "IDS") &&
+    if (rest.size() > 2 && is_keyword(rest[0], "IDS") &&
         codec::parse_resp_unsigned(rest[1]) == rest.size() - 2) {
       command.insert(command.end(), rest.begin() + 2, rest.end());
       words_ = std::move(command);
@@ -279,26 +281,27 @@ class Translator {
 
   CommandArguments words_;  // empty: out_ has all that it became
   std::int64_t now_ms_;
-  HeldExpiries& held_;
+  DeferredExpiries& held_;
   Translation out_;
 };
 
 }  // namespace
 
-bool is_word(std::string_view word, std::string_view name) {
+bool is_keyword(std::string_view word, std::string_view name) {
   return std::ranges::equal(word, name, {}, capital_of);
 }
 
 bool is_database_independent(std::string_view name) {
-  return is_any_word(name, {"FLUSHALL", "FUNCTION", "PUBLISH", "SCRIPT", "SPUBLISH", "SWAPDB"});
+  return is_any_keyword(name, {"FLUSHALL", "FUNCTION", "PUBLISH", "SCRIPT", "SPUBLISH", "SWAPDB"});
 }
 
 std::vector<std::uint64_t> databases_named_by(std::span<const std::string_view> words) {
   std::vector<std::uint64_t> databases;
-  for (std::size_t i = 1; i < words.size() && is_any_word(words[0], {"SWAPDB", "MOVE", "COPY"});
+  for (std::size_t i = 1; i < words.size() && is_any_keyword(words[0], {"SWAPDB", "MOVE", "COPY"});
        ++i) {
-    const bool is_database = is_word(words[0], "SWAPDB") || (is_word(words[0], "MOVE") && i == 2) ||
-                             (i > 3 && is_word(words[i - 1], "DB"));
+    const bool is_database = is_keyword(words[0], "SWAPDB") ||
+                             (is_keyword(words[0], "MOVE") && i == 2) ||
+                             (i > 3 && is_keyword(words[i - 1], "DB"));
     if (const auto number = codec::parse_resp_unsigned(words[i]); is_database && number) {
       databases.push_back(*number);
     }
@@ -306,7 +309,7 @@ std::vector<std::uint64_t> databases_named_by(std::span<const std::string_view> 
   return databases;
 }
 
-Translation translate_command(CommandArguments words, std::int64_t now_ms, HeldExpiries& held) {
+Translation translate_command(CommandArguments words, std::int64_t now_ms, DeferredExpiries& held) {
   return Translator(std::move(words), now_ms, held).run();
 }
 

@@ -25,7 +25,7 @@ struct Translation {
 
 // `words` has a name at least. A time to live counts from `now_ms`.
 [[nodiscard]] Translation translate_command(CommandArguments words, std::int64_t now_ms,
-                                            HeldExpiries& held);
+                                            DeferredExpiries& held);
 
 // Whether the command does the same whichever database is selected.
 [[nodiscard]] bool is_database_independent(std::string_view name);
@@ -34,6 +34,6 @@ struct Translation {
     std::span<const std::string_view> words);
 
 // `name` is in capitals, `word` in any case.
-[[nodiscard]] bool is_word(std::string_view word, std::string_view name);
+[[nodiscard]] bool is_keyword(std::string_view word, std::string_view name);
 
 }  // namespace ostraka::migrate

@@ -26,12 +26,12 @@ CommandArguments words_of(const std::string& line) {
 
 // A held deadline is shown as @ms.
 std::string translated(const std::string& line) {
-  HeldExpiries held;
+  DeferredExpiries held;
   std::vector<std::string> lines;
   for (CommandArguments& words : translate_command(words_of(line), kNowMs, held).commands) {
     for (std::string& word : words) {
-      if (const std::int64_t ms = std::strtoll(word.c_str(), nullptr, 10); is_held(ms)) {
-        word = fmt::format("@{}", ms - kHeldFromMs);
+      if (const std::int64_t ms = std::strtoll(word.c_str(), nullptr, 10); is_deferred(ms)) {
+        word = fmt::format("@{}", ms - kDeferredFromMs);
         EXPECT_TRUE(line.starts_with('H') ? held.of_fields : held.of_keys) << line;
       }
     }
@@ -81,7 +81,7 @@ TEST(CommandTranslation, GivesWhatAClientMaySend) {
 }
 
 TEST(CommandTranslation, SurvivesCommandsThatEndEarly) {
-  HeldExpiries held;
+  DeferredExpiries held;
   for (const auto& row : kTranslations) {
     for (CommandArguments words = words_of(row[0]); !words.empty(); words.pop_back()) {
       for (const CommandArguments& command : translate_command(words, kNowMs, held).commands) {
@@ -97,13 +97,14 @@ TEST(CommandTranslation, HoldsTheExpiriesInAPayload) {
     rdb::append_footer(hash, rdb::kVersionWithFieldExpiry);
     return CommandArguments{"RESTORE", "k", "0", hash};
   };
-  HeldExpiries held;
-  EXPECT_EQ(translate_command(payload(7), kNowMs, held).commands.at(0), payload(kHeldFromMs + 7));
+  DeferredExpiries held;
+  EXPECT_EQ(translate_command(payload(7), kNowMs, held).commands.at(0),
+            payload(kDeferredFromMs + 7));
   EXPECT_TRUE(held.of_fields);
 }
 
 TEST(CommandTranslation, TellsWhatIsNotExact) {
-  HeldExpiries held;
+  DeferredExpiries held;
   for (const char* line : {"EVAL x 0", "SETEX k 1 v", "XADD s IDMPAUTO p 1-1 f v"}) {
     EXPECT_NE(translate_command(words_of(line), kNowMs, held).caveat, "") << line;
   }

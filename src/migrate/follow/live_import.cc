@@ -36,7 +36,7 @@ extern "C" void note_signal(int number) {
 class FollowedStreams {
  public:
   void add(const ReplicationSource& source, CommandSource& commands,
-           const client::RedisServer& target, StreamScope scope, HeldExpiries& held) {
+           const client::RedisServer& target, StreamScope scope, DeferredExpiries& held) {
     streams_.push_back({.source = &source,
                         .follower = std::make_unique<StreamFollower>(
                             target, commands, std::move(scope), held, refusals_)});
@@ -177,7 +177,7 @@ class FollowedStreams {
   }
 
   console::Progress progress_;
-  Refusals refusals_{progress_};
+  Rejections refusals_{progress_};
   std::vector<Stream> streams_;
   std::size_t turn_ = 0;
   bool is_in_step_ = false;
@@ -216,7 +216,7 @@ void LiveImport::catch_signals() {
 bool LiveImport::is_stop_requested() { return is_asked_to_end != 0; }
 
 int LiveImport::run(const client::RedisServer& target, std::span<const std::uint64_t> databases,
-                    HeldExpiries& held) {
+                    DeferredExpiries& held) {
   OSTRAKA_ASSERT(!links_.empty() && databases.size() == links_.size(), "one dump for each source");
   FollowedStreams streams;
   for (std::size_t i = 0; i < links_.size(); ++i) {

@@ -34,7 +34,7 @@ class LiveImport {
   // Applies commands until the end is asked for, then checks that none is missing. The stream of
   // each source starts in its entry of `databases`. Returns the exit code.
   [[nodiscard]] int run(const client::RedisServer& target, std::span<const std::uint64_t> databases,
-                        HeldExpiries& held);
+                        DeferredExpiries& held);
 
  private:
   struct Link {

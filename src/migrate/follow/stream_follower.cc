@@ -37,7 +37,7 @@ std::string random_id() {
 }  // namespace
 
 StreamFollower::StreamFollower(client::RedisServer target, CommandSource& source, StreamScope scope,
-                               HeldExpiries& held, Refusals& refusals)
+                               DeferredExpiries& held, Rejections& refusals)
     : target_(std::move(target)),
       source_(source),
       scope_(std::move(scope)),
@@ -109,11 +109,11 @@ base::Result<StreamFollower::Group> StreamFollower::take() {
     }
     const std::span<const base::ByteView> words = parser.arguments();
     const base::ByteView name = words.empty() ? base::ByteView() : words.front();
-    if (is_word(name, "SELECT") && words.size() == 2) {
+    if (is_keyword(name, "SELECT") && words.size() == 2) {
       database = std::strtoull(std::string(words[1]).c_str(), nullptr, 10);
-    } else if (is_word(name, "MULTI") || is_word(name, "EXEC")) {
-      is_open = is_word(name, "MULTI");
-    } else if (!words.empty() && !is_word(name, "PING") && !is_word(name, "REPLCONF")) {
+    } else if (is_keyword(name, "MULTI") || is_keyword(name, "EXEC")) {
+      is_open = is_keyword(name, "MULTI");
+    } else if (!words.empty() && !is_keyword(name, "PING") && !is_keyword(name, "REPLCONF")) {
       OSTRAKA_TRY(add(words, database, group));
       bytes += parser.consumed();
     }
@@ -134,10 +134,11 @@ base::Result<StreamFollower::Group> StreamFollower::take() {
 base::Status StreamFollower::add(std::span<const base::ByteView> words, std::uint64_t database,
                                  Group& group) {
   // The streams of two masters have no common order, and one master's keys cannot be told apart.
-  if (scope_.is_one_of_several && is_word(words[0], "RESTORE-ASKING")) {
+  if (scope_.is_one_of_several && is_keyword(words[0], "RESTORE-ASKING")) {
     return base::fail(base::ErrorCode::unsupported, "a slot is being migrated to this master");
   }
-  if (scope_.is_one_of_several && (is_word(words[0], "FLUSHALL") || is_word(words[0], "FLUSHDB"))) {
+  if (scope_.is_one_of_several &&
+      (is_keyword(words[0], "FLUSHALL") || is_keyword(words[0], "FLUSHDB"))) {
     return base::fail(
         base::ErrorCode::unsupported,
         "this master was flushed; applying the flush would delete the keys of all masters");
@@ -163,9 +164,10 @@ base::Status StreamFollower::add(std::span<const base::ByteView> words, std::uin
         add_translated({"FLUSHDB"}, flushed, command, group);
       }
     } else {
-      add_translated(
-          each, is_database_independent(each[0]) ? target.home() : target.only.value_or(database),
-          command, group);
+      add_translated(each,
+                     is_database_independent(each[0]) ? target.marker_database()
+                                                      : target.only.value_or(database),
+                     command, group);
     }
   }
   return {};
@@ -176,14 +178,15 @@ std::string StreamFollower::rejection_reason(std::span<const std::string_view> w
   if (held_.databases.only.has_value() && !databases_named_by(words).empty()) {
     return "it names a database, which --db does not allow";
   }
-  return is_database_independent(words[0]) ? std::string() : held_.databases.objection(database);
+  return is_database_independent(words[0]) ? std::string()
+                                           : held_.databases.unsupported_reason(database);
 }
 
 void StreamFollower::add_translated(const CommandArguments& words, std::uint64_t database,
                                     Command command, Group& group) {
   command.database = database;
   command.goes_alone = words[0] == "FUNCTION" ||
-                       (words[0] == "SCRIPT" && words.size() > 1 && is_word(words[1], "FLUSH"));
+                       (words[0] == "SCRIPT" && words.size() > 1 && is_keyword(words[1], "FLUSH"));
   command.swaps_databases = words[0] == "SWAPDB";
   if (std::ranges::any_of(words,
                           [](auto& word) { return word.size() > client::kArgumentBytesMax; })) {
@@ -217,8 +220,10 @@ base::Result<StreamFollower::Outcome> StreamFollower::carry_out(const Group& gro
     if (!connected.has_value()) {
       return lose(connected.error().context);
     }
-    if (const std::uint64_t home = held_.databases.home(); home != 0) {
-      if (const auto selected = client::ask(*connected, {"SELECT", std::to_string(home)});
+    if (const std::uint64_t marker_database = held_.databases.marker_database();
+        marker_database != 0) {
+      if (const auto selected =
+              client::ask(*connected, {"SELECT", std::to_string(marker_database)});
           !selected.has_value()) {
         return lose(selected.error().context);
       }
@@ -266,7 +271,7 @@ StreamFollower::Outcome StreamFollower::send_transaction(const Group& group) {
     client::append_request(request, std::array<std::string_view, 2>{"DEL", kProgressKey});
     owners.push_back(kNobody);
   }
-  std::uint64_t database = held_.databases.home();
+  std::uint64_t database = held_.databases.marker_database();
   for (std::size_t i = 0; i < group.size(); ++i) {
     if (group[i].database != database) {
       database = group[i].database;
@@ -275,7 +280,7 @@ StreamFollower::Outcome StreamFollower::send_transaction(const Group& group) {
     request += group[i].bytes;
     owners.push_back(i);
   }
-  select(held_.databases.home());
+  select(held_.databases.marker_database());
   client::append_request(request, std::array<std::string_view, 3>{"SET", kProgressKey, mark()});
   owners.push_back(kNobody);
   client::append_request(request, std::array<std::string_view, 1>{"EXEC"});
@@ -296,12 +301,12 @@ StreamFollower::Outcome StreamFollower::send_transaction(const Group& group) {
   if (answer.is_error()) {
     answer.text = refusal;
   }
-  return judge(group, owners, answer);
+  return classify_reply(group, owners, answer);
 }
 
-StreamFollower::Outcome StreamFollower::judge(const Group& group,
-                                              const std::vector<std::size_t>& owners,
-                                              const client::Reply& answer) {
+StreamFollower::Outcome StreamFollower::classify_reply(const Group& group,
+                                                       const std::vector<std::size_t>& owners,
+                                                       const client::Reply& answer) {
   if (answer.kind == client::Reply::Kind::array) {
     for (std::size_t i = 0; i < std::min(owners.size(), answer.items.size()); ++i) {
       if (answer.items[i].is_error()) {

@@ -36,7 +36,7 @@ class StreamFollower {
  public:
   // `source`, `held` and `refusals` outlive this.
   StreamFollower(client::RedisServer target, CommandSource& source, StreamScope scope,
-                 HeldExpiries& held, Refusals& refusals);
+                 DeferredExpiries& held, Rejections& refusals);
 
   // Applies the next commands, if there are any, or waits a moment for the cluster. Errors: those
   // of the source; malformed; unauthenticated; unsupported if the import cannot be kept exact.
@@ -80,16 +80,16 @@ class StreamFollower {
   [[nodiscard]] base::Result<Outcome> carry_out(const Group& group);
   [[nodiscard]] Outcome send_alone(const Command& command);
   [[nodiscard]] Outcome send_transaction(const Group& group);
-  [[nodiscard]] Outcome judge(const Group& group, const std::vector<std::size_t>& owners,
-                              const client::Reply& answer);
+  [[nodiscard]] Outcome classify_reply(const Group& group, const std::vector<std::size_t>& owners,
+                                       const client::Reply& answer);
   [[nodiscard]] std::string mark() const;
   Outcome lose(const std::string& problem);
 
   client::RedisServer target_;
   CommandSource& source_;
   StreamScope scope_;
-  HeldExpiries& held_;
-  Refusals& refusals_;
+  DeferredExpiries& held_;
+  Rejections& refusals_;
   std::optional<client::RedisClient> client_;  // in the database of kProgressKey
   std::string buffer_;                         // read, and not taken
   std::uint64_t database_;

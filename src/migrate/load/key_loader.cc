@@ -2,7 +2,7 @@
 
 #include "codec/types/score.h"
 #include "rdb/encoding.h"
-#include "rdb/timed_hash.h"
+#include "rdb/hash_with_expiries.h"
 #include "rdb/value.h"
 
 #include <fmt/format.h>
@@ -18,7 +18,7 @@
 namespace ostraka::migrate {
 namespace {
 
-constexpr std::size_t kWholeMax = std::size_t{1} << 20;
+constexpr std::size_t kUnchunkedBytesMax = std::size_t{1} << 20;
 // On their way together.
 constexpr std::size_t kRequestsMax = 500;
 constexpr std::size_t kBytesMax = std::size_t{1} << 20;
@@ -53,7 +53,7 @@ constexpr std::string_view kAddOnce =
 // A large collection in commands of its type.
 class KeyLoader::Pieces final : public rdb::Visitor {
  public:
-  Pieces(KeyLoader& loader, const rdb::Piece& piece, codec::DataType type)
+  Pieces(KeyLoader& loader, const rdb::FileItem& piece, codec::DataType type)
       : loader_(loader), piece_(piece), type_(type) {}
 
   void on_item(std::string item) override {
@@ -191,7 +191,7 @@ class KeyLoader::Pieces final : public rdb::Visitor {
   }
 
   KeyLoader& loader_;
-  const rdb::Piece& piece_;
+  const rdb::FileItem& piece_;
   codec::DataType type_;
   std::vector<std::string> words_;
   std::size_t bytes_ = 0;
@@ -201,29 +201,29 @@ class KeyLoader::Pieces final : public rdb::Visitor {
   base::Status status_;
 };
 
-KeyLoader::KeyLoader(client::RedisServer server, HeldExpiries* held, OnRefused on_refused,
+KeyLoader::KeyLoader(client::RedisServer server, DeferredExpiries* held, OnRefused on_refused,
                      OnWaiting on_waiting)
     : server_(std::move(server)),
       held_(held),
       on_refused_(std::move(on_refused)),
       on_waiting_(std::move(on_waiting)) {}
 
-bool KeyLoader::holds(const rdb::Piece& piece) const {
+bool KeyLoader::holds(const rdb::FileItem& piece) const {
   return held_ != nullptr && held_->databases.takes_commands(piece.database);
 }
 
-std::int64_t KeyLoader::field_expiry(const rdb::Piece& piece, std::int64_t ms) {
-  return holds(piece) ? held_->hold_field(ms) : ms;
+std::int64_t KeyLoader::field_expiry(const rdb::FileItem& piece, std::int64_t ms) {
+  return holds(piece) ? held_->defer_field(ms) : ms;
 }
 
-std::optional<std::string> KeyLoader::payload_of(const rdb::Piece& piece) {
-  if (piece.value.size() > kWholeMax) {
+std::optional<std::string> KeyLoader::payload_of(const rdb::FileItem& piece) {
+  if (piece.value.size() > kUnchunkedBytesMax) {
     return std::nullopt;
   }
   std::optional<std::string> payload =
       rdb::has_expiries(piece.form, piece.dialect)
           ? rdb::rewrite_hash_with_expiries(
-                piece.form, piece.value, piece.dialect, kWholeMax,
+                piece.form, piece.value, piece.dialect, kUnchunkedBytesMax,
                 [&](std::int64_t ms) { return field_expiry(piece, ms); })
           : static_cast<char>(piece.form) + std::string(piece.value);
   if (payload) {
@@ -232,12 +232,12 @@ std::optional<std::string> KeyLoader::payload_of(const rdb::Piece& piece) {
   return payload;
 }
 
-base::Status KeyLoader::add(const rdb::Piece& piece) {
-  if (piece.kind == rdb::Piece::Kind::library) {
+base::Status KeyLoader::add(const rdb::FileItem& piece) {
+  if (piece.kind == rdb::FileItem::Kind::library) {
     return push(piece, {"FUNCTION", "LOAD", "REPLACE", piece.code});
   }
   const std::string expires = std::to_string(piece.expires_ms.has_value() && holds(piece)
-                                                 ? held_->hold_key(*piece.expires_ms)
+                                                 ? held_->defer_key(*piece.expires_ms)
                                                  : piece.expires_ms.value_or(0));
   if (const std::optional<std::string> payload = payload_of(piece)) {
     return push(piece, {"RESTORE", piece.key, expires, *payload, "REPLACE", "ABSTTL"});
@@ -258,7 +258,7 @@ base::Status KeyLoader::add(const rdb::Piece& piece) {
 
 // SET replaces what an earlier attempt has left, if it has read every copy.
 base::Status KeyLoader::add(std::uint64_t database, std::string_view key,
-                            const codec::GatheredKey& gathered) {
+                            const codec::MergedKey& gathered) {
   Request request{.database = database,
                   .key = std::string(key),
                   .bytes = {},
@@ -278,10 +278,10 @@ base::Status KeyLoader::add(std::uint64_t database, std::string_view key,
   return push(std::move(request));
 }
 
-base::Status KeyLoader::push(const rdb::Piece& piece,
+base::Status KeyLoader::push(const rdb::FileItem& piece,
                              std::initializer_list<std::string_view> words) {
   Request request{.database = piece.database,
-                  .key = piece.kind == rdb::Piece::Kind::key ? piece.key : "a function library",
+                  .key = piece.kind == rdb::FileItem::Kind::key ? piece.key : "a function library",
                   .bytes = {}};
   client::append_request(request.bytes,
                          std::span<const std::string_view>(words.begin(), words.size()));
@@ -364,7 +364,7 @@ base::Result<std::size_t> KeyLoader::send(std::size_t first) {
         return settled;
       }
       // Behind one that has to come again the others do, too: pieces of one value have an order.
-      goes_on = goes_on && judge(request, *reply) != Outcome::again;
+      goes_on = goes_on && classify_reply(request, *reply) != Outcome::again;
     }
     settled += goes_on ? 1 : 0;
   }
@@ -404,7 +404,7 @@ std::size_t KeyLoader::lose(const base::Error& error) {
   return 0;
 }
 
-KeyLoader::Outcome KeyLoader::judge(const Request& request, const client::Reply& reply) {
+KeyLoader::Outcome KeyLoader::classify_reply(const Request& request, const client::Reply& reply) {
   const bool has_gap = reply.kind == client::Reply::Kind::integer && reply.integer == 0 &&
                        (request.bytes.contains(kPushOnce) || request.bytes.contains(kAppendOnce) ||
                         request.bytes.contains(kAddOnce));

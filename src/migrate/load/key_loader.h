@@ -32,15 +32,15 @@ class KeyLoader {
   using OnWaiting = std::function<void(const std::string& problem)>;
 
   // `held` outlives this; null: deadlines are written as they are.
-  KeyLoader(client::RedisServer server, HeldExpiries* held, OnRefused on_refused,
+  KeyLoader(client::RedisServer server, DeferredExpiries* held, OnRefused on_refused,
             OnWaiting on_waiting);
 
   // Errors: the cluster does not answer, or takes nothing, for a minute; a database that it does
   // not have.
-  [[nodiscard]] base::Status add(const rdb::Piece& piece);
+  [[nodiscard]] base::Status add(const rdb::FileItem& piece);
   // More than one value needs a leaderless keyspace with siblings. There it waits for all copies.
   [[nodiscard]] base::Status add(std::uint64_t database, std::string_view key,
-                                 const codec::GatheredKey& gathered);
+                                 const codec::MergedKey& gathered);
   [[nodiscard]] base::Status finish();
 
  private:
@@ -55,11 +55,11 @@ class KeyLoader {
   enum class Outcome : std::uint8_t { done, refused, again };
   class Pieces;
 
-  [[nodiscard]] bool holds(const rdb::Piece& piece) const;
-  [[nodiscard]] std::int64_t field_expiry(const rdb::Piece& piece, std::int64_t ms);
+  [[nodiscard]] bool holds(const rdb::FileItem& piece) const;
+  [[nodiscard]] std::int64_t field_expiry(const rdb::FileItem& piece, std::int64_t ms);
   // For RESTORE. Nothing: it is too large for one command.
-  [[nodiscard]] std::optional<std::string> payload_of(const rdb::Piece& piece);
-  [[nodiscard]] base::Status push(const rdb::Piece& piece,
+  [[nodiscard]] std::optional<std::string> payload_of(const rdb::FileItem& piece);
+  [[nodiscard]] base::Status push(const rdb::FileItem& piece,
                                   std::initializer_list<std::string_view> words);
   [[nodiscard]] base::Status push(Request request);
   [[nodiscard]] base::Status flush();
@@ -72,10 +72,10 @@ class KeyLoader {
                                           std::initializer_list<std::string_view> words);
   // Ends the connection.
   std::size_t lose(const base::Error& error);
-  [[nodiscard]] Outcome judge(const Request& request, const client::Reply& reply);
+  [[nodiscard]] Outcome classify_reply(const Request& request, const client::Reply& reply);
 
   client::RedisServer server_;
-  HeldExpiries* held_;
+  DeferredExpiries* held_;
   OnRefused on_refused_;
   OnWaiting on_waiting_;
   std::optional<client::RedisClient> client_;

@@ -7,10 +7,10 @@
 
 namespace ostraka::migrate {
 
-void Refusals::add(const std::string& what, const std::string& reason) {
-  constexpr std::uint64_t kTold = 10;
+void Rejections::add(const std::string& what, const std::string& reason) {
+  constexpr std::uint64_t kReportedMax = 10;
   constexpr std::size_t kShownBytes = 100;
-  if (++count_ <= kTold) {
+  if (++count_ <= kReportedMax) {
     progress_.end();
     console::print_error(fmt::format("'{}{}' was rejected: {}",
                                      console::printable(what.substr(0, kShownBytes)),
@@ -18,7 +18,7 @@ void Refusals::add(const std::string& what, const std::string& reason) {
   }
 }
 
-void Refusals::warn(std::string_view caveat) {
+void Rejections::warn(std::string_view caveat) {
   if (caveats_.emplace(caveat).second) {
     progress_.end();
     console::print_error(caveat);

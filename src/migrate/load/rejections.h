@@ -13,9 +13,9 @@
 
 namespace ostraka::migrate {
 
-class Refusals {
+class Rejections {
  public:
-  explicit Refusals(console::Progress& progress) : progress_(progress) {}
+  explicit Rejections(console::Progress& progress) : progress_(progress) {}
 
   void add(const std::string& what, const std::string& reason);
   // Prints each different caveat once. It does not count as a refusal.

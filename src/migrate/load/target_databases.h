@@ -17,7 +17,7 @@ struct TargetDatabases {
   std::optional<std::uint64_t> only = {};
 
   // Holds the key that marks a running import.
-  [[nodiscard]] std::uint64_t home() const { return only.value_or(0); }
+  [[nodiscard]] std::uint64_t marker_database() const { return only.value_or(0); }
   // Nothing: that database has no place here.
   [[nodiscard]] std::optional<std::uint64_t> of(std::uint64_t source) const {
     if (!only.has_value()) {
@@ -30,7 +30,7 @@ struct TargetDatabases {
     return only.has_value() ? target == *only : target < kFollowedDatabases;
   }
   // Why commands to that database of the source cannot be applied. Empty: they can.
-  [[nodiscard]] std::string objection(std::uint64_t source) const {
+  [[nodiscard]] std::string unsupported_reason(std::uint64_t source) const {
     if (const auto target = of(source); target.has_value() && takes_commands(*target)) {
       return {};
     }

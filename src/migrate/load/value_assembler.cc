@@ -7,7 +7,7 @@ constexpr std::size_t kValueInMemoryMax = std::size_t{16} << 20;
 
 }  // namespace
 
-base::Status ValueAssembler::add_key(const rdb::Piece& key) {
+base::Status ValueAssembler::add_key(const rdb::FileItem& key) {
   OSTRAKA_TRY(end_key());
   key_ = key;
   value_ = key.value;

@@ -15,11 +15,11 @@ namespace ostraka::migrate {
 
 class ValueAssembler final : public rdb::KeySink {
  public:
-  using OnKey = std::function<base::Status(const rdb::Piece&)>;
+  using OnKey = std::function<base::Status(const rdb::FileItem&)>;
   ValueAssembler(std::string spool_folder, OnKey on_key)
       : spool_folder_(std::move(spool_folder)), on_key_(std::move(on_key)) {}
 
-  [[nodiscard]] base::Status add_key(const rdb::Piece& key) override;
+  [[nodiscard]] base::Status add_key(const rdb::FileItem& key) override;
   [[nodiscard]] base::Status add_to_value(base::ByteView bytes) override;
   // The last key has all of its value.
   [[nodiscard]] base::Status end_key();
@@ -27,7 +27,7 @@ class ValueAssembler final : public rdb::KeySink {
  private:
   std::string spool_folder_;
   OnKey on_key_;
-  std::optional<rdb::Piece> key_;
+  std::optional<rdb::FileItem> key_;
   std::string value_;
   std::optional<DumpFile> spool_;  // has the value instead
 };

@@ -23,7 +23,7 @@ namespace {
 // after the entries, so the value is read twice; that keeps only the pending ids in memory.
 class OrphanedPending final : public rdb::Visitor {
  public:
-  static std::uint64_t in(const rdb::Piece& stream) {
+  static std::uint64_t in(const rdb::FileItem& stream) {
     OrphanedPending counter;
     counter.read(stream);
     if (!counter.groups_by_id_.empty()) {
@@ -37,7 +37,7 @@ class OrphanedPending final : public rdb::Visitor {
   }
 
  private:
-  void read(const rdb::Piece& stream) {
+  void read(const rdb::FileItem& stream) {
     base::Reader in(stream.value);
     static_cast<void>(rdb::read_value(stream.form, in, std::numeric_limits<std::size_t>::max(),
                                       *this, stream.dialect));
@@ -122,14 +122,15 @@ class Surveyor {
     return {};
   }
 
-  base::Status add_chunk(const rdb::Piece& piece) {
-    if (piece.kind == rdb::Piece::Kind::library) {
+  base::Status add_chunk(const rdb::FileItem& piece) {
+    if (piece.kind == rdb::FileItem::Kind::library) {
       survey_.libraries.insert(piece.code);  // every master of a Redis Cluster has a copy
       return {};
     }
     const std::optional<std::uint64_t> database = target_.of(piece.database);
     if (!database.has_value()) {
-      return base::fail(base::ErrorCode::invalid_argument, target_.objection(piece.database));
+      return base::fail(base::ErrorCode::invalid_argument,
+                        target_.unsupported_reason(piece.database));
     }
     ++survey_.keys;
     survey_.databases.insert(*database);
@@ -147,7 +148,7 @@ class Surveyor {
   }
 
   base::Status add_command(std::span<const base::ByteView> words, std::uint64_t& database) {
-    if (is_word(words[0], "SELECT")) {
+    if (is_keyword(words[0], "SELECT")) {
       const auto number = words.size() == 2 ? codec::parse_resp_unsigned(words[1]) : std::nullopt;
       if (!number.has_value()) {
         return base::fail(base::ErrorCode::malformed, "a SELECT has no database number");
@@ -157,13 +158,14 @@ class Surveyor {
     }
     ++survey_.commands;
     std::vector<std::uint64_t> written = databases_named_by(words);
-    if (!is_database_independent(words[0]) && !is_word(words[0], "MULTI") &&
-        !is_word(words[0], "EXEC")) {
+    if (!is_database_independent(words[0]) && !is_keyword(words[0], "MULTI") &&
+        !is_keyword(words[0], "EXEC")) {
       written.push_back(database);
     }
     for (const std::uint64_t each : written) {
-      if (std::string objection = target_.objection(each); !objection.empty()) {
-        return base::fail(base::ErrorCode::invalid_argument, std::move(objection));
+      if (std::string unsupported_reason = target_.unsupported_reason(each);
+          !unsupported_reason.empty()) {
+        return base::fail(base::ErrorCode::invalid_argument, std::move(unsupported_reason));
       }
       survey_.command_databases.insert(target_.of(each).value_or(each));
     }
@@ -186,7 +188,7 @@ class Surveyor {
 
 }  // namespace
 
-bool has_expired(const rdb::Piece& piece) {
+bool has_expired(const rdb::FileItem& piece) {
   return piece.expires_ms.has_value() && *piece.expires_ms <= client::now_ms();
 }
 

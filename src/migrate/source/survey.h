@@ -29,7 +29,7 @@ struct Survey {
   std::vector<std::string> omissions;
 };
 
-[[nodiscard]] bool has_expired(const rdb::Piece& piece);
+[[nodiscard]] bool has_expired(const rdb::FileItem& piece);
 
 // Sets `commands_at` of each part. Errors name the part and the place.
 [[nodiscard]] base::Result<Survey> survey_source(SourceParts& parts, const TargetDatabases& target);

@@ -23,10 +23,10 @@ void OutputQueue::append(base::ByteView bytes) {
   }
   arena_.append(bytes);
   bytes_ += bytes.size();
-  if (first_chunk_ < pieces_.size() && pieces_.back().copied != 0) {
-    pieces_.back().copied += bytes.size();
+  if (first_chunk_ < segments_.size() && segments_.back().copied != 0) {
+    segments_.back().copied += bytes.size();
   } else {
-    pieces_.push_back(Piece{.buffer = {}, .copied = bytes.size()});
+    segments_.push_back(Segment{.buffer = {}, .copied = bytes.size()});
   }
 }
 
@@ -36,11 +36,11 @@ void OutputQueue::append(base::Buffer buffer) {
     return;
   }
   bytes_ += buffer.size();
-  pieces_.push_back(Piece{.buffer = std::move(buffer), .copied = 0});
+  segments_.push_back(Segment{.buffer = std::move(buffer), .copied = 0});
 }
 
 void OutputQueue::clear() {
-  pieces_.clear();
+  segments_.clear();
   first_chunk_ = 0;
   chunk_sent_ = 0;
   arena_sent_ = 0;
@@ -54,8 +54,8 @@ void OutputQueue::clear() {
 std::size_t OutputQueue::gather(std::span<iovec> room) const {
   std::size_t count = 0;
   std::size_t arena_at = arena_sent_;
-  for (std::size_t i = first_chunk_; i < pieces_.size() && count < room.size(); ++i) {
-    const Piece& piece = pieces_[i];
+  for (std::size_t i = first_chunk_; i < segments_.size() && count < room.size(); ++i) {
+    const Segment& piece = segments_[i];
     const std::size_t skip = i == first_chunk_ ? chunk_sent_ : 0;
     const std::size_t left = piece.size() - skip;
     const char* data = nullptr;
@@ -94,7 +94,7 @@ void OutputQueue::consume(std::size_t count) {
     return;
   }
   while (count > 0) {
-    const Piece& piece = pieces_[first_chunk_];
+    const Segment& piece = segments_[first_chunk_];
     const std::size_t taken = std::min(count, piece.size() - chunk_sent_);
     arena_sent_ += piece.copied != 0 ? taken : 0;
     chunk_sent_ += taken;
@@ -108,14 +108,15 @@ void OutputQueue::consume(std::size_t count) {
     arena_.erase(0, arena_sent_);
     arena_sent_ = 0;
   }
-  if (first_chunk_ > 64 && first_chunk_ > pieces_.size() / 2) {
-    pieces_.erase(pieces_.begin(), pieces_.begin() + static_cast<std::ptrdiff_t>(first_chunk_));
+  if (first_chunk_ > 64 && first_chunk_ > segments_.size() / 2) {
+    segments_.erase(segments_.begin(),
+                    segments_.begin() + static_cast<std::ptrdiff_t>(first_chunk_));
     first_chunk_ = 0;
   }
 }
 
 void OutputQueue::pop_chunk() {
-  pieces_[first_chunk_].buffer = {};
+  segments_[first_chunk_].buffer = {};
   ++first_chunk_;
   chunk_sent_ = 0;
 }

@@ -33,7 +33,7 @@ class OutputQueue {
 
  private:
   // A run of arena bytes, or an attached buffer (then copied == 0).
-  struct Piece {
+  struct Segment {
     base::Buffer buffer;
     std::size_t copied = 0;
     [[nodiscard]] std::size_t size() const { return copied != 0 ? copied : buffer.size(); }
@@ -41,7 +41,7 @@ class OutputQueue {
   void pop_chunk();
 
   std::string arena_;
-  std::vector<Piece> pieces_;
+  std::vector<Segment> segments_;
   std::size_t arena_sent_ = 0;   // arena bytes before the first piece's unsent bytes
   std::size_t first_chunk_ = 0;  // pieces before it are sent
   std::size_t chunk_sent_ = 0;   // bytes of the first piece that are sent

@@ -1,8 +1,8 @@
 #include "node/lifecycle/bootstrap.h"
 
 #include "cluster/membership/engine_choice.h"
-#include "node/peers/greeting.h"
-#include "node/peers/peer_watch.h"
+#include "node/peers/peer_handshake.h"
+#include "node/peers/peer_monitor.h"
 
 #include <fmt/format.h>
 

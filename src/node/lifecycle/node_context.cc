@@ -100,7 +100,7 @@ Addresses NodeContext::addresses() const {
   return out;
 }
 
-std::string NodeContext::claimed_address() const {
+std::string NodeContext::advertised_address() const {
   if (!options.advertise.empty()) {
     return options.advertise;
   }
@@ -109,7 +109,7 @@ std::string NodeContext::claimed_address() const {
 }
 
 std::string NodeContext::first_address() const {
-  const std::string claimed = claimed_address();
+  const std::string claimed = advertised_address();
   return claimed.empty() ? options.peer_listen : claimed;
 }
 

@@ -44,7 +44,7 @@ struct Components {
   std::unique_ptr<cluster::ShardAgent> agent;
   std::unique_ptr<cluster::ControlPlane> control_plane;
   std::unique_ptr<admin::AdminApi> admin_api;
-  std::unique_ptr<cluster::Admin> admin;
+  std::unique_ptr<cluster::AdminService> admin;
   std::unique_ptr<cluster::ConsistencyChecks> checks;
   std::unique_ptr<cluster::ClusterVersionUpgrade> version;
   std::unique_ptr<gateway::http::Server> http;
@@ -77,7 +77,7 @@ struct NodeContext {
   [[nodiscard]] bool is_ready() const;
   [[nodiscard]] Addresses addresses() const;
   // Where this node was told that its peers reach it; empty when it was not told.
-  [[nodiscard]] std::string claimed_address() const;
+  [[nodiscard]] std::string advertised_address() const;
   // The same for the first entry of a new member, which needs one.
   [[nodiscard]] std::string first_address() const;
   // The newest membership that this node has, or that of its first start while its log does not

@@ -87,10 +87,10 @@ base::Status Node::Impl::start() {
   port::FileSystem& files = context_.environment.files;
   OSTRAKA_TRY(refuse_foreign_files(files));
   OSTRAKA_ASSIGN(const std::optional<wal::Identity> stored, wal::open_data_directory(files));
-  return stored.has_value() ? open_known(*stored) : begin_fresh();
+  return stored.has_value() ? open_existing_directory(*stored) : begin_empty_directory();
 }
 
-base::Status Node::Impl::open_known(const wal::Identity& stored) {
+base::Status Node::Impl::open_existing_directory(const wal::Identity& stored) {
   const Options& options = context_.options;
   context_.identity = stored;
   OSTRAKA_ASSIGN(context_.origin, cluster::read_origin(context_.environment.files));
@@ -109,7 +109,7 @@ base::Status Node::Impl::open_known(const wal::Identity& stored) {
   return open();
 }
 
-base::Status Node::Impl::begin_fresh() {
+base::Status Node::Impl::begin_empty_directory() {
   Options& options = context_.options;
   wal::Identity& identity = context_.identity;
   if (options.peer_listen.empty()) {
@@ -214,8 +214,8 @@ base::Status Node::Impl::open() {
 
 base::Status Node::Impl::open_storage() {
   const Environment& environment = context_.environment;
-  OSTRAKA_ASSIGN(const bool out_of_room, ensure_ballast_file(environment.files));
-  if (out_of_room) {
+  OSTRAKA_ASSIGN(const bool is_out_of_space, ensure_ballast_file(environment.files));
+  if (is_out_of_space) {
     context_.log(LogLevel::warning,
                  "the disk is full: the space reserved for start-up is in use and writes are "
                  "refused; make space on the file system");
@@ -358,15 +358,15 @@ void Node::Impl::build_cluster_management(const StoreHooks& hooks) {
   parts.admin_api =
       std::make_unique<admin::AdminApi>(executor, *parts.store, *parts.agent, *parts.control_plane);
   parts.store->set_sessions(parts.router());
-  parts.admin = std::make_unique<cluster::Admin>(
-      cluster::Admin::Parts{.executor = executor,
-                            .store = *parts.store,
-                            .transport = *parts.transport,
-                            .shard = kShard,
-                            .self = context_.identity.node,
-                            .cluster = context_.identity.cluster,
-                            .engine = *context_.engine,
-                            .origin = context_.origin},
+  parts.admin = std::make_unique<cluster::AdminService>(
+      cluster::AdminService::Parts{.executor = executor,
+                                   .store = *parts.store,
+                                   .transport = *parts.transport,
+                                   .shard = kShard,
+                                   .self = context_.identity.node,
+                                   .cluster = context_.identity.cluster,
+                                   .engine = *context_.engine,
+                                   .origin = context_.origin},
       [this] { return admin::local_status_json(reporting_.node_facts()); });
 }
 
@@ -427,7 +427,7 @@ base::Status Node::Impl::check_membership() {
   }
   if (const model::Member* const self = context_.own_entry(); self == nullptr) {
     context_.log(LogLevel::warning, "this node is no longer a member of its cluster");
-  } else if (cluster::is_wildcard(self->peer_address) && context_.claimed_address().empty()) {
+  } else if (cluster::is_wildcard(self->peer_address) && context_.advertised_address().empty()) {
     context_.log(LogLevel::warning,
                  fmt::format("this node's address is {}: no other machine can join until it is "
                              "restarted with --advertise HOST:PORT",

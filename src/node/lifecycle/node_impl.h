@@ -2,7 +2,7 @@
 #pragma once
 
 #include "node/lifecycle/bootstrap.h"
-#include "node/lifecycle/joining.h"
+#include "node/lifecycle/cluster_join.h"
 #include "node/lifecycle/node_context.h"
 #include "node/lifecycle/reporting.h"
 #include "node/lifecycle/serving.h"
@@ -31,8 +31,8 @@ class Node::Impl final {
   [[nodiscard]] const NodeContext& context() const { return context_; }
 
  private:
-  [[nodiscard]] base::Status open_known(const wal::Identity& stored);
-  [[nodiscard]] base::Status begin_fresh();
+  [[nodiscard]] base::Status open_existing_directory(const wal::Identity& stored);
+  [[nodiscard]] base::Status begin_empty_directory();
   [[nodiscard]] base::Status initialise();
   [[nodiscard]] base::Status persist_identity();
   [[nodiscard]] base::Status write_identity_marker();

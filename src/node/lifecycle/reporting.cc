@@ -3,7 +3,7 @@
 #include "admin/status/leaderless_metrics.h"
 #include "cluster/directory/primary_backup_shards.h"
 #include "cluster/membership/members.h"
-#include "node/peers/peer_watch.h"
+#include "node/peers/peer_monitor.h"
 
 #include <fmt/format.h>
 
@@ -100,8 +100,8 @@ void Reporting::append_metrics(base::MetricsText& out) const {
     const placement::Overview overview = node_.parts.control_plane->overview();
     facts.shards.without_leader = overview.without_leader;
     facts.shards.under_replicated = overview.under_replicated;
-    facts.shards.short_of_backups =
-        cluster::short_of_backups(node_.parts.router()->map().directory());
+    facts.shards.shards_lacking_backups =
+        cluster::shards_lacking_backups(node_.parts.router()->map().directory());
     facts.shards.lost_writes = node_.parts.agent->lost_writes();
   }
   admin::add_metrics(facts, out);
@@ -120,7 +120,7 @@ void Reporting::cluster_status(std::move_only_function<void(std::string)> on_don
   const admin::NodeFacts own = node_facts();
   gathering->leader = own.leader_name;
   gathering->waiting_for = own.waiting_for;
-  cluster::Admin* admin = node_.parts.admin.get();
+  cluster::AdminService* admin = node_.parts.admin.get();
   const model::Configuration* configuration = admin == nullptr ? nullptr : admin->configuration();
   const model::Configuration& now =
       configuration == nullptr ? node_.origin.members : *configuration;
@@ -136,13 +136,13 @@ void Reporting::cluster_status(std::move_only_function<void(std::string)> on_don
       gathering->one_less();
       continue;
     }
-    admin->ask_status(gathering->answers[i].member.id,
-                      [gathering, i](base::Result<std::string> answer) {
-                        if (answer.has_value()) {
-                          gathering->answers[i].json = std::move(*answer);
-                        }
-                        gathering->one_less();
-                      });
+    admin->request_status(gathering->answers[i].member.id,
+                          [gathering, i](base::Result<std::string> answer) {
+                            if (answer.has_value()) {
+                              gathering->answers[i].json = std::move(*answer);
+                            }
+                            gathering->one_less();
+                          });
   }
   gathering->one_less();
 }

@@ -257,7 +257,7 @@ void Serving::on_routed() {
 }
 
 void Serving::on_leader_tick(const model::Directory& directory) {
-  node_.parts.control_plane->rings().look(directory);
+  node_.parts.control_plane->rings().tick(directory);
 }
 
 void Serving::on_version_checked(bool supports_keyspaces) {
@@ -266,7 +266,7 @@ void Serving::on_version_checked(bool supports_keyspaces) {
 
 void Serving::run_housekeeping() {
   housekeeping_->arm(node_.now() + kHousekeeping);
-  peer_monitor_.look();
+  peer_monitor_.tick();
   replica::Replica* replica = node_.replica();
   for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
     front_end->tick();
@@ -275,10 +275,10 @@ void Serving::run_housekeeping() {
     no_leader_since_ = node_.now();
     return;
   }
-  clock_skew_monitor_.look(replica->status());
-  clock_skew_monitor_.look(node_.parts.store->fence().status());
+  clock_skew_monitor_.tick(replica->status());
+  clock_skew_monitor_.tick(node_.parts.store->fence().status());
   look_for_leader(*replica);
-  handshake_.look(*replica, address_change_.is_pending());
+  handshake_.tick(*replica, address_change_.is_pending());
   node_.parts.version->tick(*replica);
   if (replica->leads()) {
     announce_members();
@@ -302,7 +302,7 @@ void Serving::look_for_leader(const replica::Replica& replica) {
 // Where the others reach this node, when that is where it says it is; with nobody else there, what
 // it says is true.
 std::string Serving::own_address_found() const {
-  const std::string claimed = node_.claimed_address();
+  const std::string claimed = node_.advertised_address();
   const bool alone = cluster::all_members(node_.members()).size() == 1;
   return alone || handshake_.reached_at() == claimed ? claimed : std::string();
 }

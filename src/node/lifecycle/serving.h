@@ -4,11 +4,11 @@
 // Threads: one reactor.
 #pragma once
 
-#include "cluster/membership/clock_skew_report.h"
+#include "cluster/membership/clock_skew_monitor.h"
 #include "node/lifecycle/node_context.h"
 #include "node/peers/address_change.h"
-#include "node/peers/greeting.h"
-#include "node/peers/peer_watch.h"
+#include "node/peers/peer_handshake.h"
+#include "node/peers/peer_monitor.h"
 #include "peer/transport.h"
 #include "store/store.h"
 

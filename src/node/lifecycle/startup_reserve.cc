@@ -9,7 +9,7 @@ constexpr const char* kName = "start_room";
 // With less free space than so many times the file, none is made.
 constexpr std::uint64_t kPlenty = 16;
 
-base::Status make_room_file(port::FileSystem& files) {
+base::Status create_ballast_file(port::FileSystem& files) {
   OSTRAKA_ASSIGN(const auto file, files.open(kName, port::OpenMode::create_or_open));
   OSTRAKA_TRY(file->preallocate(kBallastBytes));
   return file->sync();
@@ -22,7 +22,7 @@ base::Result<bool> ensure_ballast_file(port::FileSystem& files) {
   OSTRAKA_ASSIGN(const std::uint64_t before, files.free_bytes());
   if (before >= kStartBytesMin) {
     if (!kept && before >= kPlenty * kBallastBytes) {
-      OSTRAKA_TRY(make_room_file(files));
+      OSTRAKA_TRY(create_ballast_file(files));
     }
     return false;
   }

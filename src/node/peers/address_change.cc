@@ -1,7 +1,7 @@
 #include "node/peers/address_change.h"
 
 #include "cluster/membership/members.h"
-#include "node/peers/peer_watch.h"
+#include "node/peers/peer_monitor.h"
 
 #include <fmt/format.h>
 
@@ -38,7 +38,7 @@ void AddressChange::on_greeting(base::ByteView body) {
 
 bool AddressChange::is_pending() {
   const model::Member* self = node_.own_entry();
-  const std::string claimed = node_.claimed_address();
+  const std::string claimed = node_.advertised_address();
   const bool pending = self != nullptr && !claimed.empty() && self->peer_address != claimed;
   if (pending != reported_) {
     reported_ = pending;

@@ -74,7 +74,7 @@ std::set<model::NodeId> survey_ring(const leaderless::Layout& layout, model::Nod
   for (std::uint32_t partition = 0; partition < leaderless::kPartitions; ++partition) {
     const leaderless::Nodes nodes = owners.now(partition);
     if (leaderless::is_among(nodes, self)) {
-      ++survey.parts_here;
+      ++survey.local_shards;
     } else {
       others.insert(nodes.begin(), nodes.end());
     }
@@ -92,7 +92,7 @@ std::set<model::NodeId> survey_shards(const model::Directory& directory, model::
     }
     ++survey.parts;
     if (const auto here = replicas.find(shard.id); here != replicas.end()) {
-      ++survey.parts_here;
+      ++survey.local_shards;
       survey.written = std::max(survey.written, here->second);
       continue;
     }
@@ -158,7 +158,7 @@ base::Result<std::string> detach_directory(kv::StateMachine& meta_shard) {
   for (const model::RecoveryRecord& recovery : directory.recoveries) {
     change.remove(recovery.id);
   }
-  for (const model::OrderRecord& order : directory.orders) {
+  for (const model::ManualPlacementRecord& order : directory.orders) {
     change.remove(order.id);
   }
   return cluster::change_command(read, change, meta_shard.cluster_version());

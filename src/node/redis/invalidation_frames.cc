@@ -18,11 +18,11 @@ constexpr std::size_t kFrameBytes = std::size_t{1} << 20;
 
 InvalidationFrames::InvalidationFrames(port::Executor& executor, peer::Transport& transport,
                                        gateway::resp::Tracking& tracking,
-                                       std::function<bool()> is_understood, std::uint64_t seed)
+                                       std::function<bool()> is_supported, std::uint64_t seed)
     : executor_(executor),
       transport_(transport),
       tracking_(tracking),
-      is_understood_(std::move(is_understood)),
+      is_supported_(std::move(is_supported)),
       last_series_(seed),
       turn_end_(executor, [this] { send(); }) {
   tracking_.set_peers(this);
@@ -30,7 +30,7 @@ InvalidationFrames::InvalidationFrames(port::Executor& executor, peer::Transport
 
 InvalidationFrames::~InvalidationFrames() { tracking_.set_peers(nullptr); }
 
-void InvalidationFrames::tell(std::optional<base::ByteView> key, std::uint64_t writer) {
+void InvalidationFrames::notify(std::optional<base::ByteView> key, std::uint64_t writer) {
   if (listeners_.empty()) {
     return;
   }
@@ -159,14 +159,14 @@ void InvalidationFrames::on_role(model::ShardId shard, bool leads) {
   }
 }
 
-void InvalidationFrames::look() {
+void InvalidationFrames::tick() {
   const base::Instant now = executor_.now();
   std::erase_if(listeners_, [now](const auto& listener) { return now >= listener.second.until; });
   if (!tracking_.watches_shards()) {
     sources_.clear();
     return;
   }
-  if (!is_understood_()) {
+  if (!is_supported_()) {
     return;
   }
   const auto silent = std::erase_if(

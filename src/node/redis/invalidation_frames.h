@@ -10,7 +10,7 @@
 
 #include "gateway/resp/tracking/tracking.h"
 #include "model/ids.h"
-#include "node/redis/turn_end.h"
+#include "node/redis/end_of_turn_task.h"
 #include "peer/transport.h"
 #include "port/executor.h"
 
@@ -25,16 +25,16 @@ namespace ostraka::node {
 
 class InvalidationFrames final : public gateway::resp::InvalidationPeers {
  public:
-  // `is_understood`: whether every member's program knows these frames; it stays so. `seed`: series
+  // `is_supported`: whether every member's program knows these frames; it stays so. `seed`: series
   // of this start have other numbers than those before.
   InvalidationFrames(port::Executor& executor, peer::Transport& transport,
-                     gateway::resp::Tracking& tracking, std::function<bool()> is_understood,
+                     gateway::resp::Tracking& tracking, std::function<bool()> is_supported,
                      std::uint64_t seed);
   ~InvalidationFrames() override;
 
   // gateway::resp::InvalidationPeers
   [[nodiscard]] bool listen() const override { return !listeners_.empty(); }
-  void tell(std::optional<base::ByteView> key, std::uint64_t writer) override;
+  void notify(std::optional<base::ByteView> key, std::uint64_t writer) override;
   [[nodiscard]] bool are_all_reporting() const override;
 
   // True when the frame was of this kind.
@@ -42,7 +42,7 @@ class InvalidationFrames final : public gateway::resp::InvalidationPeers {
   void on_peer(model::NodeId peer, bool connected);
   void on_role(model::ShardId shard, bool leads);
   // Twice a second.
-  void look();
+  void tick();
 
  private:
   struct Source {
@@ -64,7 +64,7 @@ class InvalidationFrames final : public gateway::resp::InvalidationPeers {
   port::Executor& executor_;
   peer::Transport& transport_;
   gateway::resp::Tracking& tracking_;
-  std::function<bool()> is_understood_;
+  std::function<bool()> is_supported_;
   std::uint64_t last_series_;
   std::set<model::NodeId> connected_;
   std::map<model::NodeId, Source> sources_;

@@ -43,8 +43,8 @@ void LogProgressQueries::send(model::ShardId shard, std::vector<OnProgress> aske
   if (record == nullptr || !record->primary_config || !node_.serving) {
     on_reply(base::fail(base::ErrorCode::no_leader));
   } else {
-    node_.parts.admin->ask_log_progress(record->primary_config->primary, shard,
-                                        std::move(on_reply));
+    node_.parts.admin->request_log_progress(record->primary_config->primary, shard,
+                                            std::move(on_reply));
   }
 }
 

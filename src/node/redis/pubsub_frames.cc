@@ -13,19 +13,19 @@ constexpr unsigned kAsks = 2;  // for the receiver's numbers
 
 }  // namespace
 
-ChannelFrames::ChannelFrames(port::Executor& executor, peer::Transport& transport,
-                             gateway::resp::Channels& channels, std::function<bool()> is_understood)
+PubSubFrames::PubSubFrames(port::Executor& executor, peer::Transport& transport,
+                           gateway::resp::Channels& channels, std::function<bool()> is_supported)
     : transport_(transport),
       channels_(channels),
-      is_understood_(std::move(is_understood)),
+      is_supported_(std::move(is_supported)),
       turn_end_(executor, [this] { send(); }) {
   channels_.set_peers(this);
 }
 
-ChannelFrames::~ChannelFrames() { channels_.set_peers(nullptr); }
+PubSubFrames::~PubSubFrames() { channels_.set_peers(nullptr); }
 
-bool ChannelFrames::has_begun() {
-  if (!begun_ && is_understood_()) {
+bool PubSubFrames::has_begun() {
+  if (!begun_ && is_supported_()) {
     begun_ = true;
     for (const model::NodeId peer : connected_) {
       greet(peer, true);
@@ -34,7 +34,7 @@ bool ChannelFrames::has_begun() {
   return begun_ && !connected_.empty();
 }
 
-void ChannelFrames::publish(const codec::PublishedMessage& message) {
+void PubSubFrames::publish(const codec::PublishedMessage& message) {
   if (!has_begun()) {
     return;
   }
@@ -46,7 +46,7 @@ void ChannelFrames::publish(const codec::PublishedMessage& message) {
   }
 }
 
-void ChannelFrames::tell(const codec::ListenerCount& count) {
+void PubSubFrames::notify(const codec::ListenerCount& count) {
   if (!has_begun()) {
     return;  // who connects is told everything
   }
@@ -61,7 +61,7 @@ void ChannelFrames::tell(const codec::ListenerCount& count) {
   }
 }
 
-void ChannelFrames::send() {
+void PubSubFrames::send() {
   const std::string messages = std::exchange(messages_, {});
   const std::string counts = std::exchange(counts_, {});
   const auto give = [this](model::NodeId peer, peer::FrameType type, const std::string& body) {
@@ -78,7 +78,7 @@ void ChannelFrames::send() {
   }
 }
 
-void ChannelFrames::greet(model::NodeId peer, bool asks) {
+void PubSubFrames::greet(model::NodeId peer, bool asks) {
   std::string counts(1, static_cast<char>(kAnew | (asks ? kAsks : 0)));
   bool sent = true;
   const auto send = [&] {
@@ -100,7 +100,7 @@ void ChannelFrames::greet(model::NodeId peer, bool asks) {
   }
 }
 
-bool ChannelFrames::on_frame(model::NodeId from, peer::FrameType type, base::ByteView body) {
+bool PubSubFrames::on_frame(model::NodeId from, peer::FrameType type, base::ByteView body) {
   base::Reader in(body);
   if (type == peer::FrameType::published) {
     while (const auto message = codec::next_message(in)) {
@@ -124,7 +124,7 @@ bool ChannelFrames::on_frame(model::NodeId from, peer::FrameType type, base::Byt
   return true;
 }
 
-void ChannelFrames::on_peer(model::NodeId peer, bool connected) {
+void PubSubFrames::on_peer(model::NodeId peer, bool connected) {
   if (!connected) {
     connected_.erase(peer);
     outdated_peers_.erase(peer);
@@ -132,7 +132,7 @@ void ChannelFrames::on_peer(model::NodeId peer, bool connected) {
     return;
   }
   connected_.insert(peer);
-  if (begun_ || is_understood_()) {
+  if (begun_ || is_supported_()) {
     begun_ = true;
     greet(peer, true);
   }

@@ -7,7 +7,7 @@
 
 #include "gateway/resp/pubsub/channels.h"
 #include "model/ids.h"
-#include "node/redis/turn_end.h"
+#include "node/redis/end_of_turn_task.h"
 #include "peer/transport.h"
 #include "port/executor.h"
 
@@ -17,16 +17,16 @@
 
 namespace ostraka::node {
 
-class ChannelFrames final : public gateway::resp::ChannelPeers {
+class PubSubFrames final : public gateway::resp::ChannelPeers {
  public:
-  // `is_understood`: whether every member's program knows these frames; it stays so.
-  ChannelFrames(port::Executor& executor, peer::Transport& transport,
-                gateway::resp::Channels& channels, std::function<bool()> is_understood);
-  ~ChannelFrames() override;
+  // `is_supported`: whether every member's program knows these frames; it stays so.
+  PubSubFrames(port::Executor& executor, peer::Transport& transport,
+               gateway::resp::Channels& channels, std::function<bool()> is_supported);
+  ~PubSubFrames() override;
 
   // gateway::resp::ChannelPeers
   void publish(const codec::PublishedMessage& message) override;
-  void tell(const codec::ListenerCount& count) override;
+  void notify(const codec::ListenerCount& count) override;
 
   // True when the frame was of this kind.
   bool on_frame(model::NodeId from, peer::FrameType type, base::ByteView body);
@@ -40,7 +40,7 @@ class ChannelFrames final : public gateway::resp::ChannelPeers {
 
   peer::Transport& transport_;
   gateway::resp::Channels& channels_;
-  std::function<bool()> is_understood_;
+  std::function<bool()> is_supported_;
   bool begun_ = false;
   std::set<model::NodeId> connected_;
   std::set<model::NodeId> outdated_peers_;  // has old numbers, since its queue was full

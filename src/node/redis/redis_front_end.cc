@@ -18,7 +18,7 @@ void RedisFrontEnd::attach_to_store(StoreHooks& hooks) {
   hooks.scripts = scripts_.get();
   // A script is stopped before the call times out, so that its client learns the reason.
   hooks.script_time_max = node_.options.redis.call_deadline - base::Duration::seconds(1);
-  hooks.watcher = key_news_.get();
+  hooks.watcher = keyspace_notifier_.get();
 }
 
 void RedisFrontEnd::open_scripts() {
@@ -47,7 +47,7 @@ void RedisFrontEnd::watch_keys() {
     }
     return gateway::resp::database_of(keyspace);
   };
-  key_news_ = std::make_unique<gateway::resp::KeyspaceNotifier>(
+  keyspace_notifier_ = std::make_unique<gateway::resp::KeyspaceNotifier>(
       gateway::resp::KeyspaceNotifier::Parts{.channels = channels_,
                                              .tracking = tracking_,
                                              .leads =
@@ -65,10 +65,9 @@ void RedisFrontEnd::attach_to_cluster() {
   const auto has_collections = [this] {
     return info_.cluster_version() >= model::kClusterVersionCollections;
   };
-  channel_frames_ =
-      std::make_unique<ChannelFrames>(executor, transport, channels_, has_collections);
-  copy_frames_ = std::make_unique<InvalidationFrames>(executor, transport, tracking_,
-                                                      has_collections, node_.prng.next());
+  pubsub_frames_ = std::make_unique<PubSubFrames>(executor, transport, channels_, has_collections);
+  invalidation_frames_ = std::make_unique<InvalidationFrames>(executor, transport, tracking_,
+                                                              has_collections, node_.prng.next());
   info_.start_counting();
 }
 
@@ -97,7 +96,7 @@ std::string RedisFrontEnd::reached_at(const std::string& listens) const {
     return listens;
   }
   const model::Member* const self = node_.own_entry();
-  const std::string peer = node_.claimed_address().empty() && self != nullptr
+  const std::string peer = node_.advertised_address().empty() && self != nullptr
                                ? self->peer_address
                                : node_.first_address();
   return fmt::format("{}:{}", peer.substr(0, peer.rfind(':')), split_address(listens).port);
@@ -142,8 +141,8 @@ void RedisFrontEnd::drain(base::Instant deadline, std::move_only_function<void()
 void RedisFrontEnd::close() {
   cluster_addresses_.clear();
   server_.reset();
-  copy_frames_.reset();
-  channel_frames_.reset();
+  invalidation_frames_.reset();
+  pubsub_frames_.reset();
   info_.stop_counting();
 }
 
@@ -166,16 +165,17 @@ void RedisFrontEnd::change_password(const std::string& password) {
 }
 
 bool RedisFrontEnd::on_frame(model::NodeId from, peer::FrameType type, base::ByteView body) {
-  return channel_frames_->on_frame(from, type, body) || copy_frames_->on_frame(from, type, body);
+  return pubsub_frames_->on_frame(from, type, body) ||
+         invalidation_frames_->on_frame(from, type, body);
 }
 
 void RedisFrontEnd::on_peer(model::NodeId peer, bool is_connected) {
-  channel_frames_->on_peer(peer, is_connected);
-  copy_frames_->on_peer(peer, is_connected);
+  pubsub_frames_->on_peer(peer, is_connected);
+  invalidation_frames_->on_peer(peer, is_connected);
 }
 
 void RedisFrontEnd::on_role(model::ShardId shard, bool is_leader) {
-  copy_frames_->on_role(shard, is_leader);
+  invalidation_frames_->on_role(shard, is_leader);
 }
 
 void RedisFrontEnd::on_routed(bool is_migrating) {
@@ -188,8 +188,8 @@ void RedisFrontEnd::on_routed(bool is_migrating) {
 }
 
 void RedisFrontEnd::tick() {
-  tracking_lag_monitor_.look(node_.replica(), node_.now());
-  copy_frames_->look();
+  tracking_lag_monitor_.tick(node_.replica(), node_.now());
+  invalidation_frames_->tick();
 }
 
 void RedisFrontEnd::add_addresses(Addresses& addresses) const {

@@ -4,7 +4,7 @@
 // Threads: one reactor.
 #pragma once
 
-#include "gateway/resp/pubsub/key_change_feed.h"
+#include "gateway/resp/pubsub/keyspace_notifier.h"
 #include "gateway/resp/server.h"
 #include "node/front_end.h"
 #include "node/lifecycle/node_context.h"
@@ -12,7 +12,7 @@
 #include "node/redis/pubsub_frames.h"
 #include "node/redis/redis_server_info.h"
 #include "node/redis/slot_view.h"
-#include "node/redis/tracking_watchdog.h"
+#include "node/redis/tracking_lag_monitor.h"
 
 #include <functional>
 #include <memory>
@@ -62,9 +62,9 @@ class RedisFrontEnd final : public FrontEnd {
   gateway::resp::Tracking tracking_;
   TrackingLagMonitor tracking_lag_monitor_;
   std::unique_ptr<port::ScriptRunner> scripts_;  // null: the node has no interpreter
-  std::unique_ptr<gateway::resp::KeyspaceNotifier> key_news_;
-  std::unique_ptr<ChannelFrames> channel_frames_;
-  std::unique_ptr<InvalidationFrames> copy_frames_;
+  std::unique_ptr<gateway::resp::KeyspaceNotifier> keyspace_notifier_;
+  std::unique_ptr<PubSubFrames> pubsub_frames_;
+  std::unique_ptr<InvalidationFrames> invalidation_frames_;
   std::unique_ptr<gateway::resp::Server> server_;  // null before open()
   std::vector<ClusterAddress> cluster_addresses_;
   std::string tls_address_;  // empty: no TLS listener

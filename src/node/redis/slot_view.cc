@@ -52,9 +52,9 @@ std::optional<model::KeyspaceId> SlotView::keyspace() const {
 }
 
 const gateway::resp::SlotMap& SlotView::slots() const {
-  if (made_of_ != parts_.reports.changes() || members_ != parts_.store.members().size()) {
+  if (map_version_ != parts_.reports.changes() || members_ != parts_.store.members().size()) {
     members_ = parts_.store.members().size();
-    made_of_ = parts_.reports.changes();
+    map_version_ = parts_.reports.changes();
     make();
   }
   return map_;

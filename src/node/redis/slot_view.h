@@ -46,7 +46,7 @@ class SlotView final : public gateway::resp::ClusterView {
 
   Parts parts_;
   // Of what `map_` was made: ShardReports::changes().
-  mutable std::optional<std::uint64_t> made_of_;
+  mutable std::optional<std::uint64_t> map_version_;
   mutable std::size_t members_ = 0;  // and how many the cluster had then
   mutable gateway::resp::SlotMap map_;
 };

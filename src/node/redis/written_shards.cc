@@ -122,7 +122,7 @@ class WrittenShards final : public gateway::resp::WriteTracker {
 
   void note_operation(const codec::Operation& operation) {
     if (codec::has_no_key(operation.code) || codec::is_read(operation.code) ||
-        codec::is_guard(operation.code)) {
+        codec::is_read_set_check(operation.code)) {
       return;
     }
     if (!codec::is_range_operation(operation.code) && operation.code != codec::OpCode::run_script) {

@@ -15,17 +15,17 @@ void RefusalLog::report(base::Instant now, const base::Error& error) {
   }
   Kind& kind = kinds_[error.code];
   if (kind.next > now) {
-    ++kind.left_out;
+    ++kind.suppressed;
     return;
   }
   std::string line = "peer: " + error.to_string();
-  if (kind.left_out > 0) {
-    line += " (and " + std::to_string(kind.left_out) + " more of this kind)";
+  if (kind.suppressed > 0) {
+    line += " (and " + std::to_string(kind.suppressed) + " more of this kind)";
   }
   // A kind that was not seen for a whole pause begins anew.
   const bool goes_on = kind.pause > base::Duration() && now - kind.next < kind.pause;
   const base::Duration pause = goes_on ? std::min(kind.pause * 2, interval_ * 64) : interval_;
-  kind = Kind{.next = now + pause, .pause = pause, .left_out = 0};
+  kind = Kind{.next = now + pause, .pause = pause, .suppressed = 0};
   log_(line);
 }
 

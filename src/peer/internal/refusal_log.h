@@ -23,7 +23,7 @@ class RefusalLog {
   struct Kind {
     base::Instant next;  // no line before
     base::Duration pause;
-    std::uint64_t left_out = 0;
+    std::uint64_t suppressed = 0;
   };
   std::function<void(std::string_view)> log_;
   base::Duration interval_;

@@ -276,7 +276,7 @@ std::optional<RefuseReason> Session::validate_hello(const codec::PeerHello& hell
   peer_ = hello.node;
   incarnation_ = hello.incarnation;
   channel_ = hello.channel;
-  if (!too_old().empty()) {
+  if (!version_error().empty()) {
     return RefuseReason::version;  // it would stop at the first thing that it does not know
   }
   if (channel_ == kCall) {
@@ -305,7 +305,7 @@ std::optional<RefuseReason> Session::validate_welcome(const codec::PeerWelcome& 
   version_ = welcome.version;
   knows_ = welcome.knows;
   incarnation_ = welcome.incarnation;
-  if (!too_old().empty()) {
+  if (!version_error().empty()) {
     return RefuseReason::version;
   }
   if (channel_ == kCall) {
@@ -320,7 +320,7 @@ std::optional<RefuseReason> Session::validate_welcome(const codec::PeerWelcome& 
   return welcome.node != peer_ ? RefuseReason::target : owner_.admit(*this);
 }
 
-std::string Session::too_old() const {
+std::string Session::version_error() const {
   if (version_ == 0 || knows_ >= local_.cluster_version) {
     return {};  // not heard yet, or good enough
   }
@@ -331,7 +331,7 @@ std::string Session::too_old() const {
 
 // Tells the other side why, where it listens for that, and ends the session with the same reason.
 base::Status Session::refuse(RefuseReason reason) {
-  const std::string text = reason == RefuseReason::version ? too_old() : certificate_error_;
+  const std::string text = reason == RefuseReason::version ? version_error() : certificate_error_;
   if (!dialled_) {
     std::string body;
     codec::encode_refusal({.reason = reason, .text = text.empty() ? advice_for(reason) : text},

@@ -87,13 +87,13 @@ class Session final : public port::StreamHandler {
   // The highest cluster version that the other side's program knows.
   [[nodiscard]] model::ClusterVersion knows() const { return knows_; }
   // Why that is not enough; empty when it is. Said to the other side and logged here.
-  [[nodiscard]] std::string too_old() const;
+  [[nodiscard]] std::string version_error() const;
   // Whom the other side's certificate is for; null: the connection is not encrypted.
   [[nodiscard]] const std::vector<std::string>* certified_names() const {
     return stream_ == nullptr ? nullptr : stream_->certified_names();
   }
   // What a refusal says besides its reason.
-  void object(std::string text) { certificate_error_ = std::move(text); }
+  void set_certificate_error(std::string text) { certificate_error_ = std::move(text); }
   [[nodiscard]] base::Duration round_trip() const { return round_trip_; }
   [[nodiscard]] std::size_t pending_bytes() const;
   [[nodiscard]] std::uint64_t written_bytes() const { return written_; }

@@ -21,7 +21,7 @@ constexpr base::Duration kGreetingTimeout = base::Duration::seconds(2);
 constexpr base::Duration kSilenceMax = base::Duration::seconds(5);
 constexpr base::Duration kCallMax = base::Duration::seconds(60);
 // Connections of strangers that have not greeted yet, and calls under way; beyond, the oldest goes.
-constexpr std::size_t kStrangersMax = 256;
+constexpr std::size_t kUnknownPeersMax = 256;
 // A larger body goes to the stream as a buffer of its own, so that no session keeps room for it.
 constexpr std::size_t kCopiedTwiceMax = 256U << 10;
 
@@ -169,7 +169,7 @@ void TransportImpl::on_accepted(std::unique_ptr<port::Stream> stream) {
       oldest = oldest == nullptr ? session.get() : oldest;
     }
   }
-  if (strangers >= kStrangersMax) {
+  if (strangers >= kUnknownPeersMax) {
     remove_session(*oldest);
   }
   add_session().accepted(std::move(stream));
@@ -185,7 +185,7 @@ std::optional<codec::RefuseReason> TransportImpl::admit(Session& session) {
   }
   if (const auto* names = session.certified_names(); names != nullptr) {
     if (std::string text = certificate_error(*names, peer->member, members_); !text.empty()) {
-      session.object(std::move(text));
+      session.set_certificate_error(std::move(text));
       return codec::RefuseReason::certificate;
     }
   }
@@ -297,18 +297,18 @@ void TransportImpl::on_ended(Session& session, const base::Error& reason) {
 
 void TransportImpl::set_cluster_version(model::ClusterVersion version) {
   local_.cluster_version = version;
-  std::vector<std::uint64_t> too_old;
+  std::vector<std::uint64_t> version_error;
   for (const auto& [number, session] : sessions_) {
     if (session->is_ready() && session->knows() < version) {
-      too_old.push_back(number);
+      version_error.push_back(number);
     }
   }
-  for (const std::uint64_t number : too_old) {
+  for (const std::uint64_t number : version_error) {
     // One that ends may take the others of its link along.
     if (const auto found = sessions_.find(number); found != sessions_.end()) {
       Session& session = *found->second;
       session.end();
-      on_ended(session, {base::ErrorCode::unsupported, session.too_old()});
+      on_ended(session, {base::ErrorCode::unsupported, session.version_error()});
     }
   }
 }

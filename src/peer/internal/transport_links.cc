@@ -215,7 +215,8 @@ std::vector<PeerConnectionStatus> TransportImpl::status() const {
     one.incarnation = peer.member.incarnation;
     one.connected = peer.up;
     one.is_unknown_to_peer = peer.is_unknown_to_peer;
-    one.hears = std::ranges::any_of(peer.in, [](const Session* in) { return in != nullptr; });
+    one.has_inbound_connection =
+        std::ranges::any_of(peer.in, [](const Session* in) { return in != nullptr; });
     one.address = peer.up ? peer.address : peer.member.peer_address;
     one.failure = peer.failed ? reason_of(peer.failure) : std::string();
     for (const Session* session : peer.out) {

@@ -38,7 +38,7 @@ Balance::Balance(Cluster& cluster, double threshold, std::size_t copies_to_node)
   const std::span<NodeLoad> places = cluster.places();
   NodeLoads takers;
   for (NodeLoad& place : places) {
-    if (place.takes()) {
+    if (place.accepts_replicas()) {
       takers.push_back(&place);
     }
   }
@@ -69,7 +69,7 @@ Balance::Balance(Cluster& cluster, double threshold, std::size_t copies_to_node)
     std::ranges::for_each(std::span(takers).first(std::min<std::size_t>(2, takers.size())), add);
     // Where all are busy nothing can begin, and there is nothing to look for.
     if (std::ranges::all_of(donors_[i].targets, [copies_to_node](const NodeLoad* to) {
-          return to == nullptr || to->copies_to >= copies_to_node;
+          return to == nullptr || to->incoming_transfers >= copies_to_node;
         })) {
       donors_[i].targets = {};
     }
@@ -91,13 +91,13 @@ NodeLoad* Balance::better_leader(const ShardInfo& shard, const Policy& policy,
       continue;
     }
     const double bonus = policy.prefers(*place) > policy.prefers(leader) ? kPreferred : 0;
-    if (cluster_.worth_at_most(leader, *place, amounts, threshold_) + bonus <= most) {
+    if (cluster_.gain_upper_bound(leader, *place, amounts, threshold_) + bonus <= most) {
       continue;
     }
-    const double worth = cluster_.worth(leader, *place, amounts, threshold_) + bonus;
-    if (worth > most) {
+    const double gain = cluster_.gain(leader, *place, amounts, threshold_) + bonus;
+    if (gain > most) {
       best = place;
-      most = worth;
+      most = gain;
     }
   }
   return best;
@@ -117,13 +117,13 @@ void Balance::consider(const ShardInfo& shard, std::size_t index, const Policy& 
       if (to == nullptr) {
         break;
       }
-      if (cluster_.worth_at_most(*from, *to, amounts, threshold_) <= giver.best.worth) {
+      if (cluster_.gain_upper_bound(*from, *to, amounts, threshold_) <= giver.best.gain) {
         continue;
       }
-      const double worth = cluster_.worth(*from, *to, amounts, threshold_);
-      if (worth > giver.best.worth && std::ranges::find(voters, to) == voters.end() &&
+      const double gain = cluster_.gain(*from, *to, amounts, threshold_);
+      if (gain > giver.best.gain && std::ranges::find(voters, to) == voters.end() &&
           !is_worse_there(policy, voters, from, *to)) {
-        giver.best = {worth, index, from};
+        giver.best = {gain, index, from};
       }
     }
   }
@@ -144,7 +144,7 @@ std::vector<Surplus> Balance::surplus() const {
     }
   }
   std::ranges::sort(all, {}, [](const Surplus& surplus) {
-    return std::tuple(-surplus.worth, surplus.shard, surplus.from->node->id);
+    return std::tuple(-surplus.gain, surplus.shard, surplus.from->node->id);
   });
   return all;
 }

@@ -4,8 +4,8 @@
 // Threads: none. Ownership: the cluster and the shards outlive it.
 #pragma once
 
+#include "placement/cluster_info.h"
 #include "placement/internal/cluster_model.h"
-#include "placement/picture.h"
 
 #include <array>
 #include <cstddef>
@@ -16,7 +16,7 @@ namespace ostraka::placement {
 
 // A copy that its node would better be without.
 struct Surplus {
-  double worth = 0;
+  double gain = 0;
   std::size_t shard = 0;  // in Picture::shards
   NodeLoad* from = nullptr;
 };

@@ -69,7 +69,7 @@ bool is_preferred(const NodeInfo& node, const std::string& wanted) {
 
 bool NodeLoad::is_full(std::uint64_t more) const {
   const double size = static_cast<double>(node->disk_used) + static_cast<double>(node->disk_free);
-  const double used = static_cast<double>(node->disk_used) + static_cast<double>(bytes_coming) +
+  const double used = static_cast<double>(node->disk_used) + static_cast<double>(incoming_bytes) +
                       static_cast<double>(more);
   return used > kDiskFull * size && size > 0;
 }
@@ -220,11 +220,11 @@ void Cluster::add_up() {
         place.level[i] += amounts[i];
         sum[i] += amounts[i];
       }
-      if (!replica.caught_up && !replica.voter && place.takes()) {
+      if (!replica.caught_up && !replica.voter && place.accepts_replicas()) {
         ++replica_copies_;
-        ++place.copies_to;
-        ++at(shard.leader).copies_from;
-        place.bytes_coming += shard.bytes;
+        ++place.incoming_transfers;
+        ++at(shard.leader).outgoing_transfers;
+        place.incoming_bytes += shard.bytes;
       }
     }
   }
@@ -285,9 +285,9 @@ Misplacement Cluster::lowest_misplacement(Policy& policy) {
 
 void Cluster::begin_replica_copy(const ShardInfo& shard, NodeLoad& to) {
   ++replica_copies_;
-  ++to.copies_to;
-  ++at(shard.leader).copies_from;
-  to.bytes_coming += shard.bytes;
+  ++to.incoming_transfers;
+  ++at(shard.leader).outgoing_transfers;
+  to.incoming_bytes += shard.bytes;
   add(to, replica_amounts(shard, false));
 }
 
@@ -306,36 +306,37 @@ double Cluster::size_of(const Amounts& amounts) const {
   return size;
 }
 
-double Cluster::relief(const NodeLoad& from, const Amounts& amounts, double doubt) const {
+double Cluster::relief(const NodeLoad& from, const Amounts& amounts, double margin) const {
   double sum = 0;
   for (std::size_t i = 0; i < amounts.size(); ++i) {
     const double part = amounts[i] / (due_[i] * from.capacity);
-    const double level = i == kLoad ? from.level[i] * (1 - doubt) : from.level[i];
+    const double level = i == kLoad ? from.level[i] * (1 - margin) : from.level[i];
     sum += unevenness(level) - unevenness(level - part);
   }
   return from.capacity * sum / size_of(amounts);
 }
 
-double Cluster::burden(const NodeLoad& to, const Amounts& amounts, double doubt) const {
+double Cluster::burden(const NodeLoad& to, const Amounts& amounts, double margin) const {
   double sum = 0;
   for (std::size_t i = 0; i < amounts.size(); ++i) {
     const double part = amounts[i] / (due_[i] * to.capacity);
-    const double level = i == kLoad ? to.level[i] * (1 + doubt) : to.level[i];
+    const double level = i == kLoad ? to.level[i] * (1 + margin) : to.level[i];
     sum += unevenness(level + part) - unevenness(level);
   }
   return to.capacity * sum / size_of(amounts);
 }
 
-double Cluster::worth(const NodeLoad& from, const NodeLoad& to, const Amounts& amounts,
-                      double threshold) const {
+double Cluster::gain(const NodeLoad& from, const NodeLoad& to, const Amounts& amounts,
+                     double threshold) const {
   const double ahead = from.level[kLeaders] - to.level[kLeaders];
   const double moved = amounts[kLeaders] / due_[kLeaders] * (1 / from.capacity + 1 / to.capacity);
-  const double doubt = ahead > 0 && ahead < moved ? kDoubt : 0;
-  return size_of(amounts) * (relief(from, amounts, doubt) - burden(to, amounts, doubt) - threshold);
+  const double margin = ahead > 0 && ahead < moved ? kDoubt : 0;
+  return size_of(amounts) *
+         (relief(from, amounts, margin) - burden(to, amounts, margin) - threshold);
 }
 
-double Cluster::worth_at_most(const NodeLoad& from, const NodeLoad& to, const Amounts& amounts,
-                              double threshold) const {
+double Cluster::gain_upper_bound(const NodeLoad& from, const NodeLoad& to, const Amounts& amounts,
+                                 double threshold) const {
   double sum = 0;
   for (std::size_t i = 0; i < amounts.size(); ++i) {
     sum += amounts[i] / due_[i] * (from.pressure[i] - to.pressure[i] - threshold);

@@ -9,7 +9,7 @@
 
 #include "model/directory.h"
 #include "model/ids.h"
-#include "placement/picture.h"
+#include "placement/cluster_info.h"
 
 #include <array>
 #include <cstddef>
@@ -44,17 +44,17 @@ using Amounts = std::array<double, 3>;
 struct NodeLoad {
   const NodeInfo* node = nullptr;
   double capacity = 1;
-  Amounts level = {};           // 1: exactly what is due to it
-  Amounts pressure = {};        // how much a little more of it would unsettle the cluster
-  std::size_t copies_to = 0;    // under way
-  std::size_t copies_from = 0;  // under way, sent by the leaders that it has
-  std::size_t transfers = 0;    // of this plan
-  std::uint64_t bytes_coming = 0;
+  Amounts level = {};                  // 1: exactly what is due to it
+  Amounts pressure = {};               // how much a little more of it would unsettle the cluster
+  std::size_t incoming_transfers = 0;  // under way
+  std::size_t outgoing_transfers = 0;  // under way, sent by the leaders that it has
+  std::size_t transfers = 0;           // of this plan
+  std::uint64_t incoming_bytes = 0;
   std::vector<std::uint32_t> domains;  // by label: equal numbers, equal values
 
   // Copies that it has count, now or when it is back.
   [[nodiscard]] bool stays() const { return !node->declared_dead && !node->draining; }
-  [[nodiscard]] bool takes() const { return stays() && node->alive; }
+  [[nodiscard]] bool accepts_replicas() const { return stays() && node->alive; }
   // Too full for `more` bytes, with what is under way: it gets no more copies.
   [[nodiscard]] bool is_full(std::uint64_t more) const;
 };
@@ -115,16 +115,17 @@ class Cluster {
   // one, for each part of a node's due that they are. Near even it is about the place's level
   // above 1; further away it grows faster, so that what is worst is mended first.
   // `doubt`: the part by which the load may be other than it seems, in the move's disfavour.
-  [[nodiscard]] double relief(const NodeLoad& from, const Amounts& amounts, double doubt = 0) const;
-  [[nodiscard]] double burden(const NodeLoad& to, const Amounts& amounts, double doubt = 0) const;
+  [[nodiscard]] double relief(const NodeLoad& from, const Amounts& amounts,
+                              double margin = 0) const;
+  [[nodiscard]] double burden(const NodeLoad& to, const Amounts& amounts, double margin = 0) const;
   // What a move makes the cluster more even by, less `threshold` for each part of a node's due that
   // is moved. Above zero: worth it. One sum over all nodes and measures falls with each such move,
   // whatever it is made for, so that no two of them undo each other.
-  [[nodiscard]] double worth(const NodeLoad& from, const NodeLoad& to, const Amounts& amounts,
-                             double threshold) const;
+  [[nodiscard]] double gain(const NodeLoad& from, const NodeLoad& to, const Amounts& amounts,
+                            double threshold) const;
   // Never less than worth(), and quickly told.
-  [[nodiscard]] double worth_at_most(const NodeLoad& from, const NodeLoad& to,
-                                     const Amounts& amounts, double threshold) const;
+  [[nodiscard]] double gain_upper_bound(const NodeLoad& from, const NodeLoad& to,
+                                        const Amounts& amounts, double threshold) const;
 
  private:
   void find_removed();

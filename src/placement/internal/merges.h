@@ -8,8 +8,8 @@
 // Threads: none.
 #pragma once
 
+#include "placement/cluster_info.h"
 #include "placement/internal/cluster_model.h"
-#include "placement/picture.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -41,31 +41,31 @@ NodeLoads without(const NodeLoads& places, const NodeLoad* out) {
 
 }  // namespace
 
-void ShardEvaluator::look_at(const ShardInfo& shard, Policy& policy, const ShardInfo* partner) {
+void ShardPlanner::select_shard(const ShardInfo& shard, Policy& policy, const ShardInfo* partner) {
   shard_ = &shard;
   policy_ = &policy;
   partner_ = partner;
   leader_ = &cluster_.at(shard.leader);
-  seats_.clear();
+  slots_.clear();
   voters_.clear();
   for (const bool voter : {true, false}) {
     for (const ReplicaInfo& replica : shard.replicas) {
       if (replica.voter == voter) {
-        seats_.push_back({&cluster_.at(replica.node), voter, replica.caught_up, replica.fit});
+        slots_.push_back({&cluster_.at(replica.node), voter, replica.caught_up, replica.fit});
       }
     }
   }
-  for (const ReplicaSlot& seat : seats_) {
-    if (seat.voter) {
-      voters_.push_back(seat.place);
+  for (const ReplicaSlot& slot : slots_) {
+    if (slot.voter) {
+      voters_.push_back(slot.place);
     }
   }
 }
 
-Verdict ShardEvaluator::verdict() {
+Verdict ShardPlanner::verdict() {
   Verdict verdict;
   if (leader_->node->draining) {
-    if (const NodeLoad* to = heir(seats_); to != nullptr) {
+    if (const NodeLoad* to = leader_successor(slots_); to != nullptr) {
       verdict.step = step(StepKind::transfer, to->node->id, name_of(*leader_) + " is drained");
       return verdict;
     }
@@ -88,32 +88,32 @@ Verdict ShardEvaluator::verdict() {
   return verdict;
 }
 
-std::optional<Verdict> ShardEvaluator::verdict_on(const ReplicaMove& move) {
+std::optional<Verdict> ShardPlanner::verdict_on(const ReplicaMove& move) {
   NodeLoad& from = cluster_.at(move.from);
   NodeLoad& to = cluster_.at(move.to);
-  const bool others_are_sound = std::ranges::all_of(seats_, [&from](const ReplicaSlot& seat) {
-    return !seat.voter || seat.place == &from ||
-           fate_of(*seat.place, seat.caught_up) < Fate::silent;
+  const bool others_are_sound = std::ranges::all_of(slots_, [&from](const ReplicaSlot& slot) {
+    return !slot.voter || slot.place == &from ||
+           fate_of(*slot.place, slot.caught_up) < Fate::silent;
   });
   const auto votes = [this](const NodeLoad& place) {
     return std::ranges::find(voters_, &place) != voters_.end();
   };
-  if (!others_are_sound || voters_.size() != voters_wanted() || !to.takes() || !votes(from) ||
-      votes(to)) {
+  if (!others_are_sound || voters_.size() != voters_wanted() || !to.accepts_replicas() ||
+      !votes(from) || votes(to)) {
     return std::nullopt;
   }
   Verdict verdict;
   std::vector<ReplicaSlot> next;
   bool comes = false;
-  for (const ReplicaSlot& seat : seats_) {
-    if (!seat.voter && seat.place != &to) {
-      verdict.step = step(StepKind::remove_learner, seat.place->node->id,
+  for (const ReplicaSlot& slot : slots_) {
+    if (!slot.voter && slot.place != &to) {
+      verdict.step = step(StepKind::remove_learner, slot.place->node->id,
                           "an operator requested a replica on " + name_of(to));
       return verdict;
     }
-    comes = comes || !seat.voter;
-    if (seat.place != &from && (seat.voter || seat.is_ready())) {
-      next.push_back(seat);
+    comes = comes || !slot.voter;
+    if (slot.place != &from && (slot.voter || slot.is_ready())) {
+      next.push_back(slot);
     }
   }
   if (!comes) {
@@ -129,7 +129,7 @@ std::optional<Verdict> ShardEvaluator::verdict_on(const ReplicaMove& move) {
 // Under consensus never an even number. Where nodes are missing, the shard keeps as many as it has:
 // a dead voter that nobody replaces may come back. A removed voter cannot, and only raises the
 // quorum: five voters become three when the cluster has fewer than five members left.
-std::size_t ShardEvaluator::voters_wanted() const {
+std::size_t ShardPlanner::voters_wanted() const {
   constexpr std::size_t kRedundantMin = 3;
   const std::size_t members = cluster_.places().size();
   const std::size_t now = members >= kRedundantMin && members < voters_.size()
@@ -144,16 +144,16 @@ std::size_t ShardEvaluator::voters_wanted() const {
   return voters_of(std::max(possible, now), *policy_->keyspace);
 }
 
-std::size_t ShardEvaluator::staying() const {
+std::size_t ShardPlanner::staying() const {
   return static_cast<std::size_t>(
       std::ranges::count_if(voters_, [](const NodeLoad* place) { return place->stays(); }));
 }
 
 // The voters as they shall be, out of those that there are and learners that have caught up.
-std::vector<ShardEvaluator::ReplicaSlot> ShardEvaluator::next_voters(std::size_t wanted) const {
+std::vector<ShardPlanner::ReplicaSlot> ShardPlanner::next_voters(std::size_t wanted) const {
   std::vector<ReplicaSlot> next;
-  std::ranges::copy_if(seats_, std::back_inserter(next),
-                       [](const ReplicaSlot& seat) { return seat.voter || seat.is_ready(); });
+  std::ranges::copy_if(slots_, std::back_inserter(next),
+                       [](const ReplicaSlot& slot) { return slot.voter || slot.is_ready(); });
   const std::size_t ready = next.size() - voters_.size();
   if (next.size() < wanted) {
     // More are on their way; but who is lost or leaves is replaced as soon as that is possible.
@@ -162,7 +162,7 @@ std::vector<ShardEvaluator::ReplicaSlot> ShardEvaluator::next_voters(std::size_t
       next.resize(voters_.size());
     }
   }
-  if (planted(base::PlantedBug::placement_remove_first) && seats_.size() > voters_.size()) {
+  if (planted(base::PlantedBug::placement_remove_first) && slots_.size() > voters_.size()) {
     --wanted;
   }
   std::vector<ReplicaSlot> best = best_of(next, wanted);
@@ -174,38 +174,38 @@ std::vector<ShardEvaluator::ReplicaSlot> ShardEvaluator::next_voters(std::size_t
   return best;
 }
 
-std::vector<ShardEvaluator::ReplicaSlot> ShardEvaluator::best_of(std::vector<ReplicaSlot> seats,
-                                                                 std::size_t count) const {
-  while (seats.size() > count) {
-    seats.erase(seats.begin() + static_cast<std::ptrdiff_t>(worst_of(seats)));
+std::vector<ShardPlanner::ReplicaSlot> ShardPlanner::best_of(std::vector<ReplicaSlot> slots,
+                                                             std::size_t count) const {
+  while (slots.size() > count) {
+    slots.erase(slots.begin() + static_cast<std::ptrdiff_t>(worst_of(slots)));
   }
-  return seats;
+  return slots;
 }
 
 // Nobody has to go, and a voter is silent, maybe for the seconds of a restart. A copy that was
 // begun for the sake of evenness waits, or that voter would be the one to leave.
-bool ShardEvaluator::is_interrupted(std::size_t wanted) const {
+bool ShardPlanner::is_interrupted(std::size_t wanted) const {
   return voters_.size() == wanted && staying() == wanted &&
-         std::ranges::any_of(seats_, [](const ReplicaSlot& seat) {
-           return seat.voter && fate_of(*seat.place, seat.caught_up) == Fate::silent;
+         std::ranges::any_of(slots_, [](const ReplicaSlot& slot) {
+           return slot.voter && fate_of(*slot.place, slot.caught_up) == Fate::silent;
          });
 }
 
 // Who can go first: the lost, the silent, the drained; then whoever leaves the others in a better
 // place; the leader last, unless it is alone; else whose node is the fullest.
-std::size_t ShardEvaluator::worst_of(const std::vector<ReplicaSlot>& seats) const {
+std::size_t ShardPlanner::worst_of(const std::vector<ReplicaSlot>& slots) const {
   using Rank = std::tuple<Fate, Misplacement, bool, double>;
   const bool is_alone = voters_.size() == 1;
   NodeLoads all;
-  std::ranges::transform(seats, std::back_inserter(all), &ReplicaSlot::place);
+  std::ranges::transform(slots, std::back_inserter(all), &ReplicaSlot::place);
   std::size_t worst = 0;
   Rank most{};
-  for (std::size_t i = 0; i < seats.size(); ++i) {
-    const NodeLoad& place = *seats[i].place;
-    const double full = fullness(seats[i]);
-    const Rank rank{fate_of(place, seats[i].caught_up), -score(without(all, &place)),
+  for (std::size_t i = 0; i < slots.size(); ++i) {
+    const NodeLoad& place = *slots[i].place;
+    const double full = fullness(slots[i]);
+    const Rank rank{fate_of(place, slots[i].caught_up), -score(without(all, &place)),
                     is_alone || &place != leader_,
-                    seats[i].voter ? full : full - kNewReplicaHysteresis};
+                    slots[i].voter ? full : full - kNewReplicaHysteresis};
     if (i == 0 || rank > most) {
       worst = i;
       most = rank;
@@ -215,79 +215,79 @@ std::size_t ShardEvaluator::worst_of(const std::vector<ReplicaSlot>& seats) cons
 }
 
 // What its node would be rid of. A learner beside a single voter would lead in its place.
-double ShardEvaluator::fullness(const ReplicaSlot& seat) const {
+double ShardPlanner::fullness(const ReplicaSlot& slot) const {
   const bool is_alone = voters_.size() == 1;
-  if (seat.voter || !is_alone) {
-    return cluster_.relief(*seat.place, replica_amounts(*shard_, is_alone));
+  if (slot.voter || !is_alone) {
+    return cluster_.relief(*slot.place, replica_amounts(*shard_, is_alone));
   }
-  cluster_.add(*seat.place, leader_amounts(*shard_));
-  const double full = cluster_.relief(*seat.place, replica_amounts(*shard_, true));
-  cluster_.take(*seat.place, leader_amounts(*shard_));
+  cluster_.add(*slot.place, leader_amounts(*shard_));
+  const double full = cluster_.relief(*slot.place, replica_amounts(*shard_, true));
+  cluster_.take(*slot.place, leader_amounts(*shard_));
   return full;
 }
 
 // Another voter that can lead now: where leaders are preferred, else where the fewest are.
-NodeLoad* ShardEvaluator::heir(const std::vector<ReplicaSlot>& seats) const {
+NodeLoad* ShardPlanner::leader_successor(const std::vector<ReplicaSlot>& slots) const {
   NodeLoad* best = nullptr;
   const auto rank = [this](const NodeLoad& place) {
     return std::pair(!policy_->prefers(place), cluster_.burden(place, leader_amounts(*shard_)));
   };
-  for (const ReplicaSlot& seat : seats) {
-    if (seat.voter && seat.fit && seat.is_ready() && seat.place != leader_ &&
-        (best == nullptr || rank(*seat.place) < rank(*best))) {
-      best = seat.place;
+  for (const ReplicaSlot& slot : slots) {
+    if (slot.voter && slot.fit && slot.is_ready() && slot.place != leader_ &&
+        (best == nullptr || rank(*slot.place) < rank(*best))) {
+      best = slot.place;
     }
   }
   return best;
 }
 
 // Nothing when `next` are the voters already, or could not decide.
-std::optional<Step> ShardEvaluator::change_to(const std::vector<ReplicaSlot>& next) const {
+std::optional<Step> ShardPlanner::change_to(const std::vector<ReplicaSlot>& next) const {
   const auto is_in = [&next](const NodeLoad* place) {
     return std::ranges::find(next, place, &ReplicaSlot::place) != next.end();
   };
   std::string reason;
-  for (const ReplicaSlot& seat : next) {
-    reason += seat.voter ? "" : (reason.empty() ? "" : ", ") + name_of(*seat.place) + " enters";
+  for (const ReplicaSlot& slot : next) {
+    reason += slot.voter ? "" : (reason.empty() ? "" : ", ") + name_of(*slot.place) + " enters";
   }
   for (const NodeLoad* place : voters_) {
     reason += is_in(place) ? "" : (reason.empty() ? "" : ", ") + name_of(*place) + " leaves";
   }
   const auto sound =
-      static_cast<std::size_t>(std::ranges::count_if(next, [](const ReplicaSlot& seat) {
-        return fate_of(*seat.place, seat.caught_up) < Fate::silent;
+      static_cast<std::size_t>(std::ranges::count_if(next, [](const ReplicaSlot& slot) {
+        return fate_of(*slot.place, slot.caught_up) < Fate::silent;
       }));
   if (reason.empty() || sound <= next.size() / 2) {
     return std::nullopt;
   }
   if (!is_in(leader_) && voters_.size() > 1) {
-    const NodeLoad* to = heir(next);
+    const NodeLoad* to = leader_successor(next);
     return to == nullptr ? std::nullopt
                          : std::optional(step(StepKind::transfer, to->node->id,
                                               name_of(*leader_) + " will leave the shard"));
   }
   Step change = step(StepKind::change_voters, {}, std::move(reason));
-  for (const ReplicaSlot& seat : next) {
-    change.voters.push_back(seat.place->node->id);
+  for (const ReplicaSlot& slot : next) {
+    change.voters.push_back(slot.place->node->id);
   }
   std::ranges::sort(change.voters);
   return change;
 }
 
 // One whose node is gone, or that nobody waits for any more.
-const ShardEvaluator::ReplicaSlot* ShardEvaluator::useless_learner(std::size_t wanted) const {
+const ShardPlanner::ReplicaSlot* ShardPlanner::useless_learner(std::size_t wanted) const {
   const ReplicaSlot* spare = nullptr;
   std::size_t spares = 0;
-  for (const ReplicaSlot& seat : seats_) {
-    if (seat.voter) {
+  for (const ReplicaSlot& slot : slots_) {
+    if (slot.voter) {
       continue;
     }
-    if (!seat.place->stays() || seat.place->node->away) {
-      return &seat;
+    if (!slot.place->stays() || slot.place->node->away) {
+      return &slot;
     }
     ++spares;
-    if (spare == nullptr || seat.is_ready() || !seat.place->node->alive) {
-      spare = &seat;
+    if (spare == nullptr || slot.is_ready() || !slot.place->node->alive) {
+      spare = &slot;
     }
   }
   // One that has caught up and was not chosen, or a second one: the shard needs no two of them.
@@ -295,18 +295,18 @@ const ShardEvaluator::ReplicaSlot* ShardEvaluator::useless_learner(std::size_t w
   return is_whole && spare != nullptr && (spares > 1 || spare->is_ready()) ? spare : nullptr;
 }
 
-void ShardEvaluator::evaluate_replicas(std::size_t wanted, Verdict& verdict) {
+void ShardPlanner::evaluate_replicas(std::size_t wanted, Verdict& verdict) {
   std::size_t sound = 0;
   std::size_t lost = 0;
   std::size_t coming = 0;
   std::vector<ReplicaSlot> all;
-  for (const ReplicaSlot& seat : seats_) {
-    const Fate fate = fate_of(*seat.place, seat.caught_up);
-    sound += seat.voter && fate == Fate::sound ? 1 : 0;
-    lost += seat.voter && fate == Fate::lost ? 1 : 0;
-    coming += !seat.voter && seat.place->takes() ? 1 : 0;
-    if (seat.voter || seat.place->takes()) {
-      all.push_back(seat);
+  for (const ReplicaSlot& slot : slots_) {
+    const Fate fate = fate_of(*slot.place, slot.caught_up);
+    sound += slot.voter && fate == Fate::sound ? 1 : 0;
+    lost += slot.voter && fate == Fate::lost ? 1 : 0;
+    coming += !slot.voter && slot.place->accepts_replicas() ? 1 : 0;
+    if (slot.voter || slot.place->accepts_replicas()) {
+      all.push_back(slot);
     }
   }
   if (staying() + coming < wanted) {
@@ -327,27 +327,27 @@ void ShardEvaluator::evaluate_replicas(std::size_t wanted, Verdict& verdict) {
   }
 }
 
-void ShardEvaluator::count_as_done(std::vector<ReplicaSlot> seats) {
+void ShardPlanner::count_as_done(std::vector<ReplicaSlot> slots) {
   // Else the learner itself would be expected to leave, and the move would be planned again.
-  for (ReplicaSlot& seat : seats) {
-    seat.caught_up = seat.caught_up || !seat.voter;
+  for (ReplicaSlot& slot : slots) {
+    slot.caught_up = slot.caught_up || !slot.voter;
   }
-  NodeLoad* leaves = seats[worst_of(seats)].place;
+  NodeLoad* leaves = slots[worst_of(slots)].place;
   cluster_.take(*leaves, replica_amounts(*shard_, leaves == leader_));
   if (leaves == leader_) {
-    cluster_.add(*seats.back().place, leader_amounts(*shard_));
+    cluster_.add(*slots.back().place, leader_amounts(*shard_));
   }
 }
 
 // An operator's merge overrides an earlier move and the spread: the merged shard has the left
 // neighbour's placement in any case.
-bool ShardEvaluator::follows_partner() const { return partner_ != nullptr && shard_->joins; }
+bool ShardPlanner::follows_partner() const { return partner_ != nullptr && shard_->joins; }
 
-bool ShardEvaluator::is_misplaced() {
+bool ShardPlanner::is_misplaced() {
   return score(voters_) > (follows_partner() ? 0 : cluster_.lowest_misplacement(*policy_));
 }
 
-Misplacement ShardEvaluator::score(const NodeLoads& replicas) const {
+Misplacement ShardPlanner::score(const NodeLoads& replicas) const {
   Misplacement sum = follows_partner() ? 0 : misplacement(*policy_, replicas);
   for (const NodeLoad* copy : replicas) {
     sum += outside_partner(*copy);
@@ -355,14 +355,14 @@ Misplacement ShardEvaluator::score(const NodeLoads& replicas) const {
   return sum;
 }
 
-Misplacement ShardEvaluator::outside_partner(const NodeLoad& place) const {
+Misplacement ShardPlanner::outside_partner(const NodeLoad& place) const {
   return partner_ != nullptr && std::ranges::find(partner_->replicas, place.node->id,
                                                   &ReplicaInfo::node) == partner_->replicas.end()
              ? 1
              : 0;
 }
 
-NodeLoad* ShardEvaluator::node_for_new_replica(Urgency urgency, const Limits& limits) {
+NodeLoad* ShardPlanner::node_for_new_replica(Urgency urgency, const Limits& limits) {
   std::vector<Base> bases;
   Misplacement below = std::numeric_limits<Misplacement>::max();
   if (urgency == Urgency::misplaced) {
@@ -373,9 +373,9 @@ NodeLoad* ShardEvaluator::node_for_new_replica(Urgency urgency, const Limits& li
     }
   } else {
     NodeLoads there;
-    for (const ReplicaSlot& seat : seats_) {
-      if (seat.voter ? seat.place->stays() : seat.place->takes()) {
-        there.push_back(seat.place);
+    for (const ReplicaSlot& slot : slots_) {
+      if (slot.voter ? slot.place->stays() : slot.place->accepts_replicas()) {
+        there.push_back(slot.place);
       }
     }
     bases.push_back({there, score(there)});
@@ -383,7 +383,7 @@ NodeLoad* ShardEvaluator::node_for_new_replica(Urgency urgency, const Limits& li
   return find_node(bases, below, limits, /*patient=*/false);
 }
 
-NodeLoad* ShardEvaluator::replacement_node(const NodeLoad& from, const Limits& limits) {
+NodeLoad* ShardPlanner::replacement_node(const NodeLoad& from, const Limits& limits) {
   const NodeLoads rest = without(voters_, &from);
   return find_node({{rest, score(rest)}}, score(voters_) + 1, limits, /*patient=*/true);
 }
@@ -391,14 +391,15 @@ NodeLoad* ShardEvaluator::replacement_node(const NodeLoad& from, const Limits& l
 // Of the places that fit best into one of the bases, the emptiest that can begin a copy. A worse
 // place is not taken because a better one is busy: the copy would have to move again. For the sake
 // of evenness, nor is a fuller one.
-NodeLoad* ShardEvaluator::find_node(const std::vector<Base>& bases, Misplacement below,
-                                    const Limits& limits, bool patient) const {
+NodeLoad* ShardPlanner::find_node(const std::vector<Base>& bases, Misplacement below,
+                                  const Limits& limits, bool patient) const {
   NodeLoad* best = nullptr;
   Misplacement least = below;
   double emptiest = 0;
   const Amounts amounts = replica_amounts(*shard_, false);
   for (NodeLoad& place : cluster_.places()) {
-    if (!place.takes() || std::ranges::find(seats_, &place, &ReplicaSlot::place) != seats_.end()) {
+    if (!place.accepts_replicas() ||
+        std::ranges::find(slots_, &place, &ReplicaSlot::place) != slots_.end()) {
       continue;
     }
     Misplacement fit = below;
@@ -415,7 +416,7 @@ NodeLoad* ShardEvaluator::find_node(const std::vector<Base>& bases, Misplacement
       emptiest = std::numeric_limits<double>::max();
     }
     const double full = cluster_.burden(place, amounts) + (place.node->cpu > kBusy ? 1'000 : 0);
-    const bool is_busy = place.copies_to >= limits.copies_to_node;
+    const bool is_busy = place.incoming_transfers >= limits.copies_to_node;
     if (full < emptiest && (patient || !is_busy)) {
       best = is_busy ? nullptr : &place;
       emptiest = full;
@@ -424,7 +425,7 @@ NodeLoad* ShardEvaluator::find_node(const std::vector<Base>& bases, Misplacement
   return best;
 }
 
-std::string ShardEvaluator::reason_of(Urgency urgency) const {
+std::string ShardPlanner::reason_of(Urgency urgency) const {
   const auto which = [this](bool NodeInfo::* mark) {
     const auto found =
         std::ranges::find_if(voters_, [mark](const NodeLoad* place) { return place->node->*mark; });
@@ -444,7 +445,7 @@ std::string ShardEvaluator::reason_of(Urgency urgency) const {
   return {};
 }
 
-Step ShardEvaluator::step(StepKind kind, model::NodeId node, std::string reason) const {
+Step ShardPlanner::step(StepKind kind, model::NodeId node, std::string reason) const {
   Step step;
   step.kind = kind;
   step.shard = shard_->id;

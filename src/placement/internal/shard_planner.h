@@ -6,8 +6,8 @@
 // Threads: none. Ownership: the cluster and what is looked at outlive their use here.
 #pragma once
 
+#include "placement/cluster_info.h"
 #include "placement/internal/cluster_model.h"
-#include "placement/picture.h"
 #include "placement/placement.h"
 
 #include <cstddef>
@@ -37,12 +37,12 @@ struct Verdict {
   bool moving = false;
 };
 
-class ShardEvaluator {
+class ShardPlanner {
  public:
-  explicit ShardEvaluator(Cluster& cluster) : cluster_(cluster) {}
+  explicit ShardPlanner(Cluster& cluster) : cluster_(cluster) {}
 
   // `partner`: the left neighbour that it shall be merged with; its replicas have to go there.
-  void look_at(const ShardInfo& shard, Policy& policy, const ShardInfo* partner);
+  void select_shard(const ShardInfo& shard, Policy& policy, const ShardInfo* partner);
   [[nodiscard]] Verdict verdict();
   // The next step of an operator's order, by the same rules. Nothing while the shard misses another
   // copy, which comes first, or when the order is done or cannot be.
@@ -63,7 +63,7 @@ class ShardEvaluator {
     bool voter = false;
     bool caught_up = false;
     bool fit = true;
-    [[nodiscard]] bool is_ready() const { return caught_up && place->takes(); }
+    [[nodiscard]] bool is_ready() const { return caught_up && place->accepts_replicas(); }
   };
   // Copies that are there, to which one more comes.
   struct Base {
@@ -75,15 +75,15 @@ class ShardEvaluator {
   [[nodiscard]] std::size_t staying() const;
   [[nodiscard]] bool is_interrupted(std::size_t wanted) const;
   [[nodiscard]] std::vector<ReplicaSlot> next_voters(std::size_t wanted) const;
-  [[nodiscard]] std::vector<ReplicaSlot> best_of(std::vector<ReplicaSlot> seats,
+  [[nodiscard]] std::vector<ReplicaSlot> best_of(std::vector<ReplicaSlot> slots,
                                                  std::size_t count) const;
-  [[nodiscard]] std::size_t worst_of(const std::vector<ReplicaSlot>& seats) const;
-  [[nodiscard]] double fullness(const ReplicaSlot& seat) const;
-  [[nodiscard]] NodeLoad* heir(const std::vector<ReplicaSlot>& seats) const;
+  [[nodiscard]] std::size_t worst_of(const std::vector<ReplicaSlot>& slots) const;
+  [[nodiscard]] double fullness(const ReplicaSlot& slot) const;
+  [[nodiscard]] NodeLoad* leader_successor(const std::vector<ReplicaSlot>& slots) const;
   [[nodiscard]] std::optional<Step> change_to(const std::vector<ReplicaSlot>& next) const;
   [[nodiscard]] const ReplicaSlot* useless_learner(std::size_t wanted) const;
   void evaluate_replicas(std::size_t wanted, Verdict& verdict);
-  void count_as_done(std::vector<ReplicaSlot> seats);
+  void count_as_done(std::vector<ReplicaSlot> slots);
   [[nodiscard]] bool follows_partner() const;
   [[nodiscard]] bool is_misplaced();
   [[nodiscard]] Misplacement score(const NodeLoads& replicas) const;
@@ -98,7 +98,7 @@ class ShardEvaluator {
   Policy* policy_ = nullptr;
   const ShardInfo* partner_ = nullptr;
   NodeLoad* leader_ = nullptr;
-  std::vector<ReplicaSlot> seats_;  // voters first
+  std::vector<ReplicaSlot> slots_;  // voters first
   NodeLoads voters_;
 };
 

@@ -50,7 +50,7 @@ class Transfer {
   void expire(base::Instant now, model::NodeId leader, Effects& out);
 
   [[nodiscard]] bool is_under_way() const { return under_way_.has_value(); }
-  [[nodiscard]] bool is_told() const { return under_way_ && under_way_->told; }
+  [[nodiscard]] bool is_timeout_now_sent() const { return under_way_ && under_way_->told; }
   // None, 0 and never when nothing is under way.
   [[nodiscard]] model::NodeId to() const { return under_way_ ? under_way_->to : model::NodeId{}; }
   [[nodiscard]] std::uint64_t round() const { return under_way_ ? under_way_->round : 0; }

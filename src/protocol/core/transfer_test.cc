@@ -44,9 +44,9 @@ TEST(Transfer, IsDoneWhenTheTargetLeadsALaterTerm) {
   Asked asked;
   ASSERT_TRUE(asked.ask(leading()));
   EXPECT_EQ(asked.transfer.to(), kTarget);
-  EXPECT_FALSE(asked.transfer.is_told());
+  EXPECT_FALSE(asked.transfer.is_timeout_now_sent());
   asked.transfer.tell(12, asked.out);
-  EXPECT_TRUE(asked.transfer.is_told());
+  EXPECT_TRUE(asked.transfer.is_timeout_now_sent());
   EXPECT_EQ(asked.transfer.round(), 12U);
   asked.transfer.settle(kSelf, model::Term{4}, asked.out);  // nothing has changed yet
   asked.transfer.settle({}, model::Term{5}, asked.out);     // nobody is known to lead

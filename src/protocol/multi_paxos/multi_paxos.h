@@ -136,7 +136,7 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   bool store(const Message& message);
   void follow_prefix();
   void acknowledge_ranges(const Message& message);
-  void answer_question(const Message& message);
+  void answer_probe(const Message& message);
   void acknowledge();
   void note_heard(Peer& peer) { peer.heard = now_; }
   void send_heartbeats();

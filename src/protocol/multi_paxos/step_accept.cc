@@ -75,7 +75,7 @@ void MultiPaxos::on_accept(const Message& message) {
   commit_to(std::min(known_chosen(message), stream_.prefix));
   acknowledge_ranges(message);
   if (message.context != 0) {
-    answer_question(message);
+    answer_probe(message);
   } else if (!message.entries.empty()) {
     durability_.ack_owed = true;
     if (durable_upto() >= stream_.prefix || planted(base::PlantedBug::paxos_ack_before_durable)) {
@@ -163,7 +163,7 @@ void MultiPaxos::acknowledge_ranges(const Message& message) {
 }
 
 // At once: says what is here, durable or not.
-void MultiPaxos::answer_question(const Message& message) {
+void MultiPaxos::answer_probe(const Message& message) {
   Message& answer = compose(message.from, MessageKind::accepted);
   answer.index = std::min(stream_.prefix, durable_upto());
   answer.hint_index = stream_.prefix;
@@ -289,7 +289,7 @@ void MultiPaxos::send_heartbeats() {
                model::LogIndex{quorum_value(electorate_now(), Phase::two, [this](const Peer& p) {
                  return (p.id == self_ ? applied_ : p.applied).value();
                })});
-  const bool given_up = parts_.transfer.is_told();
+  const bool given_up = parts_.transfer.is_timeout_now_sent();
   const bool keeps = planted(base::PlantedBug::paxos_lease_kept_in_transfer);
   for (const Peer& peer : peers_) {
     if (peer.id == self_) {

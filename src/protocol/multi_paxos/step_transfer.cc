@@ -25,7 +25,7 @@ void MultiPaxos::on(const TransferLeadership& event) {
 
 // The target has every slot before it campaigns, so that its phase 1 brings nothing new.
 void MultiPaxos::advance_transfer() {
-  if (!is_leader() || parts_.transfer.is_told()) {
+  if (!is_leader() || parts_.transfer.is_timeout_now_sent()) {
     return;
   }
   const Leading& leading = parts_.leading;
@@ -52,7 +52,7 @@ void MultiPaxos::send_timeout_now(Peer& peer) {
 // A target that has just started refuses until it knows that its configuration is chosen, which the
 // heartbeat before tells it; and the message may be lost. The round stays that of the first.
 void MultiPaxos::repeat_transfer() {
-  if (parts_.transfer.is_told()) {
+  if (parts_.transfer.is_timeout_now_sent()) {
     compose(parts_.transfer.to(), MessageKind::timeout_now).context = parts_.transfer.round();
   }
 }

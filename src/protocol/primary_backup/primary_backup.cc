@@ -192,7 +192,7 @@ void PrimaryBackup::on(const Received& event) {
     case MessageKind::heartbeat_ack:
       return on_heartbeat_ack(message);
     case MessageKind::look:
-      return on_look();
+      return on_periodic_check();
   }
 }
 

@@ -85,7 +85,7 @@ class PrimaryBackup final : public Protocol {
   void on(const Campaign&);
   void on(const StepDown&);
   void on(const TransferLeadership& event);
-  void on_look();
+  void on_periodic_check();
   void on_watch_timer();
   void watch();
   void watch_at(base::Instant due);
@@ -113,10 +113,10 @@ class PrimaryBackup final : public Protocol {
   [[nodiscard]] base::Duration silence_duration(const Peer& peer) const;
   [[nodiscard]] base::Duration stall_duration(const Peer& peer) const;
   [[nodiscard]] base::Duration disk_full_duration(const Peer& peer) const;
-  [[nodiscard]] bool may_go(const Peer& peer) const;
+  [[nodiscard]] bool may_drop_without_substitute(const Peer& peer) const;
   [[nodiscard]] bool has_caught_up(const Peer& peer) const;
   [[nodiscard]] std::vector<model::EpochEnd> epoch_ends() const;
-  void ask_for(model::PrimaryConfig next);
+  void request_config(model::PrimaryConfig next);
   [[nodiscard]] Peer* find(model::NodeId id);
   [[nodiscard]] const Peer* find(model::NodeId id) const;
 

@@ -66,7 +66,7 @@ void PrimaryBackup::on(const PrimaryConfigKnown& event) {
 }
 
 // What is no change only reads the directory.
-void PrimaryBackup::on_look() { out_->primary_config = known_; }
+void PrimaryBackup::on_periodic_check() { out_->primary_config = known_; }
 
 void PrimaryBackup::on(const Campaign&) {
   if (may_take_over() && now_ >= free_at()) {
@@ -233,7 +233,7 @@ void PrimaryBackup::on(const TransferLeadership& event) {
 // The heir has the whole log: this node gives up for good, and only then names it.
 void PrimaryBackup::advance_transfer() {
   const Peer* heir = find(transfer_.to());
-  if (heir == nullptr || transfer_.is_told() || asked_ != nullptr ||
+  if (heir == nullptr || transfer_.is_timeout_now_sent() || asked_ != nullptr ||
       heir->log.match != log_.last() || is_failing(*heir)) {
     return;
   }

@@ -127,11 +127,11 @@ bool PrimaryBackup::is_absent(const Peer& peer) const {
 // Better replaced, or left out.
 bool PrimaryBackup::is_failing(const Peer& peer) const {
   return is_absent(peer) || disk_full_duration(peer) > base::Duration() ||
-         (has_mode(model::BackupMode::availability) && may_go(peer));
+         (has_mode(model::BackupMode::availability) && may_drop_without_substitute(peer));
 }
 
 // Of a failing backup: also without a substitute.
-bool PrimaryBackup::may_go(const Peer& peer) const {
+bool PrimaryBackup::may_drop_without_substitute(const Peer& peer) const {
   if (has_mode(model::BackupMode::availability)) {
     return std::max({silence_duration(peer), stall_duration(peer), disk_full_duration(peer)}) >=
            base::Duration::milliseconds(known_->rules.alone_after_ms);
@@ -192,7 +192,8 @@ std::vector<model::NodeId> PrimaryBackup::next_backups(const model::Configuratio
     }
   }
   for (const Peer& peer : leading_.peers) {
-    if (peer.is_in_sync && is_failing(peer) && (next.size() > wanted || may_go(peer))) {
+    if (peer.is_in_sync && is_failing(peer) &&
+        (next.size() > wanted || may_drop_without_substitute(peer))) {
       std::erase(next, peer.id);
     }
   }
@@ -250,7 +251,7 @@ void PrimaryBackup::reconsider() {
     return peer.is_in_sync && !next.has_backup(peer.id) && now_ < peer.reads_until;
   });
   if (!drops_reader || planted(base::PlantedBug::appointed_tail_dropped_within_lease)) {
-    ask_for(std::move(next));
+    request_config(std::move(next));
   }
 }
 
@@ -271,7 +272,7 @@ std::vector<model::EpochEnd> PrimaryBackup::epoch_ends() const {
 }
 
 // Until a later serial is known, either of the two may be the one that is recorded.
-void PrimaryBackup::ask_for(model::PrimaryConfig next) {
+void PrimaryBackup::request_config(model::PrimaryConfig next) {
   ++next.serial;
   for (Peer& peer : leading_.peers) {
     if (next.has_backup(peer.id)) {

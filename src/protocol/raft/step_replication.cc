@@ -260,7 +260,7 @@ void Raft::on_heartbeat_ack(const Message& message) {
 void Raft::send_heartbeats() {
   Leading& leading = parts_.leading;
   ++leading.round;
-  const bool given_up = parts_.transfer.is_told();
+  const bool given_up = parts_.transfer.is_timeout_now_sent();
   const bool keeps = planted(base::PlantedBug::raft_lease_kept_in_transfer);
   for (const Peer& peer : peers_) {
     if (peer.id == self_) {

@@ -26,7 +26,7 @@ void Raft::on(const TransferLeadership& event) {
 
 // The target must have the whole log before it campaigns.
 void Raft::advance_transfer() {
-  if (!is_leader() || parts_.transfer.is_told()) {
+  if (!is_leader() || parts_.transfer.is_timeout_now_sent()) {
     return;
   }
   const Leading& leading = parts_.leading;
@@ -53,7 +53,7 @@ void Raft::send_timeout_now(Peer& peer) {
 // A target that has just started refuses until it knows that its configuration is committed, which
 // the heartbeat before tells it; and the message may be lost. The round stays that of the first.
 void Raft::repeat_transfer() {
-  if (parts_.transfer.is_told()) {
+  if (parts_.transfer.is_timeout_now_sent()) {
     compose(parts_.transfer.to(), MessageKind::timeout_now).context = parts_.transfer.round();
   }
 }

@@ -62,16 +62,16 @@ std::map<model::NodeId, std::uint64_t> Ring::shares() const {
   return shares;
 }
 
-std::map<model::NodeId, std::uint64_t> Ring::dues() const {
+std::map<model::NodeId, std::uint64_t> Ring::fair_shares() const {
   std::uint64_t total = 0;
   for (const auto& [node, weight] : weights_) {
     total += weight;
   }
-  std::map<model::NodeId, std::uint64_t> dues;
+  std::map<model::NodeId, std::uint64_t> fair_shares;
   for (const auto& [node, weight] : weights_) {
-    dues[node] = kWhole / total * weight;
+    fair_shares[node] = kWhole / total * weight;
   }
-  return dues;
+  return fair_shares;
 }
 
 void Ring::set_weight(model::NodeId node, std::uint32_t weight) {
@@ -134,7 +134,7 @@ std::size_t Ring::range_to_split(model::NodeId owner, std::uint64_t enough,
 // A new token at the beginning of another's part takes that beginning over.
 void Ring::take(model::NodeId node, std::size_t count) {
   base::Prng prng = prng_of(node, tokens_.size());
-  const std::map<model::NodeId, std::uint64_t> due = dues();
+  const std::map<model::NodeId, std::uint64_t> due = fair_shares();
   std::map<model::NodeId, std::uint64_t> share = shares();
   for (std::size_t left = count; left > 0; --left) {
     model::NodeId richest;
@@ -177,26 +177,26 @@ void Ring::drop(model::NodeId node, std::size_t count) {
 }
 
 // Of tokens that lie side by side and all go, the last one stands for their parts.
-void Ring::join(std::vector<std::uint64_t>& going) {
-  std::ranges::sort(going);
+void Ring::join(std::vector<std::uint64_t>& leaving) {
+  std::ranges::sort(leaving);
   std::vector<std::uint64_t> last;
-  for (const std::uint64_t position : going) {
+  for (const std::uint64_t position : leaving) {
     const std::size_t place = first_at(position);
     const std::size_t behind = position_after(place);
-    if (behind != place && std::ranges::binary_search(going, tokens_[behind].position)) {
+    if (behind != place && std::ranges::binary_search(leaving, tokens_[behind].position)) {
       tokens_.erase(tokens_.begin() + static_cast<std::ptrdiff_t>(place));
     } else {
       last.push_back(position);
     }
   }
-  going = std::move(last);
+  leaving = std::move(last);
 }
 
 // What a token owned goes to its neighbours: the token before it moves forward by a part, the one
 // behind has the rest. The parts are such that both neighbours come as near as can be to the same
 // distance from their dues; as each node has many such neighbourhoods, this is gone over
 // repeatedly.
-void Ring::hand_over(const std::vector<std::uint64_t>& going) {
+void Ring::hand_over(const std::vector<std::uint64_t>& leaving) {
   struct Gap {
     model::NodeId before;
     model::NodeId behind;
@@ -205,13 +205,13 @@ void Ring::hand_over(const std::vector<std::uint64_t>& going) {
   };
   std::map<std::uint64_t, Gap> gaps;
   std::map<model::NodeId, std::int64_t> missing;  // of its due
-  for (const auto& [node, due] : dues()) {
+  for (const auto& [node, due] : fair_shares()) {
     missing[node] += static_cast<std::int64_t>(due);
   }
   for (const auto& [node, share] : shares()) {
     missing[node] -= static_cast<std::int64_t>(share);
   }
-  for (const std::uint64_t position : going) {
+  for (const std::uint64_t position : leaving) {
     const std::size_t place = first_at(position);
     const Gap gap{.before = tokens_[position_before(place)].node,
                   .behind = tokens_[position_after(place)].node,

@@ -63,12 +63,12 @@ class Ring {
     return (place + 1) % tokens_.size();
   }
   [[nodiscard]] std::uint64_t width(std::size_t place) const;  // of what the token owns
-  [[nodiscard]] std::map<model::NodeId, std::uint64_t> dues() const;
+  [[nodiscard]] std::map<model::NodeId, std::uint64_t> fair_shares() const;
   void enter_first(model::NodeId node, std::size_t count);
   void take(model::NodeId node, std::size_t count);
   void drop(model::NodeId node, std::size_t count);
-  void join(std::vector<std::uint64_t>& going);
-  void hand_over(const std::vector<std::uint64_t>& going);
+  void join(std::vector<std::uint64_t>& leaving);
+  void hand_over(const std::vector<std::uint64_t>& leaving);
   [[nodiscard]] std::size_t range_to_split(model::NodeId owner, std::uint64_t enough,
                                            std::size_t start) const;
 

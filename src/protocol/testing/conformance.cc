@@ -498,15 +498,16 @@ Verdict reports_full_disks(const EngineProbe& engine) {
     return stage.end();
   }
   const std::uint32_t full = stage.other_than(leader);
-  const auto is_told = [&](bool wanted) {
+  const auto is_timeout_now_sent = [&](bool wanted) {
     return std::ranges::any_of(stage.status(leader).peers, [&](const PeerStatus& peer) {
       return peer.id == model::NodeId{full} && peer.disk_full == wanted;
     });
   };
   stage.cluster.disk_space(full, true);
-  stage.until([&] { return is_told(true); }, "the leader hears of a full disk");
+  stage.until([&] { return is_timeout_now_sent(true); }, "the leader hears of a full disk");
   stage.cluster.disk_space(full, false);
-  stage.until([&] { return is_told(false); }, "the leader hears that it has room again");
+  stage.until([&] { return is_timeout_now_sent(false); },
+              "the leader hears that it has room again");
   const auto is_unfit = [&](bool wanted) {
     return std::ranges::any_of(stage.status(leader).peers, [&](const PeerStatus& peer) {
       return peer.id == model::NodeId{full} && peer.unfit == wanted;

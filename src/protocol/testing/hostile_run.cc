@@ -26,67 +26,67 @@ constexpr std::array<std::uint64_t, 10> kHostile = {0,
 class Run {
  public:
   Run(const HostileEngine& engine, base::ByteView script)
-      : engine_(engine), in_(script), victim_(*engine.probe, voters()) {}
+      : engine_(engine), in_(script), target_(*engine.probe, voters()) {}
 
   FuzzTarget::Counters run() {
     while (in_.remaining() > 0) {
       act(in_.u8());
     }
-    return victim_.counters();
+    return target_.counters();
   }
 
  private:
   std::uint32_t voters() { return 1 + in_.u8() % 4U; }
 
   void act(unsigned dice) {
-    if (dice < 16 && victim_.primary_config() != nullptr) {
-      dice < 12 ? victim_.grant_config_request() : configure_others();
+    if (dice < 16 && target_.primary_config() != nullptr) {
+      dice < 12 ? target_.grant_config_request() : configure_others();
     } else if (dice < 96) {
-      victim_.receive(invented());
+      target_.receive(invented());
     } else if (dice < 160) {
       answer();
     } else if (dice < 192) {
-      victim_.finish_write();
+      target_.finish_write();
     } else if (dice < 208) {
-      victim_.fire_timer();
+      target_.fire_timer();
     } else if (dice < 212) {
-      victim_.pass(std::int64_t{in_.u8()} * 4000);
+      target_.pass(std::int64_t{in_.u8()} * 4000);
     } else if (dice < 220) {
-      victim_.propose(in_.u8());
+      target_.propose(in_.u8());
     } else if (dice < 224) {
-      victim_.request(ReadBarrier{request()});
+      target_.request(ReadBarrier{request()});
     } else if (dice < 228) {
-      victim_.request(TransferLeadership{request(), node()});
+      target_.request(TransferLeadership{request(), node()});
     } else if (dice < 232) {
-      victim_.request(ChangeMembership{request(), configuration(), in_.u8() % 2 != 0});
+      target_.request(ChangeMembership{request(), configuration(), in_.u8() % 2 != 0});
     } else if (dice < 238) {
       offer_snapshot();
     } else if (dice < 242) {
-      victim_.finish_install();
+      target_.finish_install();
     } else if (dice < 244) {
-      victim_.request(SnapshotSent{node(), victim_.applied(), in_.u8() % 2 != 0});
+      target_.request(SnapshotSent{node(), target_.applied(), in_.u8() % 2 != 0});
     } else if (dice < 247) {
-      victim_.compact(in_.u8() % 4U);
+      target_.compact(in_.u8() % 4U);
     } else if (dice < 249) {
-      victim_.request(PeerUnreachable{node()});
+      target_.request(PeerUnreachable{node()});
     } else if (dice < 251) {
-      victim_.request(Campaign{});
+      target_.request(Campaign{});
     } else if (dice < 252) {
-      victim_.request(StepDown{});
+      target_.request(StepDown{});
     } else if (dice < 254) {
-      victim_.request(DiskSpace{in_.u8() % 2 != 0});
+      target_.request(DiskSpace{in_.u8() % 2 != 0});
     } else {
-      victim_.restart(in_.u8());
+      target_.restart(in_.u8());
     }
   }
 
   // What another node has had recorded: also an epoch that this one was told of.
   void configure_others() {
-    model::PrimaryConfig next = *victim_.primary_config();
+    model::PrimaryConfig next = *target_.primary_config();
     const std::vector<model::Member>& voters = next.members.voters;
     const model::NodeId primary = voters[in_.u8() % voters.size()].id;
     const unsigned dice = in_.u8();
-    const model::Term said = victim_.protocol().status().term;
+    const model::Term said = target_.protocol().status().term;
     if (primary != next.primary || primary == FuzzTarget::kSelf) {
       next.epoch = std::max(next.epoch.next(), dice % 2 == 0 ? said : said.next());
     }
@@ -101,11 +101,11 @@ class Run {
     }
     if (primary != FuzzTarget::kSelf &&
         model::has_mode(next.rules, model::BackupMode::performance)) {
-      const model::LogIndex end = index(victim_.applied());
+      const model::LogIndex end = index(target_.applied());
       next.ends_of = next.epoch;
-      next.ends = {{term(victim_.protocol().term_at(end)), end}};
+      next.ends = {{term(target_.protocol().term_at(end)), end}};
     }
-    victim_.set_primary_config(std::move(next));
+    target_.set_primary_config(std::move(next));
   }
 
   RequestId request() { return RequestId{++requests_}; }
@@ -158,10 +158,10 @@ class Run {
   // In a log behind `at`, in terms that do not fall; of slots with gaps, at any ballots.
   void add_entries(Message& message, model::LogIndex at) {
     const bool slots = engine_.probe->slots;
-    const ProtocolStatus status = victim_.protocol().status();
+    const ProtocolStatus status = target_.protocol().status();
     // Whoever reports has accepted at lower ballots than the one that it is asked at.
     const unsigned fresh = slots && at >= message.index ? 160 : 32;
-    model::Term of = std::max(message.log_term, victim_.protocol().term_at(at.next()));
+    model::Term of = std::max(message.log_term, target_.protocol().term_at(at.next()));
     of = std::max(of, model::Term{1});
     for (unsigned left = in_.u8() % 5U; left > 0; --left) {
       const unsigned dice = in_.u8();
@@ -193,7 +193,7 @@ class Run {
 
   // Any message, mostly such that something would come of it.
   Message invented() {
-    const ProtocolStatus status = victim_.protocol().status();
+    const ProtocolStatus status = target_.protocol().status();
     const auto kinds = static_cast<unsigned>(engine_.probe->kinds.size() - 1);
     Message message;
     const unsigned dice = in_.u8();
@@ -206,15 +206,15 @@ class Run {
     message.reject = (fields & 1U) != 0;
     message.flags = (fields & 2U) != 0 ? in_.u8() : engine_.answer_flags;
     message.index = index((fields & 4U) != 0 ? status.commit : status.last_index);
-    message.log_term = (fields & 8U) != 0 ? term(victim_.protocol().term_at(message.index))
-                                          : victim_.protocol().term_at(message.index);
+    message.log_term = (fields & 8U) != 0 ? term(target_.protocol().term_at(message.index))
+                                          : target_.protocol().term_at(message.index);
     message.commit = index(message.index);
     message.hint_index = index((fields & 16U) != 0 ? model::LogIndex{} : status.last_index);
     message.hint_term = term(status.term);
     message.context = near(contexts_);
     message.stamp = (fields & 32U) != 0
                         ? base::Instant::from_nanoseconds(static_cast<std::int64_t>(in_.u64()))
-                        : victim_.now();
+                        : target_.now();
     if ((fields & 128U) != 0 && engine_.shape != nullptr) {
       engine_.shape(message, nullptr);
     }
@@ -226,7 +226,7 @@ class Run {
 
   // To one of the last messages that it sent; as a correct peer would, or nearly.
   void answer() {
-    const auto& sent = victim_.sent();
+    const auto& sent = target_.sent();
     if (sent.empty()) {
       return;
     }
@@ -259,11 +259,11 @@ class Run {
       const bool report = engine_.probe->slots;  // of what it asked for, from there on
       add_entries(message, report ? message.index.prev() : message.index);
     }
-    victim_.receive(message);
+    target_.receive(message);
   }
 
   void offer_snapshot() {
-    const ProtocolStatus status = victim_.protocol().status();
+    const ProtocolStatus status = target_.protocol().status();
     SnapshotReceived event;
     const unsigned dice = in_.u8();
     event.from = dice % 2 == 0 && !status.leader.is_none() ? status.leader : node();
@@ -271,12 +271,12 @@ class Run {
     event.meta.index = index(dice % 4 < 2 ? status.last_index : status.commit.next());
     event.meta.term = term(event.leader_term);
     event.meta.configuration = configuration();
-    victim_.receive_snapshot(event);
+    target_.receive_snapshot(event);
   }
 
   const HostileEngine& engine_;
   base::Reader in_;
-  FuzzTarget victim_;
+  FuzzTarget target_;
   std::uint64_t requests_ = 0;
   std::uint64_t contexts_ = 0;
 };

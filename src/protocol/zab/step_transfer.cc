@@ -27,7 +27,7 @@ void Zab::on(const TransferLeadership& event) {
 
 // The target must have the whole history before it leads.
 void Zab::advance_transfer() {
-  if (!is_leader() || parts_.transfer.is_told()) {
+  if (!is_leader() || parts_.transfer.is_timeout_now_sent()) {
     return;
   }
   const Peer* peer = find(parts_.transfer.to());

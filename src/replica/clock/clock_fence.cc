@@ -42,23 +42,22 @@ base::WallTime ClockFence::wall() {
   }
   const base::Instant now = env_.executor.now();
   watch(now, own.as_milliseconds() - whole_ms(now));
-  return standing_ < ClockTrust::suspect ? own
-                                         : base::WallTime::from_milliseconds(whole_ms(now) + lead_);
+  return trust_ < ClockTrust::suspect ? own
+                                      : base::WallTime::from_milliseconds(whole_ms(now) + lead_);
 }
 
 bool ClockFence::is_wall_corrected() {
   static_cast<void>(wall());  // so that the others are asked from now on
-  return standing_ >= ClockTrust::suspect;
+  return trust_ >= ClockTrust::suspect;
 }
 
 bool ClockFence::is_check_pending() const {
-  return is_watching_ && (standing_ == ClockTrust::unchecked || standing_ == ClockTrust::suspect) &&
+  return is_watching_ && (trust_ == ClockTrust::unchecked || trust_ == ClockTrust::suspect) &&
          env_.executor.now() - asking_since_ < kClockCheckTimeout;
 }
 
 ClockFenceStatus ClockFence::status() const {
-  return {.standing = standing_,
-          .correction_ms = standing_ < ClockTrust::suspect ? 0 : lead_ - own_lead()};
+  return {.trust = trust_, .correction_ms = trust_ < ClockTrust::suspect ? 0 : lead_ - own_lead()};
 }
 
 std::int64_t ClockFence::own_lead() const {
@@ -67,14 +66,14 @@ std::int64_t ClockFence::own_lead() const {
 
 // A step is seen at once. Until the next answers came, keys would have expired by it.
 void ClockFence::watch(base::Instant now, std::int64_t lead) {
-  const bool has_stepped = is_watching_ && standing_ < ClockTrust::suspect &&
+  const bool has_stepped = is_watching_ && trust_ < ClockTrust::suspect &&
                            std::abs(lead - lead_) > offset_max_ms_ &&
                            !planted(base::PlantedBug::replica_fence_misses_step);
   if (is_watching_ && !has_stepped) {
     return;
   }
   if (has_stepped) {
-    standing_ = ClockTrust::suspect;
+    trust_ = ClockTrust::suspect;
   } else {
     lead_ = lead;
   }
@@ -134,9 +133,9 @@ void ClockFence::judge() {
   const std::int64_t own = own_lead();
   // Less to come back, so that a clock at the bound is not in and out all the time.
   const Verdict verdict =
-      verdict_on(own, standing_ == ClockTrust::fenced ? offset_max_ms_ * 4 / 5 : offset_max_ms_);
+      verdict_on(own, trust_ == ClockTrust::fenced ? offset_max_ms_ * 4 / 5 : offset_max_ms_);
   if (verdict.middle.has_value()) {
-    standing_ = ClockTrust::fenced;
+    trust_ = ClockTrust::fenced;
     // No further than it has to: else the time would go back and forth with every slow answer.
     const Answer& middle = *verdict.middle;
     lead_ = std::clamp(lead_, middle.lead - middle.error, middle.lead + middle.error);
@@ -144,8 +143,8 @@ void ClockFence::judge() {
   }
   // Answers may be too slow to prove the clock right, and still prove the time in use wrong.
   if (verdict.is_within ||
-      (standing_ >= ClockTrust::suspect && verdict_on(lead_, offset_max_ms_).middle.has_value())) {
-    standing_ = ClockTrust::trusted;
+      (trust_ >= ClockTrust::suspect && verdict_on(lead_, offset_max_ms_).middle.has_value())) {
+    trust_ = ClockTrust::trusted;
     lead_ = own;
   }
 }
@@ -181,7 +180,7 @@ void ClockFence::tick() {
   const base::Instant now = env_.executor.now();
   const std::int64_t lead = own_lead();
   watch(now, lead);
-  if (standing_ < ClockTrust::suspect) {
+  if (trust_ < ClockTrust::suspect) {
     lead_ = lead;  // a drift is no step
   }
   std::erase_if(answers_,

@@ -29,10 +29,10 @@ enum class ClockTrust : std::uint8_t {
 };
 
 struct ClockFenceStatus {
-  ClockTrust standing = ClockTrust::unchecked;
+  ClockTrust trust = ClockTrust::unchecked;
   std::int64_t correction_ms = 0;  // the time that is used, minus this node's clock
 
-  [[nodiscard]] bool is_fenced() const { return standing >= ClockTrust::suspect; }
+  [[nodiscard]] bool is_fenced() const { return trust >= ClockTrust::suspect; }
 };
 
 class ClockFence {
@@ -82,7 +82,7 @@ class ClockFence {
 
   Environment env_;
   const std::int64_t offset_max_ms_;
-  ClockTrust standing_ = ClockTrust::unchecked;
+  ClockTrust trust_ = ClockTrust::unchecked;
   std::int64_t lead_ = 0;  // of the time that is used
   bool is_watching_ = false;
   bool is_stopped_ = false;

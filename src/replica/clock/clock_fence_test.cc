@@ -51,7 +51,7 @@ class ClockFenceTest : public ::testing::Test {
     static_cast<void>(fence.wall());
     pass(5);
   }
-  [[nodiscard]] ClockTrust standing() const { return fence.status().standing; }
+  [[nodiscard]] ClockTrust trust() const { return fence.status().trust; }
 
   sim_ports::SimScheduler scheduler;
   sim_ports::SimClock clock;
@@ -70,7 +70,7 @@ TEST_F(ClockFenceTest, NobodyIsAskedUntilTheTimeIsWantedAndThenEightOnceASecond)
   EXPECT_EQ(error_ms(), 0);
   EXPECT_TRUE(fence.is_check_pending());
   pass(100);
-  EXPECT_EQ(standing(), ClockTrust::trusted);
+  EXPECT_EQ(trust(), ClockTrust::trusted);
   EXPECT_FALSE(fence.is_check_pending());
   pass_unanswered(2000);
   EXPECT_EQ(link.requests.size(), 16U);
@@ -83,12 +83,12 @@ TEST_F(ClockFenceTest, AStepIsNeverFollowedAloneAndTheClockIsUsedAgainWhenItIsRi
     EXPECT_NEAR(static_cast<double>(error_ms()), 0, 2);
     EXPECT_TRUE(fence.is_check_pending());
     pass(5);
-    EXPECT_EQ(standing(), ClockTrust::fenced);
+    EXPECT_EQ(trust(), ClockTrust::fenced);
     EXPECT_NEAR(static_cast<double>(error_ms()), 0, 2);
     EXPECT_NEAR(static_cast<double>(fence.status().correction_ms + by), 0, 2);
     step(-by);
     pass(1100);
-    EXPECT_EQ(standing(), ClockTrust::trusted);
+    EXPECT_EQ(trust(), ClockTrust::trusted);
     EXPECT_EQ(error_ms(), 0);
   }
 }
@@ -98,7 +98,7 @@ TEST_F(ClockFenceTest, AStepOfAMajorityIsFollowed) {
   step(kHourMs);
   others_ahead_ms[2] = kHourMs;
   pass(1100);
-  EXPECT_EQ(standing(), ClockTrust::trusted);
+  EXPECT_EQ(trust(), ClockTrust::trusted);
   EXPECT_EQ(error_ms(), kHourMs);
 }
 
@@ -108,7 +108,7 @@ TEST_F(ClockFenceTest, AClockThatIsWrongFromTheStartGetsTheMiddleOne) {
   others_ahead_ms = {{2, -kHourMs}, {3, -100}, {4, 0}, {5, 100}};
   static_cast<void>(fence.wall());
   pass(5);
-  EXPECT_EQ(standing(), ClockTrust::fenced);
+  EXPECT_EQ(trust(), ClockTrust::fenced);
   EXPECT_NEAR(static_cast<double>(error_ms()), 0, 4);
 }
 
@@ -119,7 +119,7 @@ TEST_F(ClockFenceTest, ADriftIsEndedAtTheBound) {
     pass(1000);
     EXPECT_LT(error_ms(), 560);
   }
-  EXPECT_EQ(standing(), ClockTrust::fenced);
+  EXPECT_EQ(trust(), ClockTrust::fenced);
   EXPECT_LT(error_ms(), 60);
 }
 
@@ -128,7 +128,7 @@ TEST_F(ClockFenceTest, WithoutAMajorityTheTimeRunsOnAsBeforeTheStep) {
   others_ahead_ms = {{2, kHourMs}};
   step(kHourMs);
   pass(10'000);
-  EXPECT_EQ(standing(), ClockTrust::suspect);
+  EXPECT_EQ(trust(), ClockTrust::suspect);
   EXPECT_FALSE(fence.is_check_pending());
   EXPECT_NEAR(static_cast<double>(error_ms()), 0, 2);
 }
@@ -138,7 +138,7 @@ TEST_F(ClockFenceTest, AMinorityFencesNobodyWhateverItSays) {
   others_ahead_ms = {{2, kHourMs}, {3, kHourMs}};
   pass(5000);
   fence.on_clock(model::NodeId(4), std::numeric_limits<std::uint64_t>::max(), base::WallTime());
-  EXPECT_EQ(standing(), ClockTrust::trusted);
+  EXPECT_EQ(trust(), ClockTrust::trusted);
   EXPECT_EQ(error_ms(), 0);
 }
 
@@ -148,7 +148,7 @@ TEST_F(ClockFenceTest, SlowAnswersSayNothing) {
     pass_unanswered(4000);
     link.requests.resize(2);  // the oldest
     answer();
-    EXPECT_EQ(standing(), ClockTrust::trusted);
+    EXPECT_EQ(trust(), ClockTrust::trusted);
   }
 }
 
@@ -159,7 +159,7 @@ TEST_F(ClockFenceTest, ASlowAnswerDoesNotMoveTheTimeOfAFencedNode) {
   pass(50);
   pass_unanswered(1400);
   answer();
-  EXPECT_EQ(standing(), ClockTrust::fenced);
+  EXPECT_EQ(trust(), ClockTrust::fenced);
   EXPECT_EQ(error_ms(), 0);
 }
 
@@ -182,7 +182,7 @@ TEST_F(ClockFenceTest, WrongNeighboursInALargeClusterAreNoMajority) {
   }
   static_cast<void>(fence.wall());
   pass(5);
-  EXPECT_EQ(standing(), ClockTrust::trusted);
+  EXPECT_EQ(trust(), ClockTrust::trusted);
 }
 
 TEST_F(ClockFenceTest, OneOrTwoMembersFollowTheirClocks) {

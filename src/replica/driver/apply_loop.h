@@ -99,7 +99,7 @@ class ApplyLoop {
   std::unique_ptr<port::Timer> retry_;
   std::unique_ptr<port::Timer> give_up_;
   std::optional<base::Error> suspended_by_;  // an error that has to pass soon
-  Guard guard_;
+  AliveToken guard_;
 };
 
 }  // namespace ostraka::replica

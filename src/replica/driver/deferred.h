@@ -52,12 +52,12 @@ class Deferred {
 };
 
 // Tells callbacks that their owner is gone.
-class Guard {
+class AliveToken {
  public:
-  Guard() : alive_(std::make_shared<bool>(true)) {}
-  ~Guard() { *alive_ = false; }
-  Guard(const Guard&) = delete;
-  Guard& operator=(const Guard&) = delete;
+  AliveToken() : alive_(std::make_shared<bool>(true)) {}
+  ~AliveToken() { *alive_ = false; }
+  AliveToken(const AliveToken&) = delete;
+  AliveToken& operator=(const AliveToken&) = delete;
   // True while the owner lives.
   [[nodiscard]] std::shared_ptr<const bool> token() const { return alive_; }
 

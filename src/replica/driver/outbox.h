@@ -65,7 +65,7 @@ class Outbox {
   protocol::AppendToken released_;
   std::map<model::NodeId, Waiting> waiting_;
   std::vector<base::Buffer> payloads_;
-  Guard guard_;
+  AliveToken guard_;
 };
 
 }  // namespace ostraka::replica

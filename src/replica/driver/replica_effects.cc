@@ -68,7 +68,7 @@ void Replica::Impl::execute(protocol::Effects& effects) {
     parts_.host.on_members(parts_.shard);
   }
   if (effects.primary_config != nullptr) {
-    housekeeping_.appointer->on_wanted(parts_.shard, effects.primary_config);
+    housekeeping_.config_authority->on_wanted(parts_.shard, effects.primary_config);
   }
   if (role_changed) {
     if (led) {

@@ -52,7 +52,9 @@ class Replica::Impl final : public Driver,
 
   void start();
   void set_sessions(SessionListener* sessions);
-  void set_appointer(Appointer& appointer) { housekeeping_.appointer = &appointer; }
+  void set_config_authority(PrimaryConfigAuthority& config_authority) {
+    housekeeping_.config_authority = &config_authority;
+  }
   void stop();
   // Why a proposal of these commands cannot be accepted now, if so. `into_reserve`: it may go into
   // the reserve of a full disk when all of them only remove.
@@ -198,7 +200,7 @@ class Replica::Impl final : public Driver,
   // What is off the path of a command: who asked for what, the configuration last told.
   struct Housekeeping {
     SessionListener* sessions = nullptr;
-    Appointer* appointer = nullptr;
+    PrimaryConfigAuthority* config_authority = nullptr;
     std::uint64_t last_request = 0;
     model::LogIndex reported_applied;  // by the last Applied event
     std::map<protocol::RequestId, OnDone> requests;

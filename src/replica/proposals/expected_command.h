@@ -29,8 +29,8 @@ class ExpectedCommand {
 
   // Until when what is open should wait; none: it should not.
   [[nodiscard]] std::optional<base::Instant> wait_until() const {
-    const bool pays = is_expected() && arrival_ * 2 < commit_;
-    return pays ? std::optional(*expected_since_ + commit_) : std::nullopt;
+    const bool is_worthwhile = is_expected() && arrival_ * 2 < commit_;
+    return is_worthwhile ? std::optional(*expected_since_ + commit_) : std::nullopt;
   }
 
   // Commits are timed only around an expected command: others need not read the clock for it.

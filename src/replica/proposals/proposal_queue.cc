@@ -42,7 +42,7 @@ ProposalQueue::ProposalQueue(const Environment& environment)
       share_(environment.budget),
       flush_later_(environment.executor, [this] { flush_when_due(); }),
       batch_timer_(environment.executor.make_timer([this] { flush(); })),
-      go_on_(environment.executor.make_timer([this] { resume_scripts(); })) {}
+      resume_later_(environment.executor.make_timer([this] { resume_scripts(); })) {}
 
 base::Status ProposalQueue::add_commands(model::SessionId session, model::Serial first_serial,
                                          model::Serial acknowledged,

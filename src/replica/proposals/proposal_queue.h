@@ -159,7 +159,7 @@ class ProposalQueue {
   std::vector<Rejection> refusals_;
   Deferred flush_later_;
   std::unique_ptr<port::Timer> batch_timer_;
-  std::unique_ptr<port::Timer> go_on_;  // to begin a round, or to go on with it
+  std::unique_ptr<port::Timer> resume_later_;  // to begin a round, or to go on with it
 };
 
 }  // namespace ostraka::replica

@@ -113,11 +113,11 @@ void ProposalQueue::resume_scripts() {
       refuse_held(base::ErrorCode::busy);
     }
     report_rejections();
-    go_on_->arm(env_.executor.now() + kTryAgain);
+    resume_later_->arm(env_.executor.now() + kTryAgain);
   } else if (*over) {
     end_round();
   } else {
-    go_on_->arm(env_.executor.now());  // in the next turn: what is ready comes in between
+    resume_later_->arm(env_.executor.now());  // in the next turn: what is ready comes in between
   }
 }
 
@@ -129,13 +129,13 @@ bool ProposalQueue::begin_round() {
     return false;
   }
   if (!env_.driver.can_read()) {
-    go_on_->arm(env_.executor.now() + kTryAgain);
+    resume_later_->arm(env_.executor.now() + kTryAgain);
     return false;
   }
   const base::WallTime log_time = env_.clock.next(env_.driver.sample_clocks());
   base::Result<std::unique_ptr<kv::DryRun>> dry_run = env_.state_machine.begin_dry_run(log_time);
   if (!dry_run.has_value()) {
-    go_on_->arm(env_.executor.now() + kTryAgain);
+    resume_later_->arm(env_.executor.now() + kTryAgain);
     return false;
   }
   round_ = std::make_unique<ScriptRound>(
@@ -191,7 +191,7 @@ void ProposalQueue::end_round() {
   release();
   report_rejections();
   if (is_holding()) {
-    go_on_->arm(env_.executor.now());  // nothing may be under way that would come back to it
+    resume_later_->arm(env_.executor.now());  // nothing may be under way that would come back to it
   }
 }
 
@@ -231,7 +231,7 @@ void ProposalQueue::refuse_held(base::ErrorCode code) {
   }
   held_bytes_ = 0;
   share_.hold(bytes());
-  go_on_->disarm();
+  resume_later_->disarm();
 }
 
 }  // namespace ostraka::replica

@@ -110,9 +110,9 @@ bool NodePromises::end(model::ShardId shard, Binding& binding) {
     return true;
   }
   ending_.insert(shard);
-  if (free_at < looks_at_) {
-    looks_at_ = free_at;
-    timer_->arm(looks_at_);
+  if (free_at < next_check_) {
+    next_check_ = free_at;
+    timer_->arm(next_check_);
   }
   return false;
 }
@@ -127,7 +127,7 @@ void NodePromises::unbind(model::ShardId shard, Binding& binding) {
 }
 
 void NodePromises::look() {
-  looks_at_ = base::Instant::never();
+  next_check_ = base::Instant::never();
   for (const model::ShardId shard : std::exchange(ending_, {})) {
     end(shard, *binding_of(shard));
   }

@@ -85,7 +85,7 @@ class NodePromises final : public Peers {
   std::map<model::NodeId, Given> given_;
   std::unordered_map<std::uint64_t, Binding> bindings_;  // by shard; each message looks for one
   std::set<model::ShardId> ending_;
-  base::Instant looks_at_ = base::Instant::never();
+  base::Instant next_check_ = base::Instant::never();
   std::unique_ptr<port::Timer> timer_;
 };
 

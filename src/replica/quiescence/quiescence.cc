@@ -244,12 +244,12 @@ void Quiescence::wake(model::NodeId by) {
   }
   env_.work.resume();
   if (!env_.state.leads() && (by.is_none() || env_.state.leader() != by)) {
-    call_leader(by);
+    wake_leader(by);
   }  // else a leader's heartbeat is due by now
 }
 
 // Else nobody would hear of it until an election.
-void Quiescence::call_leader(model::NodeId woken_by) {
+void Quiescence::wake_leader(model::NodeId woken_by) {
   if (env_.state.leader().is_none()) {
     if (woken_by.is_none()) {
       wake_others();  // asleep since its start: whoever leads does not know that it is there

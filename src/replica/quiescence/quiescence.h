@@ -126,7 +126,7 @@ class Quiescence {
   void quiesce(base::Instant now);
   void on_agreed();
   void wake_for(const protocol::EventBody& body);
-  void call_leader(model::NodeId woken_by);
+  void wake_leader(model::NodeId woken_by);
   [[nodiscard]] bool has_node_leases();
   void release_members_for(const protocol::EventBody& body);
 

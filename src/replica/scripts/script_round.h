@@ -9,7 +9,7 @@
 #include "base/time.h"
 #include "codec/command/operation.h"
 #include "codec/log/entry.h"
-#include "kv/trial.h"
+#include "kv/dry_run.h"
 #include "port/executor.h"
 #include "port/script.h"
 #include "replica/options.h"

@@ -5,7 +5,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "kv/trial.h"
+#include "kv/dry_run.h"
 #include "port/script.h"
 
 #include <cstddef>

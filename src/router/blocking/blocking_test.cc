@@ -31,8 +31,8 @@ class LinkedTransport final : public SilentTransport {
 
 class TestWaiter final : public Waiter {
  public:
-  void on_wakeup(std::size_t key) override { turns.push_back(key); }
-  std::vector<std::size_t> turns;
+  void on_wakeup(std::size_t key) override { wakeups.push_back(key); }
+  std::vector<std::size_t> wakeups;
 };
 
 class Nodes : public ::testing::Test {
@@ -69,7 +69,7 @@ class Nodes : public ::testing::Test {
   }
   TestWaiter& wait(std::uint32_t node, const std::string& key) {
     TestWaiter& waiter = *waiters_.emplace_back(std::make_unique<TestWaiter>());
-    waiter.wish = {.keyspace = kWaitKeyspace, .keys = {key}, .since = executor_.now()};
+    waiter.wait_request = {.keyspace = kWaitKeyspace, .keys = {key}, .since = executor_.now()};
     router(node).wait(waiter);
     run();
     return waiter;
@@ -134,11 +134,11 @@ TEST_F(Nodes, WaitersOfAllNodesAreCalledInTheOrderOfTheirComing) {
   TestWaiter& first = wait(1, "k");
   TestWaiter& third = wait(3, "k");
   push("k");
-  EXPECT_EQ(second.turns, Turns{0});
-  EXPECT_EQ(first.turns, Turns());
+  EXPECT_EQ(second.wakeups, Turns{0});
+  EXPECT_EQ(first.wakeups, Turns());
   push("k");
-  EXPECT_EQ(first.turns, Turns{0});
-  EXPECT_EQ(third.turns, Turns());
+  EXPECT_EQ(first.wakeups, Turns{0});
+  EXPECT_EQ(third.wakeups, Turns());
 }
 
 TEST_F(Nodes, AWaiterIsCalledWhileThePushIsOnItsWayToTheDisks) {
@@ -154,20 +154,20 @@ TEST_F(Nodes, AWaiterIsCalledWhileThePushIsOnItsWayToTheDisks) {
   };
   nodes_[0].shard.refuse = ErrorCode::disk_full;
   forward();
-  EXPECT_EQ(waiter.turns, Turns());
+  EXPECT_EQ(waiter.wakeups, Turns());
   nodes_[0].shard.refuse.reset();
   forward();
-  EXPECT_EQ(waiter.turns, Turns{0});
+  EXPECT_EQ(waiter.wakeups, Turns{0});
 }
 
 TEST_F(Nodes, WhenTheNodeOfWhoWasCalledIsLostTheNextIsCalledThoughNothingElseHappens) {
   TestWaiter& lost = wait(2, "k");
   TestWaiter& next = wait(3, "k");
   push("k");
-  ASSERT_EQ(lost.turns, Turns{0});
-  ASSERT_EQ(next.turns, Turns());
+  ASSERT_EQ(lost.wakeups, Turns{0});
+  ASSERT_EQ(next.wakeups, Turns());
   cut(2, true);
-  EXPECT_EQ(next.turns, Turns{0});
+  EXPECT_EQ(next.wakeups, Turns{0});
 }
 
 TEST_F(Nodes, AWaiterHearsWhetherItIsCalledForAKeyOfAnotherType) {
@@ -175,18 +175,18 @@ TEST_F(Nodes, AWaiterHearsWhetherItIsCalledForAKeyOfAnotherType) {
   push("list");
   for (const std::uint32_t node : {1U, 2U}) {
     const TestWaiter& refused = wait(node, "string");
-    EXPECT_EQ(refused.turns, Turns{0});
-    EXPECT_TRUE(refused.link.met_other_type);
+    EXPECT_EQ(refused.wakeups, Turns{0});
+    EXPECT_TRUE(refused.link.saw_wrong_type);
   }
   const TestWaiter& served = wait(2, "list");
-  EXPECT_EQ(served.turns, Turns{0});
-  EXPECT_FALSE(served.link.met_other_type);
+  EXPECT_EQ(served.wakeups, Turns{0});
+  EXPECT_FALSE(served.link.saw_wrong_type);
 }
 
 TEST_F(Nodes, WhatIsThereAlreadyIsTheTurnOfWhoComes) {
   push("k");
-  EXPECT_EQ(wait(2, "k").turns, Turns{0});
-  EXPECT_EQ(wait(3, "k").turns, Turns());
+  EXPECT_EQ(wait(2, "k").wakeups, Turns{0});
+  EXPECT_EQ(wait(3, "k").wakeups, Turns());
 }
 
 TEST_F(Nodes, WaitersThatCostNothingSendNothing) {
@@ -205,20 +205,20 @@ TEST_F(Nodes, TheOrderOutlivesTheLeader) {
   router(1).leave(gone);
   lead(2);
   push("k");
-  EXPECT_EQ(first.turns, Turns{0});
-  EXPECT_EQ(second.turns, Turns());
+  EXPECT_EQ(first.wakeups, Turns{0});
+  EXPECT_EQ(second.wakeups, Turns());
   router(3).leave(first);
   run();
-  EXPECT_EQ(second.turns, Turns{0});
+  EXPECT_EQ(second.wakeups, Turns{0});
 }
 
 TEST_F(Nodes, WhatIsPushedWhileNobodyLeadsIsFoundByTheNextLeader) {
   TestWaiter& waiter = wait(3, "k");
   lead(0);
   push("k");
-  EXPECT_EQ(waiter.turns, Turns());
+  EXPECT_EQ(waiter.wakeups, Turns());
   lead(3);
-  EXPECT_EQ(waiter.turns, Turns{0});
+  EXPECT_EQ(waiter.wakeups, Turns{0});
 }
 
 TEST_F(Nodes, WhoIsCutOffLosesItsTurnAndComesBackToItsPlace) {
@@ -226,14 +226,14 @@ TEST_F(Nodes, WhoIsCutOffLosesItsTurnAndComesBackToItsPlace) {
   TestWaiter& second = wait(3, "k");
   cut(2, true);
   push("k");
-  EXPECT_EQ(first.turns, Turns());
-  EXPECT_EQ(second.turns, Turns{0});
+  EXPECT_EQ(first.wakeups, Turns());
+  EXPECT_EQ(second.wakeups, Turns{0});
   wait(3, "k");
   cut(2, false);
   state_.pop("k");
   router(3).leave(second);
   push("k");
-  EXPECT_EQ(first.turns, Turns{0});
+  EXPECT_EQ(first.wakeups, Turns{0});
 }
 
 // What the leader is to be told anew is told even when nobody waits any more.
@@ -244,7 +244,7 @@ TEST_F(Nodes, WhoLeavesWhileTheLeaderIsInDoubtIsForgottenThere) {
   router(2).leave(gone);
   run();
   push("k");
-  EXPECT_EQ(next.turns, Turns{0});
+  EXPECT_EQ(next.wakeups, Turns{0});
 }
 
 TEST_F(Nodes, WhoHasLeftIsNotCalled) {
@@ -252,8 +252,8 @@ TEST_F(Nodes, WhoHasLeftIsNotCalled) {
   TestWaiter& next = wait(3, "k");
   router(2).leave(gone);
   push("k");
-  EXPECT_EQ(gone.turns, Turns());
-  EXPECT_EQ(next.turns, Turns{0});
+  EXPECT_EQ(gone.wakeups, Turns());
+  EXPECT_EQ(next.wakeups, Turns{0});
   EXPECT_EQ(router(2).status().waiters, 0U);
 }
 
@@ -265,16 +265,16 @@ TEST_F(ClusterRouterTest, AWaiterFollowsItsKeysToAnotherShard) {
   router_->on_leadership(model::ShardId(2), true, kSelf);
   router_->on_leadership(model::ShardId(3), true, kSelf);
   TestWaiter waiter;
-  waiter.wish = {.keyspace = kRange, .keys = {"g"}, .since = {}};
+  waiter.wait_request = {.keyspace = kRange, .keys = {"g"}, .since = {}};
   router_->wait(waiter);
   run(Duration::milliseconds(60));
   EXPECT_EQ(waiter.link.shard, model::ShardId(2));
   router_->set_map(map_of({{.shard = 2, .lower = ""}, {.shard = 3, .lower = "f"}}));
   EXPECT_EQ(waiter.link.shard, model::ShardId(3));
-  EXPECT_EQ(waiter.turns, Turns());
+  EXPECT_EQ(waiter.wakeups, Turns());
   router_->set_map(map_of({}));
   run();
-  EXPECT_EQ(waiter.turns, Turns{0});  // its command will say what is wrong
+  EXPECT_EQ(waiter.wakeups, Turns{0});  // its command will say what is wrong
   router_->leave(waiter);
 }
 

@@ -11,27 +11,27 @@ namespace ostraka::router {
 
 // The other parts stay until the whole leaves: one of them may yet have to tell of another type.
 void ShardedWaits::Part::on_wakeup(std::size_t key) {
-  whole->link.met_other_type = whole->link.met_other_type || link.met_other_type;
-  if (std::exchange(whole->link.waits, false)) {
-    whole->on_wakeup(keys[key]);  // which may be the end of this part
+  parent->link.saw_wrong_type = parent->link.saw_wrong_type || link.saw_wrong_type;
+  if (std::exchange(parent->link.waits, false)) {
+    parent->on_wakeup(keys[key]);  // which may be the end of this part
   }
 }
 
-model::ShardId ShardedWaits::shard_of(const WaitRequest& wish, std::size_t key) const {
+model::ShardId ShardedWaits::shard_of(const WaitRequest& wait_request, std::size_t key) const {
   const ShardMap& map = context_.map();
-  const model::KeyspaceRecord* keyspace = map.keyspace(wish.keyspace);
+  const model::KeyspaceRecord* keyspace = map.keyspace(wait_request.keyspace);
   if (keyspace == nullptr) {
     return {};
   }
   std::string position;
-  codec::append_position(position, keyspace->partition, wish.keys[key]);
+  codec::append_position(position, keyspace->partition, wait_request.keys[key]);
   const model::ShardRecord* shard = map.find(keyspace->id, position);
   return shard == nullptr ? model::ShardId() : shard->id;
 }
 
-bool ShardedWaits::is_all_in(const WaitRequest& wish, model::ShardId shard) const {
-  for (std::size_t key = 0; key < wish.keys.size(); ++key) {
-    if (shard_of(wish, key) != shard) {
+bool ShardedWaits::are_all_keys_in(const WaitRequest& wait_request, model::ShardId shard) const {
+  for (std::size_t key = 0; key < wait_request.keys.size(); ++key) {
+    if (shard_of(wait_request, key) != shard) {
       return false;
     }
   }
@@ -40,8 +40,8 @@ bool ShardedWaits::is_all_in(const WaitRequest& wish, model::ShardId shard) cons
 
 void ShardedWaits::wait(Waiter& waiter) {
   leave(waiter);
-  const model::ShardId shard = shard_of(waiter.wish, 0);
-  if (!shard.is_none() && is_all_in(waiter.wish, shard)) {
+  const model::ShardId shard = shard_of(waiter.wait_request, 0);
+  if (!shard.is_none() && are_all_keys_in(waiter.wait_request, shard)) {
     context_.routers.at(shard).wait(waiter);
     waiter.link.shard = shard;
   } else {
@@ -59,25 +59,25 @@ void ShardedWaits::wait(Waiter& waiter) {
 }
 
 bool ShardedWaits::wait_cross_shard(Waiter& waiter) {
-  const WaitRequest& wish = waiter.wish;
+  const WaitRequest& wait_request = waiter.wait_request;
   Parts parts;
-  for (std::size_t key = 0; key < wish.keys.size(); ++key) {
-    Part& part = parts[shard_of(wish, key)];
+  for (std::size_t key = 0; key < wait_request.keys.size(); ++key) {
+    Part& part = parts[shard_of(wait_request, key)];
     part.keys.push_back(key);
-    part.wish.keys.push_back(wish.keys[key]);
-    if (!wish.marks.empty()) {
-      part.wish.marks.push_back(wish.marks[key]);
+    part.wait_request.keys.push_back(wait_request.keys[key]);
+    if (!wait_request.marks.empty()) {
+      part.wait_request.marks.push_back(wait_request.marks[key]);
     }
   }
   if (parts.contains(model::ShardId())) {
     return false;
   }
   for (auto& [shard, part] : parts_[waiter.link.number] = std::move(parts)) {
-    part.whole = &waiter;
-    part.wish.keyspace = wish.keyspace;
-    part.wish.type = wish.type;
-    part.wish.since = wish.since;
-    part.wish.is_new = wish.is_new;
+    part.parent = &waiter;
+    part.wait_request.keyspace = wait_request.keyspace;
+    part.wait_request.type = wait_request.type;
+    part.wait_request.since = wait_request.since;
+    part.wait_request.is_new = wait_request.is_new;
     context_.routers.at(shard).wait(part);
   }
   return true;
@@ -103,10 +103,10 @@ void ShardedWaits::leave(Waiter& waiter) {
 
 bool ShardedWaits::has_moved(const Waiter& waiter) const {
   if (!waiter.link.is_cross_shard_wait) {
-    return !is_all_in(waiter.wish, waiter.link.shard);
+    return !are_all_keys_in(waiter.wait_request, waiter.link.shard);
   }
   return !std::ranges::all_of(parts_.at(waiter.link.number), [this](const auto& part) {
-    return is_all_in(part.second.wish, part.first);
+    return are_all_keys_in(part.second.wait_request, part.first);
   });
 }
 

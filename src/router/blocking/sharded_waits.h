@@ -34,14 +34,14 @@ class ShardedWaits {
   struct Part final : Waiter {
     void on_wakeup(std::size_t key) override;
 
-    Waiter* whole = nullptr;
+    Waiter* parent = nullptr;
     std::vector<std::size_t> keys;  // their numbers in the wish of the whole
   };
   using Parts = std::map<model::ShardId, Part>;
 
   // None: the keyspace is unknown.
-  [[nodiscard]] model::ShardId shard_of(const WaitRequest& wish, std::size_t key) const;
-  [[nodiscard]] bool is_all_in(const WaitRequest& wish, model::ShardId shard) const;
+  [[nodiscard]] model::ShardId shard_of(const WaitRequest& wait_request, std::size_t key) const;
+  [[nodiscard]] bool are_all_keys_in(const WaitRequest& wait_request, model::ShardId shard) const;
   [[nodiscard]] bool has_moved(const Waiter& waiter) const;
   // False: a key is nowhere.
   [[nodiscard]] bool wait_cross_shard(Waiter& waiter);

@@ -12,23 +12,23 @@ bool read_wait_request(base::Reader& in, WaitRecord& record) {
   const std::uint64_t waited = in.varint();
   record.waited = base::Duration::microseconds(static_cast<std::int64_t>(waited));
   const std::uint8_t flags = in.u8();
-  record.wish.is_new = flags == kNew;
-  record.wish.type = static_cast<codec::DataType>(in.u8());
-  record.wish.keyspace = model::KeyspaceId(in.u32());
+  record.wait_request.is_new = flags == kNew;
+  record.wait_request.type = static_cast<codec::DataType>(in.u8());
+  record.wait_request.keyspace = model::KeyspaceId(in.u32());
   const std::uint64_t keys = in.varint();
   // Each takes a byte at least.
   if (waited > kWaitedMsMax * 1000 || flags > kNew || keys == 0 || keys > in.remaining()) {
     return false;
   }
-  record.wish.keys.clear();
+  record.wait_request.keys.clear();
   for (std::uint64_t i = 0; i < keys && in.ok(); ++i) {
-    record.wish.keys.emplace_back(in.bytes());
+    record.wait_request.keys.emplace_back(in.bytes());
   }
-  record.wish.marks.clear();
-  const bool has_marks =
-      record.wish.type == codec::DataType::stream || record.wish.type == kWaitsForLock;
+  record.wait_request.marks.clear();
+  const bool has_marks = record.wait_request.type == codec::DataType::stream ||
+                         record.wait_request.type == kWaitsForLock;
   for (std::uint64_t i = 0; has_marks && i < keys && in.ok(); ++i) {
-    record.wish.marks.emplace_back(in.bytes());
+    record.wait_request.marks.emplace_back(in.bytes());
   }
   return in.ok();
 }
@@ -50,14 +50,14 @@ void add_wait(std::string& out, const WaitRecord& record) {
     return;
   }
   writer.varint(static_cast<std::uint64_t>(record.waited.as_microseconds()));
-  writer.u8(record.wish.is_new ? kNew : 0);
-  writer.u8(static_cast<std::uint8_t>(record.wish.type));
-  writer.u32(record.wish.keyspace.value());
-  writer.varint(record.wish.keys.size());
-  for (const std::string& key : record.wish.keys) {
+  writer.u8(record.wait_request.is_new ? kNew : 0);
+  writer.u8(static_cast<std::uint8_t>(record.wait_request.type));
+  writer.u32(record.wait_request.keyspace.value());
+  writer.varint(record.wait_request.keys.size());
+  for (const std::string& key : record.wait_request.keys) {
     writer.bytes(key);
   }
-  for (const std::string& mark : record.wish.marks) {
+  for (const std::string& mark : record.wait_request.marks) {
     writer.bytes(mark);
   }
 }

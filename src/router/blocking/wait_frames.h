@@ -25,7 +25,7 @@ struct WaitRecord {
   WaitKind kind = WaitKind::enter;
   std::uint64_t number = 0;  // enter, leave
   base::Duration waited;     // enter: since when
-  WaitRequest wish;          // enter; without `since`, which is an instant of one node
+  WaitRequest wait_request;  // enter; without `since`, which is an instant of one node
 };
 
 void begin_waits(std::string& out);

@@ -20,7 +20,9 @@ constexpr base::Duration kNewFor = base::Duration::seconds(1);
 }  // namespace
 
 WaitPath::WaitPath(Context& context, ForwardingServer& others)
-    : context_(context), others_(others), room_([&context] { return context.shard.state(); }) {}
+    : context_(context),
+      others_(others),
+      blocked_clients_([&context] { return context.shard.state(); }) {}
 
 void WaitPath::wait(Waiter& waiter) {
   leave(waiter);
@@ -44,16 +46,18 @@ void WaitPath::leave(Waiter& waiter) {
   waiting_.erase(number);
   --present_;
   if (!needs_full_sync_) {
-    add_wait(frame_, {.kind = WaitKind::leave, .number = number, .waited = {}, .wish = {}});
+    add_wait(frame_, {.kind = WaitKind::leave, .number = number, .waited = {}, .wait_request = {}});
   }
   context_.request_flush();
 }
 
 void WaitPath::add(const Waiter& waiter, base::Instant now) {
-  const base::Duration waited = std::max(now - waiter.wish.since, base::Duration());
-  WaitRecord record{
-      .kind = WaitKind::enter, .number = waiter.link.number, .waited = waited, .wish = waiter.wish};
-  record.wish.is_new = waiter.wish.is_new && waited < kNewFor;
+  const base::Duration waited = std::max(now - waiter.wait_request.since, base::Duration());
+  WaitRecord record{.kind = WaitKind::enter,
+                    .number = waiter.link.number,
+                    .waited = waited,
+                    .wait_request = waiter.wait_request};
+  record.wait_request.is_new = waiter.wait_request.is_new && waited < kNewFor;
   add_wait(frame_, record);
 }
 
@@ -65,13 +69,13 @@ void WaitPath::restart_later() {
 
 void WaitPath::on_wakeup(std::uint64_t number, std::size_t key, bool is_other_type) {
   const auto found = waiting_.find(number);
-  if (found == waiting_.end() || key >= found->second->wish.keys.size()) {
+  if (found == waiting_.end() || key >= found->second->wait_request.keys.size()) {
     return;  // it has left meanwhile, and the leader is being told
   }
   Waiter& waiter = *found->second;
   waiting_.erase(found);
   waiter.link.waits = false;
-  waiter.link.met_other_type = is_other_type;
+  waiter.link.saw_wrong_type = is_other_type;
   waiter.on_wakeup(key);
 }
 
@@ -85,15 +89,15 @@ void WaitPath::on_request(model::NodeId from, base::ByteView body) {
     const BlockedClientId blocked_client{.node = from, .number = record.number};
     switch (record.kind) {
       case WaitKind::enter:
-        record.wish.since = now - record.waited;
-        room_.enter(blocked_client, record.wish);
-        record.wish = WaitRequest();
+        record.wait_request.since = now - record.waited;
+        blocked_clients_.enter(blocked_client, record.wait_request);
+        record.wait_request = WaitRequest();
         break;
       case WaitKind::leave:
-        room_.leave(blocked_client);
+        blocked_clients_.leave(blocked_client);
         break;
       case WaitKind::leave_all:
-        room_.leave_all(from);
+        blocked_clients_.leave_all(from);
         break;
     }
   }
@@ -102,18 +106,18 @@ void WaitPath::on_request(model::NodeId from, base::ByteView body) {
 
 void WaitPath::on_disconnected(model::NodeId peer) {
   if (has_blocked_clients()) {
-    room_.leave_all(peer);
+    blocked_clients_.leave_all(peer);
     context_.request_flush();  // one of them may have been called: it is the next one's turn
   }
 }
 
 void WaitPath::on_written(const std::vector<std::uint64_t>& awaited) {
-  room_.on_written(awaited);
+  blocked_clients_.on_written(awaited);
   context_.request_flush();
 }
 
 void WaitPath::on_leadership(bool leads_here) {
-  room_.close();
+  blocked_clients_.close();
   if (leads_here) {
     first_wakeup_ = context_.executor.now() + kGathering;
   }
@@ -123,7 +127,7 @@ void WaitPath::work(base::Instant now) {
   follow_leader();
   sync_with_leader(now);
   wake_next(now);
-  is_used_ = present_ > 0 || is_known_ || room_.size() > 0 || !frame_.empty();
+  is_used_ = present_ > 0 || is_known_ || blocked_clients_.size() > 0 || !frame_.empty();
 }
 
 void WaitPath::follow_leader() {
@@ -133,11 +137,11 @@ void WaitPath::follow_leader() {
   }
   const Target before = std::exchange(target_, target);
   if (is_known_ && before.here) {
-    room_.leave_all(context_.options.self);
+    blocked_clients_.leave_all(context_.options.self);
   } else if (is_known_ && !before.node.is_none()) {
     std::string goodbye;
     begin_waits(goodbye);
-    add_wait(goodbye, {.kind = WaitKind::leave_all, .number = 0, .waited = {}, .wish = {}});
+    add_wait(goodbye, {.kind = WaitKind::leave_all, .number = 0, .waited = {}, .wait_request = {}});
     // Not sent: the connection has broken, which says the same.
     static_cast<void>(context_.transport.send_frame(before.node, peer::Channel::bulk,
                                                     peer::FrameType::forward_request,
@@ -158,7 +162,7 @@ void WaitPath::sync_with_leader(base::Instant now) {
   }
   frame_.clear();
   if (is_known_) {
-    add_wait(frame_, {.kind = WaitKind::leave_all, .number = 0, .waited = {}, .wish = {}});
+    add_wait(frame_, {.kind = WaitKind::leave_all, .number = 0, .waited = {}, .wait_request = {}});
   }
   for (const auto& [number, waiter] : waiting_) {
     add(*waiter, now);
@@ -194,12 +198,12 @@ void WaitPath::send(base::Instant now) {
 
 void WaitPath::wake_next(base::Instant now) {
   const bool leads = context_.shard.leads();
-  if (leads && !room_.is_open()) {
-    room_.open(first_wakeup_);
-  } else if (!leads && room_.is_open()) {
-    room_.close();
+  if (leads && !blocked_clients_.is_open()) {
+    blocked_clients_.open(first_wakeup_);
+  } else if (!leads && blocked_clients_.is_open()) {
+    blocked_clients_.close();
   }
-  for (const Wakeup& turn : room_.wake_next(now)) {
+  for (const Wakeup& turn : blocked_clients_.wake_next(now)) {
     if (turn.blocked_client.node == context_.options.self) {
       on_wakeup(turn.blocked_client.number, turn.key, turn.is_other_type);
     } else {
@@ -212,7 +216,7 @@ void WaitPath::wake_next(base::Instant now) {
 base::Instant WaitPath::work_at(base::Instant now) const {
   const bool tells = needs_full_sync_ && !waiting_.empty() && !target_.node.is_none();
   const base::Instant retry = tells && retry_at_ > now ? retry_at_ : base::Instant::never();
-  return std::min(retry, room_.wake_at());
+  return std::min(retry, blocked_clients_.wake_at());
 }
 
 }  // namespace ostraka::router

@@ -9,10 +9,10 @@
 #include "base/bytes.h"
 #include "base/time.h"
 #include "model/ids.h"
+#include "router/blocking/blocked_clients.h"
 #include "router/blocking/waiter.h"
-#include "router/blocking/waiting_room.h"
 #include "router/forward/forward_context.h"
-#include "router/forward/leader_side.h"
+#include "router/forward/forwarding_server.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -39,8 +39,8 @@ class WaitPath {
   void on_request(model::NodeId from, base::ByteView body);
   void on_disconnected(model::NodeId peer);
   void on_written(const std::vector<std::uint64_t>& awaited);
-  [[nodiscard]] bool has_blocked_clients() const { return room_.size() > 0; }
-  void anticipate_write(base::ByteView command) { room_.anticipate_write(command); }
+  [[nodiscard]] bool has_blocked_clients() const { return blocked_clients_.size() > 0; }
+  void anticipate_write(base::ByteView command) { blocked_clients_.anticipate_write(command); }
   void on_leadership(bool leads_here);
 
   // Before writes are sent: whoever is called writes. Nearly nothing while nobody waits.
@@ -53,7 +53,7 @@ class WaitPath {
     return is_used_ ? work_at(now) : base::Instant::never();
   }
   // Of this node, and of others that are waited for here.
-  [[nodiscard]] std::size_t size() const { return waiting_.size() + room_.size(); }
+  [[nodiscard]] std::size_t size() const { return waiting_.size() + blocked_clients_.size(); }
 
  private:
   void work(base::Instant now);
@@ -66,7 +66,7 @@ class WaitPath {
 
   Context& context_;
   ForwardingServer& others_;
-  BlockedClients room_;
+  BlockedClients blocked_clients_;
   std::map<std::uint64_t, Waiter*> waiting_;  // by number, so in the order of their coming
   std::uint64_t last_number_ = 0;
   Target target_;

@@ -42,7 +42,7 @@ class Waiter {
   virtual ~Waiter() = default;
 
   // Filled before Router::wait().
-  WaitRequest wish;
+  WaitRequest wait_request;
 
   // Its turn, by the key of this number. Never from within wait(). Others may be kept waiting until
   // it leaves, or waits again.
@@ -54,7 +54,7 @@ class Waiter {
     model::ShardId shard;
     bool waits = false;  // it is not its turn
     // Why it is its turn: the key had another type when it came, and not elements.
-    bool met_other_type = false;
+    bool saw_wrong_type = false;
     // Its keys are in several shards: one in front of that of its turn may have elements, too.
     bool is_cross_shard_wait = false;
   } link;

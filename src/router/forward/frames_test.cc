@@ -55,16 +55,16 @@ TEST(Frames, AReplicaReadReportsItsStalenessBound) {
 TEST(Frames, WaitersAreReadAsTheyWereTold) {
   std::string frame;
   begin_waits(frame);
-  add_wait(frame, {.kind = WaitKind::leave_all, .number = 0, .waited = {}, .wish = {}});
+  add_wait(frame, {.kind = WaitKind::leave_all, .number = 0, .waited = {}, .wait_request = {}});
   const WaitRecord told{.kind = WaitKind::enter,
                         .number = 7,
                         .waited = base::Duration::microseconds(1'500'000),
-                        .wish = {.keyspace = model::KeyspaceId(3),
-                                 .type = codec::DataType::stream,
-                                 .keys = {"a", "", "b"},
-                                 .marks = {"$", "", "gname"},
-                                 .since = {},
-                                 .is_new = false}};
+                        .wait_request = {.keyspace = model::KeyspaceId(3),
+                                         .type = codec::DataType::stream,
+                                         .keys = {"a", "", "b"},
+                                         .marks = {"$", "", "gname"},
+                                         .since = {},
+                                         .is_new = false}};
   add_wait(frame, told);
   EXPECT_TRUE(is_wait_request(frame));
   base::Reader in(base::ByteView(frame).substr(1));
@@ -74,11 +74,11 @@ TEST(Frames, WaitersAreReadAsTheyWereTold) {
   ASSERT_TRUE(next_wait(in, record).value_or(false));
   EXPECT_EQ(record.number, 7U);
   EXPECT_EQ(record.waited, told.waited);
-  EXPECT_EQ(record.wish.keyspace, told.wish.keyspace);
-  EXPECT_EQ(record.wish.type, told.wish.type);
-  EXPECT_EQ(record.wish.keys, told.wish.keys);
-  EXPECT_EQ(record.wish.marks, told.wish.marks);
-  EXPECT_FALSE(record.wish.is_new);
+  EXPECT_EQ(record.wait_request.keyspace, told.wait_request.keyspace);
+  EXPECT_EQ(record.wait_request.type, told.wait_request.type);
+  EXPECT_EQ(record.wait_request.keys, told.wait_request.keys);
+  EXPECT_EQ(record.wait_request.marks, told.wait_request.marks);
+  EXPECT_FALSE(record.wait_request.is_new);
   EXPECT_FALSE(next_wait(in, record).value_or(true));
   // More keys than there are bytes: nothing is made room for.
   std::string beyond;

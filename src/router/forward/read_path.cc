@@ -135,7 +135,7 @@ bool ReadPath::ask_any(ReadSlot& slot) {
   return true;
 }
 
-void ReadPath::settle(ReadSlot& slot, bool answered) {
+void ReadPath::end_attempt(ReadSlot& slot, bool answered) {
   if (slot.asked.is_none()) {
     return;
   }
@@ -184,7 +184,7 @@ void ReadPath::send_to(model::NodeId node, std::vector<ReadSlot*>& slots, base::
     }
     for (std::size_t i = first; i < next; ++i) {
       sent_.at(slots[i]->number) = nullptr;
-      settle(*slots[i], /*answered=*/false);
+      end_attempt(*slots[i], /*answered=*/false);
       slots[i]->redirected = true;
       queue(*slots[i]);
     }
@@ -200,7 +200,7 @@ void ReadPath::give_back(const std::function<bool(const ReadSlot&)>& is_over) {
       continue;
     }
     withdraw(*slot);
-    settle(*slot, /*answered=*/false);
+    end_attempt(*slot, /*answered=*/false);
     slot->redirected = true;
     queue(*slot);
   }
@@ -227,7 +227,7 @@ void ReadPath::on_answer(ReadSlot& slot, const base::Result<base::ByteView>& res
   OSTRAKA_ASSERT(slot.call != nullptr, "a reply for a finished read");
   const bool is_spread = !slot.asked.is_none();
   if (is_spread) [[unlikely]] {
-    settle(slot, results.has_value());
+    end_attempt(slot, results.has_value());
   }
   if (!results.has_value()) {
     if (!may_ask_again(results.error().code)) {
@@ -373,7 +373,7 @@ void ReadPath::restart() {
   for (std::uint64_t n = sent_.end(); n > sent_.base(); --n) {
     ReadSlot* slot = sent_.at(n - 1);
     if (slot != nullptr) {
-      settle(*slot, /*answered=*/true);
+      end_attempt(*slot, /*answered=*/true);
       slot->where = ReadSlot::Where::queued;
       queue_.push_front(slot);
     }
@@ -508,7 +508,7 @@ void ReadPath::release(ReadSlot& slot) {
   slot.where = ReadSlot::Where::free;
   slot.redirected = false;
   if (!slot.asked.is_none()) [[unlikely]] {
-    settle(slot, /*answered=*/true);  // given up by its client
+    end_attempt(slot, /*answered=*/true);  // given up by its client
   }
   free_.push_back(&slot);
 }

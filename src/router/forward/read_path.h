@@ -81,7 +81,7 @@ class ReadPath {
   [[nodiscard]] bool ask_any(ReadSlot& slot);
   void send_routed(base::Instant now);
   void send_to(model::NodeId node, std::vector<ReadSlot*>& slots, base::Instant now);
-  void settle(ReadSlot& slot, bool answered);
+  void end_attempt(ReadSlot& slot, bool answered);
   // Of those that were sent to copies: whom `is_over` says so about is done by the leader.
   void give_back(const std::function<bool(const ReadSlot&)>& is_over);
   // Sessions of clients (read_path_sessions.cc).

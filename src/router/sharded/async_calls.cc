@@ -54,7 +54,7 @@ AsyncCalls::~AsyncCalls() {
   }
 }
 
-void AsyncCalls::ask(ShardRequest question, OnAnswer done) {
+void AsyncCalls::ask(ShardRequest request, OnAnswer done) {
   if (context_.stopped()) {
     soon([then = std::move(done)]() mutable { then(base::fail(base::ErrorCode::shutting_down)); });
     return;
@@ -63,12 +63,12 @@ void AsyncCalls::ask(ShardRequest question, OnAnswer done) {
   asked.owner = this;
   asked.place = std::prev(asked_.end());
   asked.done = std::move(done);
-  asked.command = std::move(question.command);
-  asked.read_only = question.read_only;
-  asked.consistency = question.consistency;
-  asked.deadline = question.deadline;
-  if (question.shard != context_.options.shard) {
-    asked.shard_channel = context_.routers.take_shard_channel(question.shard);
+  asked.command = std::move(request.command);
+  asked.read_only = request.read_only;
+  asked.consistency = request.consistency;
+  asked.deadline = request.deadline;
+  if (request.shard != context_.options.shard) {
+    asked.shard_channel = context_.routers.take_shard_channel(request.shard);
     asked.shard_channel->session->submit(asked);
     return;
   }
@@ -162,12 +162,12 @@ void AsyncCalls::wait_for_lock(const codec::QualifiedKey& key, base::ByteView id
   waiting.owner = this;
   waiting.place = std::prev(waiting_.end());
   waiting.done = std::move(done);
-  waiting.wish = {.keyspace = key.keyspace,
-                  .type = kWaitsForLock,
-                  .keys = {key.key},
-                  .marks = {std::string(id)},
-                  .since = now,
-                  .is_new = false};
+  waiting.wait_request = {.keyspace = key.keyspace,
+                          .type = kWaitsForLock,
+                          .keys = {key.key},
+                          .marks = {std::string(id)},
+                          .since = now,
+                          .is_new = false};
   waiting.wait_timeout = pause_until(now + wait_timeout, [this, &waiting] {
     waiting.wait_timeout.reset();
     end_waiting(waiting, false);
@@ -175,18 +175,18 @@ void AsyncCalls::wait_for_lock(const codec::QualifiedKey& key, base::ByteView id
   waits_.wait(waiting);
 }
 
-void AsyncCalls::end_waiting(Waiting& waiting, bool has_turn) {
+void AsyncCalls::end_waiting(Waiting& waiting, bool is_lock_granted) {
   if (std::exchange(waiting.has_ended, true)) {
     return;
   }
   if (waiting.wait_timeout.has_value()) {
     pauses_.erase(*waiting.wait_timeout);
   }
-  soon([this, place = waiting.place, has_turn] {
+  soon([this, place = waiting.place, is_lock_granted] {
     waits_.leave(*place);
     auto done = std::move(place->done);
     waiting_.erase(place);
-    done(has_turn);
+    done(is_lock_granted);
   });
 }
 

@@ -52,7 +52,7 @@ class AsyncCalls {
   ~AsyncCalls();
 
   // Writes to one shard are done in the order in which they are asked.
-  void ask(ShardRequest question, OnAnswer done);
+  void ask(ShardRequest request, OnAnswer done);
   void soon(port::Closure closure);
   void after(base::Duration pause, port::Closure closure);
   // True: the claim need not wait any longer. False: the patience has run out.
@@ -75,7 +75,7 @@ class AsyncCalls {
   using Pauses = std::multimap<base::Instant, port::Closure>;
 
   void on_answer(Asked& asked, const base::Result<base::ByteView>& results);
-  void end_waiting(Waiting& waiting, bool has_turn);
+  void end_waiting(Waiting& waiting, bool is_lock_granted);
   Pauses::iterator pause_until(base::Instant end, port::Closure closure);
   void end_pauses(base::Instant now);
   void run_ready();

@@ -33,7 +33,7 @@ void ClusterSession::submit(Call& call) {
   }
   held_.push_back(&call);
   if (held_.size() == 1) {
-    look_later();
+    schedule_check();
   }
 }
 
@@ -103,11 +103,11 @@ void ClusterSession::spread(Call& call) {
   call.command = base::Buffer::take(codec::command_of({&script, 1}));
   held_.push_front(&call);
   if (held_.size() == 1) {
-    look_later();
+    schedule_check();
   }
 }
 
-void ClusterSession::look_later() {
+void ClusterSession::schedule_check() {
   if (alive_ == nullptr) {
     alive_ = std::make_shared<ClusterSession*>(this);
   }
@@ -125,7 +125,7 @@ void ClusterSession::pass_held() {
     Call& call = *held_.front();
     const bool is_mixed = mixes_keyspaces(call.command.view());
     if (!may_pass(is_mixed)) {
-      look_later();
+      schedule_check();
       return;
     }
     held_.pop_front();

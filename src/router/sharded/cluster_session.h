@@ -39,7 +39,7 @@ class ClusterSession final : public Session {
   void pass_on(Call& call, bool is_mixed);
   void pass_script(Call& call);
   void spread(Call& call);
-  void look_later();
+  void schedule_check();
   void pass_held();
 
   // Before the session, which ends them.

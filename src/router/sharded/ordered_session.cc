@@ -294,7 +294,7 @@ void OrderedSession::end_run(const std::vector<QueuedCall>& run,
                                 !base::is_retryable(results.error().code);
   if (is_rejected) {
     for (const QueuedCall& member : std::views::reverse(run)) {
-      put_back({.call = member.call, .since = member.since, .goes_alone = true});
+      put_back({.call = member.call, .since = member.since, .is_unbatchable = true});
     }
     return;
   }

@@ -246,27 +246,27 @@ bool ShardedSession::needs_reroute(const base::Result<base::ByteView>& results) 
 void ShardedSession::on_answer(ShardCall& part, const base::Result<base::ByteView>& results) {
   RoutedCall& routed = *part.of;
   const base::Buffer command = std::exchange(part.command, base::Buffer());
-  const bool turned_away = has_lock_conflict(part, results);
-  routed.had_lock_conflict |= turned_away;
-  if (!turned_away) {
+  const bool is_lock_conflict = has_lock_conflict(part, results);
+  routed.had_lock_conflict |= is_lock_conflict;
+  if (!is_lock_conflict) {
     pipelines_.grow_window();
   }
   pipelines_.release(*part.shard_channel);
   const bool has_retries = waiting_ + blocking_calls_ > 0;
-  const bool comes_back =
+  const bool is_requeued =
       needs_reroute(results) || (has_retries && routed.call->read_only && !ending_ &&
                                  may_be_done(results) && has_passed_returned_call(routed));
-  if (has_retries && may_be_done(results) && !comes_back && !turned_away) {
+  if (has_retries && may_be_done(results) && !is_requeued && !is_lock_conflict) {
     mark_overtaken(routed, command.view());
   }
   if (routed.scattered != nullptr) {
-    on_piece(part, results, turned_away || comes_back);
+    on_part_result(part, results, is_lock_conflict || is_requeued);
     return;
   }
   routed.sent = false;
-  if (turned_away) {
+  if (is_lock_conflict) {
     retry_after_conflict(routed);
-  } else if (comes_back) {
+  } else if (is_requeued) {
     requeue(routed);
   } else {
     if (part.consistency.mark != nullptr) [[unlikely]] {
@@ -351,7 +351,7 @@ bool ShardedSession::has_lock_conflict(ShardCall& part,
   } else {
     return routed.call->read_only && waiting_ + blocking_calls_ > 0 && has_overtaken(routed);
   }
-  ++context_.counters.turned_away;
+  ++context_.counters.is_lock_conflict;
   pipelines_.on_refusal(*part.shard_channel);
   return true;
 }

@@ -64,7 +64,8 @@ class ShardedSession {
   [[nodiscard]] base::Status scatter(RoutedCall& routed);
   void send_requests(RoutedCall& routed);
   void block_later_calls(RoutedCall& routed);
-  void on_piece(ShardCall& part, const base::Result<base::ByteView>& results, bool goes_again);
+  void on_part_result(ShardCall& part, const base::Result<base::ByteView>& results,
+                      bool needs_retry);
   void end_round(RoutedCall& routed);
   // Whether the answer does not count, and the call has to go again.
   [[nodiscard]] bool has_lock_conflict(ShardCall& part,

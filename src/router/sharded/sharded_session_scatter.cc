@@ -53,12 +53,12 @@ void ShardedSession::block_later_calls(RoutedCall& routed) {
   }
 }
 
-void ShardedSession::on_piece(ShardCall& part, const base::Result<base::ByteView>& results,
-                              bool goes_again) {
+void ShardedSession::on_part_result(ShardCall& part, const base::Result<base::ByteView>& results,
+                                    bool needs_retry) {
   RoutedCall& routed = *part.of;
   Scattered& scattered = *routed.scattered;
   base::Status status;
-  if (goes_again) {
+  if (needs_retry) {
     scattered.returned = true;
     block_later_calls(routed);
   } else if (!results.has_value()) {

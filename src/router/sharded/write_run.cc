@@ -48,7 +48,7 @@ bool add_to_run(const Call& call, model::KeyspaceId keyspace, RunTotals& totals)
   codec::CommandReader reader(call.command.view());
   for (codec::Operation operation; reader.next(operation).value_or(false);) {
     if (operation.keyspace != keyspace || !can_be_committed(operation) ||
-        codec::is_guard(operation.code) || codec::has_no_key(operation.code) ||
+        codec::is_read_set_check(operation.code) || codec::has_no_key(operation.code) ||
         codec::is_txn_step(operation.code)) {
       return false;
     }
@@ -75,7 +75,7 @@ std::size_t length_of_write_run(SessionServices& services, const std::deque<Queu
   std::size_t length_in_first_shard = 1;
   for (std::size_t i = 0; i < queue.size() && model::is_partitioned(keyspace); ++i) {
     const Call& call = *queue[i].call;
-    if (queue[i].goes_alone || !add_to_run(call, keyspace, totals) ||
+    if (queue[i].is_unbatchable || !add_to_run(call, keyspace, totals) ||
         totals.operations > kRunOperationsMax || totals.bytes > kRunBytesMax ||
         totals.values > values_max || (only_removes && !codec::only_removes(call.command.view()))) {
       break;

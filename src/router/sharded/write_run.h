@@ -16,8 +16,8 @@ namespace ostraka::router {
 
 struct QueuedCall {
   Call* call = nullptr;
-  base::Instant since;      // when it began to wait
-  bool goes_alone = false;  // a run that contained it was rejected
+  base::Instant since;          // when it began to wait
+  bool is_unbatchable = false;  // a run that contained it was rejected
 };
 
 // How many calls at the front of `queue`, which begins with a write, form one run: at least one.

@@ -180,7 +180,7 @@ void Machine::begin_run() {
   log_lines_left = kLogLinesMax;
   registering = nullptr;
   answer_.clear();
-  place_ = {};
+  error_location_ = {};
   ended_ = false;
 }
 
@@ -229,7 +229,7 @@ void Machine::run(lua_State* lua) {
 int Machine::run_protected(lua_State* lua) {
   auto& machine = *static_cast<Machine*>(lua_touserdata(lua, 1));
   lua_settop(lua, 0);
-  lua_pushcfunction(lua, &Machine::note_place);
+  lua_pushcfunction(lua, &Machine::record_error_location);
   if (machine.inspection_ != nullptr) {
     static_cast<void>(machine.push_library(lua, machine.inspected_, machine.inspection_->error));
     return 0;
@@ -333,9 +333,9 @@ bool Machine::push_library(lua_State* lua, base::ByteView text, std::string& err
 }
 
 // Called by Lua where an error was raised: the stack is still there.
-int Machine::note_place(lua_State* lua) {
+int Machine::record_error_location(lua_State* lua) {
   lua_Debug at = {};
-  Place& place = of(lua).place_;
+  ErrorLocation& place = of(lua).error_location_;
   place = {};
   if (lua_getstack(lua, 1, &at) == 0) {
     return 1;
@@ -364,8 +364,9 @@ void Machine::answer_failure(lua_State* lua, int status) {
   }
   text.append(" script: ")
       .append(program_->function.empty() ? program_->digest : program_->function);
-  if (!place_.source.empty()) {
-    text.append(", on " + place_.source + ":" + std::to_string(place_.line) + ".");
+  if (!error_location_.source.empty()) {
+    text.append(", on " + error_location_.source + ":" + std::to_string(error_location_.line) +
+                ".");
   }
   answer_error(text);
 }

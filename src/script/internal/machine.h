@@ -4,7 +4,7 @@
 #pragma once
 
 #include "port/interpreter.h"
-#include "script/internal/compiled.h"
+#include "script/internal/compiled_script_cache.h"
 #include "script/internal/fiber.h"
 #include "script/lua_interpreter.h"
 
@@ -56,7 +56,7 @@ class Machine {
 
  private:
   // Where the script stood when it failed.
-  struct Place {
+  struct ErrorLocation {
     std::string source;
     int line = -1;
   };
@@ -65,7 +65,7 @@ class Machine {
   static void run_scripts(void* self);
   static int run_protected(lua_State* lua);
   static int check_protected(lua_State* lua);
-  static int note_place(lua_State* lua);
+  static int record_error_location(lua_State* lua);
   static void count(lua_State* lua, lua_Debug* event);
 
   void run(lua_State* lua);
@@ -89,10 +89,10 @@ class Machine {
   port::ScriptLibrary* inspection_ = nullptr;  // null: a program runs
   std::vector<port::ScriptFunction> registered_;
   std::string answer_;
-  Place place_;
+  ErrorLocation error_location_;
   bool ended_ = true;
   std::int64_t steps_left_ = 0;
-  CompiledCache compiled_;
+  CompiledScriptCache compiled_;
   std::string digest_;  // here, since a library may pause while it is loaded
   Fiber fiber_;
 };

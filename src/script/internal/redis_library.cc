@@ -16,7 +16,7 @@ constexpr std::size_t kLogLineMax = 1024;
 // What a command costs beside the instructions around it, each of its words, and each of these
 // bytes of words and reply.
 constexpr std::uint32_t kStepsOfCall = 200;
-constexpr std::size_t kStepsOfWord = 100;
+constexpr std::size_t kStepsPerArgument = 100;
 constexpr std::size_t kStepsSpentMax = std::size_t{1} << 30;
 constexpr std::size_t kBytesPerStep = 32;
 // Numbers among the words of one command that are printed in place; Lua prints the others.
@@ -80,7 +80,7 @@ bool call_command(lua_State* lua) {
   }
   std::size_t steps = kStepsOfCall;
   for (const base::ByteView word : machine.words) {
-    steps += kStepsOfWord + (word.size() / kBytesPerStep);
+    steps += kStepsPerArgument + (word.size() / kBytesPerStep);
   }
   while (true) {
     machine.reply.clear();

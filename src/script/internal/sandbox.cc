@@ -130,7 +130,7 @@ int load_string(lua_State* lua) {
 }
 
 // load(function): the pieces are put together first, so that one can see how they begin.
-int load_pieces(lua_State* lua) {
+int load_chunks(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TFUNCTION);
   const char* const name = luaL_optstring(lua, 2, "=(load)");
   luaL_Buffer text;  // of Lua's own: the script may pause in here
@@ -261,7 +261,7 @@ void take_functions(lua_State* lua) {
   lua_setfield(lua, -2, "pairs");
   set_function(lua, "unpack", checked_unpack);
   set_function(lua, "pcall", protected_call);
-  set_function(lua, "load", load_pieces);
+  set_function(lua, "load", load_chunks);
   set_function(lua, "loadstring", load_string);
   set_function(lua, "collectgarbage", collect_garbage);
 }

@@ -79,23 +79,23 @@ void ServiceManager::start_watchdog() {
   alive_ = executor_.make_timer([this] {
     alive_->arm(executor_.now() + watchdog_);
     if (waiting_.empty()) {
-      tell("WATCHDOG=1");
+      notify("WATCHDOG=1");
     }
   });
   alive_->arm(executor_.now() + watchdog_);
 }
 
 void ServiceManager::ready(std::string_view status) {
-  tell(fmt::format("READY=1\nSTATUS={}", status));
+  notify(fmt::format("READY=1\nSTATUS={}", status));
 }
 
 void ServiceManager::reloading() {
-  tell(fmt::format("RELOADING=1\nMONOTONIC_USEC={}", executor_.now().as_nanoseconds() / 1000));
+  notify(fmt::format("RELOADING=1\nMONOTONIC_USEC={}", executor_.now().as_nanoseconds() / 1000));
 }
 
-void ServiceManager::stopping() { tell("STOPPING=1\nSTATUS=stopping"); }
+void ServiceManager::stopping() { notify("STOPPING=1\nSTATUS=stopping"); }
 
-void ServiceManager::tell(std::string message) {
+void ServiceManager::notify(std::string message) {
   if (socket_ < 0) {
     return;
   }

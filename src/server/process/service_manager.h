@@ -34,7 +34,7 @@ class ServiceManager {
  private:
   void open(const std::string& path);
   void start_watchdog();
-  void tell(std::string message);
+  void notify(std::string message);
   void send_waiting();
 
   port::Executor& executor_;

@@ -40,7 +40,7 @@ base::Status Encryption::read_files() {
            .ca_certificates = {.flag = "tls-ca-cert-file", .path = settings_.ca_cert_file}}));
   log_.write(node::LogLevel::info,
              fmt::format("TLS: the certificate in {} is valid until {}", settings_.cert_file,
-                         tls::date_of(credentials_.ends_at())));
+                         tls::date_of(credentials_.expires_at())));
   if (settings_.peers != TlsMode::off && !credentials_.allows_client_auth()) {
     log_.write(
         node::LogLevel::error,
@@ -61,13 +61,14 @@ void Encryption::open(port::Network& plain, std::size_t client_bytes) {
                ? tls::make_mixed_network(executor_, plain, credentials_, options)
                : nullptr;
   };
-  const tls::NetworkOptions of_clients{.verify_clients = settings_.of_clients,
-                                       .handshakes_max = client_bytes / 8 / kHandshakeBytes,
-                                       .log = log};
+  const tls::NetworkOptions client_verification{
+      .verify_clients = settings_.client_verification,
+      .handshakes_max = client_bytes / 8 / kHandshakeBytes,
+      .log = log};
   if (!settings_.redis.empty() || !settings_.http.empty()) {
-    for_clients_ = network_for(TlsMode::on, of_clients);
+    for_clients_ = network_for(TlsMode::on, client_verification);
   }
-  for_redis_cluster_ = network_for(settings_.redis_cluster, of_clients);
+  for_redis_cluster_ = network_for(settings_.redis_cluster, client_verification);
   const tls::NetworkOptions of_nodes{.verify_clients = tls::PeerVerification::of_node,
                                      .verify_servers = tls::PeerVerification::of_node,
                                      .handshake_lane = kLaneOfNodes,
@@ -77,7 +78,7 @@ void Encryption::open(port::Network& plain, std::size_t client_bytes) {
 
 void Encryption::warn_of_expiry() {
   const std::int64_t left =
-      credentials_.ends_at().as_milliseconds() - executor_.wall_now().as_milliseconds();
+      credentials_.expires_at().as_milliseconds() - executor_.wall_now().as_milliseconds();
   if (left <= 0) {
     log_.write(node::LogLevel::error, fmt::format("TLS: the certificate in {} has expired and will "
                                                   "be rejected; replace it and send SIGHUP",
@@ -95,7 +96,7 @@ void Encryption::append_metrics(base::MetricsText& out) const {
   out.gauge({"ostraka_tls_certificate_end_seconds",
              "Expiry time of this node's certificate, in seconds since 1970; +Inf without TLS."},
             settings_.is_enabled()
-                ? static_cast<double>(credentials_.ends_at().as_milliseconds()) / 1000
+                ? static_cast<double>(credentials_.expires_at().as_milliseconds()) / 1000
                 : std::numeric_limits<double>::infinity());
 }
 

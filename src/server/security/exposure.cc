@@ -39,7 +39,7 @@ std::vector<ExposedAddress> exposed_addresses(const Settings& settings) {
     }
   };
   const TlsSettings& tls = settings.tls;
-  const bool checks_clients = tls.of_clients == tls::PeerVerification::required;
+  const bool checks_clients = tls.client_verification == tls::PeerVerification::required;
   add(Service::peers, "peer", settings.peer, tls.peers == TlsMode::on);
   add(Service::redis, "redis", settings.redis, false);
   add(Service::http, "http", settings.http, false);

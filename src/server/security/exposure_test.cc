@@ -18,7 +18,7 @@ constexpr const char* kEverywhere = "0.0.0.0:6379";
 // "refused: …", "warning: …", or empty.
 std::string verdict(Flags flags, const std::string& acl_text) {
   flags.aclfile = "users.acl";
-  const base::Result<Settings> settings = settle(flags);
+  const base::Result<Settings> settings = resolve_flags(flags);
   if (!settings.has_value()) {
     return "refused: " + settings.error().context;
   }

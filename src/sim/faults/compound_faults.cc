@@ -40,7 +40,7 @@ void promote_learners(World& world) {
   later(world, 200, [&world] { promote_learners(world); });
 }
 
-constexpr int kLooksMax = 2000;
+constexpr int kPollsMax = 2000;
 
 // Until the leader of now has committed something behind `last`.
 void crash_when_committed(World& world, const std::string& leader, model::LogIndex last,
@@ -65,7 +65,7 @@ void crash_when_committed(World& world, const std::string& leader, model::LogInd
 void crash_committed(World& world) {
   const std::string leader = world.leader();
   if (const replica::Replica* replica = leading_replica(world); replica != nullptr) {
-    crash_when_committed(world, leader, replica->status().protocol.last_index, kLooksMax);
+    crash_when_committed(world, leader, replica->status().protocol.last_index, kPollsMax);
   }
 }
 

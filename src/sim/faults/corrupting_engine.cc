@@ -19,10 +19,10 @@ bool is_damaged(EngineCorruption& rot, port::Family family, base::ByteView key) 
   return true;
 }
 
-class RottenIterator final : public port::EngineIterator {
+class CorruptingIterator final : public port::EngineIterator {
  public:
-  RottenIterator(std::unique_ptr<port::EngineIterator> iterator, port::Family family,
-                 std::shared_ptr<EngineCorruption> rot)
+  CorruptingIterator(std::unique_ptr<port::EngineIterator> iterator, port::Family family,
+                     std::shared_ptr<EngineCorruption> rot)
       : iterator_(std::move(iterator)), family_(family), rot_(std::move(rot)) {}
   void seek(base::ByteView key) override { iterator_->seek(key); }
   void seek_first() override { iterator_->seek_first(); }
@@ -32,7 +32,9 @@ class RottenIterator final : public port::EngineIterator {
   [[nodiscard]] bool valid() const override { return iterator_->valid() && !stands_on_damage(); }
   [[nodiscard]] base::ByteView key() const override { return iterator_->key(); }
   [[nodiscard]] base::ByteView value() const override { return iterator_->value(); }
-  [[nodiscard]] bool is_gap() const override { return iterator_->is_gap(); }
+  [[nodiscard]] bool is_in_tombstone_run() const override {
+    return iterator_->is_in_tombstone_run();
+  }
   [[nodiscard]] base::Status status() const override {
     if (iterator_->valid() && stands_on_damage()) {
       return base::fail(base::ErrorCode::corruption, kDamage);
@@ -50,9 +52,9 @@ class RottenIterator final : public port::EngineIterator {
   std::shared_ptr<EngineCorruption> rot_;
 };
 
-class RottenEngine final : public port::Engine {
+class CorruptingEngine final : public port::Engine {
  public:
-  RottenEngine(std::unique_ptr<port::Engine> engine, std::shared_ptr<EngineCorruption> rot)
+  CorruptingEngine(std::unique_ptr<port::Engine> engine, std::shared_ptr<EngineCorruption> rot)
       : engine_(std::move(engine)), rot_(std::move(rot)) {
     rot_->found = false;
   }
@@ -73,7 +75,8 @@ class RottenEngine final : public port::Engine {
   std::unique_ptr<port::EngineIterator> iterate(const port::FamilyRange& range,
                                                 const port::EngineSnapshot* snapshot) override {
     choose_damaged_keys();
-    return std::make_unique<RottenIterator>(engine_->iterate(range, snapshot), range.family, rot_);
+    return std::make_unique<CorruptingIterator>(engine_->iterate(range, snapshot), range.family,
+                                                rot_);
   }
   std::unique_ptr<port::EngineSnapshot> snapshot() override { return engine_->snapshot(); }
   void flush(OnFlushed on_flushed) override { engine_->flush(std::move(on_flushed)); }
@@ -106,8 +109,8 @@ class RottenEngine final : public port::Engine {
                            done(std::move(status));
                          });
   }
-  base::Result<port::Verified> verify(const port::EnginePosition& from,
-                                      std::uint64_t bytes_max) override {
+  base::Result<port::VerifyProgress> verify(const port::EnginePosition& from,
+                                            std::uint64_t bytes_max) override {
     if (rot_->spoiled) {
       rot_->found = true;
       return base::fail(base::ErrorCode::corruption, kDamage);
@@ -143,7 +146,7 @@ class RottenEngine final : public port::Engine {
 
 std::unique_ptr<port::Engine> make_corrupting_engine(std::unique_ptr<port::Engine> engine,
                                                      std::shared_ptr<EngineCorruption> rot) {
-  return std::make_unique<RottenEngine>(std::move(engine), std::move(rot));
+  return std::make_unique<CorruptingEngine>(std::move(engine), std::move(rot));
 }
 
 }  // namespace ostraka::sim::internal

@@ -145,7 +145,7 @@ void start_thrice(World& world, const std::string& name) {
 }
 
 // A write that the power cut tore in half: its header is there, its blocks are not.
-void expect_cut(World& world, const std::string& name, const Segment& segment) {
+void expect_truncated(World& world, const std::string& name, const Segment& segment) {
   const std::uint64_t end = segment.end();
   if (end + kSector > segment.bytes.size()) {
     return;
@@ -185,7 +185,7 @@ base::Status damage_log(World& world, const std::string& name, const std::string
   if (!segment || evidenced(*segment) == 0 || evidenced(*segment) > segment->batches.size()) {
     world.start(name);
   } else if (kind == "tail") {
-    expect_cut(world, name, *segment);
+    expect_truncated(world, name, *segment);
   } else if (kind == "zero") {
     expect_kept(world, name, *segment);
   } else {

@@ -60,12 +60,12 @@ class Observer {
   // Whether something happened in any replica since this was asked last.
   [[nodiscard]] bool take_moved() { return std::exchange(moved_, false); }
   // A replica of a shard other than the home shard.
-  struct Piece {
+  struct DataShardReplica {
     model::ShardId shard;
     model::NodeId node;
   };
   // Those in which something happened since this was asked last.
-  [[nodiscard]] std::vector<Piece> take_shards_changed() {
+  [[nodiscard]] std::vector<DataShardReplica> take_shards_changed() {
     return std::exchange(shards_changed_, {});
   }
 
@@ -122,7 +122,7 @@ class Observer {
   std::uint64_t resent_bytes_ = 0;
   model::Term highest_term_;
   bool watches_sent_ = true;
-  std::vector<Piece> shards_changed_;
+  std::vector<DataShardReplica> shards_changed_;
   bool moved_ = false;
 };
 

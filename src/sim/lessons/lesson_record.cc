@@ -25,15 +25,15 @@ std::string key_range_text(const model::ShardBounds& bounds) {
                               : fmt::format("{} ≤ keys < {}", bounds.lower, bounds.upper);
 }
 
-std::string text_of_unfinished(const kv::UnresolvedTxns& unfinished) {
+std::string text_of_unfinished(const kv::UnresolvedTxns& unresolved_txns) {
   std::string text;
-  for (const auto& [name, keys] : unfinished.prepared) {
+  for (const auto& [name, keys] : unresolved_txns.prepared) {
     for (const codec::QualifiedKey& key : keys) {
       text += ", intent on " + key.key;
     }
   }
-  text += unfinished.committed.empty() ? "" : ", record: committed";
-  return text + (unfinished.aborted.empty() ? "" : ", record: aborted");
+  text += unresolved_txns.committed.empty() ? "" : ", record: committed";
+  return text + (unresolved_txns.aborted.empty() ? "" : ", record: aborted");
 }
 
 }  // namespace
@@ -161,8 +161,9 @@ LessonRecord::Shown LessonRecord::shown_of(const std::string& machine) {
     }
     shown[fmt::format("shard {}", shard.value())] =
         bounds.has_value()
-            ? fmt::format("{}, {}{}", role, key_range_text(*bounds),
-                          text_of_unfinished(world_.shard_inspector().unfinished(machine, shard)))
+            ? fmt::format(
+                  "{}, {}{}", role, key_range_text(*bounds),
+                  text_of_unfinished(world_.shard_inspector().unresolved_txns(machine, shard)))
             : "receiving a snapshot";
   }
   return shown;

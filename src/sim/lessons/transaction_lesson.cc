@@ -137,7 +137,7 @@ class PaymentLesson {
     ShardInspector& shard_inspector = stage_.world.shard_inspector();
     const model::ShardId shard = shard_inspector.shard_at(kBankDatabase, key);
     const std::string leader = shard_inspector.leader(shard);
-    return leader.empty() ? kv::UnresolvedTxns() : shard_inspector.unfinished(leader, shard);
+    return leader.empty() ? kv::UnresolvedTxns() : shard_inspector.unresolved_txns(leader, shard);
   }
 
   [[nodiscard]] bool has_to_die() {
@@ -152,7 +152,7 @@ class PaymentLesson {
     for (const std::string key : {"ann", "bob", "cat"}) {
       const model::ShardId shard = stage_.world.shard_inspector().shard_at(kBankDatabase, key);
       if (std::ranges::any_of(stage_.world.names(), [&](const std::string& node) {
-            return !stage_.world.shard_inspector().unfinished(node, shard).prepared.empty();
+            return !stage_.world.shard_inspector().unresolved_txns(node, shard).prepared.empty();
           })) {
         return key + " still has an unresolved write intent";
       }

@@ -26,12 +26,12 @@ void BulkWorkload::start() {
   }
   if (options_.until_ms != 0) {
     world_.scheduler().schedule(base::Instant{} + base::Duration::milliseconds(options_.until_ms),
-                                sim_ports::OwnerId{}, [this] { judge_goodput(); });
+                                sim_ports::OwnerId{}, [this] { check_goodput(); });
   }
 }
 
 // The links are not limited for long any more: from here on the clients take their time.
-void BulkWorkload::judge_goodput() {
+void BulkWorkload::check_goodput() {
   options_.think_ms_max = std::max<std::int64_t>(options_.think_ms_max, 1000);
   if (ok_ < options_.done_min) {
     world_.fail("large values: only " + std::to_string(ok_) + " operations were done");

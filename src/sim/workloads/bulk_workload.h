@@ -47,7 +47,7 @@ class BulkWorkload final : public ClientWorkload {
   void write(std::size_t lane, std::size_t key);
   void read(std::size_t lane, std::size_t key);
   [[nodiscard]] bool is_done(const Reply& reply);
-  void judge_goodput();
+  void check_goodput();
 
   BulkOptions options_;
   std::vector<Lane> lanes_;

@@ -23,7 +23,7 @@ std::vector<std::uint64_t> entries_in(const Reply& reply) {
 
 }  // namespace
 
-GroupWorkload::GroupWorkload(World& world, GroupOptions options)
+ConsumerGroupWorkload::ConsumerGroupWorkload(World& world, GroupOptions options)
     : ClientWorkload(world, "stream"), options_(options) {
   for (std::uint32_t i = 0; i < options_.streams; ++i) {
     auto stream = std::make_unique<Stream>();
@@ -39,14 +39,14 @@ GroupWorkload::GroupWorkload(World& world, GroupOptions options)
   }
 }
 
-void GroupWorkload::start() {
+void ConsumerGroupWorkload::start() {
   for (const auto& stream : streams_) {
     create(*stream);
   }
 }
 
 // Until it is there: a new cluster has no streams before it knows its version.
-void GroupWorkload::create(Stream& stream) {
+void ConsumerGroupWorkload::create(Stream& stream) {
   ++open_;
   stream.producer->send(
       {"XGROUP", "CREATE", stream.key, "g", "$", "MKSTREAM"}, [this, &stream](const Reply& reply) {
@@ -63,7 +63,7 @@ void GroupWorkload::create(Stream& stream) {
       });
 }
 
-void GroupWorkload::add(Stream& stream) {
+void ConsumerGroupWorkload::add(Stream& stream) {
   const std::uint64_t number = ++stream.added;
   ++open_;
   stream.producer->send({"XADD", stream.key, "*", kField, std::to_string(number)},
@@ -78,7 +78,7 @@ void GroupWorkload::add(Stream& stream) {
                         });
 }
 
-void GroupWorkload::take(Stream& stream, Consumer& consumer) {
+void ConsumerGroupWorkload::take(Stream& stream, Consumer& consumer) {
   const bool looks_back = consumer.in_doubt;
   ++open_;
   consumer.client->send(
@@ -88,7 +88,7 @@ void GroupWorkload::take(Stream& stream, Consumer& consumer) {
         --open_;
         const std::vector<std::uint64_t> entries = entries_in(reply);
         if (reply.outcome == Outcome::ok && !entries.empty()) {
-          on_given(stream, consumer.name, entries.front());
+          on_delivered(stream, consumer.name, entries.front());
           acknowledge(stream, consumer, reply.items[1]);
           return;
         }
@@ -98,7 +98,7 @@ void GroupWorkload::take(Stream& stream, Consumer& consumer) {
       });
 }
 
-void GroupWorkload::acknowledge(Stream& stream, Consumer& consumer, const std::string& id) {
+void ConsumerGroupWorkload::acknowledge(Stream& stream, Consumer& consumer, const std::string& id) {
   ++open_;
   consumer.client->send({"XACK", stream.key, "g", id}, [this, &stream, &consumer,
                                                         id](const Reply& reply) {
@@ -112,7 +112,8 @@ void GroupWorkload::acknowledge(Stream& stream, Consumer& consumer, const std::s
   });
 }
 
-void GroupWorkload::on_given(Stream& stream, const std::string& consumer, std::uint64_t entry) {
+void ConsumerGroupWorkload::on_delivered(Stream& stream, const std::string& consumer,
+                                         std::uint64_t entry) {
   ++ok_;
   world_.mark("entry_given");
   const auto [place, is_new] = stream.given.emplace(entry, consumer);
@@ -121,7 +122,7 @@ void GroupWorkload::on_given(Stream& stream, const std::string& consumer, std::u
   }
 }
 
-void GroupWorkload::read_final_state() {
+void ConsumerGroupWorkload::read_final_state() {
   for (const auto& stream : streams_) {
     for (const Consumer& consumer : stream->consumers) {
       read_rest(*stream, consumer.name, "0");
@@ -139,8 +140,8 @@ void GroupWorkload::read_final_state() {
   }
 }
 
-void GroupWorkload::read_rest(Stream& stream, const std::string& consumer,
-                              const std::string& place) {
+void ConsumerGroupWorkload::read_rest(Stream& stream, const std::string& consumer,
+                                      const std::string& place) {
   ++open_;
   stream.producer->send(
       {"XREADGROUP", "GROUP", "g", consumer, "STREAMS", stream.key, place},
@@ -150,18 +151,18 @@ void GroupWorkload::read_rest(Stream& stream, const std::string& consumer,
           world_.fail("the final read of " + stream.key + " got no answer: " + reply.text);
         }
         for (const std::uint64_t entry : entries_in(reply)) {
-          on_given(stream, consumer, entry);
+          on_delivered(stream, consumer, entry);
         }
       });
 }
 
-void GroupWorkload::blame(const Stream& stream, const std::string& what) {
+void ConsumerGroupWorkload::blame(const Stream& stream, const std::string& what) {
   if (verdict_.empty()) {
     verdict_ = "Q2: " + stream.key + " " + what;
   }
 }
 
-void GroupWorkload::judge_stream(const Stream& stream) {
+void ConsumerGroupWorkload::check_stream(const Stream& stream) {
   std::vector<std::uint64_t> entries = stream.entries;
   std::ranges::sort(entries);
   if (const auto twice = std::ranges::adjacent_find(entries); twice != entries.end()) {
@@ -179,9 +180,9 @@ void GroupWorkload::judge_stream(const Stream& stream) {
   }
 }
 
-std::string GroupWorkload::judge() {
+std::string ConsumerGroupWorkload::judge() {
   for (const auto& stream : streams_) {
-    judge_stream(*stream);
+    check_stream(*stream);
   }
   return verdict_;
 }

@@ -21,9 +21,9 @@ struct GroupOptions {
   std::int64_t timeout_ms = 500;
 };
 
-class GroupWorkload final : public ClientWorkload {
+class ConsumerGroupWorkload final : public ClientWorkload {
  public:
-  GroupWorkload(World& world, GroupOptions options);
+  ConsumerGroupWorkload(World& world, GroupOptions options);
   void start() override;
   void read_final_state() override;
   [[nodiscard]] std::string judge() override;
@@ -48,9 +48,9 @@ class GroupWorkload final : public ClientWorkload {
   void add(Stream& stream);
   void take(Stream& stream, Consumer& consumer);
   void acknowledge(Stream& stream, Consumer& consumer, const std::string& id);
-  void on_given(Stream& stream, const std::string& consumer, std::uint64_t entry);
+  void on_delivered(Stream& stream, const std::string& consumer, std::uint64_t entry);
   void read_rest(Stream& stream, const std::string& consumer, const std::string& place);
-  void judge_stream(const Stream& stream);
+  void check_stream(const Stream& stream);
   void blame(const Stream& stream, const std::string& what);
 
   GroupOptions options_;

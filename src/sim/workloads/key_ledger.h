@@ -52,7 +52,7 @@ class KeyLedger {
   [[nodiscard]] bool is_kept_since(Time time) const {
     return flushes_open_ == 0 && flush_ended_ < time;
   }
-  [[nodiscard]] Before begin_look() {
+  [[nodiscard]] Before begin_read() {
     Before before{.at = ++now_, .flushed = flush_began_, .there = {}};
     for (const auto& [key, known] : keys_) {
       if (is_kept_since(known.began)) {

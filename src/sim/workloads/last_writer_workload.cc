@@ -14,7 +14,7 @@ constexpr std::int64_t kBetweenRacesMsMax = 100;
 
 }  // namespace
 
-RaceWorkload::RaceWorkload(World& world, RaceOptions options)
+LastWriterWorkload::LastWriterWorkload(World& world, RaceOptions options)
     : ClientWorkload(world, "race"), options_(options) {
   const std::vector<std::string>& names = world.names();
   const std::size_t others = std::max<std::size_t>(names.size() - 1, 1);
@@ -28,7 +28,7 @@ RaceWorkload::RaceWorkload(World& world, RaceOptions options)
   }
 }
 
-void RaceWorkload::start() {
+void LastWriterWorkload::start() {
   for (std::size_t pair = 0; pair < options_.pairs; ++pair) {
     clients_[2 * pair]->executor().run_at(
         world_.now() + base::Duration::milliseconds(options_.start_ms),
@@ -36,8 +36,8 @@ void RaceWorkload::start() {
   }
 }
 
-void RaceWorkload::ask(std::size_t client, const std::vector<std::string>& command,
-                       Client::OnReply on_reply) {
+void LastWriterWorkload::ask(std::size_t client, const std::vector<std::string>& command,
+                             Client::OnReply on_reply) {
   ++open_;
   clients_[client]->send(command, [this, done = std::move(on_reply)](const Reply& reply) mutable {
     --open_;
@@ -46,7 +46,7 @@ void RaceWorkload::ask(std::size_t client, const std::vector<std::string>& comma
   });
 }
 
-void RaceWorkload::write_first(std::size_t pair) {
+void LastWriterWorkload::write_first(std::size_t pair) {
   after_think_time(*clients_[2 * pair], kBetweenRacesMsMax, [this, pair] {
     const std::string key = unique_key(std::to_string(++keys_));
     ask(2 * pair, {"SET", key, "first"}, [this, pair, key](const Reply& reply) {
@@ -59,8 +59,8 @@ void RaceWorkload::write_first(std::size_t pair) {
   });
 }
 
-void RaceWorkload::write_second(std::size_t pair, const std::string& key,
-                                base::Instant first_answered) {
+void LastWriterWorkload::write_second(std::size_t pair, const std::string& key,
+                                      base::Instant first_answered) {
   after_think_time(*clients_[2 * pair + 1], options_.gap_ms_max, [this, pair, key, first_answered] {
     ask(2 * pair + 1, {"SET", key, "second"},
         [this, pair, key, gap = world_.now() - first_answered,
@@ -73,7 +73,7 @@ void RaceWorkload::write_second(std::size_t pair, const std::string& key,
   });
 }
 
-std::optional<base::Duration> RaceWorkload::window_shown() {
+std::optional<base::Duration> LastWriterWorkload::window_shown() {
   std::optional<base::Duration> narrowest;
   for (const std::string& name : world_.names()) {
     node::Node* const node = world_.machine(name).node();
@@ -91,14 +91,14 @@ std::optional<base::Duration> RaceWorkload::window_shown() {
   return narrowest;
 }
 
-void RaceWorkload::read_final_state() {
+void LastWriterWorkload::read_final_state() {
   ask(0, {"OSTRAKA.CONSISTENCY", "all"}, [](const Reply&) {});
   for (const Race& race : races_) {
-    ask(0, {"GET", race.key}, [this, race](const Reply& reply) { judge_winner(race, reply); });
+    ask(0, {"GET", race.key}, [this, race](const Reply& reply) { check_winner(race, reply); });
   }
 }
 
-void RaceWorkload::judge_winner(const Race& race, const Reply& reply) {
+void LastWriterWorkload::check_winner(const Race& race, const Reply& reply) {
   if (reply.text == "second") {
     return;
   }
@@ -113,7 +113,7 @@ void RaceWorkload::judge_winner(const Race& race, const Reply& reply) {
 }
 
 // The final reads have spoken.
-std::string RaceWorkload::judge() {
+std::string LastWriterWorkload::judge() {
   for (const std::string& name : world_.names()) {
     if (world_.machine(name).node()->leaderless()->status().counters.overwritten != 0) {
       world_.mark("loss_counted");

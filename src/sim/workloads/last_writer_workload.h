@@ -22,9 +22,9 @@ struct RaceOptions {
   std::int64_t gap_ms_max = 1'000;
 };
 
-class RaceWorkload final : public ClientWorkload {
+class LastWriterWorkload final : public ClientWorkload {
  public:
-  RaceWorkload(World& world, RaceOptions options);
+  LastWriterWorkload(World& world, RaceOptions options);
   void start() override;
   void read_final_state() override;
   [[nodiscard]] std::string judge() override;
@@ -42,7 +42,7 @@ class RaceWorkload final : public ClientWorkload {
   void ask(std::size_t client, const std::vector<std::string>& command, Client::OnReply on_reply);
   // The narrowest, of the nodes that claim to have measured all clocks.
   [[nodiscard]] std::optional<base::Duration> window_shown();
-  void judge_winner(const Race& race, const Reply& reply);
+  void check_winner(const Race& race, const Reply& reply);
 
   RaceOptions options_;
   std::vector<std::unique_ptr<Client>> clients_;  // two of each pair

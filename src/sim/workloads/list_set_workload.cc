@@ -58,13 +58,13 @@ void ElementWorkload::next(Client& client) {
       const std::uint64_t element = 1 + prng_.below(key.newest);
       const std::string name = std::to_string(element);
       write(client, key,
-            of_lists() ? Words{"LREM", key.name, "1", name} : Words{"SREM", key.name, name},
+            of_lists() ? Arguments{"LREM", key.name, "1", name} : Arguments{"SREM", key.name, name},
             {.function = ElementFunction::take, .elements = {element}});
     }
   });
 }
 
-void ElementWorkload::write(Client& client, Key& key, const Words& command,
+void ElementWorkload::write(Client& client, Key& key, const Arguments& command,
                             check::ElementOperation operation) {
   operation.call_time = ++events_;
   ++open_;
@@ -95,9 +95,9 @@ void ElementWorkload::write(Client& client, Key& key, const Words& command,
 
 // With the size that the key keeps, as of the same moment.
 void ElementWorkload::read(Client& client, Key& key) {
-  for (const Words& queued :
-       {Words{"MULTI"}, Words{of_lists() ? "LLEN" : "SCARD", key.name},
-        of_lists() ? Words{"LRANGE", key.name, "0", "-1"} : Words{"SMEMBERS", key.name}}) {
+  for (const Arguments& queued :
+       {Arguments{"MULTI"}, Arguments{of_lists() ? "LLEN" : "SCARD", key.name},
+        of_lists() ? Arguments{"LRANGE", key.name, "0", "-1"} : Arguments{"SMEMBERS", key.name}}) {
     client.send(queued, [](const Reply& /*reply*/) {});
   }
   ++open_;
@@ -135,7 +135,7 @@ void ElementWorkload::read_final_state() {
 
 std::string ElementWorkload::judge() {
   for (const Key& key : keys_) {
-    const std::string wrong = check::judge_elements(key.history, options_.container);
+    const std::string wrong = check::check_elements(key.history, options_.container);
     if (!wrong.empty()) {
       return "Q3: " + key.name + " " + wrong;
     }

@@ -37,11 +37,11 @@ class ElementWorkload final : public ClientWorkload {
     std::uint64_t newest = 0;  // elements count from 1
     std::vector<check::ElementOperation> history = {};
   };
-  using Words = std::vector<std::string>;
+  using Arguments = std::vector<std::string>;
 
   [[nodiscard]] bool of_lists() const { return options_.container == check::Container::list; }
   void next(Client& client);
-  void write(Client& client, Key& key, const Words& command, check::ElementOperation operation);
+  void write(Client& client, Key& key, const Arguments& command, check::ElementOperation operation);
   void read(Client& client, Key& key);
 
   ElementOptions options_;

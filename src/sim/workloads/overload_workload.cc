@@ -28,7 +28,7 @@ OverloadWorkload::OverloadWorkload(World& world, OverloadOptions options)
 void OverloadWorkload::start() {
   world_.scheduler().schedule(world_.now() + Duration::milliseconds(options_.start_ms),
                               sim_ports::OwnerId{}, [this] { tick(); });
-  world_.scheduler().schedule(spike_until_, sim_ports::OwnerId{}, [this] { judge_spike(); });
+  world_.scheduler().schedule(spike_until_, sim_ports::OwnerId{}, [this] { check_spike(); });
 }
 
 void OverloadWorkload::tick() {
@@ -87,7 +87,7 @@ void OverloadWorkload::on_reply(Lane& lane, std::uint64_t number, base::Instant 
   }
 }
 
-void OverloadWorkload::judge_spike() {
+void OverloadWorkload::check_spike() {
   if (spike_ok_ < options_.done_min) {
     world_.fail("overload: only " + std::to_string(spike_ok_) + " writes were done in the spike");
   } else if (spike_busy_ == 0) {
@@ -95,7 +95,7 @@ void OverloadWorkload::judge_spike() {
   }
 }
 
-void OverloadWorkload::judge_value(const Lane& lane, const Reply& reply) {
+void OverloadWorkload::check_value(const Lane& lane, const Reply& reply) {
   std::uint64_t number = 0;
   std::from_chars(reply.text.data(), reply.text.data() + reply.text.size(), number);
   if (reply.outcome != Outcome::ok) {
@@ -111,7 +111,7 @@ void OverloadWorkload::read_final_state() {
     ++open_;
     lane.client->send({"GET", lane.key}, [this, &lane](const Reply& reply) {
       --open_;
-      judge_value(lane, reply);
+      check_value(lane, reply);
     });
   }
 }

@@ -49,8 +49,8 @@ class OverloadWorkload final : public ClientWorkload {
   void tick();
   void write(Lane& lane);
   void on_reply(Lane& lane, std::uint64_t number, base::Instant sent, const Reply& reply);
-  void judge_spike();
-  void judge_value(const Lane& lane, const Reply& reply);
+  void check_spike();
+  void check_value(const Lane& lane, const Reply& reply);
 
   OverloadOptions options_;
   std::vector<Lane> lanes_;

@@ -89,7 +89,7 @@ void PipelineWorkload::read_back(std::size_t at, bool final_read) {
     --open_;
     Lane& lane = lanes_[at];
     if (reply.outcome == Outcome::ok) {
-      judge_value(lane, reply.type == '_' ? std::string() : reply.text);
+      check_value(lane, reply.type == '_' ? std::string() : reply.text);
     } else if (final_read) {
       world_.fail("the final read of " + lane.key + " got no answer: " + reply.text);
     }
@@ -102,7 +102,7 @@ void PipelineWorkload::read_back(std::size_t at, bool final_read) {
 
 // Numbers must rise; every acknowledged one must be there. (A number that failed for certain may be
 // missing.)
-void PipelineWorkload::judge_value(const Lane& lane, const std::string& value) {
+void PipelineWorkload::check_value(const Lane& lane, const std::string& value) {
   std::vector<std::uint32_t> numbers;
   std::uint32_t number = 0;
   for (const char c : value) {

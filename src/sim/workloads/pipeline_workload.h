@@ -45,7 +45,7 @@ class PipelineWorkload final : public ClientWorkload {
   void append(std::size_t at);
   void trickle(std::size_t at, std::uint32_t left);
   void read_back(std::size_t at, bool final_read);
-  void judge_value(const Lane& lane, const std::string& value);
+  void check_value(const Lane& lane, const std::string& value);
 
   PipelineOptions options_;
   std::vector<Lane> lanes_;

@@ -120,7 +120,7 @@ void QueueWorkload::blame(const Queue& queue, const std::string& what) {
   }
 }
 
-void QueueWorkload::judge_queue(const Queue& queue) {
+void QueueWorkload::check_queue(const Queue& queue) {
   std::vector<std::uint64_t> all = queue.left;
   if (queue.taken.empty()) {
     all.insert(all.end(), queue.given.begin(), queue.given.end());
@@ -141,7 +141,7 @@ void QueueWorkload::judge_queue(const Queue& queue) {
 
 std::string QueueWorkload::judge() {
   for (const auto& queue : queues_) {
-    judge_queue(*queue);
+    check_queue(*queue);
   }
   return verdict_;
 }

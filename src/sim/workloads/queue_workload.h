@@ -50,7 +50,7 @@ class QueueWorkload final : public ClientWorkload {
   void take(Queue& queue, std::size_t consumer);
   void on_taken(Queue& queue, std::uint64_t element);
   void read(Queue& queue, const std::string& key);
-  void judge_queue(const Queue& queue);
+  void check_queue(const Queue& queue);
   void blame(const Queue& queue, const std::string& what);
 
   QueueOptions options_;

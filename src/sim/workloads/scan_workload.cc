@@ -108,7 +108,7 @@ void ScanWorkload::look(std::size_t at) {
   constexpr std::array kCommands{"SCAN", "KEYS", "DBSIZE", "RANDOMKEY"};
   Lane& lane = lanes_[at];
   begin(lane, kCommands[prng_.below(kCommands.size())]);
-  lane.before = ledger_.begin_look();
+  lane.before = ledger_.begin_read();
   lane.given.clear();
   if (lane.command == "SCAN") {
     scan(at, "0");
@@ -119,10 +119,10 @@ void ScanWorkload::look(std::size_t at) {
     });
   } else if (lane.command == "DBSIZE") {
     ask(at, {"DBSIZE"},
-        [this, at](const Reply& reply) { end(at, judge_count(lanes_[at], reply)); });
+        [this, at](const Reply& reply) { end(at, check_count(lanes_[at], reply)); });
   } else {
     ask(at, {"RANDOMKEY"},
-        [this, at](const Reply& reply) { end(at, judge_drawn(lanes_[at], reply)); });
+        [this, at](const Reply& reply) { end(at, check_drawn(lanes_[at], reply)); });
   }
 }
 
@@ -181,7 +181,7 @@ std::string ScanWorkload::check_scan(const Lane& lane) {
   return missing.empty() ? std::string() : "left out " + *missing.begin();
 }
 
-std::string ScanWorkload::judge_count(const Lane& lane, const Reply& reply) const {
+std::string ScanWorkload::check_count(const Lane& lane, const Reply& reply) const {
   const std::size_t least = ledger_.certain(lane.before).size();
   const std::size_t most = ledger_.possible(lane.before).size();
   const std::size_t count = std::stoull(reply.text);
@@ -190,7 +190,7 @@ std::string ScanWorkload::judge_count(const Lane& lane, const Reply& reply) cons
              : fmt::format("counted {} keys, and there were {} to {}", count, least, most);
 }
 
-std::string ScanWorkload::judge_drawn(const Lane& lane, const Reply& reply) const {
+std::string ScanWorkload::check_drawn(const Lane& lane, const Reply& reply) const {
   if (reply.type == '_') {
     const std::set<std::string> there = ledger_.certain(lane.before);
     return there.empty() ? std::string() : "found no key, and there was " + *there.begin();

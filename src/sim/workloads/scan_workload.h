@@ -60,8 +60,8 @@ class ScanWorkload final : public ClientWorkload {
   // `wrong`: what is wrong with the answer; empty: nothing.
   void end(std::size_t at, const std::string& wrong);
   [[nodiscard]] std::string check_scan(const Lane& lane);
-  [[nodiscard]] std::string judge_count(const Lane& lane, const Reply& reply) const;
-  [[nodiscard]] std::string judge_drawn(const Lane& lane, const Reply& reply) const;
+  [[nodiscard]] std::string check_count(const Lane& lane, const Reply& reply) const;
+  [[nodiscard]] std::string check_drawn(const Lane& lane, const Reply& reply) const;
 
   ScanOptions options_;
   std::vector<Lane> lanes_;

@@ -18,10 +18,10 @@
 #include "sim/workloads/txn/atomic_pair_workload.h"
 #include "sim/workloads/txn/backup_workload.h"
 #include "sim/workloads/txn/bank_workload.h"
-#include "sim/workloads/txn/historical_read_workload.h"
 #include "sim/workloads/txn/lock_conflict_workload.h"
+#include "sim/workloads/txn/mvcc_workload.h"
 #include "sim/workloads/txn/sequential_write_workload.h"
-#include "sim/workloads/txn/timestamp_workload.h"
+#include "sim/workloads/txn/snapshot_workload.h"
 
 #include <algorithm>
 #include <charconv>
@@ -87,7 +87,7 @@ internal::RaceOptions race_options(Parameters& rest) {
 
 std::unique_ptr<Workload> make_of_ring(World& world, const std::string& name, Parameters& rest) {
   if (name == "races") {
-    return std::make_unique<internal::RaceWorkload>(world, race_options(rest));
+    return std::make_unique<internal::LastWriterWorkload>(world, race_options(rest));
   }
   return std::make_unique<internal::CartWorkload>(world, cart_options(rest));
 }
@@ -192,7 +192,7 @@ internal::SessionOptions session_options(Parameters& rest) {
 std::unique_ptr<Workload> make_mvcc_workload(World& world, const std::string& name,
                                              Parameters& rest) {
   if (name == "pasts") {
-    const internal::MvccOptions past{.kept_ms = take_number(rest, "kept_ms", 3'600'000),
+    const internal::MvccOptions past{.retention_ms = take_number(rest, "kept_ms", 3'600'000),
                                      .flush_one_in = take_count(rest, "flush_one_in", 0)};
     return std::make_unique<internal::MvccWorkload>(
         world, spread_options(rest, 4, take_databases(rest)), past);
@@ -207,8 +207,8 @@ std::unique_ptr<Workload> make_mvcc_workload(World& world, const std::string& na
         world, spread_options(rest, 5, take_databases(rest)));
   }
   if (name == "chain") {
-    return std::make_unique<internal::ChainWorkload>(world,
-                                                     spread_options(rest, 5, take_databases(rest)));
+    return std::make_unique<internal::SequentialWriteWorkload>(
+        world, spread_options(rest, 5, take_databases(rest)));
   }
   return nullptr;
 }
@@ -275,7 +275,7 @@ std::unique_ptr<Workload> make_known(World& world, const std::string& name, Para
     options.consumers = take_count(rest, "consumers", options.consumers);
     options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
     options.timeout_ms = take_number(rest, "timeout_ms", options.timeout_ms);
-    return std::make_unique<internal::GroupWorkload>(world, options);
+    return std::make_unique<internal::ConsumerGroupWorkload>(world, options);
   }
   if (name == "bulk") {
     internal::BulkOptions options;

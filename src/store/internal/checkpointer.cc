@@ -25,8 +25,8 @@ constexpr std::size_t kBytesPerMicrosecond = 128;
 // Members get the same entries, so they would flush at the same time, and no quorum could do
 // without a busy one. Their first intervals differ by the golden ratio: evenly, however many.
 constexpr std::uint64_t kStaggerPerMille = 618;
-constexpr Microseconds kLook{1};
-constexpr Microseconds kCompaction{10};
+constexpr WorkMicroseconds kCheckInterval{1};
+constexpr WorkMicroseconds kCompaction{10};
 
 }  // namespace
 
@@ -132,7 +132,7 @@ void Checkpointer::renew_log() {
   });
 }
 
-void Checkpointer::on_kept(model::ShardId shard, model::LogIndex index) {
+void Checkpointer::on_state_stored(model::ShardId shard, model::LogIndex index) {
   if (const auto found = shards_.find(shard); found != shards_.end()) {
     found->second.flushed = index;
     found->second.flushing = index;
@@ -176,7 +176,7 @@ void Checkpointer::work(base::Instant now, const port::EngineStats& stats) {
 
 // Followers catch up between checkpoints; of who sleeps nothing has changed since the last one.
 void Checkpointer::compact_unquiesced() {
-  if (!compacting_.is_under_way()) {
+  if (!compacting_.is_in_progress()) {
     unquiesced_only_ = true;
     compacting_.begin();
   }
@@ -264,17 +264,17 @@ void Checkpointer::begin_flush() {
   writing_out_.begin();
 }
 
-Microseconds Checkpointer::write_out(model::ShardId id, Shard& shard) {
+WorkMicroseconds Checkpointer::write_out(model::ShardId id, Shard& shard) {
   // A replica that has not loaded its state again since the engine was reopened has applied what
   // this flush will not hold.
   replica::Replica* replica = is_loaded() ? context_.find(id) : nullptr;
   if (replica == nullptr) {
     shard.flushing = shard.flushed;
-    return kLook;
+    return kCheckInterval;
   }
   const std::size_t bytes = replica->state_machine().waiting_bytes();
   shard.flushing = replica->write_out();
-  return Microseconds{static_cast<std::size_t>(kLook) + bytes / kBytesPerMicrosecond};
+  return WorkMicroseconds{static_cast<std::size_t>(kCheckInterval) + bytes / kBytesPerMicrosecond};
 }
 
 void Checkpointer::on_written_out() {
@@ -339,10 +339,10 @@ model::LogIndex Checkpointer::history_end(Shard& shard) const {
 // Keeps what the checkpoint does not cover, a margin and some history behind it, and what a live
 // follower or the receiver of a snapshot needs next, within a bound of log bytes for the shard and
 // one for all of them.
-Microseconds Checkpointer::compact(model::ShardId id, Shard& shard) {
+WorkMicroseconds Checkpointer::compact(model::ShardId id, Shard& shard) {
   replica::Replica* replica = context_.find(id);
   if (replica == nullptr || stopped_ || (unquiesced_only_ && replica->quiesced())) {
-    return kLook;
+    return kCheckInterval;
   }
   const Options& options = context_.options();
   const std::uint64_t pinned = context_.environment().log.pinned_bytes(id);
@@ -357,13 +357,13 @@ Microseconds Checkpointer::compact(model::ShardId id, Shard& shard) {
   // A replica whose engine was reopened may have no state at the moment.
   upto = std::min({upto, replica->protocol().trim_limit(), replica->applied()});
   if (upto <= shard.compacted) {
-    return kLook;
+    return kCheckInterval;
   }
   const std::uint64_t pinned_max =
       std::min<std::uint64_t>(options.log_keep_bytes, shard.kept.allowance());
   if (context_.is_damaged() &&
       (pinned <= kSnapshotKeepFactor * pinned_max || context_.engine_replacement().is_running())) {
-    return kLook;  // the snapshot that replaces the state may be older than it
+    return kCheckInterval;  // the snapshot that replaces the state may be older than it
   }
   if (keeps && pinned <= pinned_max) {
     upto = std::min(upto, history_end(shard));
@@ -382,7 +382,7 @@ Microseconds Checkpointer::compact(model::ShardId id, Shard& shard) {
     upto = std::min(upto, *sending);
   }
   if (upto <= shard.compacted) {
-    return kLook;
+    return kCheckInterval;
   }
   shard.compacted = upto;
   replica->compact_log(upto);

@@ -58,7 +58,7 @@ class Checkpointer {
   // A checkpoint now, and nothing of the log is kept behind it.
   void renew_log();
   // The engine holds the state at `index` now, perhaps an earlier one than before.
-  void on_kept(model::ShardId shard, model::LogIndex index);
+  void on_state_stored(model::ShardId shard, model::LogIndex index);
   // All shards load their state from the engine again, and replay their logs from there.
   void reload();
   [[nodiscard]] std::uint64_t completed() const { return completed_; }
@@ -96,12 +96,12 @@ class Checkpointer {
   [[nodiscard]] bool is_due(base::Instant now);
   void begin_flush();
   // Of a flush that has begun: what the shard has applied goes to the engine.
-  Microseconds write_out(model::ShardId id, Shard& shard);
+  WorkMicroseconds write_out(model::ShardId id, Shard& shard);
   void on_written_out();
   void end_limited(const base::Status& status);
   void on_flushed(base::Status status);
   void mark(Shard& shard) const;
-  Microseconds compact(model::ShardId id, Shard& shard);
+  WorkMicroseconds compact(model::ShardId id, Shard& shard);
   void compact_unquiesced();
   // The last index behind which the log holds Options::log_history_bytes.
   [[nodiscard]] model::LogIndex history_end(Shard& shard) const;

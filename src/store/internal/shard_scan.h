@@ -17,13 +17,13 @@ namespace ostraka::store {
 
 // About as long as it took, or as it will. Work of that kind has the same length every time, and a
 // clock would make each run of the simulator another one.
-enum class Microseconds : std::size_t {};
+enum class WorkMicroseconds : std::size_t {};
 
 template <typename Shard>
 class ShardScan {
  public:
   using Shards = std::map<model::ShardId, Shard>;
-  using Visit = std::move_only_function<Microseconds(model::ShardId, Shard&)>;
+  using Visit = std::move_only_function<WorkMicroseconds(model::ShardId, Shard&)>;
   using OnEnd = std::move_only_function<void()>;
 
   // `visit` removes no shard. One that is added meanwhile may be left out.
@@ -39,7 +39,7 @@ class ShardScan {
     next_ = {};
     step();
   }
-  [[nodiscard]] bool is_under_way() const { return !next_.is_none(); }
+  [[nodiscard]] bool is_in_progress() const { return !next_.is_none(); }
   // The rest of it is not done, and its end not told.
   void stop() {
     next_ = {};

@@ -490,7 +490,7 @@ void Store::Impl::on_install_waits(model::ShardId shard, const base::Error& reas
 
 void Store::Impl::on_replaced(model::ShardId shard, model::LogIndex index) {
   quarantine_.on_replaced(shard, index);
-  checkpointer_.on_kept(shard, index);
+  checkpointer_.on_state_stored(shard, index);
 }
 
 base::Status Store::Impl::quarantine(model::ShardId shard, model::LogIndex checked_at,

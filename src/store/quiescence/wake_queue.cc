@@ -54,7 +54,7 @@ void WakeQueue::look() {
     }
   }
   const base::Instant now = context_.environment().executor.now();
-  std::erase_if(woken_, [this, now](const Woken& woken) { return !is_under_way(woken, now); });
+  std::erase_if(woken_, [this, now](const Woken& woken) { return !is_in_progress(woken, now); });
   for (std::size_t i = 0; i < kAtOnce && !waiting_.empty() &&
                           woken_.size() < kConcurrentWakeupsMax && !context_.is_suspended();) {
     const Waiting next = waiting_.front();
@@ -69,7 +69,7 @@ void WakeQueue::look() {
   }
 }
 
-bool WakeQueue::is_under_way(const Woken& woken, base::Instant now) {
+bool WakeQueue::is_in_progress(const Woken& woken, base::Instant now) {
   const replica::Replica* const replica = context_.find(woken.shard);
   return replica != nullptr && !replica->quiesced() && now - woken.at < kTimeout;
 }

@@ -39,7 +39,7 @@ class WakeQueue {
   };
   void arm(base::Instant at);
   void look();
-  [[nodiscard]] bool is_under_way(const Woken& woken, base::Instant now);
+  [[nodiscard]] bool is_in_progress(const Woken& woken, base::Instant now);
   // False: there is no need any more.
   [[nodiscard]] bool wake(const Waiting& next);
 

@@ -54,7 +54,7 @@ base::Result<KeyspaceShardSalvage::Found> KeyspaceShardSalvage::examine(
 
 base::Status KeyspaceShardSalvage::take_log(model::ShardId shard, const kv::AppliedState& applied,
                                             port::RecoveredLog log) {
-  Piece& piece = pieces_[shard];
+  ShardReplica& piece = replicas_[shard];
   const bool is_whole = !log.entries.empty() && log.entries.front().meta.index.prev().is_none();
   if (applied.index.is_none() && !is_whole) {
     piece.waiting_log = std::move(log);
@@ -69,7 +69,7 @@ base::Status KeyspaceShardSalvage::take_log(model::ShardId shard, const kv::Appl
 // Applies as much of one log as possible; true when that changed something. A merge waits until
 // the log of the right shard is applied, since that log holds the freeze.
 base::Result<bool> KeyspaceShardSalvage::advance(model::ShardId shard, bool skips_blocked_merge) {
-  Piece& piece = pieces_.at(shard);
+  ShardReplica& piece = replicas_.at(shard);
   if (!piece.waiting_log.has_value() && piece.unapplied.empty()) {
     return false;
   }
@@ -83,23 +83,24 @@ base::Result<bool> KeyspaceShardSalvage::advance(model::ShardId shard, bool skip
   }
   bool is_blocked = false;
   base::Status looked;
-  const auto look_at = [&](model::ShardId right, model::LogIndex frozen_at) {
-    const auto other = pieces_.find(right);
-    const bool is_behind = other != pieces_.end() && (other->second.waiting_log.has_value() ||
-                                                      !other->second.unapplied.empty());
+  const auto neighbour_state = [&](model::ShardId right, model::LogIndex frozen_at) {
+    const auto other = replicas_.find(right);
+    const bool is_behind = other != replicas_.end() && (other->second.waiting_log.has_value() ||
+                                                        !other->second.unapplied.empty());
     kv::StateMachine neighbour = state_of(right);
     if (auto loaded = neighbour.load(); !loaded.has_value()) {
       looked = std::unexpected(std::move(loaded).error());
-      return LogTailReplay::Right::coming;
+      return LogTailReplay::NeighbourState::coming;
     }
     if (!is_behind && neighbour.freeze().has_value() && neighbour.freeze()->at == frozen_at) {
-      return LogTailReplay::Right::frozen;
+      return LogTailReplay::NeighbourState::frozen;
     }
     is_blocked = !std::exchange(skips_blocked_merge, false);
-    return is_blocked ? LogTailReplay::Right::coming : LogTailReplay::Right::never;
+    return is_blocked ? LogTailReplay::NeighbourState::coming
+                      : LogTailReplay::NeighbourState::never;
   };
   const base::Status applied =
-      LogTailReplay(look_at, [](model::ShardId) {}).apply(state, piece.unapplied);
+      LogTailReplay(neighbour_state, [](model::ShardId) {}).apply(state, piece.unapplied);
   OSTRAKA_TRY(looked);
   if (!is_blocked) {
     OSTRAKA_TRY(applied);
@@ -113,7 +114,7 @@ base::Result<bool> KeyspaceShardSalvage::advance(model::ShardId shard, bool skip
 
 base::Result<bool> KeyspaceShardSalvage::advance_all(bool skips_blocked_merge) {
   bool has_advanced = false;
-  for (const auto& [shard, piece] : pieces_) {
+  for (const auto& [shard, piece] : replicas_) {
     OSTRAKA_ASSIGN(const bool advanced, advance(shard, skips_blocked_merge && !has_advanced));
     has_advanced = has_advanced || advanced;
   }
@@ -143,7 +144,7 @@ base::Status KeyspaceShardSalvage::mark_replicas() {
     OSTRAKA_ASSIGN(const kv::AppliedState applied, state.load());
     if (!is_salvaged(state)) {
       LogTailReplay rest(
-          [](model::ShardId, model::LogIndex) { return LogTailReplay::Right::never; },
+          [](model::ShardId, model::LogIndex) { return LogTailReplay::NeighbourState::never; },
           [](model::ShardId) {});
       OSTRAKA_TRY(rest.apply(state, {configuration_entry({}, applied.index.next(), applied.term)}));
       OSTRAKA_TRY(state.write_out());

@@ -42,7 +42,7 @@ class KeyspaceShardSalvage {
   void carry_out(OnDone on_done);
 
  private:
-  struct Piece {
+  struct ShardReplica {
     // Set while the shard has no state: the split that creates it is in its parent's log.
     std::optional<port::RecoveredLog> waiting_log;
     std::vector<port::LogEntry> unapplied;
@@ -58,7 +58,7 @@ class KeyspaceShardSalvage {
 
   port::Engine& engine_;
   bool keeps_slots_;
-  std::map<model::ShardId, Piece> pieces_;
+  std::map<model::ShardId, ShardReplica> replicas_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

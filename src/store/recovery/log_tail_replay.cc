@@ -36,9 +36,9 @@ base::Status LogTailReplay::apply(kv::StateMachine& state,
 }
 
 base::Status LogTailReplay::prepare_absorb(model::ShardId right, model::LogIndex frozen_at) {
-  const Right found = look_(right, frozen_at);
-  is_void_ = found == Right::never;
-  return found == Right::frozen
+  const NeighbourState found = look_(right, frozen_at);
+  is_void_ = found == NeighbourState::never;
+  return found == NeighbourState::frozen
              ? base::Status()
              : base::fail(base::ErrorCode::busy, "a shard that was merged is not here yet");
 }

@@ -19,13 +19,14 @@ namespace ostraka::store {
 class LogTailReplay final : public kv::ApplyListener {
  public:
   // How the copy here of a shard stands that is to be absorbed.
-  enum class Right : std::uint8_t { frozen, coming, never };
-  using Look = std::function<Right(model::ShardId right, model::LogIndex frozen_at)>;
+  enum class NeighbourState : std::uint8_t { frozen, coming, never };
+  using NeighbourLookup =
+      std::function<NeighbourState(model::ShardId right, model::LogIndex frozen_at)>;
 
   // The keys of `right` now belong to the shard whose log is applied.
   using OnAbsorbed = std::function<void(model::ShardId right)>;
 
-  LogTailReplay(Look look, OnAbsorbed on_absorbed)
+  LogTailReplay(NeighbourLookup look, OnAbsorbed on_absorbed)
       : look_(std::move(look)), on_absorbed_(std::move(on_absorbed)) {}
 
   // May be called again after an error. Errors: busy (another shard's copy is coming, or the engine
@@ -44,7 +45,7 @@ class LogTailReplay final : public kv::ApplyListener {
                                             model::LogIndex frozen_at) override;
   void on_absorbed(model::ShardId right) override { on_absorbed_(right); }
 
-  Look look_;
+  NeighbourLookup look_;
   OnAbsorbed on_absorbed_;
   std::vector<model::ShardId> children_;
   bool is_void_ = false;  // the entry wants a shard that nobody can absorb any more

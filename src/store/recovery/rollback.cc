@@ -12,7 +12,7 @@
 namespace ostraka::store {
 namespace {
 
-constexpr base::Duration kLookInterval = base::Duration::milliseconds(20);
+constexpr base::Duration kCheckInterval = base::Duration::milliseconds(20);
 constexpr base::Duration kCheckpointRetry = base::Duration::seconds(1);
 constexpr base::Duration kSnapshotRequestRetry = base::Duration::seconds(2);
 
@@ -115,7 +115,7 @@ bool Rollback::reload(const std::set<model::ShardId>& pieces) {
     if (replica.applied().is_none() &&
         replica.protocol().status().first_index.prev() > replica::kBootstrapIndex) {
       stateless_.try_emplace(piece);
-      check_after(kLookInterval);
+      check_after(kCheckInterval);
     }
   }
   return true;
@@ -165,7 +165,7 @@ void Rollback::look() {
   }
   finish_deletions();
   if (!stateless_.empty() || !deferred_.empty()) {
-    check_after(kLookInterval);
+    check_after(kCheckInterval);
   }
 }
 

@@ -29,10 +29,10 @@ base::WallTime written_at(const port::LogEntry& entry) {
 }  // namespace
 
 UnsafeRecoveries::UnsafeRecoveries(Context& context, OnChildCreated on_child_created,
-                                   OnOver on_over)
+                                   OnFinished on_finished)
     : context_(context),
       on_child_created_(std::move(on_child_created)),
-      on_over_(std::move(on_over)),
+      on_finished_(std::move(on_finished)),
       timer_(context.environment().executor.make_timer([this] { work(); })),
       alive_(std::make_shared<bool>(true)) {}
 
@@ -171,27 +171,28 @@ kv::StateMachine UnsafeRecoveries::state_of(model::ShardId shard) {
 
 // Of a shard that the log of another one here absorbs. When its group is lost as well, nobody will
 // ever say that its freeze was agreed on; that the other log has the order says it.
-LogTailReplay::Right UnsafeRecoveries::look_at(model::ShardId right, model::LogIndex frozen_at) {
+LogTailReplay::NeighbourState UnsafeRecoveries::neighbour_state(model::ShardId right,
+                                                                model::LogIndex frozen_at) {
   if (const auto own = running_.find(right); own != running_.end()) {
     if (!own->second->is_applied) {
-      return LogTailReplay::Right::coming;
+      return LogTailReplay::NeighbourState::coming;
     }
     kv::StateMachine state = state_of(right);
     const bool is_frozen =
         state.load().has_value() && state.freeze().has_value() && state.freeze()->at == frozen_at;
-    return is_frozen ? LogTailReplay::Right::frozen : LogTailReplay::Right::never;
+    return is_frozen ? LogTailReplay::NeighbourState::frozen : LogTailReplay::NeighbourState::never;
   }
   replica::Replica* copy = context_.find(right);
   if (copy == nullptr) {
-    return LogTailReplay::Right::never;  // it went on as another shard
+    return LogTailReplay::NeighbourState::never;  // it went on as another shard
   }
   if (context_.has_frozen(right, frozen_at)) {
-    return LogTailReplay::Right::frozen;
+    return LogTailReplay::NeighbourState::frozen;
   }
   if (copy->leader().is_none()) {
     static_cast<void>(take(*copy, right));  // else the next time
   }
-  return LogTailReplay::Right::coming;
+  return LogTailReplay::NeighbourState::coming;
 }
 
 // A copy that was to be absorbed goes on by itself only when that will not happen any more.
@@ -211,7 +212,9 @@ base::Status UnsafeRecoveries::apply_and_recover(Running& running) {
     return {};  // only the flush failed before
   }
   LogTailReplay rest(
-      [this](model::ShardId right, model::LogIndex frozen_at) { return look_at(right, frozen_at); },
+      [this](model::ShardId right, model::LogIndex frozen_at) {
+        return neighbour_state(right, frozen_at);
+      },
       [this](model::ShardId right) {
         if (replica::Replica* copy = context_.find(right)) {
           copy->state_machine().relinquish_keys();
@@ -230,7 +233,7 @@ base::Status UnsafeRecoveries::apply_and_recover(Running& running) {
     return state.write_out();
   }
   running.new_shards.push_back(running.successor);
-  return state.succeed(running.successor, running.alone);
+  return state.recover_as(running.successor, running.alone);
 }
 
 void UnsafeRecoveries::hand_over(Running& running) {
@@ -269,7 +272,7 @@ void UnsafeRecoveries::on_flushed(model::ShardId shard, const base::Status& flus
   for (const model::ShardId child : running.new_shards) {
     on_child_created_(shard, child);
   }
-  on_over_(shard);  // whoever deletes the log listens to it from now on
+  on_finished_(shard);  // whoever deletes the log listens to it from now on
   const bool is_merged = running.successor.is_none();
   OnDone done = std::move(running.on_done);
   running_.erase(shard);

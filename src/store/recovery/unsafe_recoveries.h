@@ -35,9 +35,9 @@ class UnsafeRecoveries {
   // `child` has its first state in the engine, durably.
   using OnChildCreated = std::move_only_function<void(model::ShardId shard, model::ShardId child)>;
   // The engine has nothing of `shard` any more; its log can go.
-  using OnOver = std::move_only_function<void(model::ShardId shard)>;
+  using OnFinished = std::move_only_function<void(model::ShardId shard)>;
 
-  UnsafeRecoveries(Context& context, OnChildCreated on_child_created, OnOver on_over);
+  UnsafeRecoveries(Context& context, OnChildCreated on_child_created, OnFinished on_finished);
   ~UnsafeRecoveries();
   UnsafeRecoveries(const UnsafeRecoveries&) = delete;
   UnsafeRecoveries& operator=(const UnsafeRecoveries&) = delete;
@@ -73,7 +73,8 @@ class UnsafeRecoveries {
   void on_read(model::ShardId shard, base::Result<std::vector<port::LogEntry>> found);
   [[nodiscard]] Running* take(replica::Replica& replica, model::ShardId shard);
   [[nodiscard]] kv::StateMachine state_of(model::ShardId shard);
-  [[nodiscard]] LogTailReplay::Right look_at(model::ShardId right, model::LogIndex frozen_at);
+  [[nodiscard]] LogTailReplay::NeighbourState neighbour_state(model::ShardId right,
+                                                              model::LogIndex frozen_at);
   [[nodiscard]] bool awaits_left(const kv::StateMachine& state);
   [[nodiscard]] base::Status apply_and_recover(Running& running);
   void hand_over(Running& running);
@@ -82,7 +83,7 @@ class UnsafeRecoveries {
 
   Context& context_;
   OnChildCreated on_child_created_;
-  OnOver on_over_;
+  OnFinished on_finished_;
   std::map<model::ShardId, std::unique_ptr<Running>> running_;
   std::unique_ptr<port::Timer> timer_;
   std::shared_ptr<bool> alive_;

@@ -1,7 +1,7 @@
 #include "store/repair/engine_replacement.h"
 
 #include "base/assert.h"
-#include "kv/marks.h"
+#include "kv/deleted_replicas.h"
 #include "store/internal/checkpointer.h"
 #include "store/recovery/rollback.h"
 #include "store/snapshot/snapshot_bounds.h"
@@ -316,7 +316,7 @@ void EngineReplacement::on_replaced(const Export& exported) {
   are_external_rows_unreadable_ = false;
   absorbers_ = {};
   for (const auto& [shard, kept] : exported.shards) {
-    context_.checkpoints().on_kept(shard, kept.index);
+    context_.checkpoints().on_state_stored(shard, kept.index);
   }
   for (const auto& [shard, snapshot] : snapshots_) {
     if (!snapshot.finish_install) {

@@ -107,9 +107,9 @@ void Scrubber::on_log_read(const base::Result<std::vector<port::LogEntry>>& read
 void Scrubber::read_engine() {
   struct Job {
     port::EnginePosition from;
-    base::Result<port::Verified> read;
+    base::Result<port::VerifyProgress> read;
   };
-  auto job = std::make_shared<Job>(Job{next_key_, port::Verified{}});
+  auto job = std::make_shared<Job>(Job{next_key_, port::VerifyProgress{}});
   context_.environment().executor.run_blocking(
       context_.options().scrub_lane,
       [job, &engine = context_.environment().engine,
@@ -123,7 +123,7 @@ void Scrubber::read_engine() {
       });
 }
 
-void Scrubber::on_engine_read(const base::Result<port::Verified>& read) {
+void Scrubber::on_engine_read(const base::Result<port::VerifyProgress>& read) {
   if (read.has_value()) {
     count(read->bytes);
     if (!read->next.has_value()) {

@@ -34,7 +34,7 @@ class Scrubber {
   [[nodiscard]] bool read_log();
   void on_log_read(const base::Result<std::vector<port::LogEntry>>& read);
   void read_engine();
-  void on_engine_read(const base::Result<port::Verified>& read);
+  void on_engine_read(const base::Result<port::VerifyProgress>& read);
   void count(std::uint64_t bytes);
 
   Context& context_;

@@ -58,8 +58,9 @@ bool is_absorbed(const kv::StateMachine& state) {
   return state.freeze().has_value() && state.freeze()->absorbed;
 }
 
-Replaced replaced_by(Context& context, model::ShardId shard, const model::ShardBounds& incoming) {
-  Replaced replaced{.ranges = kv::ranges_of(shard, incoming), .merged = {}};
+ReplacedRanges replaced_by(Context& context, model::ShardId shard,
+                           const model::ShardBounds& incoming) {
+  ReplacedRanges replaced{.ranges = kv::ranges_of(shard, incoming), .merged = {}};
   for (const model::ShardId each : context.shards()) {
     const kv::StateMachine& state = context.find(each)->state_machine();
     if (!state.bounds().has_value() || is_absorbed(state) || !overlap(*state.bounds(), incoming)) {

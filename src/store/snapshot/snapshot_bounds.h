@@ -13,14 +13,14 @@
 
 namespace ostraka::store {
 
-struct Replaced {
+struct ReplacedRanges {
   std::vector<port::FamilyRange> ranges;
   // Other copies whose keys the snapshot brings: of shards that were merged meanwhile.
   std::vector<model::ShardId> merged;
 };
 
-[[nodiscard]] Replaced replaced_by(Context& context, model::ShardId shard,
-                                   const model::ShardBounds& incoming);
+[[nodiscard]] ReplacedRanges replaced_by(Context& context, model::ShardId shard,
+                                         const model::ShardBounds& incoming);
 // False when anything of that is newer than the snapshot, or of a shard that still exists.
 [[nodiscard]] bool may_replace(Context& context, model::ShardId shard,
                                const model::ShardBounds& incoming);

@@ -141,11 +141,11 @@ bool SnapshotReceiver::may_install(const Incoming& incoming) const {
 void SnapshotReceiver::prepare(Incoming& incoming) {
   incoming.state = Incoming::State::installing;
   kv::StateMachine& state = context_.find(incoming.shard)->state_machine();
-  state.settle();
+  state.wait_for_write();
   // Of a piece the snapshot says what it holds: the copy here may not know it yet.
-  Replaced replaced = incoming.bounds.has_value()
-                          ? replaced_by(context_, incoming.shard, *incoming.bounds)
-                          : Replaced{.ranges = state.ranges(), .merged = {}};
+  ReplacedRanges replaced = incoming.bounds.has_value()
+                                ? replaced_by(context_, incoming.shard, *incoming.bounds)
+                                : ReplacedRanges{.ranges = state.ranges(), .merged = {}};
   incoming.work->ranges = std::move(replaced.ranges);
   incoming.work->merged = std::move(replaced.merged);
 }

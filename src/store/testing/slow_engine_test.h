@@ -95,8 +95,8 @@ class SlowEngine final : public port::Engine {
           done(std::move(status));
         });
   }
-  base::Result<port::Verified> verify(const port::EnginePosition& from,
-                                      std::uint64_t bytes_max) override {
+  base::Result<port::VerifyProgress> verify(const port::EnginePosition& from,
+                                            std::uint64_t bytes_max) override {
     if (damage_->there) {
       return find_damage();
     }

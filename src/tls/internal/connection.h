@@ -9,8 +9,8 @@
 #include "base/time.h"
 #include "port/network.h"
 #include "tls/credentials.h"
+#include "tls/internal/encryption_batch.h"
 #include "tls/internal/send_queue.h"
-#include "tls/internal/turn_work.h"
 #include "tls/session.h"
 
 #include <cstddef>

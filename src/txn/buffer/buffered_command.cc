@@ -28,10 +28,10 @@ class BufferedCommand : public std::enable_shared_from_this<BufferedCommand> {
         operations_(std::move(operations)),
         done_(std::move(done)) {}
 
-  void evaluate_guards() {
+  void evaluate_checks() {
     std::vector<codec::Operation> guards;
     for (codec::Operation& operation : operations_) {
-      if (codec::is_guard(operation.code)) {
+      if (codec::is_read_set_check(operation.code)) {
         guards.push_back(std::exchange(operation, {.code = codec::OpCode::touch}));
       }
     }
@@ -102,14 +102,16 @@ class BufferedCommand : public std::enable_shared_from_this<BufferedCommand> {
 
 // Before the first look, not before the commit: meanwhile no key of it is held, or can change.
 base::Duration commit_wait_left(const TxnBuffer& buffer, base::ByteView command) {
-  const TxnBuffer::Terms& terms = buffer.terms();
-  const bool is_at_a_time = terms.snapshot != nullptr && terms.snapshot->is_of_client();
-  if (!terms.began.has_value() || is_at_a_time ||
+  const TxnBuffer::TxnOptions& txn_options = buffer.txn_options();
+  const bool is_at_a_time =
+      txn_options.snapshot != nullptr && txn_options.snapshot->has_client_timestamp();
+  if (!txn_options.began.has_value() || is_at_a_time ||
       planted(base::PlantedBug::router_transaction_does_not_wait)) {
     return {};
   }
   const router::ShardedContext& context = buffer.coordinator().context;
-  return *terms.began + router::commit_wait_of(context.map(), command) - context.executor.now();
+  return *txn_options.began + router::commit_wait_of(context.map(), command) -
+         context.executor.now();
 }
 
 }  // namespace
@@ -125,9 +127,9 @@ void execute_in_buffer(const std::shared_ptr<TxnBuffer>& buffer, base::Buffer co
       buffer, std::move(command), std::move(operations).value_or(std::vector<codec::Operation>()),
       std::move(done));
   if (wait > base::Duration()) {
-    buffer->coordinator().async_calls.after(wait, [run] { run->evaluate_guards(); });
+    buffer->coordinator().async_calls.after(wait, [run] { run->evaluate_checks(); });
   } else {
-    run->evaluate_guards();
+    run->evaluate_checks();
   }
 }
 

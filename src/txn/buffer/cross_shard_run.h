@@ -24,9 +24,9 @@ class CrossShardRun : public std::enable_shared_from_this<CrossShardRun> {
   using Results = std::vector<std::string>;  // by operation
   using Then = std::move_only_function<void(CrossShardRun&, const Results&)>;
 
-  CrossShardRun(std::shared_ptr<TxnBuffer> txn_buffer, const codec::Operation& whole,
+  CrossShardRun(std::shared_ptr<TxnBuffer> txn_buffer, const codec::Operation& full_operation,
                 router::OnAnswer done)
-      : operation(whole), txn_buffer_(std::move(txn_buffer)), done_(std::move(done)) {}
+      : operation(full_operation), txn_buffer_(std::move(txn_buffer)), done_(std::move(done)) {}
 
   // In the workspace.
   void perform(const std::vector<codec::Operation>& operations, Then then);

@@ -23,7 +23,7 @@ constexpr base::Duration kBetweenSlices = base::Duration::microseconds(50);
 // SCRIPT KILL is meant for one that hangs, not for those that wait for a shard at that moment.
 constexpr base::Duration kKillableAfter = base::Duration::milliseconds(100);
 // An answer that takes longer was held up. Shorter ones are what an endless script consists of.
-constexpr base::Duration kHeldUpAfter = base::Duration::milliseconds(100);
+constexpr base::Duration kStalledAfter = base::Duration::milliseconds(100);
 
 }  // namespace
 
@@ -50,7 +50,7 @@ class CrossShardScripts::Run final : public port::ScriptState,
       run_ = owner_.context_.options.scripts->begin(script_.keyspace, script_.value, *this);
     }
     const base::Duration time_max = owner_.context_.options.script_time_max;
-    if (!is_killed_ && age() >= time_max && held_up_ >= time_max / 2) {
+    if (!is_killed_ && age() >= time_max && stalled_ >= time_max / 2) {
       const base::Error waited{base::ErrorCode::conflict,
                                "a script waited for shards for too long"};
       txn_buffer_->fail(waited);
@@ -107,7 +107,7 @@ class CrossShardScripts::Run final : public port::ScriptState,
             return;
           }
           const base::Duration waited = self->owner_.context_.executor.now() - self->sent_at_;
-          self->held_up_ = self->held_up_ + (waited >= kHeldUpAfter ? waited : base::Duration());
+          self->stalled_ = self->stalled_ + (waited >= kStalledAfter ? waited : base::Duration());
           self->results_ = *std::move(answer);
           self->is_waiting_ = false;
           if (++self->commands_ % kCommandsOfSlice == 0) {
@@ -120,7 +120,7 @@ class CrossShardScripts::Run final : public port::ScriptState,
 
   void end_slice() {
     ++slices_;
-    owner_.go_on_later(weak_from_this());
+    owner_.resume_later(weak_from_this());
   }
 
   [[nodiscard]] std::optional<base::Error> abort_reason() const {
@@ -158,7 +158,7 @@ class CrossShardScripts::Run final : public port::ScriptState,
   router::OnAnswer done_;
   base::Instant began_;
   base::Instant sent_at_;
-  base::Duration held_up_;
+  base::Duration stalled_;
   base::WallTime log_time_;
   std::int64_t slices_ = 0;
   std::int64_t commands_ = 0;
@@ -215,7 +215,7 @@ void CrossShardScripts::remove(const Run& run) {
   admit();
 }
 
-void CrossShardScripts::go_on_later(std::weak_ptr<Run> run) {
+void CrossShardScripts::resume_later(std::weak_ptr<Run> run) {
   computing_.push_back(std::move(run));
   if (computing_.size() == 1) {
     async_calls_.after(kBetweenSlices, [this] { resume_next(); });

@@ -47,7 +47,7 @@ class CrossShardScripts {
   void admit();
   [[nodiscard]] bool has_capacity_for(std::int64_t since) const;
   void start(std::shared_ptr<Run> run);
-  void go_on_later(std::weak_ptr<Run> run);
+  void resume_later(std::weak_ptr<Run> run);
   void resume_next();
   void remove(const Run& run);
 

@@ -16,26 +16,26 @@ namespace {
 constexpr base::Duration kInteractiveWaitMax =
     base::Duration::milliseconds(2 * codec::kLockLeaseMs);
 
-class OpenTransaction final : public router::Transaction {
+class InteractiveTransaction final : public router::Transaction {
  public:
-  OpenTransaction(Coordinator& coordinator, std::shared_ptr<Snapshot> snapshot)
+  InteractiveTransaction(Coordinator& coordinator, std::shared_ptr<Snapshot> snapshot)
       : txn_buffer_(std::make_shared<TxnBuffer>(
             coordinator, coordinator.begin_attempt({}),
-            TxnBuffer::Terms{.wait_timeout = kInteractiveWaitMax,
-                             .snapshot = std::move(snapshot),
-                             .began = coordinator.context.executor.now()})) {}
-  OpenTransaction(Coordinator& coordinator, const std::shared_ptr<TxnAttempt>& attempt,
-                  std::int64_t since, std::shared_ptr<router::TxnPriority> txn_priority)
+            TxnBuffer::TxnOptions{.wait_timeout = kInteractiveWaitMax,
+                                  .snapshot = std::move(snapshot),
+                                  .began = coordinator.context.executor.now()})) {}
+  InteractiveTransaction(Coordinator& coordinator, const std::shared_ptr<TxnAttempt>& attempt,
+                         std::int64_t since, std::shared_ptr<router::TxnPriority> txn_priority)
       : txn_priority_(std::move(txn_priority)),
         locks_(std::make_shared<KeyLocks>(coordinator, attempt, since)),
         txn_buffer_(std::make_shared<TxnBuffer>(
             coordinator, attempt,
-            TxnBuffer::Terms{.wait_timeout = kInteractiveWaitMax,
-                             .locks = locks_,
-                             .began = coordinator.context.executor.now()})) {}
-  OpenTransaction(const OpenTransaction&) = delete;
-  OpenTransaction& operator=(const OpenTransaction&) = delete;
-  ~OpenTransaction() override {
+            TxnBuffer::TxnOptions{.wait_timeout = kInteractiveWaitMax,
+                                  .locks = locks_,
+                                  .began = coordinator.context.executor.now()})) {}
+  InteractiveTransaction(const InteractiveTransaction&) = delete;
+  InteractiveTransaction& operator=(const InteractiveTransaction&) = delete;
+  ~InteractiveTransaction() override {
     *alive_ = nullptr;
     txn_buffer_->attempt().is_abandoned = true;
     if (locks_ != nullptr) {
@@ -116,21 +116,22 @@ class OpenTransaction final : public router::Transaction {
   const std::shared_ptr<TxnBuffer> txn_buffer_;
   std::deque<Queued> queue_;  // the first one is under way
   // Outlived by the closures of the workspace.
-  const std::shared_ptr<OpenTransaction*> alive_ = std::make_shared<OpenTransaction*>(this);
+  const std::shared_ptr<InteractiveTransaction*> alive_ =
+      std::make_shared<InteractiveTransaction*>(this);
 };
 
 }  // namespace
 
 std::unique_ptr<router::Transaction> begin_interactive_transaction(
     Coordinator& coordinator, std::shared_ptr<Snapshot> snapshot) {
-  return std::make_unique<OpenTransaction>(coordinator, std::move(snapshot));
+  return std::make_unique<InteractiveTransaction>(coordinator, std::move(snapshot));
 }
 
 std::unique_ptr<router::Transaction> begin_pessimistic_transaction(
     Coordinator& coordinator, std::shared_ptr<router::TxnPriority> txn_priority) {
   const std::int64_t since = txn_priority->since.value_or(coordinator.next_priority());
-  return std::make_unique<OpenTransaction>(coordinator, coordinator.begin_attempt({}), since,
-                                           std::move(txn_priority));
+  return std::make_unique<InteractiveTransaction>(coordinator, coordinator.begin_attempt({}), since,
+                                                  std::move(txn_priority));
 }
 
 }  // namespace ostraka::txn

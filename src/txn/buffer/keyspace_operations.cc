@@ -12,21 +12,22 @@ using codec::OpCode;
 
 namespace {
 
-bool allows_keyspace_operation(const TxnBuffer::Terms& terms, const codec::Operation& operation) {
+bool allows_keyspace_operation(const TxnBuffer::TxnOptions& txn_options,
+                               const codec::Operation& operation) {
   if (operation.code == OpCode::flush_keyspace || operation.code == OpCode::swap_keyspaces) {
-    return terms.may_lock_shards;
+    return txn_options.may_lock_shards;
   }
   const bool scans =
       operation.code == OpCode::count || operation.code == OpCode::random_key ||
       (operation.code == OpCode::scan && (operation.flags & codec::kScanWithValues) == 0);
-  return scans && (terms.snapshot != nullptr || terms.may_lock_shards);
+  return scans && (txn_options.snapshot != nullptr || txn_options.may_lock_shards);
 }
 
 }  // namespace
 
 void perform_on_keyspace(const std::shared_ptr<TxnBuffer>& buffer,
                          const codec::Operation& operation, router::OnAnswer done) {
-  if (!allows_keyspace_operation(buffer->terms(), operation)) {
+  if (!allows_keyspace_operation(buffer->txn_options(), operation)) {
     buffer->fail(
         {base::ErrorCode::unsupported, "this transaction has only keys that its commands name"});
   }
@@ -40,7 +41,7 @@ void perform_on_keyspace(const std::shared_ptr<TxnBuffer>& buffer,
         } else if (operation.code != OpCode::flush_keyspace) {
           scan_buffered(held, operation, std::move(then));
         } else {
-          held->empty(operation.keyspace);
+          held->flush_keyspace(operation.keyspace);
           then(std::string(1, static_cast<char>(codec::ValueKind::ok)));
         }
       });

@@ -99,7 +99,7 @@ class BufferedScan : public std::enable_shared_from_this<BufferedScan> {
     while (!counts() && reader.take(value)) {
       keys_.emplace(position_of(value.bytes), value.bytes);
       check.number = static_cast<std::int64_t>(static_cast<std::uint64_t>(check.number) +
-                                               codec::weight_of_key(check, value.bytes));
+                                               codec::key_check_hash(check, value.bytes));
     }
     txn_buffer_->add_range_check(check, counts() ? check.number : page().number);
     merge_own_writes();

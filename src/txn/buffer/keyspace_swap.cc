@@ -94,8 +94,8 @@ class Swap : public std::enable_shared_from_this<Swap> {
                           .value = values_[i]});
       }
     }
-    txn_buffer_->empty(sides_[0]);
-    txn_buffer_->empty(sides_[1]);
+    txn_buffer_->flush_keyspace(sides_[0]);
+    txn_buffer_->flush_keyspace(sides_[1]);
     txn_buffer_->perform(writes, then(&Swap::answer));
   }
 

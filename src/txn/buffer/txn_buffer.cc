@@ -44,11 +44,12 @@ struct TxnBuffer::BufferedRead {
   OnAnswers done;
 };
 
-TxnBuffer::TxnBuffer(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt, Terms terms)
+TxnBuffer::TxnBuffer(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
+                     TxnOptions txn_options)
     : coordinator_(coordinator),
       load_(coordinator.context.load),
       attempt_(std::move(attempt)),
-      terms_(std::move(terms)) {}
+      txn_options_(std::move(txn_options)) {}
 
 TxnBuffer::~TxnBuffer() { load_.bytes -= bytes_; }
 
@@ -64,55 +65,57 @@ void TxnBuffer::add_keys_to(std::set<codec::QualifiedKey>& keys) const {
 }
 
 void TxnBuffer::perform(const std::vector<codec::Operation>& operations, OnAnswers done) {
-  auto look = std::make_shared<BufferedRead>();
-  look->command = codec::command_of(operations);
-  look->done = std::move(done);
-  const base::Status planned = plan(*look);
-  if (const auto keys = unlocked_keys(*look); planned.has_value() && !keys.empty()) {
-    terms_.locks->take(keys, [self = shared_from_this(), look](const base::Status& locked) {
-      self->carry_out(look, locked);
-    });
+  auto read_op = std::make_shared<BufferedRead>();
+  read_op->command = codec::command_of(operations);
+  read_op->done = std::move(done);
+  const base::Status planned = plan(*read_op);
+  if (const auto keys = unlocked_keys(*read_op); planned.has_value() && !keys.empty()) {
+    txn_options_.locks->take(keys,
+                             [self = shared_from_this(), read_op](const base::Status& locked) {
+                               self->execute_read(read_op, locked);
+                             });
   } else {
-    carry_out(std::move(look), planned);
+    execute_read(std::move(read_op), planned);
   }
 }
 
-std::set<codec::QualifiedKey> TxnBuffer::unlocked_keys(const BufferedRead& look) const {
+std::set<codec::QualifiedKey> TxnBuffer::unlocked_keys(const BufferedRead& read_op) const {
   std::set<codec::QualifiedKey> keys;
-  for (const Part& part : look.parts) {
+  for (const Part& part : read_op.parts) {
     // Scripts and functions lie in keyspaces of the system, and their guards are enough.
-    if (terms_.locks != nullptr && part.key->first.keyspace < model::kPartitionedEnd &&
-        !terms_.locks->has(part.key->first)) {
+    if (txn_options_.locks != nullptr && part.key->first.keyspace < model::kPartitionedEnd &&
+        !txn_options_.locks->has(part.key->first)) {
       keys.insert(part.key->first);
     }
   }
   return keys;
 }
 
-void TxnBuffer::carry_out(std::shared_ptr<BufferedRead> look, const base::Status& planned) {
-  look->wait_deadline = coordinator_.context.executor.now() + terms_.wait_timeout;
-  if (planned.has_value() && !look->request.empty()) {
-    send(std::move(look));
+void TxnBuffer::execute_read(std::shared_ptr<BufferedRead> read_op, const base::Status& planned) {
+  read_op->wait_deadline = coordinator_.context.executor.now() + txn_options_.wait_timeout;
+  if (planned.has_value() && !read_op->request.empty()) {
+    send(std::move(read_op));
     return;
   }
-  coordinator_.async_calls.soon([self = shared_from_this(), look, planned] {
+  coordinator_.async_calls.soon([self = shared_from_this(), read_op, planned] {
     std::vector<std::string> none;
-    self->end(*look, planned.has_value() ? self->take(*look, none) : planned);
+    self->end(*read_op, planned.has_value() ? self->take(*read_op, none) : planned);
   });
 }
 
 void TxnBuffer::read_ignoring_own_writes(const std::vector<codec::Operation>& operations,
                                          OnAnswers done) {
-  auto look = std::make_shared<BufferedRead>();
-  look->command = codec::command_of(operations);
-  look->request = codec::operations_of(look->command).value_or(std::vector<codec::Operation>());
-  look->ignores_own_writes = true;
-  look->done = std::move(done);
-  look->wait_deadline = coordinator_.context.executor.now() + terms_.wait_timeout;
-  send(std::move(look));
+  auto read_op = std::make_shared<BufferedRead>();
+  read_op->command = codec::command_of(operations);
+  read_op->request =
+      codec::operations_of(read_op->command).value_or(std::vector<codec::Operation>());
+  read_op->ignores_own_writes = true;
+  read_op->done = std::move(done);
+  read_op->wait_deadline = coordinator_.context.executor.now() + txn_options_.wait_timeout;
+  send(std::move(read_op));
 }
 
-base::Status TxnBuffer::plan(BufferedRead& look) {
+base::Status TxnBuffer::plan(BufferedRead& read_op) {
   router::ShardedContext& context = coordinator_.context;
   if (failure_.has_value()) {
     return std::unexpected(*failure_);
@@ -120,21 +123,21 @@ base::Status TxnBuffer::plan(BufferedRead& look) {
   if (const auto reason = coordinator_.async_calls.abort_reason(attempt_->deadline)) {
     return std::unexpected(*reason);
   }
-  OSTRAKA_ASSIGN(look.operations, codec::operations_of(look.command));
-  look.answers.resize(look.operations.size());
+  OSTRAKA_ASSIGN(read_op.operations, codec::operations_of(read_op.command));
+  read_op.answers.resize(read_op.operations.size());
   std::map<std::pair<model::KeyspaceId, base::ByteView>, std::size_t> part_of;
   std::optional<std::size_t> last;
-  for (std::size_t i = 0; i < look.operations.size(); ++i) {
-    const codec::Operation& operation = look.operations[i];
+  for (std::size_t i = 0; i < read_op.operations.size(); ++i) {
+    const codec::Operation& operation = read_op.operations[i];
     if (codec::is_range_operation(operation.code)) {
       return base::fail(base::ErrorCode::invalid_argument,
                         "an operation without a key among others");
     }
-    codec::ResultWriter answer(look.answers[i]);
+    codec::ResultWriter answer(read_op.answers[i]);
     if (operation.code == OpCode::log_time && !last.has_value()) {
       answer.integer(coordinator_.log_time_ms());
     } else if (operation.code == OpCode::log_time) {  // of the shard of the key before it
-      look.parts[*last].operations.push_back(i);
+      read_op.parts[*last].operations.push_back(i);
     } else if (codec::has_no_key(operation.code)) {
       answer.nil();
     } else {
@@ -146,40 +149,40 @@ base::Status TxnBuffer::plan(BufferedRead& look) {
       if (is_new && has_flushed(operation.keyspace)) {
         add_removal(*key);
       }
-      last =
-          part_of.try_emplace({operation.keyspace, operation.key}, look.parts.size()).first->second;
-      look.parts.resize(std::max(look.parts.size(), *last + 1));
-      look.parts[*last].key = &*key;
-      look.parts[*last].operations.push_back(i);
+      last = part_of.try_emplace({operation.keyspace, operation.key}, read_op.parts.size())
+                 .first->second;
+      read_op.parts.resize(std::max(read_op.parts.size(), *last + 1));
+      read_op.parts[*last].key = &*key;
+      read_op.parts[*last].operations.push_back(i);
     }
   }
   if (context.load.bytes > context.options.node_bytes_max) {
     return base::fail(base::ErrorCode::busy, "open transactions take too much memory");
   }
-  for (Part& part : look.parts) {
-    OSTRAKA_TRY(plan_part(look, part));
+  for (Part& part : read_op.parts) {
+    OSTRAKA_TRY(plan_part(read_op, part));
   }
   return {};
 }
 
-base::Status TxnBuffer::plan_part(BufferedRead& look, Part& part) {
+base::Status TxnBuffer::plan_part(BufferedRead& read_op, Part& part) {
   const auto& [name, key] = *part.key;
   const auto all = [&](auto is) {
     return std::ranges::all_of(part.operations,
-                               [&](std::size_t i) { return is(look.operations[i]); });
+                               [&](std::size_t i) { return is(read_op.operations[i]); });
   };
   if (all(codec::is_blind_write) &&
-      (terms_.snapshot == nullptr || key.observed_version.has_value())) {
+      (txn_options_.snapshot == nullptr || key.observed_version.has_value())) {
     return {};
   }
-  part.requested_at = look.request.size();
+  part.requested_at = read_op.request.size();
   part.is_view = !key.writes.empty() ||
                  !all([](const codec::Operation& each) { return codec::is_read(each.code); });
   if (!part.is_view) {
-    look.request.push_back(
+    read_op.request.push_back(
         {.code = OpCode::key_read_version, .keyspace = name.keyspace, .key = name.key});
     for (const std::size_t i : part.operations) {
-      look.request.push_back(look.operations[i]);
+      read_op.request.push_back(read_op.operations[i]);
     }
     return {};
   }
@@ -197,70 +200,72 @@ base::Status TxnBuffer::plan_part(BufferedRead& look, Part& part) {
   view.add(now);
   const auto earlier = static_cast<std::int64_t>(view.operation_count());
   for (const std::size_t i : part.operations) {
-    view.add(look.operations[i]);
+    view.add(read_op.operations[i]);
   }
-  look.request.push_back({.code = OpCode::view,
-                          .keyspace = name.keyspace,
-                          .number = earlier,
-                          .key = name.key,
-                          .value = look.views.emplace_back(view.take())});
+  read_op.request.push_back({.code = OpCode::view,
+                             .keyspace = name.keyspace,
+                             .number = earlier,
+                             .key = name.key,
+                             .value = read_op.views.emplace_back(view.take())});
   return {};
 }
 
-void TxnBuffer::send(std::shared_ptr<BufferedRead> look) {
+void TxnBuffer::send(std::shared_ptr<BufferedRead> read_op) {
   RoundRequest request{
-      .operations = look->request, .read_only = true, .deadline = attempt_->deadline};
-  if (attempt_->shard_lock_name.has_value()) {
+      .operations = read_op->request, .read_only = true, .deadline = attempt_->deadline};
+  if (attempt_->shard_lock_meta.has_value()) {
     request.first = {.code = OpCode::scan_horizon,
                      .keyspace = request.operations.front().keyspace,
                      .number = std::numeric_limits<std::int64_t>::max(),
                      .value = attempt_->id};
   }
-  auto then = [self = shared_from_this(), look = std::move(look)](RoundOutcome outcome) {
-    self->on_buffered_read(look, std::move(outcome));
+  auto then = [self = shared_from_this(), read_op = std::move(read_op)](RoundOutcome outcome) {
+    self->on_buffered_read(read_op, std::move(outcome));
   };
-  if (terms_.snapshot == nullptr) {
+  if (txn_options_.snapshot == nullptr) {
     run_round(coordinator_, std::move(request), std::move(then));
   } else {
-    terms_.snapshot->read(std::move(request), std::move(then));
+    txn_options_.snapshot->read(std::move(request), std::move(then));
   }
 }
 
 // Who has staged something waits for nobody, so it is soon gone, unless its node is.
-void TxnBuffer::on_buffered_read(const std::shared_ptr<BufferedRead>& look, RoundOutcome outcome) {
-  const base::Instant until = std::min(look->wait_deadline, attempt_->deadline);
+void TxnBuffer::on_buffered_read(const std::shared_ptr<BufferedRead>& read_op,
+                                 RoundOutcome outcome) {
+  const base::Instant until = std::min(read_op->wait_deadline, attempt_->deadline);
   if (outcome.error.has_value()) {
-    end(*look, std::unexpected(not_committed(*outcome.error)));
+    end(*read_op, std::unexpected(not_committed(*outcome.error)));
   } else if (!outcome.refusal.has_value()) {
     timestamps_ += outcome.commands;
-    end(*look, take(*look, outcome.answers));
-  } else if (coordinator_.context.executor.now() + look->pause > until || attempt_->is_abandoned) {
-    end(*look, base::fail(base::ErrorCode::conflict));
+    end(*read_op, take(*read_op, outcome.answers));
+  } else if (coordinator_.context.executor.now() + read_op->pause > until ||
+             attempt_->is_abandoned) {
+    end(*read_op, base::fail(base::ErrorCode::conflict));
   } else {
-    coordinator_.async_calls.after(look->pause,
-                                   [self = shared_from_this(), look] { self->send(look); });
-    look->pause = std::min(look->pause * 2, kRereadsMax);
+    coordinator_.async_calls.after(read_op->pause,
+                                   [self = shared_from_this(), read_op] { self->send(read_op); });
+    read_op->pause = std::min(read_op->pause * 2, kRereadsMax);
   }
 }
 
-base::Status TxnBuffer::take(BufferedRead& look, std::vector<std::string>& results) {
-  if (look.ignores_own_writes) {
-    look.answers = std::move(results);
+base::Status TxnBuffer::take(BufferedRead& read_op, std::vector<std::string>& results) {
+  if (read_op.ignores_own_writes) {
+    read_op.answers = std::move(results);
     return {};
   }
-  for (const Part& part : look.parts) {
+  for (const Part& part : read_op.parts) {
     if (!part.requested_at.has_value()) {
       for (const std::size_t i : part.operations) {
-        add_write(*part.key, look.operations[i], 0);
-        codec::ResultWriter(look.answers[i]).ok();
+        add_write(*part.key, read_op.operations[i], 0);
+        codec::ResultWriter(read_op.answers[i]).ok();
       }
     } else if (part.is_view) {
-      OSTRAKA_TRY(take_view(look, part, results[*part.requested_at]));
+      OSTRAKA_TRY(take_view(read_op, part, results[*part.requested_at]));
     } else {
       std::size_t at = *part.requested_at;
       OSTRAKA_TRY(record_read_version(part.key->second, results[at]));
       for (const std::size_t i : part.operations) {
-        look.answers[i] = std::move(results[++at]);
+        read_op.answers[i] = std::move(results[++at]);
       }
     }
   }
@@ -270,7 +275,7 @@ base::Status TxnBuffer::take(BufferedRead& look, std::vector<std::string>& resul
   return {};
 }
 
-base::Status TxnBuffer::take_view(BufferedRead& look, const Part& part, base::ByteView view) {
+base::Status TxnBuffer::take_view(BufferedRead& read_op, const Part& part, base::ByteView view) {
   codec::ResultReader reader(view);
   codec::ResultValue value;
   if (!reader.take(value) || value.kind != codec::ValueKind::array) {
@@ -283,9 +288,9 @@ base::Status TxnBuffer::take_view(BufferedRead& look, const Part& part, base::By
   OSTRAKA_TRY(codec::ResultReader(time).next(value));
   for (const std::size_t i : part.operations) {
     OSTRAKA_ASSIGN(const base::ByteView answer, codec::take_value(view));
-    look.answers[i] = answer;
-    const codec::Operation& operation = look.operations[i];
-    if (!codec::is_read(operation.code) && !codec::is_guard(operation.code) &&
+    read_op.answers[i] = answer;
+    const codec::Operation& operation = read_op.operations[i];
+    if (!codec::is_read(operation.code) && !codec::is_read_set_check(operation.code) &&
         !codec::sole_failure(answer).has_value()) {
       add_write(*part.key, operation, value.integer);
     }
@@ -302,7 +307,7 @@ base::Status TxnBuffer::record_read_version(Key& key, base::ByteView observed_ve
   if (!key.observed_version.has_value()) {
     key.observed_version = value.integer;
   }
-  if (codec::version_in(*key.observed_version) != codec::version_in(value.integer)) {
+  if (codec::key_version_from(*key.observed_version) != codec::key_version_from(value.integer)) {
     return base::fail(base::ErrorCode::conflict);
   }
   return {};
@@ -329,18 +334,18 @@ void TxnBuffer::add_write(Keys::value_type& key, const codec::Operation& operati
   has_written_ = true;
 }
 
-void TxnBuffer::end(BufferedRead& look, const base::Status& status) {
+void TxnBuffer::end(BufferedRead& read_op, const base::Status& status) {
   if (status.has_value()) {
-    look.done(std::move(look.answers));
+    read_op.done(std::move(read_op.answers));
   } else {
     fail(status.error());
-    look.done(std::unexpected(status.error()));
+    read_op.done(std::unexpected(status.error()));
   }
 }
 
 // Each key begins with its removal from here on, so that a look at it needs nothing else.
-void TxnBuffer::empty(model::KeyspaceId keyspace) {
-  emptied_.insert(keyspace);
+void TxnBuffer::flush_keyspace(model::KeyspaceId keyspace) {
+  flushed_.insert(keyspace);
   has_written_ = true;
   for (Keys::value_type& key : keys_) {
     if (key.first.keyspace == keyspace) {
@@ -353,7 +358,7 @@ void TxnBuffer::empty(model::KeyspaceId keyspace) {
 void TxnBuffer::add_range_check(const codec::Operation& check, std::int64_t records) {
   // The commit walks all of it again, in one entry: more would hold up the home shard.
   constexpr std::int64_t kScannedRecordsMax = 200'000;
-  if (terms_.snapshot != nullptr || model::is_partitioned(check.keyspace)) {
+  if (txn_options_.snapshot != nullptr || model::is_partitioned(check.keyspace)) {
     return;
   }
   hold(scanned_.emplace_back(codec::command_of({&check, 1})).size());
@@ -381,7 +386,7 @@ std::vector<base::ByteView> TxnBuffer::written_in(model::KeyspaceId keyspace) co
 }
 
 void TxnBuffer::shard_lock(std::set<model::KeyspaceId> keyspaces,
-                           std::set<model::KeyspaceId> emptied,
+                           std::set<model::KeyspaceId> flushed,
                            std::move_only_function<void(base::Status)> done) {
   if (keyspaces.empty() || failure_.has_value()) {
     coordinator_.async_calls.soon([then = std::move(done), failure = failure_]() mutable {
@@ -390,7 +395,7 @@ void TxnBuffer::shard_lock(std::set<model::KeyspaceId> keyspaces,
     return;
   }
   keyspace_locks_.take(
-      std::move(keyspaces), std::move(emptied),
+      std::move(keyspaces), std::move(flushed),
       [self = shared_from_this(), then = std::move(done)](const base::Status& locked) mutable {
         if (!locked.has_value()) {
           self->fail(locked.error());
@@ -403,7 +408,7 @@ void TxnBuffer::lock_keyspaces(model::KeyspaceId first, model::KeyspaceId second
                                std::move_only_function<void(base::Status)> done) {
   std::set<model::KeyspaceId> keyspaces;
   for (const model::KeyspaceId each : {first, second}) {
-    if (terms_.may_lock_shards && model::is_partitioned(each) && !keyspace_locks_.has(each)) {
+    if (txn_options_.may_lock_shards && model::is_partitioned(each) && !keyspace_locks_.has(each)) {
       keyspaces.insert(each);
     }
   }

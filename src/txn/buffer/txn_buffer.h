@@ -39,7 +39,7 @@ class TxnBuffer : public std::enable_shared_from_this<TxnBuffer> {
   // Of one key, between which its value is looked at: each look does the earlier ones again.
   static constexpr std::size_t kWritesOfKeyMax = 1000;
 
-  struct Terms {
+  struct TxnOptions {
     // For how long a read waits for writes that another transaction has staged.
     base::Duration wait_timeout;
     // It reads as of that, and only keys that it writes must not have changed.
@@ -52,7 +52,7 @@ class TxnBuffer : public std::enable_shared_from_this<TxnBuffer> {
     std::optional<base::Instant> began = std::nullopt;
   };
 
-  TxnBuffer(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt, Terms terms);
+  TxnBuffer(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt, TxnOptions txn_options);
   TxnBuffer(const TxnBuffer&) = delete;
   TxnBuffer& operator=(const TxnBuffer&) = delete;
   ~TxnBuffer();
@@ -65,7 +65,7 @@ class TxnBuffer : public std::enable_shared_from_this<TxnBuffer> {
   void lock_keyspaces(model::KeyspaceId first, model::KeyspaceId second,
                       std::move_only_function<void(base::Status)> done);
   // Of a keyspace that it has walked over: no key of it counts any more.
-  void empty(model::KeyspaceId keyspace);
+  void flush_keyspace(model::KeyspaceId keyspace);
   // A check_keys for what a walk has seen: the home shard has no seals. `records`: at most so many
   // were looked at.
   void add_range_check(const codec::Operation& check, std::int64_t records);
@@ -76,16 +76,16 @@ class TxnBuffer : public std::enable_shared_from_this<TxnBuffer> {
 
   [[nodiscard]] bool has_written() const { return has_written_; }
   [[nodiscard]] bool has_flushed(model::KeyspaceId keyspace) const {
-    return emptied_.contains(keyspace);
+    return flushed_.contains(keyspace);
   }
   // The views last as long as it does.
   [[nodiscard]] std::vector<base::ByteView> written_in(model::KeyspaceId keyspace) const;
   // All that it has used, or tried to.
   void add_keys_to(std::set<codec::QualifiedKey>& keys) const;
   [[nodiscard]] Coordinator& coordinator() const { return coordinator_; }
-  [[nodiscard]] const Terms& terms() const { return terms_; }
+  [[nodiscard]] const TxnOptions& txn_options() const { return txn_options_; }
   // Null: it takes none.
-  [[nodiscard]] const KeyLocks* locks() const { return terms_.locks.get(); }
+  [[nodiscard]] const KeyLocks* locks() const { return txn_options_.locks.get(); }
   [[nodiscard]] TxnAttempt& attempt() const { return *attempt_; }
 
  private:
@@ -101,20 +101,21 @@ class TxnBuffer : public std::enable_shared_from_this<TxnBuffer> {
   struct BufferedRead;
   struct Part;
 
-  [[nodiscard]] base::Status plan(BufferedRead& look);
-  [[nodiscard]] base::Status plan_part(BufferedRead& look, Part& part);
-  [[nodiscard]] std::set<codec::QualifiedKey> unlocked_keys(const BufferedRead& look) const;
-  void carry_out(std::shared_ptr<BufferedRead> look, const base::Status& planned);
-  void send(std::shared_ptr<BufferedRead> look);
-  void on_buffered_read(const std::shared_ptr<BufferedRead>& look, RoundOutcome outcome);
-  [[nodiscard]] base::Status take(BufferedRead& look, std::vector<std::string>& results);
-  [[nodiscard]] base::Status take_view(BufferedRead& look, const Part& part, base::ByteView view);
+  [[nodiscard]] base::Status plan(BufferedRead& read_op);
+  [[nodiscard]] base::Status plan_part(BufferedRead& read_op, Part& part);
+  [[nodiscard]] std::set<codec::QualifiedKey> unlocked_keys(const BufferedRead& read_op) const;
+  void execute_read(std::shared_ptr<BufferedRead> read_op, const base::Status& planned);
+  void send(std::shared_ptr<BufferedRead> read_op);
+  void on_buffered_read(const std::shared_ptr<BufferedRead>& read_op, RoundOutcome outcome);
+  [[nodiscard]] base::Status take(BufferedRead& read_op, std::vector<std::string>& results);
+  [[nodiscard]] base::Status take_view(BufferedRead& read_op, const Part& part,
+                                       base::ByteView view);
   [[nodiscard]] base::Status record_read_version(Key& key, base::ByteView observed_version);
   void add_write(Keys::value_type& key, const codec::Operation& operation, std::int64_t time_ms);
-  void end(BufferedRead& look, const base::Status& status);
+  void end(BufferedRead& read_op, const base::Status& status);
   void hold(std::size_t bytes);
   void add_removal(Keys::value_type& key);
-  void shard_lock(std::set<model::KeyspaceId> keyspaces, std::set<model::KeyspaceId> emptied,
+  void shard_lock(std::set<model::KeyspaceId> keyspaces, std::set<model::KeyspaceId> flushed,
                   std::move_only_function<void(base::Status)> done);
 
   // txn_buffer_commit.cc
@@ -125,9 +126,9 @@ class TxnBuffer : public std::enable_shared_from_this<TxnBuffer> {
   Coordinator& coordinator_;
   router::RouterLoad& load_;  // for the destructor, which may run after the coordinator's
   const std::shared_ptr<TxnAttempt> attempt_;
-  const Terms terms_;
+  const TxnOptions txn_options_;
   KeyspaceLocks keyspace_locks_{coordinator_, attempt_};
-  std::set<model::KeyspaceId> emptied_;
+  std::set<model::KeyspaceId> flushed_;
   Keys keys_;
   std::vector<std::string> scanned_;  // commands of add_range_check()
   std::int64_t scanned_records_ = 0;

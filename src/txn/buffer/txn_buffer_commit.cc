@@ -19,9 +19,9 @@ void TxnBuffer::commit(std::move_only_function<void(base::Status)> done) {
     then(std::move(status));
   };
   const bool is_unchecked =
-      terms_.snapshot != nullptr || planted(base::PlantedBug::router_reads_unchecked);
+      txn_options_.snapshot != nullptr || planted(base::PlantedBug::router_reads_unchecked);
   if (!failure_.has_value() &&
-      attempt_->shard_lock_name.has_value()) {  // a seal may have been given up
+      attempt_->shard_lock_meta.has_value()) {  // a seal may have been given up
     lock_all_shards([self = shared_from_this(),
                      then = std::move(end)](const base::Status& shard_locks) mutable {
       shard_locks.has_value() ? self->commit_writes(std::move(then)) : then(shard_locks);
@@ -42,14 +42,14 @@ void TxnBuffer::commit(std::move_only_function<void(base::Status)> done) {
 
 // What it stages ends with the seal of its shard: behind a flush there, and by whoever ends that.
 void TxnBuffer::lock_all_shards(std::move_only_function<void(base::Status)> done) {
-  std::set<model::KeyspaceId> keyspaces = emptied_;
+  std::set<model::KeyspaceId> keyspaces = flushed_;
   for (const auto& [name, key] : keys_) {
     if (!keyspace_locks_.has(name.keyspace)) {
       keyspaces.insert(name.keyspace);
     }
   }
   std::erase_if(keyspaces, [](model::KeyspaceId each) { return !model::is_partitioned(each); });
-  shard_lock(std::move(keyspaces), emptied_, std::move(done));
+  shard_lock(std::move(keyspaces), flushed_, std::move(done));
 }
 
 // Each key was as it was read from then until now, so all of them were when the last one was read.
@@ -73,7 +73,7 @@ void TxnBuffer::check_reads(std::move_only_function<void(base::Status)> done) {
                 codec::ResultValue now;
                 const std::int64_t before = key.observed_version.value_or(0);
                 if (!codec::ResultReader(*answer++).take(now) ||
-                    codec::version_in(now.integer) != codec::version_in(before)) {
+                    codec::key_version_from(now.integer) != codec::key_version_from(before)) {
                   then(base::fail(base::ErrorCode::conflict));
                   return;
                 }
@@ -90,7 +90,7 @@ void TxnBuffer::commit_writes(std::move_only_function<void(base::Status)> done) 
   for (const std::string& check : scanned_) {
     static_cast<void>(codec::CommandReader(check).next(operations.emplace_back()));  // made here
   }
-  for (const model::KeyspaceId keyspace : emptied_) {
+  for (const model::KeyspaceId keyspace : flushed_) {
     if (!model::is_partitioned(keyspace)) {
       operations.push_back({.code = OpCode::flush_keyspace, .keyspace = keyspace});
     }
@@ -98,13 +98,14 @@ void TxnBuffer::commit_writes(std::move_only_function<void(base::Status)> done) 
   for (const auto& [name, key] : keys_) {
     codec::Operation step{.code = OpCode::check_version,
                           .keyspace = name.keyspace,
-                          .number = codec::version_in(key.observed_version.value_or(0)),
+                          .number = codec::key_version_from(key.observed_version.value_or(0)),
                           .key = name.key};
-    const bool is_guarded =
+    const bool has_read_set_checks =
         key.writes.empty()
-            ? terms_.snapshot == nullptr && !planted(base::PlantedBug::router_reads_unchecked)
-            : terms_.snapshot == nullptr || !planted(base::PlantedBug::router_snapshot_overwrites);
-    if (key.observed_version.has_value() && is_guarded) {
+            ? txn_options_.snapshot == nullptr && !planted(base::PlantedBug::router_reads_unchecked)
+            : txn_options_.snapshot == nullptr ||
+                  !planted(base::PlantedBug::router_snapshot_overwrites);
+    if (key.observed_version.has_value() && has_read_set_checks) {
       operations.push_back(step);
     }
     bool is_timed = false;
@@ -123,11 +124,11 @@ void TxnBuffer::commit_writes(std::move_only_function<void(base::Status)> done) 
   commit_two_phase(
       coordinator_, attempt_, std::move(operations),
       [self = shared_from_this(),
-       then = std::move(done)](const base::Result<Committed>& outcome) mutable {
+       then = std::move(done)](const base::Result<CommitResult>& outcome) mutable {
         if (!outcome.has_value()) {
           then(std::unexpected(outcome.error()));
         } else {
-          then(outcome->guards_held ? base::Status() : base::fail(base::ErrorCode::conflict));
+          then(outcome->checks_passed ? base::Status() : base::fail(base::ErrorCode::conflict));
         }
       });
 }

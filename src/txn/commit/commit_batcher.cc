@@ -20,7 +20,7 @@ constexpr std::size_t kOpenCommitBatchesMax = 64;
 
 // A guard would speak for the others, and what has no key is about its command as a whole.
 bool uses_only_named_keys(const codec::Operation& operation) {
-  return !codec::is_guard(operation.code) && !codec::has_no_key(operation.code) &&
+  return !codec::is_read_set_check(operation.code) && !codec::has_no_key(operation.code) &&
          !codec::is_range_operation(operation.code);
 }
 
@@ -78,13 +78,13 @@ void CommitBatcher::commit_batch(std::vector<Member> members) {
   }
   commit_parallel_or_two_phase(
       coordinator_, coordinator_.begin_attempt(deadline), std::move(operations),
-      [this, all = std::move(members)](const base::Result<Committed>& outcome) mutable {
+      [this, all = std::move(members)](const base::Result<CommitResult>& outcome) mutable {
         distribute_results(all, outcome);
       });
 }
 
 void CommitBatcher::distribute_results(std::vector<Member>& members,
-                                       const base::Result<Committed>& outcome) {
+                                       const base::Result<CommitResult>& outcome) {
   if (!outcome.has_value()) {
     const base::ErrorCode code = outcome.error().code;
     // What has kept all from being done may be the fault of one.
@@ -98,7 +98,7 @@ void CommitBatcher::distribute_results(std::vector<Member>& members,
   coordinator_.context.counters.transactions += members.size() - 1;
   base::ByteView results = outcome->results;
   for (Member& member : members) {
-    Committed own;
+    CommitResult own;
     for (std::size_t i = 0; i < member.operations->size(); ++i) {
       own.results += take_committed_result(results);
     }

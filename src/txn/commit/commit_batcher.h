@@ -21,11 +21,11 @@ namespace ostraka::txn {
 class Coordinator;
 struct TxnAttempt;
 
-struct Committed {
-  bool guards_held = true;  // else nothing was done
-  std::string results;      // as of one command with these operations
+struct CommitResult {
+  bool checks_passed = true;  // else nothing was done
+  std::string results;        // as of one command with these operations
 };
-using OnCommitted = std::move_only_function<void(base::Result<Committed>)>;
+using OnCommitted = std::move_only_function<void(base::Result<CommitResult>)>;
 
 class CommitBatcher {
  public:
@@ -51,7 +51,7 @@ class CommitBatcher {
 
   void commit_alone(Member member);
   void commit_batch(std::vector<Member> members);
-  void distribute_results(std::vector<Member>& members, const base::Result<Committed>& outcome);
+  void distribute_results(std::vector<Member>& members, const base::Result<CommitResult>& outcome);
 
   Coordinator& coordinator_;
   std::vector<CommitBatch> open_;  // of this turn

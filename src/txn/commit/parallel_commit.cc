@@ -99,7 +99,7 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
           .keyspace = name_.primary_key.keyspace,
           .name = name,
           .all_keys = key_list_,
-          .extra_lease_ms = attempt_->more_lease_ms + lease_for_size_ms(operations)};
+          .extra_lease_ms = attempt_->extra_lease_ms + lease_for_size_ms(operations)};
       codec::CommandBuilder command;
       command.add(step.encode());
       for (const std::size_t i : parts_[part].operations) {
@@ -136,9 +136,9 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
   }
 
   // A guard that does not hold ends the command; a claim only puts it off.
-  void record_lock_conflict(base::Result<Committed> outcome) {
+  void record_lock_conflict(base::Result<CommitResult> outcome) {
     if (!refusal_.has_value()) {
-      release();  // at once: another shard may take long to answer
+      resolve();  // at once: another shard may take long to answer
     }
     if (!refusal_.has_value() || outcome.has_value()) {
       refusal_ = std::move(outcome);
@@ -155,14 +155,14 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
                    timestamps_.parallel_commit_timestamp()) {
       commit(*timestamp);
     } else {
-      release();
+      resolve();
       done_(base::fail(base::ErrorCode::conflict));
     }
   }
 
   // The releases leave before the answer: the client's next write comes behind them in each log.
   void commit(codec::Timestamp timestamp) {
-    OSTRAKA_ASSERT(open_ == 0 && !is_released_,
+    OSTRAKA_ASSERT(open_ == 0 && !is_resolved_,
                    "a transaction commits only when every shard has prepared");
     ++coordinator_.context.counters.transactions;
     coordinator_.finish(name_, std::move(keys_), timestamp);
@@ -173,7 +173,7 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
         by_operation[i] = take_committed_result(results);
       }
     }
-    Committed committed;
+    CommitResult committed;
     for (const base::ByteView result : by_operation) {
       OSTRAKA_ASSERT(!result.empty(), "every operation was prepared in some shard");
       committed.results += result;
@@ -182,10 +182,10 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
   }
 
   // Aborts it. Whoever asks the witnesses comes to the same end.
-  void release() {
-    OSTRAKA_ASSERT(!is_released_, "a transaction is aborted once");
-    is_released_ = true;
-    coordinator_.release(attempt_->id, std::move(keys_), {});
+  void resolve() {
+    OSTRAKA_ASSERT(!is_resolved_, "a transaction is aborted once");
+    is_resolved_ = true;
+    coordinator_.resolve(attempt_->id, std::move(keys_), {});
   }
 
   Coordinator& coordinator_;
@@ -198,10 +198,10 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
   std::vector<std::string> answers_;  // by part
   std::size_t open_;
   std::size_t operation_count_ = 0;
-  bool is_released_ = false;
+  bool is_resolved_ = false;
   PrepareTimestamps timestamps_;
-  std::optional<base::Result<Committed>> refusal_;  // of a part that will never be staged
-  std::optional<base::Error> ambiguous_error_;      // whether one is
+  std::optional<base::Result<CommitResult>> refusal_;  // of a part that will never be staged
+  std::optional<base::Error> ambiguous_error_;         // whether one is
 };
 
 }  // namespace

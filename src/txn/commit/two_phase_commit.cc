@@ -36,8 +36,8 @@ class TwoPhaseCommit : public std::enable_shared_from_this<TwoPhaseCommit> {
         attempt_(std::move(attempt)),
         operations_(std::move(operations)),
         done_(std::move(done)),
-        name_(attempt_->shard_lock_name.has_value()
-                  ? *attempt_->shard_lock_name
+        name_(attempt_->shard_lock_meta.has_value()
+                  ? *attempt_->shard_lock_meta
                   : codec::TxnMeta{.id = attempt_->id,
                                    .primary_key = primary_key_of(operations_),
                                    .expiry_ms = coordinator.commit_deadline_ms()}),
@@ -95,7 +95,7 @@ class TwoPhaseCommit : public std::enable_shared_from_this<TwoPhaseCommit> {
     const codec::PrepareStep step{
         .keyspace = operations_[part.front()].keyspace,
         .name = encoded_txn_meta_,
-        .extra_lease_ms = attempt_->more_lease_ms + lease_for_size_ms(operations_),
+        .extra_lease_ms = attempt_->extra_lease_ms + lease_for_size_ms(operations_),
         .results_were_seen = attempt_->has_returned_results};
     RoundRequest request{.first = step.encode(), .deadline = attempt_->deadline};
     request.operations.reserve(part.size());
@@ -187,7 +187,7 @@ class TwoPhaseCommit : public std::enable_shared_from_this<TwoPhaseCommit> {
     for (const std::size_t i : left_) {
       answers_[i] = take_committed_result(results);
     }
-    Committed committed;
+    CommitResult committed;
     for (const std::string& answer : answers_) {
       OSTRAKA_ASSERT(!answer.empty(), "every operation was prepared or committed");
       committed.results += answer;
@@ -200,7 +200,7 @@ class TwoPhaseCommit : public std::enable_shared_from_this<TwoPhaseCommit> {
   }
 
   // No commit of it is on its way, and none will be: that needs no record.
-  void abort(base::Result<Committed> outcome) {
+  void abort(base::Result<CommitResult> outcome) {
     end_once();
     attempt_->locked.merge(prepared_);
     coordinator_.release_locks(*attempt_);
@@ -250,17 +250,17 @@ std::int64_t lease_for_size_ms(const std::vector<codec::Operation>& operations) 
   return static_cast<std::int64_t>(bytes / kBytesPerMs);
 }
 
-base::Result<Committed> outcome_of_rejection(Coordinator& coordinator, TxnAttempt& attempt,
-                                             const std::string& results) {
+base::Result<CommitResult> outcome_of_rejection(Coordinator& coordinator, TxnAttempt& attempt,
+                                                const std::string& results) {
   const std::optional<codec::ResultValue> failure = codec::sole_failure(results);
   if (!failure.has_value()) {
-    return Committed{.guards_held = false, .results = results};
+    return CommitResult{.checks_passed = false, .results = results};
   }
   const auto is = [&failure](codec::Failure kind) {
     return failure->integer == static_cast<std::int64_t>(kind);
   };
   if (is(codec::Failure::too_late)) {
-    attempt.more_lease_ms += codec::kLockLeaseMs;  // its shards may be that slow each time
+    attempt.extra_lease_ms += codec::kLockLeaseMs;  // its shards may be that slow each time
     coordinator.note_log_time(base::Reader(failure->bytes).i64());
   }
   if (is(codec::Failure::too_late) || is(codec::Failure::locked)) {

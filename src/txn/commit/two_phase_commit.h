@@ -56,9 +56,9 @@ void commit_two_phase(Coordinator& coordinator, std::shared_ptr<TxnAttempt> atte
 [[nodiscard]] std::int64_t lease_for_size_ms(const std::vector<codec::Operation>& operations);
 
 // Of an attempt whose stage or commit a shard has refused with these results.
-[[nodiscard]] base::Result<Committed> outcome_of_rejection(Coordinator& coordinator,
-                                                           TxnAttempt& attempt,
-                                                           const std::string& results);
+[[nodiscard]] base::Result<CommitResult> outcome_of_rejection(Coordinator& coordinator,
+                                                              TxnAttempt& attempt,
+                                                              const std::string& results);
 
 // Of a step before the commit: whatever became of that, the transaction was not done.
 [[nodiscard]] base::Error not_committed(const base::Error& error);

@@ -19,7 +19,7 @@ class KeyspaceFlush : public std::enable_shared_from_this<KeyspaceFlush> {
         attempt_(std::move(attempt)),
         flushes_(std::move(flushes)),
         done_(std::move(done)),
-        name_(make_shard_lock_name(coordinator, *attempt_)) {}
+        name_(make_shard_lock_meta(coordinator, *attempt_)) {}
 
   void start() {
     ShardLockRequest request{.name = name_, .keyspaces = {}, .deadline = attempt_->deadline};
@@ -28,7 +28,7 @@ class KeyspaceFlush : public std::enable_shared_from_this<KeyspaceFlush> {
         request.keyspaces.insert(flush.keyspace);
       }
     }
-    request.emptied = request.keyspaces;
+    request.flushed = request.keyspaces;
     lock_keyspaces(coordinator_, attempt_, std::move(request),
                    [self = shared_from_this()](base::Result<LockedShards> shard_locks) {
                      if (shard_locks.has_value()) {
@@ -86,7 +86,7 @@ class KeyspaceFlush : public std::enable_shared_from_this<KeyspaceFlush> {
   }
 
   void abort(const base::Error& error) {
-    coordinator_.release(name_, shard_locks_.shards, {});
+    coordinator_.resolve(name_, shard_locks_.shards, {});
     done_(std::unexpected(error));
   }
 

@@ -6,14 +6,14 @@ namespace ostraka::txn {
 
 void KeyspaceLocks::take(std::set<model::KeyspaceId> keyspaces, std::set<model::KeyspaceId> flushed,
                          std::move_only_function<void(base::Status)> done) {
-  if (!attempt_->shard_lock_name.has_value()) {
-    attempt_->shard_lock_name = make_shard_lock_name(coordinator_, *attempt_);
+  if (!attempt_->shard_lock_meta.has_value()) {
+    attempt_->shard_lock_meta = make_shard_lock_meta(coordinator_, *attempt_);
   }
   keyspaces_.insert(keyspaces.begin(), keyspaces.end());
   lock_keyspaces(coordinator_, attempt_,
-                 {.name = *attempt_->shard_lock_name,
+                 {.name = *attempt_->shard_lock_meta,
                   .keyspaces = std::move(keyspaces),
-                  .emptied = std::move(flushed),
+                  .flushed = std::move(flushed),
                   .deadline = attempt_->deadline},
                  [attempt = attempt_,
                   then = std::move(done)](const base::Result<LockedShards>& shard_locks) mutable {

@@ -80,8 +80,8 @@ class LockAcquisition : public std::enable_shared_from_this<LockAcquisition> {
     } else {
       coordinator_.async_calls.wait_for_lock(keys_[waits_for_.back()], attempt_->id,
                                              std::min(renew_at_, requester_.waits_until) - now,
-                                             [self = shared_from_this()](bool has_turn) {
-                                               if (has_turn) {
+                                             [self = shared_from_this()](bool is_lock_granted) {
+                                               if (is_lock_granted) {
                                                  self->waits_for_.pop_back();
                                                }
                                                self->proceed();
@@ -103,12 +103,12 @@ class LockAcquisition : public std::enable_shared_from_this<LockAcquisition> {
 void lock_keys(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
                const std::set<codec::QualifiedKey>& keys, LockRequester requester,
                std::move_only_function<void(base::Status)> done) {
-  std::vector<codec::QualifiedKey> of_pieces;
-  std::ranges::copy_if(keys, std::back_inserter(of_pieces), [](const codec::QualifiedKey& key) {
+  std::vector<codec::QualifiedKey> sharded_keys;
+  std::ranges::copy_if(keys, std::back_inserter(sharded_keys), [](const codec::QualifiedKey& key) {
     return model::is_partitioned(key.keyspace);
   });
-  attempt->locked.insert(of_pieces.begin(), of_pieces.end());
-  std::make_shared<LockAcquisition>(coordinator, std::move(attempt), std::move(of_pieces),
+  attempt->locked.insert(sharded_keys.begin(), sharded_keys.end());
+  std::make_shared<LockAcquisition>(coordinator, std::move(attempt), std::move(sharded_keys),
                                     requester, std::move(done))
       ->ask();
 }

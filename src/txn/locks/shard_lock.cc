@@ -50,7 +50,7 @@ class ShardLockAcquisition : public std::enable_shared_from_this<ShardLockAcquis
       const codec::LockShardStep step{.keyspace = kept.keyspace,
                                       .position = kept.key,
                                       .name = encoded_txn_meta_,
-                                      .flushes = request_.emptied.contains(kept.keyspace)};
+                                      .flushes = request_.flushed.contains(kept.keyspace)};
       request.operations.push_back(step.encode());
     }
     run_round(coordinator_, std::move(request),
@@ -131,7 +131,7 @@ class ShardLockAcquisition : public std::enable_shared_from_this<ShardLockAcquis
   }
 
   void abort(const base::Error& error) {
-    coordinator_.release(request_.name, {asked_.begin(), asked_.end()}, {});
+    coordinator_.resolve(request_.name, {asked_.begin(), asked_.end()}, {});
     done_(std::unexpected(error));
   }
 
@@ -152,7 +152,7 @@ class ShardLockAcquisition : public std::enable_shared_from_this<ShardLockAcquis
 
 }  // namespace
 
-codec::TxnMeta make_shard_lock_name(Coordinator& coordinator, const TxnAttempt& attempt) {
+codec::TxnMeta make_shard_lock_meta(Coordinator& coordinator, const TxnAttempt& attempt) {
   return {.id = attempt.id,
           .primary_key = {.keyspace = model::KeyspaceId(1), .key = {}},
           .expiry_ms = coordinator.commit_deadline_ms(),

@@ -42,7 +42,7 @@ namespace ostraka::txn {
 struct ShardLockRequest {
   codec::TxnMeta name;
   std::set<model::KeyspaceId> keyspaces;     // that are cut
-  std::set<model::KeyspaceId> emptied = {};  // by its commit
+  std::set<model::KeyspaceId> flushed = {};  // by its commit
   base::Instant deadline;
 };
 
@@ -52,7 +52,7 @@ struct LockedShards {
 };
 
 // Of an attempt that seals: the home shard decides it.
-[[nodiscard]] codec::TxnMeta make_shard_lock_name(Coordinator& coordinator,
+[[nodiscard]] codec::TxnMeta make_shard_lock_meta(Coordinator& coordinator,
                                                   const TxnAttempt& attempt);
 
 // Errors, all definite: nothing stays sealed.

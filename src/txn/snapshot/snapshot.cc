@@ -20,7 +20,7 @@ bool has_no_history(const codec::Operation& operation) {
 Snapshot::Snapshot(Coordinator& coordinator, std::optional<base::WallTime> at,
                    base::Duration time_max)
     : coordinator_(coordinator),
-      is_of_client_(at.has_value()),
+      has_client_timestamp_(at.has_value()),
       time_max_ms_(time_max.as_milliseconds()),
       timestamp_(at.has_value() ? codec::last_timestamp_of(at->as_milliseconds()) : 0),
       log_time_ms_(at.has_value() ? at->as_milliseconds() : 0),
@@ -34,36 +34,36 @@ void Snapshot::read(RoundRequest request, OnOutcome done) {
   request_ = std::move(request);
   done_ = std::move(done);
   closings_ = 0;
-  std::vector<codec::Operation> questions;
+  std::vector<codec::Operation> requests;
   for (const codec::Operation& operation : request_.operations) {
     const model::KeyspaceId keyspace = operation.keyspace;
-    if (!is_of_client_ && !has_no_history(operation) &&
+    if (!has_client_timestamp_ && !has_no_history(operation) &&
         visited_.insert(model::is_partitioned(keyspace) ? keyspace : model::KeyspaceId()).second) {
-      questions.push_back({.code = codec::OpCode::mvcc_status, .keyspace = keyspace});
+      requests.push_back({.code = codec::OpCode::mvcc_status, .keyspace = keyspace});
     }
   }
-  questions.empty() ? send() : visit(std::move(questions));
+  requests.empty() ? send() : visit(std::move(requests));
 }
 
-void Snapshot::visit(std::vector<codec::Operation> questions) {
-  auto then = [self = shared_from_this(), questions](const base::Result<MvccStatuses>& statuses) {
-    statuses.has_value() ? self->on_visited(questions, *statuses) : self->fail(statuses.error());
+void Snapshot::visit(std::vector<codec::Operation> requests) {
+  auto then = [self = shared_from_this(), requests](const base::Result<MvccStatuses>& statuses) {
+    statuses.has_value() ? self->on_visited(requests, *statuses) : self->fail(statuses.error());
   };
-  broadcast_to_shards(coordinator_, std::move(questions), request_.deadline, std::move(then));
+  broadcast_to_shards(coordinator_, std::move(requests), request_.deadline, std::move(then));
 }
 
 // For twice as long as it needs: most transactions that come meanwhile write no entry for that.
-void Snapshot::on_visited(const std::vector<codec::Operation>& questions,
+void Snapshot::on_visited(const std::vector<codec::Operation>& requests,
                           const MvccStatuses& statuses) {
   std::vector<codec::Operation> holds;
-  for (std::size_t i = 0; i < questions.size(); ++i) {
+  for (std::size_t i = 0; i < requests.size(); ++i) {
     bool is_kept = true;
     for (const codec::MvccStatus& status : statuses[i]) {
       timestamp_ = is_chosen_ ? timestamp_ : std::max(timestamp_, status.now);
       is_kept = is_kept && std::max(status.held_ms, status.retention_ms) >= time_max_ms_;
     }
-    if (!is_kept && questions[i].code == codec::OpCode::mvcc_status) {
-      const codec::RetainVersionsStep step{.keyspace = questions[i].keyspace,
+    if (!is_kept && requests[i].code == codec::OpCode::mvcc_status) {
+      const codec::RetainVersionsStep step{.keyspace = requests[i].keyspace,
                                            .duration_ms = 2 * time_max_ms_,
                                            .retain_from = timestamp_};
       holds.push_back(step.encode());
@@ -105,7 +105,8 @@ void Snapshot::on_answered(RoundOutcome outcome) {
     end(std::move(outcome));
   } else if (codec::is_sole_failure(refusal, codec::Failure::not_closed)) {
     close(outcome.refusing);
-  } else if (codec::is_sole_failure(refusal, codec::Failure::past_is_gone) && !is_of_client_) {
+  } else if (codec::is_sole_failure(refusal, codec::Failure::past_is_gone) &&
+             !has_client_timestamp_) {
     fail({base::ErrorCode::conflict, "a database has kept its past only since this one began"});
   } else if (codec::is_sole_failure(refusal, codec::Failure::fence_closed)) {
     fail({base::ErrorCode::database_moves, {}});

@@ -9,7 +9,7 @@
 #include "codec/txn/mvcc.h"
 #include "txn/commit/round.h"
 #include "txn/coordinator.h"
-#include "txn/snapshot/every_shard.h"
+#include "txn/snapshot/shard_broadcast.h"
 
 #include <cstdint>
 #include <functional>
@@ -29,11 +29,11 @@ class Snapshot : public std::enable_shared_from_this<Snapshot> {
 
   // As run_round(). The refusal is that of a claim. Errors also: past_is_gone, clocks_differ.
   void read(RoundRequest request, OnOutcome done);
-  [[nodiscard]] bool is_of_client() const { return is_of_client_; }
+  [[nodiscard]] bool has_client_timestamp() const { return has_client_timestamp_; }
 
  private:
-  void visit(std::vector<codec::Operation> questions);
-  void on_visited(const std::vector<codec::Operation>& questions, const MvccStatuses& statuses);
+  void visit(std::vector<codec::Operation> requests);
+  void on_visited(const std::vector<codec::Operation>& requests, const MvccStatuses& statuses);
   void send();
   void on_answered(RoundOutcome outcome);
   void close(const std::vector<model::ShardId>& shards);
@@ -41,7 +41,7 @@ class Snapshot : public std::enable_shared_from_this<Snapshot> {
   void fail(const base::Error& error);
 
   Coordinator& coordinator_;
-  const bool is_of_client_;  // the moment is
+  const bool has_client_timestamp_;  // the moment is
   const std::int64_t time_max_ms_;
   codec::Timestamp timestamp_ = 0;
   std::int64_t log_time_ms_ = 0;  // by which keys have expired

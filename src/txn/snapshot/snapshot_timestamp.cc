@@ -5,7 +5,7 @@
 #include "txn/commit/round.h"
 #include "txn/commit/two_phase_commit.h"
 #include "txn/locks/shard_lock.h"
-#include "txn/snapshot/every_shard.h"
+#include "txn/snapshot/shard_broadcast.h"
 
 #include <algorithm>
 #include <limits>
@@ -27,7 +27,7 @@ class SnapshotTimestampRun : public std::enable_shared_from_this<SnapshotTimesta
         attempt_(std::move(attempt)),
         operations_(std::move(operations)),
         done_(std::move(done)),
-        name_(make_shard_lock_name(coordinator, *attempt_)),
+        name_(make_shard_lock_meta(coordinator, *attempt_)),
         encoded_txn_meta_(codec::encode_txn_meta(name_)) {}
 
   void start() {
@@ -123,7 +123,7 @@ class SnapshotTimestampRun : public std::enable_shared_from_this<SnapshotTimesta
     shards_ = std::move(shard_locks.shards);
     timestamp_ = shard_locks.timestamps.latest;
     if (timestamp_ > timestamp_max_) {  // a clock has jumped just now: the next try says which
-      coordinator_.release(name_, shards_, {});
+      coordinator_.resolve(name_, shards_, {});
       done_(base::fail(base::ErrorCode::conflict));
       return;
     }
@@ -146,7 +146,7 @@ class SnapshotTimestampRun : public std::enable_shared_from_this<SnapshotTimesta
   void on_meta_shard_timestamp(const router::Answer& answer) {
     const auto fixed = codec::read_snapshot_timestamp(router::view_of(answer).value_or(""));
     if (!fixed.has_value()) {
-      coordinator_.release(name_, shards_, {});
+      coordinator_.resolve(name_, shards_, {});
       give_up(answer.has_value() ? base::Error{base::ErrorCode::conflict, {}} : answer.error());
       return;
     }

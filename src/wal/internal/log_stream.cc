@@ -75,7 +75,7 @@ base::Result<std::unique_ptr<LogStream>> LogStream::open(Setup setup) {
                              .segment_bytes = segment_bytes,
                              .spares = options.spare_segments,
                              .spares_max = most,
-                             .rest = options.spare_rest,
+                             .rest = options.spare_idle_period,
                              .lane = options.first_lane + kBackgroundLane,
                              .has_lane_alone = options.streams == 1 && setup.stream == 0,
                              .retry_min = options.retry_min,
@@ -242,7 +242,7 @@ void LogStream::enqueue(Pending pending) {
 }
 
 void LogStream::schedule_form() {
-  if (flight_.active || flags_.form_scheduled || flags_.failed) {
+  if (in_flight_.active || flags_.form_scheduled || flags_.failed) {
     return;
   }
   flags_.form_scheduled = true;
@@ -408,7 +408,7 @@ void LogStream::arm_seal() {
 
 void LogStream::on_seal_timer() {
   flags_.seal_armed = false;
-  if (flags_.sealed || flags_.failed || flight_.active || has_work()) {
+  if (flags_.sealed || flags_.failed || in_flight_.active || has_work()) {
     return;  // the batch to come arms it again
   }
   const base::Instant due = timers_.last_write + options_.seal_after;

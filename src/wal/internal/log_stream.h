@@ -96,7 +96,7 @@ class LogStream {
   };
 
   // The batch in flight, and what follows from it.
-  struct Flight {
+  struct InFlightBatch {
     bool active = false;
     std::uint64_t floor = 0;
     std::vector<StreamShard*> shards;
@@ -167,7 +167,7 @@ class LogStream {
   std::uint64_t next_generation_ = 1;
   Queues queues_;
   std::set<model::ShardId> moved_starts_;  // compactions that no batch says yet
-  Flight flight_;
+  InFlightBatch in_flight_;
   Flags flags_;
   std::shared_ptr<Io> io_ = std::make_shared<Io>();
   codec::LogRecord record_;  // used again and again

@@ -24,7 +24,7 @@ std::uint64_t LogStream::overhead_bytes() const {
 }
 
 void LogStream::form_batch() {
-  if (flight_.active || flags_.failed || !has_work()) {
+  if (in_flight_.active || flags_.failed || !has_work()) {
     return;
   }
   const std::uint64_t next = !queues_.urgent.empty() ? queues_.urgent.front().bytes
@@ -130,7 +130,7 @@ void LogStream::put_in_batch(Pending& pending) {
   ++shard.formed;
   if (!shard.in_flight) {
     shard.in_flight = true;
-    flight_.shards.push_back(&shard);
+    in_flight_.shards.push_back(&shard);
   }
   record_.shard = pending.shard;
   record_.truncate_from = pending.write.truncate_from;
@@ -152,7 +152,7 @@ void LogStream::put_in_batch(Pending& pending) {
       break;
     case Kind::copy:
       record_.type = codec::LogRecordType::copy;
-      ++flight_.copies;
+      ++in_flight_.copies;
       drop_moved(pending, shard.log);
       if (pending.write.entries.empty()) {
         return;
@@ -197,8 +197,8 @@ void LogStream::submit() {
     header.durable_upto = {segment.previous_generation, segment.previous_batches - 1};
   }
   header.floor = live_->lowest(segment.generation);
-  flight_.floor = header.floor;
-  flight_.active = true;
+  in_flight_.floor = header.floor;
+  in_flight_.active = true;
   flags_.sealed = !io_->batch.has_records();
   const std::uint64_t bytes = io_->batch.finish(format_, header);
   OSTRAKA_ASSERT(bytes <= segment.file->bytes - segment.end, "a batch stays inside its segment");
@@ -248,11 +248,11 @@ void LogStream::finish_io() {
 }
 
 void LogStream::complete_batch() {
-  flight_.active = false;
+  in_flight_.active = false;
   io_->batch.release();
   queues_.bytes -= std::exchange(queues_.in_flight, 0);
-  queues_.copies -= std::exchange(flight_.copies, 0);
-  release_segments(flight_.floor);
+  queues_.copies -= std::exchange(in_flight_.copies, 0);
+  release_segments(in_flight_.floor);
   notify_durable();
   if (flags_.is_full_reported && !pool_.is_full()) {
     notify_space(false);
@@ -267,17 +267,17 @@ void LogStream::complete_batch() {
 
 void LogStream::notify_durable() {
   // Listeners may append, which touches neither list.
-  for (StreamShard* const shard : flight_.shards) {
+  for (StreamShard* const shard : in_flight_.shards) {
     shard->in_flight = false;
     shard->completed = shard->formed;
   }
-  for (StreamShard* const shard : flight_.shards) {
+  for (StreamShard* const shard : in_flight_.shards) {
     if (shard->listener != nullptr && shard->formed_cookie != shard->notified_cookie) {
       shard->notified_cookie = shard->formed_cookie;
       shard->listener->on_durable(shard->formed_cookie);
     }
   }
-  flight_.shards.clear();
+  in_flight_.shards.clear();
 }
 
 void LogStream::fail(const base::Error& error) {

@@ -78,7 +78,7 @@ SegmentPool::SegmentPool(port::FileSystem& files, port::Executor& executor, Sett
       settings_(std::move(settings)),
       hooks_(std::move(hooks)),
       retry_(executor.make_timer([this] { top_up(); })),
-      rest_(executor.make_timer([this] { on_rest(); })),
+      rest_(executor.make_timer([this] { on_idle_period(); })),
       backoff_(settings_.retry_min) {}
 
 SegmentPool::~SegmentPool() {
@@ -156,7 +156,7 @@ std::uint32_t SegmentPool::wanted_spares() const {
   return std::clamp(std::max(taken_, taken_before_), settings_.spares, settings_.spares_max);
 }
 
-void SegmentPool::on_rest() {
+void SegmentPool::on_idle_period() {
   taken_before_ = std::exchange(taken_, 0);
   if (taken_before_ > 0) {
     rest_->arm(executor_.now() + settings_.rest);

@@ -71,7 +71,7 @@ class SegmentPool {
   [[nodiscard]] std::uint32_t wanted_spares() const;
   void remove(std::shared_ptr<SegmentFile> file);
   // Ends a period: what a load that is over has left is removed.
-  void on_rest();
+  void on_idle_period();
 
   port::FileSystem& files_;
   port::Executor& executor_;

@@ -214,7 +214,7 @@ class BackupJob final : public Job {
     }
     call.add({.code = codec::OpCode::mvcc_rows,
               .keyspace = *part,
-              .flags = skips ? codec::kGatherSkipsAbsent : 0,
+              .flags = skips ? codec::kMergeSkipsAbsent : 0,
               .key = arguments[1],
               .key2 = arguments[2]});
     answer_ = &BackupJob::answer_rows;

@@ -23,7 +23,7 @@ namespace {
 constexpr std::uint32_t kDumpsMax = 2;
 
 std::string_view refusal_of_sync(const ServerContext& server, const ClientState& client) {
-  if (!client.sync.file_only || !client.sync.takes_mark) {
+  if (!client.sync.file_only || !client.sync.uses_eof_mark) {
     return "ERR 'sync' is refused to replicas: the log is not made of commands that they could "
            "follow; `redis-cli --rdb FILE` of Redis 6.2 or later fetches a dump";
   }
@@ -143,7 +143,7 @@ void answer_replconf(LocalContext& context, Arguments args, codec::RespWriter& r
   for (std::size_t i = 1; i < args.size(); i += 2) {
     const base::ByteView value = args[i + 1];
     if (equals_ignoring_case(args[i], "capa")) {
-      wishes.takes_mark = wishes.takes_mark || equals_ignoring_case(value, "eof");
+      wishes.uses_eof_mark = wishes.uses_eof_mark || equals_ignoring_case(value, "eof");
     } else if (equals_ignoring_case(args[i], "rdb-only") && (value == "0" || value == "1")) {
       wishes.file_only = value == "1";
     } else if (equals_ignoring_case(args[i], "rdb-filter-only") &&

@@ -55,8 +55,8 @@ class Sync : public ::testing::Test {
       if (!next->has_value()) {
         return values;
       }
-      const rdb::Piece& piece = **next;
-      if (piece.kind == rdb::Piece::Kind::library) {
+      const rdb::FileItem& piece = **next;
+      if (piece.kind == rdb::FileItem::Kind::library) {
         values["library"] = piece.code;
       } else {
         values[std::to_string(piece.database) + " " + piece.key + " " +

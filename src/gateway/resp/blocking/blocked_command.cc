@@ -88,11 +88,11 @@ BlockedCommand::BlockedCommand(BlockedCommands& all, BlockedClient& client,
   OSTRAKA_ASSERT(timeout.has_value(), "the arguments were encoded");
   const base::Instant now = all.server_.executor.now();
   ends_at_ = *timeout == base::Duration() ? base::Instant::never() : now + *timeout;
-  wish.keyspace = state.database.keyspace;
-  wish.type = type_for(id_);
-  wish.since = now;
+  wait_request.keyspace = state.database.keyspace;
+  wait_request.type = type_for(id_);
+  wait_request.since = now;
   for (const base::ByteView key : awaited_keys(id_, command.args)) {
-    wish.keys.emplace_back(key);
+    wait_request.keys.emplace_back(key);
     held_bytes_ += key.size();
   }
   for (const std::string& word : args_) {
@@ -126,7 +126,9 @@ void BlockedCommand::take(Arguments args) {
   const bool encoded = encode_(make_encode_context(all_.server_, *client_state_, id_), args, plan);
   OSTRAKA_ASSERT(encoded, "the command was encoded before");
   if (moves(id_)) {  // a refusal does not say which of the two keys has another type
-    builder.add({.code = OpCode::type_of, .keyspace = wish.keyspace, .key = wish.keys.front()});
+    builder.add({.code = OpCode::type_of,
+                 .keyspace = wait_request.keyspace,
+                 .key = wait_request.keys.front()});
   }
   render_ = plan.render();
   began_ = all_.server_.executor.now();
@@ -139,7 +141,7 @@ void BlockedCommand::submit(codec::CommandBuilder& builder, State state) {
   read_only = builder.is_read_only();
   command = base::Buffer::take(builder.take());
   deadline = base::Instant::never();
-  began = wish.since;
+  began = wait_request.since;
   all_.session_->submit(*this);
 }
 
@@ -153,7 +155,7 @@ void BlockedCommand::complete(const base::Result<base::ByteView>& results) {
     all_.remove(*this);
   } else if (client_ == nullptr) {
     give_back(*results);
-  } else if (state_ == State::looking) {
+  } else if (state_ == State::peeking) {
     on_peeked(*results);
   } else if (const std::string_view error = lost_group(*results); !error.empty()) {
     all_.server_.router.leave(*this);
@@ -178,7 +180,7 @@ bool BlockedCommand::found_nothing(base::ByteView results) const {
   if (!reader.take(value)) {
     return false;
   }
-  if (value.kind != ValueKind::failure || link.met_other_type ||
+  if (value.kind != ValueKind::failure || link.saw_wrong_type ||
       value.integer != static_cast<std::int64_t>(codec::Failure::wrong_type)) {
     return value.kind == ValueKind::nil;
   }
@@ -191,30 +193,31 @@ bool BlockedCommand::found_nothing(base::ByteView results) const {
 // A key that a transaction over shards writes calls whether it has elements or not. That must hide
 // neither the type of another key, nor its elements when there is no time for another turn.
 void BlockedCommand::on_empty_wakeup() {
-  const bool has_other_keys = wish.keys.size() > 1 && !checks_all_keys_ && !reads_streams(id_);
-  if (has_other_keys && model::is_partitioned(wish.keyspace) &&
-      (over_.has_value() || link.met_other_type)) {
+  const bool has_other_keys =
+      wait_request.keys.size() > 1 && !checks_all_keys_ && !reads_streams(id_);
+  if (has_other_keys && model::is_partitioned(wait_request.keyspace) &&
+      (unblock_reason_.has_value() || link.saw_wrong_type)) {
     checks_all_keys_ = true;
     take(std::vector<base::ByteView>(args_.begin(), args_.end()));
     return;
   }
-  wish.is_new = false;
+  wait_request.is_new = false;
   proceed();
 }
 
 bool BlockedCommand::has_database_migrated() const {
-  return client_state_ != nullptr && wish.keyspace != client_state_->database.keyspace;
+  return client_state_ != nullptr && wait_request.keyspace != client_state_->database.keyspace;
 }
 
 void BlockedCommand::proceed() {
   if (has_database_migrated()) {
     all_.server_.router.leave(*this);
-    wish.keyspace = client_state_->database.keyspace;
+    wait_request.keyspace = client_state_->database.keyspace;
   }
-  if (over_.has_value()) {
+  if (unblock_reason_.has_value()) {
     end();
   } else if (reads_streams(id_) && !has_peeked_) {
-    look();
+    peek_streams();
   } else {
     wait();
   }
@@ -226,12 +229,12 @@ void BlockedCommand::on_refused(const base::Error& error) {
       base::certainty_of(code) == base::Certainty::definite && base::is_retryable(code);
   if (again && (state_ == State::returning || client_ != nullptr)) {
     returns_ = state_ == State::returning;
-    if (over_.has_value() && !returns_) {
+    if (unblock_reason_.has_value() && !returns_) {
       end();
       return;
     }
     all_.server_.router.leave(*this);  // meanwhile it may be another one's turn
-    state_ = State::resting;
+    state_ = State::backing_off;
     retry_at_ = all_.server_.executor.now() + kRest;
     arm();
     return;
@@ -267,11 +270,11 @@ void BlockedCommand::abandon() {
 }
 
 void BlockedCommand::unblock(Unblock how) {
-  if (over_.has_value()) {
+  if (unblock_reason_.has_value()) {
     return;
   }
-  over_ = how;
-  if (state_ == State::waiting || state_ == State::resting) {
+  unblock_reason_ = how;
+  if (state_ == State::waiting || state_ == State::backing_off) {
     end();
   } else if (is_being_served()) {
     ends_at_ = all_.server_.executor.now() + all_.server_.options.call_deadline;
@@ -282,7 +285,7 @@ void BlockedCommand::unblock(Unblock how) {
 void BlockedCommand::end() {
   all_.server_.router.leave(*this);
   BlockedClient& client = *std::exchange(client_, nullptr);
-  const bool as_error = over_ == Unblock::as_error;
+  const bool as_error = unblock_reason_ == Unblock::as_error;
   all_.remove(*this);
   client.on_unblocked(as_error ? "UNBLOCKED client unblocked via CLIENT UNBLOCK" : "");
 }
@@ -293,7 +296,7 @@ void BlockedCommand::on_time() {
   const base::Instant now = all_.server_.executor.now();
   if (now >= ends_at_) {
     ends_at_ = base::Instant::never();
-    if (is_being_served() && over_.has_value()) {
+    if (is_being_served() && unblock_reason_.has_value()) {
       give_up();
       return;
     }
@@ -302,7 +305,7 @@ void BlockedCommand::on_time() {
       return;
     }
   }
-  if (state_ == State::resting && now >= retry_at_) {
+  if (state_ == State::backing_off && now >= retry_at_) {
     retry_at_ = base::Instant::never();
     if (returns_) {
       state_ = State::returning;

@@ -68,7 +68,7 @@ class BlockedCommand final : public router::Waiter, public router::Call {
   [[nodiscard]] bool has_begun() const { return state_ != State::idle; }
   // False: it has nothing, and nothing is on its way.
   [[nodiscard]] bool is_being_served() const {
-    return state_ == State::taking || state_ == State::looking;
+    return state_ == State::taking || state_ == State::peeking;
   }
   [[nodiscard]] std::uint64_t client_id() const { return client_id_; }
   [[nodiscard]] bool has_client() const { return client_ != nullptr; }
@@ -80,12 +80,12 @@ class BlockedCommand final : public router::Waiter, public router::Call {
  private:
   friend class BlockedCommands;
   enum class State : std::uint8_t {
-    idle,       // earlier commands come first
-    looking,    // whether there is something to read of streams
-    waiting,    // for its turn
-    taking,     // the command that takes is on its way
-    resting,    // it was refused, and is tried again a little later
-    returning,  // what was taken for a client that has gone is on its way back
+    idle,         // earlier commands come first
+    peeking,      // whether there is something to read of streams
+    waiting,      // for its turn
+    taking,       // the command that takes is on its way
+    backing_off,  // it was refused, and is tried again a little later
+    returning,    // what was taken for a client that has gone is on its way back
   };
 
   void wait();
@@ -93,7 +93,7 @@ class BlockedCommand final : public router::Waiter, public router::Call {
   void proceed();
   // Its database has got another place.
   [[nodiscard]] bool has_database_migrated() const;
-  void look();
+  void peek_streams();
   void on_peeked(base::ByteView results);
   void take(Arguments args);
   void on_refused(const base::Error& error);
@@ -120,7 +120,7 @@ class BlockedCommand final : public router::Waiter, public router::Call {
   bool has_peeked_ = false;
   bool checks_all_keys_ = false;  // in this turn, and not only the key that has called
   bool saw_wrong_type_ = false;   // a key got one during the wait: it must not hide the others
-  std::optional<Unblock> over_;   // it is not to wait any more
+  std::optional<Unblock> unblock_reason_;  // it is not to wait any more
   base::Instant ends_at_ = base::Instant::never();
   base::Instant began_;
   base::Instant retry_at_ = base::Instant::never();

@@ -16,7 +16,7 @@ using codec::ResultReader;
 using codec::ResultValue;
 using codec::ValueKind;
 
-void BlockedCommand::look() {
+void BlockedCommand::peek_streams() {
   const std::vector<base::ByteView> args(args_.begin(), args_.end());
   codec::CommandBuilder builder;
   Plan plan(builder);
@@ -26,7 +26,7 @@ void BlockedCommand::look() {
   render_ = plan.render();
   began_ = all_.server_.executor.now();
   arm();
-  submit(builder, State::looking);
+  submit(builder, State::peeking);
 }
 
 // An error, or whether there is something and the places behind which it waits otherwise.
@@ -42,7 +42,7 @@ void BlockedCommand::on_peeked(base::ByteView results) {
     return;
   }
   has_peeked_ = true;
-  wish.is_new = false;
+  wait_request.is_new = false;
   const std::vector<base::ByteView> args(args_.begin(), args_.end());
   codec::CommandBuilder unused;
   Plan plan(unused);
@@ -50,9 +50,10 @@ void BlockedCommand::on_peeked(base::ByteView results) {
   std::size_t id = reading->first_key + reading->keys;
   while (reader.next(mark).value_or(false)) {
     if (reading->group) {
-      wish.marks.push_back(codec::make_stream_start(codec::StreamStart::group, *reading->group));
+      wait_request.marks.push_back(
+          codec::make_stream_start(codec::StreamStart::group, *reading->group));
     } else {
-      wish.marks.emplace_back(mark.bytes);
+      wait_request.marks.emplace_back(mark.bytes);
       args_[id++] = codec::text_of(codec::decode_stream_id(mark.bytes.substr(1)));
     }
   }

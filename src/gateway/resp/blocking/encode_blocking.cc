@@ -14,23 +14,24 @@ namespace {
 
 bool counts_keys(CommandId id) { return id == CommandId::blmpop || id == CommandId::bzmpop; }
 
-struct Twin {
+struct NonBlockingVariant {
   CommandId command;
   EncodeFunction encode;
 };
 
 // What does the same without waiting.
-Twin twin_of(CommandId id) {
+NonBlockingVariant twin_of(CommandId id) {
   if (moves(id)) {
     return {.command = id == CommandId::blmove ? CommandId::lmove : CommandId::rpoplpush,
             .encode = encode_lmove};
   }
-  return id == CommandId::bzmpop ? Twin{.command = CommandId::zmpop, .encode = encode_zmpop}
-                                 : Twin{.command = CommandId::lmpop, .encode = encode_lmpop};
+  return id == CommandId::bzmpop
+             ? NonBlockingVariant{.command = CommandId::zmpop, .encode = encode_zmpop}
+             : NonBlockingVariant{.command = CommandId::lmpop, .encode = encode_lmpop};
 }
 
 // The last word, or the first one of BLMPOP and BZMPOP.
-base::ByteView timeout_word(CommandId id, Arguments args) {
+base::ByteView timeout_argument(CommandId id, Arguments args) {
   return counts_keys(id) ? args[1] : args.back();
 }
 
@@ -69,7 +70,7 @@ bool reads_streams(CommandId id) { return id == CommandId::xread || id == Comman
 
 std::optional<base::Duration> timeout_of(CommandId id, Arguments args, Plan& plan) {
   if (!reads_streams(id)) {
-    return read_timeout(timeout_word(id, args), plan);
+    return read_timeout(timeout_argument(id, args), plan);
   }
   const auto reading = parse_xread_options(id, args, plan);
   return reading ? reading->block : std::nullopt;
@@ -129,17 +130,17 @@ bool encode_blocking_pop(const EncodeContext& context, Arguments args, Plan& pla
 
 // BLMOVE, BRPOPLPUSH, BLMPOP, BZMPOP. The timeout is looked at last.
 bool encode_non_blocking_variant(const EncodeContext& context, Arguments args, Plan& plan) {
-  const Twin twin = twin_of(context.command);
+  const NonBlockingVariant twin = twin_of(context.command);
   EncodeContext as_twin = context;
   as_twin.command = twin.command;
   std::vector<base::ByteView> others(args.begin(), args.end());
   others.erase(counts_keys(context.command) ? others.begin() + 1 : others.end() - 1);
   codec::CommandBuilder unused;
-  Plan trial(unused);
-  if (!twin.encode(as_twin, others, trial)) {
-    return plan.fail(trial.error());
+  Plan dry_run(unused);
+  if (!twin.encode(as_twin, others, dry_run)) {
+    return plan.fail(dry_run.error());
   }
-  return read_timeout(timeout_word(context.command, args), plan) &&
+  return read_timeout(timeout_argument(context.command, args), plan) &&
          twin.encode(as_twin, others, plan);
 }
 

@@ -146,7 +146,7 @@ bool encode_geo_search(const EncodeContext& context, Arguments args, Plan& plan)
 bool encode_dump(const EncodeContext& context, Arguments args, Plan& plan);
 bool encode_restore(const EncodeContext& context, Arguments args, Plan& plan);
 // In a transaction it must not spoil the others when the key is there.
-bool restore_has_joined_steps(Arguments args, bool in_transaction);
+bool restore_needs_atomic_steps(Arguments args, bool in_transaction);
 bool encode_lcs(const EncodeContext& context, Arguments args, Plan& plan);
 bool encode_sort(const EncodeContext& context, Arguments args, Plan& plan);  // and SORT_RO
 // Any command with a key: it is carried out where its shard is led, at one moment, however many

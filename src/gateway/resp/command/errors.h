@@ -39,7 +39,7 @@ inline constexpr std::string_view kCopyCrossShard =
     "CROSSSLOT COPY to another database works among databases 0 to 15 only";
 inline constexpr std::string_view kBadResults =
     "ERR internal error: results that do not fit the command";
-inline constexpr std::string_view kKeptChanging =
+inline constexpr std::string_view kTooManyConflicts =
     "BUSY the keys of this command kept changing while it ran, try again";
 inline constexpr std::string_view kNoAuth = "NOAUTH Authentication required.";
 inline constexpr std::string_view kWrongPass =

@@ -24,7 +24,7 @@ class Table {
     at(id).needs_no_job = needs_no_job;
   }
   constexpr void at_leader_if(CommandId id, bool (*function)(Arguments, bool)) {
-    at(id).has_joined_steps = function;
+    at(id).needs_atomic_steps = function;
   }
   constexpr void computed(CommandId id) { at(id).is_computed = true; }
   constexpr void blocking(CommandId id, EncodeFunction function) {
@@ -406,7 +406,7 @@ constexpr void add_geo(Table& table) {
     table.encode(id, encode_geo_search);
     table.job(id, make_geo_search_job);
     table.job_unless(id, has_no_center);
-    table.at_leader_if(id, geo_has_joined_steps);
+    table.at_leader_if(id, geo_needs_atomic_steps);
   }
 }
 
@@ -417,7 +417,7 @@ constexpr void add_sorting(Table& table) {
     table.encode(id, encode_sort);
     table.job(id, make_sort_job);
     table.job_unless(id, is_enough);  // what takes steps runs at the leader
-    table.at_leader_if(id, sort_has_joined_steps);
+    table.at_leader_if(id, sort_needs_atomic_steps);
   }
 }
 
@@ -425,7 +425,7 @@ constexpr void add_dumps(Table& table) {
   table.encode(CommandId::dump, encode_dump);
   for (const CommandId id : {CommandId::restore, CommandId::restore_asking}) {
     table.encode(id, encode_restore);
-    table.at_leader_if(id, restore_has_joined_steps);
+    table.at_leader_if(id, restore_needs_atomic_steps);
   }
 }
 

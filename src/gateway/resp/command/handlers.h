@@ -17,7 +17,7 @@ struct Handler {
   bool (*needs_no_job)(const ServerContext&, Arguments) = nullptr;
   // Whether nothing may come between the steps that it takes this time, or would take in MULTI: it
   // is carried out where its shard is led (encode_at_leader), and so is a transaction with it.
-  bool (*has_joined_steps)(Arguments, bool in_transaction) = nullptr;
+  bool (*needs_atomic_steps)(Arguments, bool in_transaction) = nullptr;
   // Inside MULTI: EXEC has to read before it can write (computed_exec job).
   bool is_computed = false;
   // Outside MULTI: waits until `encode` finds something (blocked.h).

@@ -88,13 +88,13 @@ std::unique_ptr<Job> make_function_stats_job();
 void answer_stored(base::ByteView results, std::size_t stored, codec::RespWriter& reply);
 
 // What events of keys call the write of a sum (codec::Reason).
-[[nodiscard]] std::int64_t reason_of_sum(const ServerContext& server);
+[[nodiscard]] std::int64_t increment_event_reason(const ServerContext& server);
 
 // A field of a hash: its value or nil; the guard that it still has this value, or is absent; a new
 // value.
 void add_field_read(model::KeyspaceId keyspace, base::ByteView key, base::ByteView field,
                     codec::CommandBuilder& call);
-void add_field_guard(model::KeyspaceId keyspace, base::ByteView key, base::ByteView field,
+void add_field_check(model::KeyspaceId keyspace, base::ByteView key, base::ByteView field,
                      std::optional<base::ByteView> value, codec::CommandBuilder& call);
 void add_field_write(model::KeyspaceId keyspace, base::ByteView key, base::ByteView field,
                      base::ByteView value, codec::CommandBuilder& call);

@@ -102,8 +102,8 @@ std::vector<KeySpec> specs_of_movable(const CommandSpec& spec, const KeyUse& use
   if (spec.first_key != 0) {
     return {first, {.flags = use.others, .at = 2, .keys = counted}};
   }
-  const bool has_word_in_front = runs_script(spec.id) || has_flag(spec, "blocking");
-  return {{.flags = use.first, .at = has_word_in_front ? 2 : 1, .keys = counted}};
+  const bool has_leading_argument = runs_script(spec.id) || has_flag(spec, "blocking");
+  return {{.flags = use.first, .at = has_leading_argument ? 2 : 1, .keys = counted}};
 }
 
 std::vector<KeySpec> key_specs_of(const CommandSpec& spec) {

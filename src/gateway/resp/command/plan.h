@@ -86,7 +86,7 @@ enum class Note : char {
   geo_hashes = 'h',     // scores -> geohashes
   geo_distance = 'd',   // two scores -> their distance
   geo_search = 's',     // ranges of a sorted set -> what lies there
-  common_text = 'c',    // of LCS: two strings
+  lcs = 'c',            // of LCS: two strings
   sorted = 'o',         // of SORT: the elements of the key
 };
 

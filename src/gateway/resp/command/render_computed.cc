@@ -51,7 +51,7 @@ bool write_noted(std::uint32_t operations, ResultReader& results, RespWriter& re
   const auto note = static_cast<Note>(value.bytes.front());
   const base::ByteView details = value.bytes.substr(1);
   switch (note) {
-    case Note::common_text:
+    case Note::lcs:
       return render_lcs(details, results, reply);
     case Note::sorted:
       return render_sorted(details, results, reply);

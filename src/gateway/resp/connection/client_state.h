@@ -76,7 +76,7 @@ enum class Replies : std::uint8_t {
 // What REPLCONF has said.
 struct SyncOptions {
   bool file_only = false;
-  bool takes_mark = false;  // at the end of the file, instead of a length in front of it
+  bool uses_eof_mark = false;  // at the end of the file, instead of a length in front of it
   bool without_keys = false;
 };
 
@@ -104,7 +104,7 @@ struct ClientState {
   std::unique_ptr<WriteTracker> writes;  // null: the server tracks none
   TransactionState transaction;
   std::vector<WatchedKey> watched;
-  std::unique_ptr<OpenTransaction> open;  // from OSTRAKA.BEGIN to its end
+  std::unique_ptr<InteractiveTransaction> open;  // from OSTRAKA.BEGIN to its end
   SelectedDatabase database_at_begin;
   std::shared_ptr<router::TxnPriority> txn_priority;  // from its first BEGIN LOCKING on
   Subscriptions subscriptions;

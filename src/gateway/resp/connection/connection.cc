@@ -219,7 +219,7 @@ void Connection::check_time(base::Instant now) {
       !client_.authenticated && now - client_.connected_at >= limits.authentication_max;
   if (stalled || starved || idle || anonymous || !may_stay_connected(server_, client_)) {
     ++server_.statistics.connections_dropped;
-    cut();
+    disconnect();
     return;
   }
   count_memory();
@@ -237,7 +237,7 @@ base::Instant Connection::last_progress() {
 
 void Connection::evict_for_memory() {
   ++server_.statistics.connections_dropped;
-  cut();
+  disconnect();
 }
 
 void Connection::on_drained() {
@@ -283,7 +283,7 @@ void Connection::finish() {
 
 void Connection::end_if_drained(bool grace_over) {
   if (jobs_.has_long_reply() && jobs_.is_running() && pipeline_.slots().size() == 1) {
-    cut();  // it may take hours
+    disconnect();  // it may take hours
     return;
   }
   if (blocking_.is_blocked()) {
@@ -318,7 +318,7 @@ void Connection::give_up() {
 
 void Connection::close() { end(false); }
 
-void Connection::cut() { end(true); }
+void Connection::disconnect() { end(true); }
 
 void Connection::kill() { end(socket_.pending_bytes() > kLeftToStreamMax); }
 
@@ -347,7 +347,7 @@ void Connection::flush() {
     socket_.write(pipeline_.output());
     if (socket_.pending_bytes() > server_.options.connection.output_bytes_max) {
       ++server_.statistics.connections_dropped;
-      cut();
+      disconnect();
       return;
     }
   } else if (share_->bytes() == 0 && !client_.transaction.active && !jobs_.is_running()) {

@@ -53,7 +53,7 @@ class Connection final : public port::StreamHandler, public ConnectionHost, publ
   // Sends what has been answered, then closes. Commands in flight are abandoned.
   void close();
   // The same for a peer that is gone or must go at once.
-  void cut() override;
+  void disconnect() override;
   // CLIENT KILL of another connection.
   void kill();
   // Commands are begun again.

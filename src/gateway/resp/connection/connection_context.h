@@ -36,7 +36,7 @@ class ConnectionHost : public SlotOwner, public std::enable_shared_from_this<Con
   virtual void close_if_requested() = 0;
   virtual void resume_reading_if_possible() = 0;
   // Disconnects at once and discards the pending output.
-  virtual void cut() = 0;
+  virtual void disconnect() = 0;
 };
 
 // Passed to constructors only. Each part keeps the references that it needs.

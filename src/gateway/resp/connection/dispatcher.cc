@@ -136,7 +136,7 @@ const CommandSpec* Dispatcher::look_up(Arguments args) {
     ++server_.statistics.unknown_commands;
     if (is_http(args[0])) {
       ++server_.statistics.connections_dropped;
-      host_.cut();
+      host_.disconnect();
       return nullptr;
     }
     pipeline_.reject(nullptr, unknown_command(args));
@@ -286,7 +286,7 @@ void Dispatcher::execute(const CommandSpec& spec, Arguments args) {
     pipeline_.postpone(spec, args);
   } else if (handler.local != nullptr && handler.job == nullptr) {
     execute_local(spec, handler.local, args);
-  } else if (handler.has_joined_steps != nullptr && handler.has_joined_steps(args, false)) {
+  } else if (handler.needs_atomic_steps != nullptr && handler.needs_atomic_steps(args, false)) {
     execute_plan(spec, encode_at_leader, args);
   } else if (handler.job != nullptr &&
              (handler.needs_no_job == nullptr || !handler.needs_no_job(server_, args))) {
@@ -346,7 +346,7 @@ void Dispatcher::execute_plan(const CommandSpec& spec, EncodeFunction encode, Ar
   const bool read_only = pipeline_.builder().is_read_only();
   // What runs at the leader has to be the only operation, and says itself who writes.
   if (client_.tracking != nullptr && plan.render() != Render::reply) {
-    sign_write(client_, pipeline_.builder());
+    add_writer_id(client_, pipeline_.builder());
   }
   pipeline_.submit(slot, pipeline_.builder().take(), read_only);
 }

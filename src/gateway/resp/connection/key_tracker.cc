@@ -45,7 +45,7 @@ std::unique_ptr<TrackedReads> KeyTracker::track(const CommandSpec& spec, Argumen
     if (writes_keys(command.id) && !client_.tracking->no_loop) {
       visit_keys(command, its_arguments, [&](base::ByteView key) { track_write(key, *reads); });
     }
-    if (reads_keys(command.id) && client_.tracking->keeps(client_.commands)) {
+    if (reads_keys(command.id) && client_.tracking->caches(client_.commands)) {
       visit_keys(command, its_arguments, [&](base::ByteView key) { track_read(key, *reads); });
     }
   };
@@ -70,11 +70,11 @@ void KeyTracker::track_read(base::ByteView key, TrackedReads& reads) {
   }
   // Of a key that is written where nobody tells it, a copy is stale as soon as it is there. So it
   // is when any copy may answer, which may be older than what the client has been told.
-  const bool may_keep = !client_.database.is_sharded() ||
-                        (server_.tracking.may_cache_sharded_keys() &&
-                         client_.consistency.kind == router::ConsistencyKind::linearizable);
+  const bool may_cache = !client_.database.is_sharded() ||
+                         (server_.tracking.may_cache_sharded_keys() &&
+                          client_.consistency.kind == router::ConsistencyKind::linearizable);
   // What an open transaction reads may be its own write, which may never be done.
-  if (!may_keep || client_.open != nullptr) {
+  if (!may_cache || client_.open != nullptr) {
     reads.note_invalidation(key);
   }
 }

@@ -19,7 +19,8 @@ namespace {
 bool runs_at_leader(const QueuedCommand& queued) {
   const Handler& handler = handler_of(queued.id);
   return runs_script(queued.id) || queued.id == CommandId::script_load ||
-         (handler.has_joined_steps != nullptr && handler.has_joined_steps(views_of(queued), true));
+         (handler.needs_atomic_steps != nullptr &&
+          handler.needs_atomic_steps(views_of(queued), true));
 }
 
 // Rights may have been taken away since a command was queued.
@@ -141,7 +142,7 @@ void MultiExec::submit_transaction(const CommandSpec& spec,
                                    const std::vector<QueuedCommand>& queue) {
   const base::Instant started = server_.executor.now();
   auto parts = std::make_unique<TransactionParts>();
-  parts->guards = add_watch_guards(client_.watched, pipeline_.builder());
+  parts->watch_checks = add_watch_checks(client_.watched, pipeline_.builder());
   client_.watched.clear();
   for (const QueuedCommand& queued : queue) {
     parts->parts.push_back(plan_part(server_, client_, queued, pipeline_.builder()));
@@ -157,7 +158,7 @@ void MultiExec::submit_transaction(const CommandSpec& spec,
   slot.started = started;
   slot.transaction = std::move(parts);
   const bool read_only = pipeline_.builder().is_read_only();
-  sign_write(client_, pipeline_.builder());
+  add_writer_id(client_, pipeline_.builder());
   pipeline_.submit(slot, pipeline_.builder().take(), read_only);
 }
 

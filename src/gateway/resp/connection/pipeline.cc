@@ -6,7 +6,7 @@ namespace ostraka::gateway::resp {
 namespace {
 
 // A reply buffer that grew beyond this is not kept.
-constexpr std::size_t kReplyBytesKept = 4096;
+constexpr std::size_t kReplyBytesRetained = 4096;
 
 }  // namespace
 
@@ -18,7 +18,7 @@ void Slot::recycle() {
   postponed.clear();
   request.clear();
   reply.clear();
-  if (reply.capacity() > kReplyBytesKept) {
+  if (reply.capacity() > kReplyBytesRetained) {
     reply.shrink_to_fit();
   }
 }

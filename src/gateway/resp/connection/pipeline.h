@@ -42,7 +42,7 @@ struct TransactionPart {
 };
 
 struct TransactionParts {
-  std::uint32_t guards = 0;  // results in front: check_version of watched keys
+  std::uint32_t watch_checks = 0;  // results in front: check_version of watched keys
   std::vector<TransactionPart> parts;
 };
 

@@ -42,7 +42,7 @@ bool PushSender::on_monitor_line(base::ByteView line) {
 
 void PushSender::on_monitor_overflow() {
   ++server_.statistics.connections_dropped;
-  host_.cut();
+  host_.disconnect();
 }
 
 }  // namespace ostraka::gateway::resp

@@ -7,7 +7,7 @@
 #include "gateway/resp/command_table.h"
 #include "model/ids.h"
 #include "router/router.h"
-#include "router/session_mark.h"
+#include "router/session_progress.h"
 
 #include <cstdint>
 #include <optional>
@@ -23,7 +23,7 @@ enum class SessionMechanism : std::uint8_t {
 
 struct ClientSession {
   router::SessionProgress mark = {};
-  SessionMechanism means = SessionMechanism::token;
+  SessionMechanism mechanism = SessionMechanism::token;
   base::Duration window = {};
   base::WallTime wrote_at = {};
 };

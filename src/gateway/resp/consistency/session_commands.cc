@@ -21,10 +21,10 @@ constexpr std::int64_t kSessionWindowMsMax = 3'600'000;
 // Tells the router who may answer the session's reads: any copy by the token, or the leader.
 void place_session_reads(ServerContext& server, ClientSession& session) {
   router::SessionProgress& mark = session.mark;
-  mark.restricts_replicas = session.means == SessionMechanism::token;
+  mark.restricts_replicas = session.mechanism == SessionMechanism::token;
   mark.leader_until =
-      session.means == SessionMechanism::leader ? base::Instant::never() : base::Instant();
-  if (session.means == SessionMechanism::window) {
+      session.mechanism == SessionMechanism::leader ? base::Instant::never() : base::Instant();
+  if (session.mechanism == SessionMechanism::window) {
     const std::int64_t now_ms = server.router.log_time_now().as_milliseconds();
     const std::int64_t wrote_ms =
         std::clamp(session.wrote_at.as_milliseconds(), now_ms - kSessionWindowMsMax, now_ms);
@@ -86,23 +86,23 @@ void take_token(LocalContext& context, base::ByteView text, codec::RespWriter& r
 }
 
 void choose_session_means(LocalContext& context, Arguments args, codec::RespWriter& reply) {
-  SessionMechanism means = SessionMechanism::token;
+  SessionMechanism mechanism = SessionMechanism::token;
   std::int64_t window_ms = 0;
   if (args.size() == 2 && equals_ignoring_case(args[0], "window")) {
-    means = SessionMechanism::window;
+    mechanism = SessionMechanism::window;
     window_ms = codec::parse_resp_integer(args[1]).value_or(0);
     if (window_ms < 1 || window_ms > kSessionWindowMsMax) {
       reply.error("ERR the window is 1 to 3600000 milliseconds");
       return;
     }
   } else if (args.size() == 1 && equals_ignoring_case(args[0], "leader")) {
-    means = SessionMechanism::leader;
+    mechanism = SessionMechanism::leader;
   } else if (args.size() != 1 || !equals_ignoring_case(args[0], "token")) {
     reply.error("ERR OSTRAKA.SESSION BY takes TOKEN, LEADER or WINDOW milliseconds");
     return;
   }
   ClientSession& session = session_in(context);
-  session.means = means;
+  session.mechanism = mechanism;
   session.window = base::Duration::milliseconds(window_ms);
   place_session_reads(context.server, session);
   reply.simple("OK");
@@ -124,13 +124,13 @@ std::string_view quorum_of_last_write(const ClientState& client,
   return replication.mode == model::BackupMode::protection ? "backups" : "primary";
 }
 
-struct LastPromise {
+struct LastGuarantee {
   std::string_view quorum;
   std::string_view consistency;
   std::optional<base::Duration> staleness;  // none: unbounded
 };
 
-LastPromise promise_of_last(const ClientState& client, const model::Replication& replication) {
+LastGuarantee promise_of_last(const ClientState& client, const model::Replication& replication) {
   const LastCommand& last = client.last;
   if (replication.kind == model::ReplicationKind::leaderless) {
     return {.quorum = last.reached.fallback_replicas > 0 ? "sloppy" : "owners",
@@ -214,7 +214,7 @@ void answer_last(LocalContext& context, Arguments /*words*/, codec::RespWriter& 
   if (!promises) {
     return;
   }
-  const LastPromise promise = promise_of_last(context.client, *replication);
+  const LastGuarantee promise = promise_of_last(context.client, *replication);
   field("engine", model::descriptor_of(*replication).uses_consensus_engine
                       ? context.server.info.consensus_engine()
                       : model::name_of(replication->kind));

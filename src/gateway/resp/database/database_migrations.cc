@@ -43,22 +43,22 @@ bool add_relocated_script(const ServerContext& server, codec::Operation script,
 
 }  // namespace
 
-DatabaseMigrations::MigrationEvent DatabaseMigrations::look(const router::Router& router,
-                                                            base::Instant now) {
+DatabaseMigrations::MigrationEvent DatabaseMigrations::detect_changes(const router::Router& router,
+                                                                      base::Instant now) {
   MigrationEvent news = MigrationEvent::none;
-  for (std::uint32_t number = 0; number < places_.size(); ++number) {
-    Place& place = places_[number];
+  for (std::uint32_t number = 0; number < locations_.size(); ++number) {
+    Location& place = locations_[number];
     const router::Database database = router.database(number).value_or(router::Database());
     const model::KeyspaceId cut =
         model::is_partitioned(database.keyspace) ? database.keyspace : model::KeyspaceId();
     if (database.is_migration_pending != place.held_until.has_value()) {
       place.held_until =
           database.is_migration_pending ? std::optional(now + kHoldMax) : std::nullopt;
-      news = std::max(news, MigrationEvent::of_holding);
+      news = std::max(news, MigrationEvent::hold_changed);
     }
     if (std::exchange(place.cut, cut) != cut) {
       ++count_;
-      news = MigrationEvent::of_places;
+      news = MigrationEvent::location_changed;
     }
     if (!cut.is_none()) {
       numbers_[cut] = number;
@@ -71,16 +71,17 @@ DatabaseMigrations::MigrationEvent DatabaseMigrations::look(const router::Router
 }
 
 bool DatabaseMigrations::is_any_sharded() const {
-  return std::ranges::any_of(places_, [](const Place& place) { return !place.cut.is_none(); });
+  return std::ranges::any_of(locations_,
+                             [](const Location& place) { return !place.cut.is_none(); });
 }
 
 bool DatabaseMigrations::holds(std::uint32_t database, base::Instant now) const {
-  return database < places_.size() && now < places_[database].held_until.value_or(now);
+  return database < locations_.size() && now < locations_[database].held_until.value_or(now);
 }
 
 bool DatabaseMigrations::holds_any(base::Instant now) const {
   return std::ranges::any_of(
-      places_, [now](const Place& place) { return now < place.held_until.value_or(now); });
+      locations_, [now](const Location& place) { return now < place.held_until.value_or(now); });
 }
 
 std::optional<std::uint32_t> DatabaseMigrations::number_of(model::KeyspaceId keyspace) const {

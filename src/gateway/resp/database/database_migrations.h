@@ -20,8 +20,8 @@ struct ServerContext;
 
 class DatabaseMigrations {
  public:
-  enum class MigrationEvent : std::uint8_t { none, of_holding, of_places };
-  [[nodiscard]] MigrationEvent look(const router::Router& router, base::Instant now);
+  enum class MigrationEvent : std::uint8_t { none, hold_changed, location_changed };
+  [[nodiscard]] MigrationEvent detect_changes(const router::Router& router, base::Instant now);
 
   // How often one of them has got another place.
   [[nodiscard]] std::uint64_t count() const { return count_; }
@@ -34,11 +34,11 @@ class DatabaseMigrations {
   [[nodiscard]] std::optional<std::uint32_t> number_of(model::KeyspaceId keyspace) const;
 
  private:
-  struct Place {
+  struct Location {
     model::KeyspaceId cut;  // none: it is whole
     std::optional<base::Instant> held_until;
   };
-  std::array<Place, router::kDefaultDatabases> places_;
+  std::array<Location, router::kDefaultDatabases> locations_;
   std::map<model::KeyspaceId, std::uint32_t> numbers_;  // of the latest keyspaces
   std::uint64_t count_ = 0;
 };

@@ -55,9 +55,9 @@ void Channels::drop_if_unused(ChannelKind kind, Names::iterator at) {
   }
 }
 
-void Channels::tell(ChannelKind kind, base::ByteView name, const Channel& channel) {
+void Channels::notify(ChannelKind kind, base::ByteView name, const Channel& channel) {
   if (peers_ != nullptr) {
-    peers_->tell({.kind = kind, .name = name, .count = channel.here.size()});
+    peers_->notify({.kind = kind, .name = name, .count = channel.here.size()});
   }
 }
 
@@ -65,14 +65,14 @@ void Channels::subscribe(ChannelKind kind, base::ByteView name, ChannelListener&
   Channel& there = channel(kind, name);
   there.here.push_back(&listener);
   has_cluster_listeners_ = has_cluster_listeners_ || listener.cluster != nullptr;
-  tell(kind, name, there);
+  notify(kind, name, there);
 }
 
 void Channels::unsubscribe(ChannelKind kind, base::ByteView name, ChannelListener& listener) {
   const auto found = of(kind).find(name);
   OSTRAKA_ASSERT(found != of(kind).end(), "the subscriber is registered");
   std::erase(found->second.here, &listener);
-  tell(kind, name, found->second);
+  notify(kind, name, found->second);
   drop_if_unused(kind, found);
 }
 
@@ -139,7 +139,7 @@ void Channels::set_key_events(std::uint16_t classes, base::WallTime now) {
   const auto time = static_cast<std::uint64_t>(now.as_milliseconds());
   key_events_ = (std::max(time, (key_events_ >> kBits) + 1) << kBits) | classes;
   if (peers_ != nullptr) {
-    peers_->tell({.kind = ChannelKind::setting, .name = kKeyEvents, .count = key_events_});
+    peers_->notify({.kind = ChannelKind::setting, .name = kKeyEvents, .count = key_events_});
   }
 }
 

@@ -64,7 +64,7 @@ class ChannelPeers {
   virtual ~ChannelPeers() = default;
   virtual void publish(const codec::PublishedMessage& message) = 0;
   // So many listen here from now on.
-  virtual void tell(const codec::ListenerCount& count) = 0;
+  virtual void notify(const codec::ListenerCount& count) = 0;
 };
 
 class Channels {
@@ -131,7 +131,7 @@ class Channels {
   }
   [[nodiscard]] Channel& channel(codec::ChannelKind kind, base::ByteView name);
   void drop_if_unused(codec::ChannelKind kind, Names::iterator at);
-  void tell(codec::ChannelKind kind, base::ByteView name, const Channel& channel);
+  void notify(codec::ChannelKind kind, base::ByteView name, const Channel& channel);
   // `wants(listener, by_pattern)` says who gets it.
   template <class Wants>
   std::uint64_t deliver_to(const codec::PublishedMessage& message, const Wants& wants);

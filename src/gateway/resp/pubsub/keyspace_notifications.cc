@@ -37,16 +37,16 @@ constexpr Letter kOfAll[] = {
 constexpr Letter kOthers[] = {
     {'K', kKeyspaceChannel}, {'E', kKeyeventChannel}, {'m', bit(EventKind::missed)}};
 
-template <class Tell>
+template <class Notify>
 void for_each_message(EventClasses classes, std::uint32_t database, const kv::KeyEvent& event,
-                      const Tell& tell) {
+                      const Notify& notify) {
   if ((classes & kKeyspaceChannel) != 0) {
     const std::string channel = fmt::format("__keyspace@{}__:{}", database, event.key);
-    tell(codec::PublishedMessage{.channel = channel, .message = event.name});
+    notify(codec::PublishedMessage{.channel = channel, .message = event.name});
   }
   if ((classes & kKeyeventChannel) != 0) {
     const std::string channel = fmt::format("__keyevent@{}__:{}", database, event.name);
-    tell(codec::PublishedMessage{.channel = channel, .message = event.key});
+    notify(codec::PublishedMessage{.channel = channel, .message = event.key});
   }
 }
 

@@ -150,7 +150,7 @@ void answer_publish(LocalContext& context, Arguments args, RespWriter& reply) {
   if (context.client.open->hold_back(encoded)) {
     reply.integer(static_cast<std::int64_t>(channels.receivers(message.kind, message.channel)));
   } else {
-    reply.error(OpenTransaction::kTooManyMessages);
+    reply.error(InteractiveTransaction::kTooManyMessages);
   }
 }
 

@@ -163,7 +163,7 @@ TEST_F(PubSub, NeedsAClusterThatKnowsIt) {
 class Numbers final : public ChannelPeers {
  public:
   void publish(const codec::PublishedMessage& /*message*/) override {}
-  void tell(const codec::ListenerCount& count) override {
+  void notify(const codec::ListenerCount& count) override {
     told.push_back(std::string(count.name) + "=" + std::to_string(count.count));
   }
   Texts told;

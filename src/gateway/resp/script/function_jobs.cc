@@ -47,7 +47,7 @@ class LibrariesJob : public Job {
       return JobNext::done;
     }
     if (++attempts_ == context.server.options.attempts_max) {
-      return answer_error(context, text::kKeptChanging);
+      return answer_error(context, text::kTooManyConflicts);
     }
     return ask(context);
   }

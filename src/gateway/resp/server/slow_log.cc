@@ -44,7 +44,7 @@ std::string slow_log_arguments(Arguments args) {
 }
 
 std::string SlowLogRequest::args() const {
-  if (!is_whole_) {
+  if (!is_complete_) {
     return text_;
   }
   const codec::RespLimits limits;

@@ -21,33 +21,35 @@ class SlowLogRequest {
  public:
   // `raw`: the request as it came, whose words are `words`.
   void keep(base::ByteView raw, Arguments args) {
-    is_whole_ = raw.size() <= kWholeBytesMax;
-    if (is_whole_) {
+    is_complete_ = raw.size() <= kRawRequestBytesMax;
+    if (is_complete_) {
       text_.assign(raw);
     } else {
       text_ = slow_log_arguments(args);
     }
   }
   void clear() {
-    if (is_whole_) {
+    if (is_complete_) {
       text_.clear();
     } else {
       text_ = std::string();  // may be long
-      is_whole_ = true;
+      is_complete_ = true;
     }
   }
   [[nodiscard]] bool empty() const { return text_.empty(); }
   // Empty when it was too long for that.
-  [[nodiscard]] base::ByteView raw_request() const { return is_whole_ ? text_ : base::ByteView(); }
+  [[nodiscard]] base::ByteView raw_request() const {
+    return is_complete_ ? text_ : base::ByteView();
+  }
   // As slow_log_arguments() gives them.
   [[nodiscard]] std::string args() const;
 
  private:
   // Every command in flight holds so much.
-  static constexpr std::size_t kWholeBytesMax = 512;
+  static constexpr std::size_t kRawRequestBytesMax = 512;
 
   std::string text_;
-  bool is_whole_ = true;  // as it came; else its words
+  bool is_complete_ = true;  // as it came; else its words
 };
 
 class SlowLog {

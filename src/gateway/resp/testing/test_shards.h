@@ -10,7 +10,7 @@
 #include "kv/state_machine.h"
 #include "model/shard.h"
 #include "port/engine.h"
-#include "router/blocking/waiting_room.h"
+#include "router/blocking/blocked_clients.h"
 #include "router/router.h"
 
 #include <cstdint>

@@ -124,7 +124,7 @@ std::unique_ptr<router::Session> StateRouter::open_session() {
 }
 
 ShardState& StateRouter::state_of(const router::Waiter& waiter) {
-  ShardState* const state = sharded.state_of(waiter.wish.keyspace);
+  ShardState* const state = sharded.state_of(waiter.wait_request.keyspace);
   return state == nullptr ? meta_shard_ : *state;
 }
 
@@ -133,7 +133,7 @@ void StateRouter::wait(router::Waiter& waiter) {
   waiter.link.number = ++last_waiter_;
   waiters_[waiter.link.number] = &waiter;
   ShardState& state = state_of(waiter);
-  state.room().enter({.node = model::NodeId(1), .number = waiter.link.number}, waiter.wish);
+  state.room().enter({.node = model::NodeId(1), .number = waiter.link.number}, waiter.wait_request);
   call_waiters(state);
 }
 
@@ -153,7 +153,7 @@ void StateRouter::call_waiters(ShardState& state) {
     }
     for (const router::Wakeup& turn : state.room().wake_next(executor_.now())) {
       if (const auto waiter = waiters_.find(turn.blocked_client.number); waiter != waiters_.end()) {
-        waiter->second->link.met_other_type = turn.is_other_type;
+        waiter->second->link.saw_wrong_type = turn.is_other_type;
         waiter->second->on_wakeup(turn.key);
       }
     }

@@ -4,7 +4,7 @@
 
 #include "engine_memory/engine_memory.h"
 #include "gateway/resp/pubsub/channels.h"
-#include "gateway/resp/pubsub/key_change_feed.h"
+#include "gateway/resp/pubsub/keyspace_notifier.h"
 #include "gateway/resp/script/script_runner.h"
 #include "gateway/resp/server.h"
 #include "gateway/resp/testing/test_shards.h"

@@ -29,7 +29,7 @@ struct TrackedClient {
   std::set<std::string, std::less<>> prefixes;  // with BCAST
 
   // Whether copies are kept of what the command reads.
-  [[nodiscard]] bool keeps(std::uint64_t command) const {
+  [[nodiscard]] bool caches(std::uint64_t command) const {
     const bool is_named = caching_for == command;
     return !(opts_in && !is_named) && !(opts_out && is_named);
   }

@@ -86,7 +86,7 @@ void Tracking::remove_prefix(std::uint64_t number, base::ByteView prefix) {
   }
 }
 
-void Tracking::tell(std::uint64_t number, base::ByteView key, std::uint64_t writer) const {
+void Tracking::notify(std::uint64_t number, base::ByteView key, std::uint64_t writer) const {
   const auto found = subscribers_.find(number);
   if (found != subscribers_.end() && !(found->second.no_loop && writer == number)) {
     found->second.subscriber->on_invalidate(key);
@@ -100,7 +100,7 @@ void Tracking::drop(Entries::iterator entry, std::uint64_t writer) {
   const Entry dropped = std::move(*entry);
   entries_.erase(entry);
   for (const std::uint64_t number : dropped.readers) {
-    tell(number, dropped.key, writer);
+    notify(number, dropped.key, writer);
   }
 }
 
@@ -122,7 +122,7 @@ void Tracking::on_written(base::ByteView key, std::uint64_t writer) {
     }
     if (const auto found = prefixes_.find(key.substr(0, length)); found != prefixes_.end()) {
       for (const std::uint64_t number : found->second) {
-        tell(number, key, writer);
+        notify(number, key, writer);
       }
     }
   }
@@ -142,7 +142,7 @@ void Tracking::on_written_in_shard(std::optional<base::ByteView> key, std::uint6
     on_invalidations_missed();
   }
   if (peers_ != nullptr) {
-    peers_->tell(key, writer);
+    peers_->notify(key, writer);
   }
 }
 

@@ -43,7 +43,7 @@ class InvalidationPeers {
   // Whether somebody elsewhere wants to know what is written here.
   [[nodiscard]] virtual bool listen() const = 0;
   // Of a shard that this node leads; none: any key may be another one.
-  virtual void tell(std::optional<base::ByteView> key, std::uint64_t writer) = 0;
+  virtual void notify(std::optional<base::ByteView> key, std::uint64_t writer) = 0;
   // Whether every node that may answer a read now tells this one what is written there.
   [[nodiscard]] virtual bool are_all_reporting() const = 0;
 };
@@ -105,7 +105,7 @@ class Tracking {
     std::size_t operator()(std::string_view key) const { return base::hash64(key); }
   };
 
-  void tell(std::uint64_t number, base::ByteView key, std::uint64_t writer) const;
+  void notify(std::uint64_t number, base::ByteView key, std::uint64_t writer) const;
   void drop(Entries::iterator entry, std::uint64_t writer);
 
   std::map<std::uint64_t, Subscriber> subscribers_;

@@ -176,13 +176,13 @@ class ComputedExecJob final : public Job {
         break;
     }
     parts_ = {};
-    parts_.guards = add_watch_guards(watched_, context.call);
+    parts_.watch_checks = add_watch_checks(watched_, context.call);
     for (const auto& [name, version] : versions_) {
       context.call.add({.code = codec::OpCode::check_version,
                         .keyspace = name.first,
                         .number = version,
                         .key = name.second});
-      ++parts_.guards;
+      ++parts_.watch_checks;
     }
     context.client.database = database_;
     next_choice_ = 0;
@@ -193,7 +193,7 @@ class ComputedExecJob final : public Job {
         return hand_to_leader(context);
       }
     }
-    sign_write(context.client, context.call);
+    add_writer_id(context.client, context.call);
     writing_ = true;
     return context.call.operation_count() > 0 ? JobNext::call : finish(context, {});
   }
@@ -225,7 +225,7 @@ class ComputedExecJob final : public Job {
         if (++attempts_ < context.server.options.attempts_max) {
           return ask(context);
         }
-        context.reply.error(text::kKeptChanging);
+        context.reply.error(text::kTooManyConflicts);
         break;
     }
     return JobNext::done;
@@ -291,7 +291,7 @@ class ComputedExecJob final : public Job {
       context.call.add({.code = codec::OpCode::set,
                         .keyspace = keyspace,
                         .flags = codec::kSetKeepTtl,
-                        .number2 = reason_of_sum(context.server),
+                        .number2 = increment_event_reason(context.server),
                         .key = name.second,
                         .value = *sum});
     }

@@ -17,7 +17,8 @@ constexpr std::string_view kNoOpenTransactions =
     "ERR no OSTRAKA.BEGIN until every node runs this release and the cluster version is 3";
 
 // Empty when it is fine, else the error.
-std::string read_at(base::ByteView word, base::WallTime now, OpenTransaction::Terms& terms) {
+std::string read_at(base::ByteView word, base::WallTime now,
+                    InteractiveTransaction::Settings& terms) {
   terms.at = codec::parse_time(word, now);
   terms.is_snapshot = true;
   terms.is_read_only = true;
@@ -32,7 +33,8 @@ std::string read_at(base::ByteView word, base::WallTime now, OpenTransaction::Te
 }
 
 // The same.
-std::string read_begin(Arguments args, base::WallTime now, OpenTransaction::Terms& terms) {
+std::string read_begin(Arguments args, base::WallTime now,
+                       InteractiveTransaction::Settings& terms) {
   bool is_serializable = false;
   for (std::size_t i = 1; i < args.size(); ++i) {
     if (equals_ignoring_case(args[i], "readonly")) {
@@ -58,7 +60,7 @@ std::string read_begin(Arguments args, base::WallTime now, OpenTransaction::Term
 }
 
 std::unique_ptr<router::Transaction> begin_at(router::Router& router, ClientState& client,
-                                              const OpenTransaction::Terms& terms) {
+                                              const InteractiveTransaction::Settings& terms) {
   if (terms.is_snapshot) {
     return router.begin_snapshot(terms.at, terms.time_max);
   }
@@ -68,7 +70,7 @@ std::unique_ptr<router::Transaction> begin_at(router::Router& router, ClientStat
   if (client.txn_priority == nullptr) {
     client.txn_priority = std::make_shared<router::TxnPriority>();
   }
-  return router.begin_locking(client.txn_priority);
+  return router.begin_pessimistic(client.txn_priority);
 }
 
 // As after a MULTI that did not run: who tries again begins where the first try began.
@@ -88,7 +90,7 @@ bool ends_open(CommandId id) {
          id == CommandId::reset || id == CommandId::quit;
 }
 
-bool fits_open(const CommandSpec& spec) {
+bool is_allowed_in_interactive_txn(const CommandSpec& spec) {
   const CommandId id = spec.id;
   const Handler& handler = handler_of(id);
   if (id == CommandId::ostraka_begin || id == CommandId::watch ||
@@ -109,7 +111,7 @@ bool scans_keys(CommandId id) {
 class CommitJob final : public Job {
  public:
   JobNext start(JobContext& context, Arguments /*words*/) override {
-    OpenTransaction* const open = context.client.open.get();
+    InteractiveTransaction* const open = context.client.open.get();
     if (open == nullptr) {
       context.reply.error("ERR OSTRAKA.COMMIT without OSTRAKA.BEGIN");
       return JobNext::done;
@@ -140,7 +142,7 @@ class CommitJob final : public Job {
 
 void answer_begin(LocalContext& context, Arguments args, codec::RespWriter& reply) {
   ServerContext& server = context.server;
-  OpenTransaction::Terms terms{
+  InteractiveTransaction::Settings terms{
       .began = server.executor.now(),
       .time_max = server.options.connection.open_transaction_max,
       .message_bytes_max = server.options.connection.transaction_bytes_max};
@@ -156,8 +158,8 @@ void answer_begin(LocalContext& context, Arguments args, codec::RespWriter& repl
     return;
   }
   context.client.database_at_begin = context.client.database;
-  context.client.open =
-      std::make_unique<OpenTransaction>(begin_at(server.router, context.client, terms), terms);
+  context.client.open = std::make_unique<InteractiveTransaction>(
+      begin_at(server.router, context.client, terms), terms);
   reply.simple("OK");
 }
 
@@ -185,7 +187,7 @@ std::string interactive_txn_error(const ClientState& client, const CommandSpec& 
                : "ERR '" + std::string(spec.name) +
                      "' is not allowed after OSTRAKA.BEGIN, unless that is SNAPSHOT READONLY";
   }
-  if (!fits_open(spec)) {
+  if (!is_allowed_in_interactive_txn(spec)) {
     return "ERR '" + std::string(spec.name) + "' is not allowed after OSTRAKA.BEGIN";
   }
   if (client.open->is_read_only() && has_effects(spec.id)) {
@@ -205,7 +207,7 @@ void note_refused(ClientState& client, const CommandSpec* spec, std::string_view
       (client.subscriptions.any() && client.protocol == codec::RespProtocol::resp2);
   if (spec != nullptr && spec->id == CommandId::ostraka_begin && !is_harmless) {
     client.database_at_begin = client.database;
-    client.open = std::make_unique<OpenTransaction>(error);
+    client.open = std::make_unique<InteractiveTransaction>(error);
   }
 }
 

@@ -11,14 +11,14 @@
 
 namespace ostraka::gateway::resp {
 
-OpenTransaction::OpenTransaction(std::unique_ptr<router::Transaction> transaction,
-                                 const Terms& terms)
+InteractiveTransaction::InteractiveTransaction(std::unique_ptr<router::Transaction> transaction,
+                                               const Settings& terms)
     : terms_(terms), transaction_(std::move(transaction)) {}
 
 // Its call in flight ends, and finds everything still there.
-OpenTransaction::~OpenTransaction() { transaction_.reset(); }
+InteractiveTransaction::~InteractiveTransaction() { transaction_.reset(); }
 
-void OpenTransaction::submit(router::Call& call) {
+void InteractiveTransaction::submit(router::Call& call) {
   OSTRAKA_ASSERT(call_ == nullptr, "one call at a time");
   if (has_failed()) {  // its time has run out between two calls of one command
     call.complete(base::fail(base::ErrorCode::invalid_argument, refusal_));
@@ -36,7 +36,7 @@ void OpenTransaction::submit(router::Call& call) {
   }
 }
 
-void OpenTransaction::complete(const base::Result<base::ByteView>& results) {
+void InteractiveTransaction::complete(const base::Result<base::ByteView>& results) {
   router::Call& call = *std::exchange(call_, nullptr);
   command = {};
   if (has_seen_migration_ && !results.has_value() &&
@@ -59,7 +59,7 @@ void OpenTransaction::complete(const base::Result<base::ByteView>& results) {
   call.complete(results);
 }
 
-base::Error OpenTransaction::with_advice(base::Error error) const {
+base::Error InteractiveTransaction::with_advice(base::Error error) const {
   if (error.code == base::ErrorCode::past_is_gone && terms_.at.has_value()) {
     error.context = codec::time_text(*terms_.at) +
                     "; 'ostraka keyspace show NAME' tells from when on they are, and 'ostraka "
@@ -72,7 +72,7 @@ base::Error OpenTransaction::with_advice(base::Error error) const {
 }
 
 // Whoever renders its answer would publish what is attached to it.
-void OpenTransaction::complete_script(router::Call& call, base::ByteView results) {
+void InteractiveTransaction::complete_script(router::Call& call, base::ByteView results) {
   codec::ResultValue value;
   if (!codec::ResultReader(results).take(value) || value.kind != codec::ValueKind::bytes) {
     fail(failure_reply(codec::Failure::script_ended));
@@ -88,7 +88,7 @@ void OpenTransaction::complete_script(router::Call& call, base::ByteView results
   call.complete(base::ByteView(alone));
 }
 
-void OpenTransaction::fail(std::string_view error) {
+void InteractiveTransaction::fail(std::string_view error) {
   if (has_failed()) {
     return;
   }
@@ -101,13 +101,13 @@ void OpenTransaction::fail(std::string_view error) {
 }
 
 // A call that is under way ends by its own deadline.
-void OpenTransaction::fail_if_overdue(base::Instant now) {
+void InteractiveTransaction::fail_if_overdue(base::Instant now) {
   if (!has_failed() && call_ == nullptr && !commits_ && now - terms_.began >= terms_.time_max) {
     fail("ERR it was open for " + std::to_string(terms_.time_max.as_milliseconds() / 1000) + " s");
   }
 }
 
-bool OpenTransaction::hold_back(base::ByteView messages) {
+bool InteractiveTransaction::hold_back(base::ByteView messages) {
   if (messages_.size() + messages.size() > terms_.message_bytes_max) {
     fail(kTooManyMessages);
     return false;
@@ -116,6 +116,8 @@ bool OpenTransaction::hold_back(base::ByteView messages) {
   return true;
 }
 
-void OpenTransaction::publish(Channels& channels) const { publish_messages(messages_, channels); }
+void InteractiveTransaction::publish(Channels& channels) const {
+  publish_messages(messages_, channels);
+}
 
 }  // namespace ostraka::gateway::resp

@@ -20,9 +20,9 @@ namespace ostraka::gateway::resp {
 
 class Channels;  // channels.h
 
-class OpenTransaction final : public router::Session, private router::Call {
+class InteractiveTransaction final : public router::Session, private router::Call {
  public:
-  struct Terms {
+  struct Settings {
     bool is_read_only = false;
     bool is_snapshot = false;
     bool is_locking = false;
@@ -31,10 +31,10 @@ class OpenTransaction final : public router::Session, private router::Call {
     base::Duration time_max;
     std::size_t message_bytes_max = 0;
   };
-  OpenTransaction(std::unique_ptr<router::Transaction> transaction, const Terms& terms);
+  InteractiveTransaction(std::unique_ptr<router::Transaction> transaction, const Settings& terms);
   // One whose beginning was refused with this error reply.
-  explicit OpenTransaction(std::string_view refusal) { fail(refusal); }
-  ~OpenTransaction() override;
+  explicit InteractiveTransaction(std::string_view refusal) { fail(refusal); }
+  ~InteractiveTransaction() override;
 
   void submit(router::Call& call) override;
   [[nodiscard]] std::size_t in_flight() const override { return call_ == nullptr ? 0 : 1; }
@@ -67,7 +67,7 @@ class OpenTransaction final : public router::Session, private router::Call {
   [[nodiscard]] base::Error with_advice(base::Error error) const;
   void complete_script(router::Call& call, base::ByteView results);
 
-  Terms terms_;
+  Settings terms_;
   std::string refusal_;
   std::string messages_;
   bool commits_ = false;

@@ -46,7 +46,7 @@ std::int64_t writer_of(const ClientState& client) {
   return is_spared ? static_cast<std::int64_t>(client.tracking->number) : 0;
 }
 
-void sign_write(const ClientState& client, codec::CommandBuilder& command) {
+void add_writer_id(const ClientState& client, codec::CommandBuilder& command) {
   if (const std::int64_t writer = writer_of(client); writer != 0 && !command.is_read_only()) {
     command.add(
         {.code = codec::OpCode::touch, .keyspace = client.database.keyspace, .number = writer});
@@ -57,7 +57,7 @@ std::vector<base::ByteView> views_of(const QueuedCommand& queued) {
   return {queued.args.begin(), queued.args.end()};
 }
 
-std::uint32_t add_watch_guards(const std::vector<WatchedKey>& watched,
+std::uint32_t add_watch_checks(const std::vector<WatchedKey>& watched,
                                codec::CommandBuilder& builder) {
   for (const WatchedKey& key : watched) {
     builder.add({.code = codec::OpCode::check_version,
@@ -97,7 +97,7 @@ ExecOutcome render_transaction(TransactionParts& transaction, base::ByteView res
                                codec::RespWriter& reply, ServerContext& server) {
   codec::ResultReader reader(results);
   codec::ResultValue guard;
-  for (std::uint32_t i = 0; i < transaction.guards; ++i) {
+  for (std::uint32_t i = 0; i < transaction.watch_checks; ++i) {
     const auto more = reader.next(guard);
     if (!more.has_value() || !*more) {
       return ExecOutcome::malformed;

@@ -17,12 +17,12 @@ namespace ostraka::gateway::resp {
 // What the writes of a client carry that is not to be told of them (NOLOOP); else 0.
 [[nodiscard]] std::int64_t writer_of(const ClientState& client);
 // Adds that to a command that writes; its result comes behind the others.
-void sign_write(const ClientState& client, codec::CommandBuilder& command);
+void add_writer_id(const ClientState& client, codec::CommandBuilder& command);
 
 [[nodiscard]] std::vector<base::ByteView> views_of(const QueuedCommand& queued);
 
 // One check_version for each key; returns how many.
-std::uint32_t add_watch_guards(const std::vector<WatchedKey>& watched,
+std::uint32_t add_watch_checks(const std::vector<WatchedKey>& watched,
                                codec::CommandBuilder& builder);
 // Carries a local command out, or adds the operations of any other; in the latter case the reply is
 // made when the results are there.

@@ -47,7 +47,7 @@ base::Result<CollectionHeader> decode_collection_header(base::ByteView record) {
   root.attributes = in.bytes();
   root.size = in.varint();
   const base::ByteView serial = in.raw(versioned::kVersionBytes);
-  root.home = in.rest();
+  root.origin_position = in.rest();
   if (in.ok() && form != static_cast<std::uint8_t>(Form::spread)) {
     return base::fail(base::ErrorCode::format_unknown, "form of a collection");
   }
@@ -65,13 +65,13 @@ void encode_collection_header(const CollectionHeader& root, std::string& record)
   writer.bytes(root.attributes);
   writer.varint(root.size);
   versioned::append_version(record, root.serial);
-  writer.raw(root.home);
+  writer.raw(root.origin_position);
 }
 
 void append_rows_of(std::string& out, base::ByteView stored_key, const CollectionHeader& root) {
   out.append(stored_key.substr(0, versioned::kKeyPrefixBytes));
   out.push_back(kElementRow);
-  versioned::append_terminated(out, root.home);
+  versioned::append_terminated(out, root.origin_position);
   versioned::append_version(out, root.serial);
 }
 
@@ -104,7 +104,7 @@ base::Result<Collection::Found> Collection::take(base::ByteView record) {
   serial_ = root.serial;
   attributes_ = root.attributes;
   had_attributes_ = !attributes_.empty();
-  home_ = root.home;
+  origin_position_ = root.origin_position;
   rows_.clear();
   append_rows_of(rows_, keys_.selected(), root);
   return Found::present;
@@ -158,9 +158,11 @@ void Collection::commit(model::LogIndex index) {
     edited_->type = static_cast<std::uint8_t>(type_);
   }
   if (spread_) {
-    encode_collection_header(
-        {.attributes = attributes_, .size = size_, .serial = serial_, .home = home_},
-        edited_->value);
+    encode_collection_header({.attributes = attributes_,
+                              .size = size_,
+                              .serial = serial_,
+                              .origin_position = origin_position_},
+                             edited_->value);
   } else if (slot_ == nullptr) {
     edited_->value.swap(own_);
   }
@@ -287,12 +289,13 @@ void Collection::spread() {
   const std::string packed = std::move(body());
   size_ = packed::members(packed);
   attributes_ = packed::attributes(packed);
-  home_ = base::ByteView(edited_->key).substr(versioned::kKeyPrefixBytes);
+  origin_position_ = base::ByteView(edited_->key).substr(versioned::kKeyPrefixBytes);
   serial_ = keys_.state().next_serial();
   keys_.state().orphans.note_rows();
   rows_.clear();
-  append_rows_of(rows_, edited_->key,
-                 {.attributes = {}, .size = 0, .serial = serial_, .home = home_});
+  append_rows_of(
+      rows_, edited_->key,
+      {.attributes = {}, .size = 0, .serial = serial_, .origin_position = origin_position_});
   keys_.state().buffer.elements.fence(rows_);
   spread_ = true;
   slot_ = nullptr;

@@ -47,7 +47,8 @@ struct CollectionHeader {
   base::ByteView attributes;
   std::uint64_t size = 0;
   versioned::Version serial;  // the collection's identity
-  base::ByteView home;  // the position that its rows carry: that of the key under which it grew
+  base::ByteView
+      origin_position;  // the position that its rows carry: that of the key under which it grew
 };
 // Errors: corruption, format_unknown.
 [[nodiscard]] base::Result<CollectionHeader> decode_collection_header(base::ByteView record);
@@ -134,7 +135,7 @@ class Collection {
   std::uint64_t size_ = 0;
   versioned::Version serial_;
   std::string attributes_;
-  std::string home_;
+  std::string origin_position_;
   std::string rows_;  // what its rows begin with
 
   std::string key_;  // scratch

@@ -168,8 +168,8 @@ base::Status CollectionOperations::memory_of(const Operation& operation, Writer&
         operation.number > 0 ? static_cast<std::uint64_t>(operation.number) : kElementsMax;
     std::uint64_t seen = 0;
     std::uint64_t seen_bytes = 0;
-    const auto iter =
-        keys_.state().buffer.elements.iter({.lower = first, .upper = last}, Elements::Kept::no);
+    const auto iter = keys_.state().buffer.elements.iter({.lower = first, .upper = last},
+                                                         Elements::CacheFill::no);
     for (; iter->valid() && seen < std::min(wanted, kElementsMax); iter->step(), ++seen) {
       seen_bytes += iter->key().size() + iter->value().size();
     }

@@ -80,7 +80,7 @@ base::Result<bool> ElementGarbageCollector::is_due() {
 
 bool ElementGarbageCollector::has_known() const {
   const auto& known = state_.orphans.known();
-  return !known.empty() && known.front().left_at <= state_.buffer.stored_index;
+  return !known.empty() && known.front().orphaned_at <= state_.buffer.stored_index;
 }
 
 base::Result<bool> ElementGarbageCollector::collect(port::WriteBatch& batch) {
@@ -165,13 +165,13 @@ base::Result<bool> ElementGarbageCollector::has_owner(base::ByteView rows) {
     return false;
   }
   OSTRAKA_ASSIGN(const CollectionHeader root, decode_collection_header(record.value));
-  return root.serial == serial && root.home == position_;
+  return root.serial == serial && root.origin_position == position_;
 }
 
 // A former record may name it, until the past begins behind the moment at which that was noticed.
 base::Status ElementGarbageCollector::dispose(base::ByteView rows, port::WriteBatch& batch) {
   const MvccState& mvcc = state_.mvcc;
-  if (!mvcc.is_kept()) {
+  if (!mvcc.is_retained()) {
     return remove(rows, batch);
   }
   const std::string mark = std::string(rows) + kOrphanedBy;

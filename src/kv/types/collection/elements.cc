@@ -45,12 +45,13 @@ base::Result<bool> Elements::get_applied(base::ByteView row, std::string& value)
   return engine_.get(kElementFamily, row, value);
 }
 
-std::unique_ptr<RowIterator> Elements::iter(RowRange range, Kept kept) const {
+std::unique_ptr<RowIterator> Elements::iter(RowRange range, CacheFill cache_fill) const {
   OSTRAKA_ASSERT(!range.upper.empty(), "rows of one collection");
   if (dry_run_ == nullptr) {
-    return kept == Kept::yes ? cache_.iter(std::move(range)) : scan_applied(range);
+    return cache_fill == CacheFill::yes ? cache_.iter(std::move(range)) : scan_applied(range);
   }
-  return scan_layer(*dry_run_, range, kept == Kept::yes ? cache_.iter(range) : scan_applied(range),
+  return scan_layer(*dry_run_, range,
+                    cache_fill == CacheFill::yes ? cache_.iter(range) : scan_applied(range),
                     scans_in_layers_);
 }
 

@@ -8,7 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "kv/mvcc/old_version_writer.h"
+#include "kv/mvcc/version_writer.h"
 #include "kv/types/collection/row_cache.h"
 #include "kv/types/collection/row_iterator.h"
 #include "model/ids.h"
@@ -36,9 +36,10 @@ class Elements final : private RowSource {
 
   // False when there is none. Errors: io_error, corruption.
   [[nodiscard]] base::Result<bool> get(base::ByteView row, std::string& value) const;
-  enum class Kept : bool { no, yes };  // in the cache
+  enum class CacheFill : bool { no, yes };  // in the cache
   // Writing ends it.
-  [[nodiscard]] std::unique_ptr<RowIterator> iter(RowRange range, Kept kept = Kept::yes) const;
+  [[nodiscard]] std::unique_ptr<RowIterator> iter(RowRange range,
+                                                  CacheFill cache_fill = CacheFill::yes) const;
   // `is_new`: the caller knows that there is no such row.
   void put(base::ByteView row, base::ByteView value, bool is_new = false);
   void remove(base::ByteView row);
@@ -61,7 +62,7 @@ class Elements final : private RowSource {
   // Forgets what waits. With `is_engine_cleared` nothing in the engine counts, until the same is
   // said with false.
   void clear();
-  void set_engine_cleared(bool is_void) { is_engine_cleared_ = is_void; }
+  void set_engine_cleared(bool is_cleared) { is_engine_cleared_ = is_cleared; }
 
   // Writes of a trial. From begin_dry_run() to end_dry_run() they lie over all others.
   class DryRunWrites;
@@ -103,14 +104,14 @@ class Orphans {
  public:
   struct Orphan {
     std::string rows;
-    model::LogIndex left_at;
+    model::LogIndex orphaned_at;
   };
 
-  void add(std::string rows, model::LogIndex left_at) {
+  void add(std::string rows, model::LogIndex orphaned_at) {
     if (known_.size() < kKnownMax) {
-      known_.push_back({.rows = std::move(rows), .left_at = left_at});
+      known_.push_back({.rows = std::move(rows), .orphaned_at = orphaned_at});
     } else {
-      request_sweep(left_at);
+      request_sweep(orphaned_at);
     }
   }
   // A key is overwritten unseen.

@@ -156,7 +156,7 @@ bool RowCache::written(base::ByteView row, std::optional<base::ByteView> value) 
   } else if (!value.has_value()) {
     join_neighbours(place);  // else the front of a queue would be a long row of empty pages
   }
-  give_back();
+  shrink_to_budget();
   return !was_there;
 }
 
@@ -250,11 +250,11 @@ bool RowCache::has_room() {
   if (!share_.has_value()) {
     share_.emplace(budget_);
   }
-  give_back();
+  shrink_to_budget();
   return limit() >= std::max(bytes_, 2 * kPageBytes);
 }
 
-void RowCache::give_back() {
+void RowCache::shrink_to_budget() {
   if (const std::size_t most = limit(); bytes_ > most) {
     auto place = cached_ranges_.lower_bound(clock_hand_);
     for (std::size_t looks = 0; bytes_ > most && looks < kEvictionScanMax; ++looks) {

@@ -52,7 +52,7 @@ class RowCache {
   // No value: the row is removed. True when it was known to be absent before.
   bool written(base::ByteView row, std::optional<base::ByteView> value);
   // Down to its bound, and to what other caches leave; a little each time.
-  void give_back();
+  void shrink_to_budget();
   void clear();
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
 

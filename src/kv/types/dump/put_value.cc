@@ -2,8 +2,8 @@
 #include "codec/types/score.h"
 #include "kv/apply/operations.h"
 #include "kv/types/collection/live_members.h"
+#include "kv/types/dump/serialized_value.h"
 #include "kv/types/dump/value_operations.h"
-#include "kv/types/dump/whole_value.h"
 #include "kv/types/list/list.h"
 #include "kv/types/stream/stream_group.h"
 #include "kv/types/zset/sorted_set.h"
@@ -18,7 +18,7 @@ namespace {
 class CollectionBuilder {
  public:
   CollectionBuilder(LiveKeys& keys, const codec::Operation& operation, model::LogIndex index,
-                    const WholeValue& whole)
+                    const SerializedValue& whole)
       : keys_(keys),
         keyspace_(operation.keyspace),
         key_(operation.key),
@@ -39,7 +39,7 @@ class CollectionBuilder {
   [[nodiscard]] base::Status build_list() {
     List list(keys_);
     OSTRAKA_TRY(list.edit(keyspace_, key_));
-    for (const WholeValue::Element& item : whole_.elements) {
+    for (const SerializedValue::Element& item : whole_.elements) {
       OSTRAKA_TRY(list.push(List::Side::right, item.value));
     }
     return list.commit(index_);
@@ -61,7 +61,7 @@ class CollectionBuilder {
     SortedSet set(keys_);
     OSTRAKA_TRY(set.collection().edit(keyspace_, key_));
     set.begin_changes(whole_.elements.size());
-    for (const WholeValue::Element& member : whole_.elements) {
+    for (const SerializedValue::Element& member : whole_.elements) {
       OSTRAKA_ASSIGN(const std::optional<double> old, set.score_of(member.name));
       if (!old.has_value()) {
         OSTRAKA_TRY(set.put(member.name, old, codec::decode_score(member.value)));
@@ -75,25 +75,26 @@ class CollectionBuilder {
   [[nodiscard]] base::Status build_stream() {
     Stream stream(keys_);
     OSTRAKA_TRY(stream.edit(keyspace_, key_));
-    for (const WholeValue::Element& entry : whole_.elements) {
+    for (const SerializedValue::Element& entry : whole_.elements) {
       OSTRAKA_TRY(stream.append(codec::decode_stream_id(entry.name), entry.value));
     }
     StreamHead& head = stream.change_head();
     head.last = whole_.stream_meta.last;
     head.max_removed = whole_.stream_meta.max_removed;
     head.added = whole_.stream_meta.added;
-    for (const WholeValue::Group& group : whole_.groups) {
+    for (const SerializedValue::Group& group : whole_.groups) {
       OSTRAKA_TRY(build_group(stream, group));
     }
     return stream.commit(index_);
   }
 
-  [[nodiscard]] static base::Status build_group(Stream& stream, const WholeValue::Group& given) {
+  [[nodiscard]] static base::Status build_group(Stream& stream,
+                                                const SerializedValue::Group& given) {
     StreamGroup group(stream, given.name);
     group.create();
     group.change_head().last = given.last;
     group.change_head().read = given.read;
-    for (const WholeValue::Consumer& consumer : given.consumers) {
+    for (const SerializedValue::Consumer& consumer : given.consumers) {
       OSTRAKA_ASSIGN(const std::uint64_t number,
                      group.touch_consumer(consumer.name, consumer.seen_ms));
       for (const auto& [id, delivered_ms, times] : consumer.pending) {
@@ -109,14 +110,14 @@ class CollectionBuilder {
   const model::KeyspaceId keyspace_;
   const base::ByteView key_;
   const model::LogIndex index_;
-  const WholeValue& whole_;
+  const SerializedValue& whole_;
 };
 
 }  // namespace
 
 base::Status put_value(LiveKeys& keys, const codec::Operation& operation, model::LogIndex index,
                        codec::ResultWriter& out) {
-  const std::optional<WholeValue> whole = decode_whole_value(operation.value);
+  const std::optional<SerializedValue> whole = decode_serialized_value(operation.value);
   if (!whole.has_value() && !operation.value.empty()) {
     out.failure(codec::Failure::bad_arguments);
     return {};

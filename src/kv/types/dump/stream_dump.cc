@@ -73,14 +73,14 @@ class StreamDump final : public ValueDump {
       next_ = &StreamDump::write_group;
       return check_end(entries_->status(), left_);
     }
-    piece_.push_back({.id = codec::decode_stream_id(entries_->key())});
+    node_.push_back({.id = codec::decode_stream_id(entries_->key())});
     codec::ListReader words(entries_->value());
     for (base::ByteView word; words.next(word);) {
-      piece_.back().fields.emplace_back(word);
+      node_.back().fields.emplace_back(word);
     }
     if (pass_entry()) {
-      rdb::append_piece(piece_, out);
-      piece_.clear();
+      rdb::append_stream_node(node_, out);
+      node_.clear();
     }
     return {};
   }
@@ -152,8 +152,8 @@ class StreamDump final : public ValueDump {
   std::size_t passed_ = 0;
   std::optional<ElementIterator> entries_;
   std::uint64_t pieces_ = 0;
-  rdb::PieceSize size_;
-  std::vector<rdb::StreamEntry> piece_;
+  rdb::StreamNodeSize size_;
+  std::vector<rdb::StreamEntry> node_;
   std::optional<ElementIterator> groups_;
   std::uint64_t groups_left_ = 0;
   std::optional<StreamGroup> group_;

@@ -1,8 +1,8 @@
 // What a key holds, element by element.
 #include "kv/apply/operations.h"
 #include "kv/types/collection/live_members.h"
+#include "kv/types/dump/serialized_value.h"
 #include "kv/types/dump/value_operations.h"
-#include "kv/types/dump/whole_value.h"
 #include "kv/types/list/list.h"
 #include "kv/types/stream/stream_group.h"
 
@@ -10,50 +10,50 @@ namespace ostraka::kv {
 namespace {
 
 base::Status export_items(LiveKeys& keys, const codec::Operation& operation,
-                          WholeValueWriter& out) {
+                          SerializedValueWriter& out) {
   List list(keys);
   OSTRAKA_TRY(list.open(operation.keyspace, operation.key));
   ElementIterator iter = list.iter(List::Direction::forward);
   for (; iter.valid() && !out.is_too_large(); iter.next()) {
-    out.add(WholeValue::Element{.value = iter.value()});
+    out.add(SerializedValue::Element{.value = iter.value()});
   }
   return iter.status();
 }
 
-base::Status tell_members(LiveKeys& keys, const codec::Operation& operation, codec::DataType type,
-                          WholeValueWriter& out) {
+base::Status export_members(LiveKeys& keys, const codec::Operation& operation, codec::DataType type,
+                            SerializedValueWriter& out) {
   LiveMembers members(keys, type);
   OSTRAKA_TRY(members.open(operation.keyspace, operation.key));
   MemberIterator iter(members, 0, MemberIterator::ExpiryMode::report_expiry);
   for (; iter.valid() && !out.is_too_large(); iter.next()) {
     if (!iter.has_expired()) {
-      out.add(WholeValue::Element{
+      out.add(SerializedValue::Element{
           .name = iter.key(), .value = iter.value(), .expiry_ms = iter.expiry_ms()});
     }
   }
   return iter.status();
 }
 
-base::Status export_consumer(StreamGroup& group, std::uint64_t number, WholeValueWriter& out) {
+base::Status export_consumer(StreamGroup& group, std::uint64_t number, SerializedValueWriter& out) {
   OSTRAKA_ASSIGN(const GroupConsumer consumer, group.read_consumer(number));
-  out.add(WholeValue::Consumer{.name = consumer.name, .seen_ms = consumer.seen_ms});
+  out.add(SerializedValue::Consumer{.name = consumer.name, .seen_ms = consumer.seen_ms});
   StreamGroup::Scan owned = group.iter({}, number);
   for (; owned.valid() && !out.is_too_large(); owned.next()) {
     OSTRAKA_ASSIGN(const auto entry, group.find_pending(owned.id()));
     if (!entry.has_value()) {
       return base::fail(base::ErrorCode::corruption, "a pending entry of a stream is missing");
     }
-    out.add(WholeValue::Pending{
+    out.add(SerializedValue::Pending{
         .id = owned.id(), .delivered_ms = entry->delivered_ms, .times = entry->times});
   }
   out.end_list();
   return owned.status();
 }
 
-base::Status export_group(Stream& stream, base::ByteView name, WholeValueWriter& out) {
+base::Status export_group(Stream& stream, base::ByteView name, SerializedValueWriter& out) {
   StreamGroup group(stream, name);
   OSTRAKA_TRY(group.load());
-  out.add(WholeValue::Group{
+  out.add(SerializedValue::Group{
       .name = group.name(), .last = group.head().last, .read = group.head().read});
   ElementIterator consumers = group.scan_consumers();
   for (; consumers.valid() && !out.is_too_large(); consumers.next()) {
@@ -64,17 +64,17 @@ base::Status export_group(Stream& stream, base::ByteView name, WholeValueWriter&
 }
 
 base::Status export_stream(LiveKeys& keys, const codec::Operation& operation,
-                           WholeValueWriter& out) {
+                           SerializedValueWriter& out) {
   Stream stream(keys);
   OSTRAKA_TRY(stream.open(operation.keyspace, operation.key));
   ElementIterator entries = stream.iter({}, codec::kStreamIdMax);
   for (; entries.valid() && !out.is_too_large(); entries.next()) {
-    out.add(WholeValue::Element{.name = entries.key(), .value = entries.value()});
+    out.add(SerializedValue::Element{.name = entries.key(), .value = entries.value()});
   }
   OSTRAKA_TRY(entries.status());
   out.end_list();
   const StreamHead& head = stream.head();
-  out.add(WholeValue::StreamMeta{
+  out.add(SerializedValue::StreamMeta{
       .last = head.last, .max_removed = head.max_removed, .added = head.added});
   ElementIterator groups = StreamGroup::scan_groups(stream);
   for (; groups.valid() && !out.is_too_large(); groups.next()) {
@@ -86,7 +86,7 @@ base::Status export_stream(LiveKeys& keys, const codec::Operation& operation,
 // By its record alone. Expired fields count, since a walk has to pass them.
 base::Result<bool> is_beyond_bounds(const LiveRecord& live) {
   if (live.type == 0 || !is_row_encoded(live.value)) {
-    return live.value.size() > kWholeValueBytesMax;
+    return live.value.size() > kSerializedValueBytesMax;
   }
   OSTRAKA_ASSIGN(const CollectionHeader root, decode_collection_header(live.value));
   return root.size > kElementsMax;
@@ -116,15 +116,15 @@ base::Status answer_value_of(LiveKeys& keys, const codec::Operation& value_of,
     out.failure(too_large);
     return {};
   }
-  WholeValueWriter whole(type, live.expiry_ms);
+  SerializedValueWriter whole(type, live.expiry_ms);
   if (type == DataType::string) {
-    whole.add(WholeValue::Element{.value = live.value});
+    whole.add(SerializedValue::Element{.value = live.value});
   } else if (type == DataType::list) {
     OSTRAKA_TRY(export_items(keys, value_of, whole));
   } else if (type == DataType::stream) {
     OSTRAKA_TRY(export_stream(keys, value_of, whole));
   } else {
-    OSTRAKA_TRY(tell_members(keys, value_of, type, whole));
+    OSTRAKA_TRY(export_members(keys, value_of, type, whole));
   }
   whole.end_list();
   whole.is_too_large() ? out.failure(too_large) : out.bytes(whole.encoded());

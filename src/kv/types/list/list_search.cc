@@ -115,9 +115,9 @@ base::Status ListOperations::find(const Operation& operation, Writer& out) {
   if (!is_there(found, out, [&] { alone ? out.nil() : out.array(0); })) {
     return {};
   }
-  const std::uint64_t looks_max = operation.key2.empty()
-                                      ? std::numeric_limits<std::uint64_t>::max()
-                                      : magnitude(parse_integer(operation.key2).value_or(0));
+  const std::uint64_t examined_max = operation.key2.empty()
+                                         ? std::numeric_limits<std::uint64_t>::max()
+                                         : magnitude(parse_integer(operation.key2).value_or(0));
   const std::uint64_t rank = magnitude(operation.number);
   const std::uint64_t wanted = alone                    ? 1
                                : operation.number2 == 0 ? list.size()
@@ -128,7 +128,7 @@ base::Status ListOperations::find(const Operation& operation, Writer& out) {
   std::uint64_t looks = 0;
   std::uint32_t count = 0;
   ElementIterator iter = list.iter(direction_of(operation.number));
-  for (; iter.valid() && count < wanted && looks < looks_max; iter.next(), ++looks) {
+  for (; iter.valid() && count < wanted && looks < examined_max; iter.next(), ++looks) {
     if (looks == kElementsMax) {
       out.failure(Failure::too_many_elements);
       return {};

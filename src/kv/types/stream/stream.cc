@@ -25,7 +25,7 @@ void write_id(base::Writer& out, StreamId id) {
 
 base::Result<Stream::Found> Stream::open(model::KeyspaceId keyspace, base::ByteView key) {
   OSTRAKA_ASSIGN(const Found found, collection_.open(keyspace, key));
-  is_void_ = found != Found::present;
+  is_cleared_ = found != Found::present;
   return read_head(found);
 }
 

@@ -48,7 +48,7 @@ class Stream {
   // For what lies beside the entries: groups.
   [[nodiscard]] Collection& collection() { return collection_; }
   [[nodiscard]] const Collection& collection() const { return collection_; }
-  [[nodiscard]] std::uint64_t size() const { return is_void_ ? 0 : collection_.size(); }
+  [[nodiscard]] std::uint64_t size() const { return is_cleared_ ? 0 : collection_.size(); }
 
   // The fields; valid until the next call.
   [[nodiscard]] base::Result<std::optional<base::ByteView>> find(codec::StreamId id);
@@ -72,7 +72,7 @@ class Stream {
   [[nodiscard]] base::Status find_first();
 
   Collection collection_;
-  bool is_void_ = false;  // opened, and not there
+  bool is_cleared_ = false;  // opened, and not there
   StreamHead head_;
   bool head_changed_ = false;
   bool lost_first_ = false;

@@ -59,7 +59,7 @@ class EntryList {
 [[nodiscard]] std::string missing_group(base::ByteView key, base::ByteView group);
 [[nodiscard]] bool are_stream_ids(base::ByteView bytes);
 
-// How many entries there ever were up to this one, if that can be told; else kReadUnknown.
+// How many entries there ever were up to this one, if that can be told; else kEntriesReadUnknown.
 [[nodiscard]] std::int64_t entries_up_to(const Stream& stream, codec::StreamId id);
 // Whether entries behind an id may have been removed one by one: then counting on is wrong.
 [[nodiscard]] bool has_gap_after(const Stream& stream, codec::StreamId id);

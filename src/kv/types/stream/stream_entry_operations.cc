@@ -17,7 +17,7 @@ using codec::StreamId;
 namespace {
 
 // What Redis keeps in one piece, and removes as a whole where the length matters nearly.
-constexpr std::uint64_t kEntriesPerPiece = 100;
+constexpr std::uint64_t kEntriesPerNode = 100;
 
 bool are_fields(base::ByteView list) {
   return !list.empty() && codec::is_list(list) && codec::count_items(list) % 2 == 0;
@@ -67,10 +67,10 @@ base::Result<std::uint64_t> excess_of(const Stream& stream, const codec::Operati
     OSTRAKA_ASSIGN(count, stream.count_below(codec::decode_stream_id(lowest), kElementsMax));
   }
   if (has_option(operation, codec::kStreamTrimApproximate)) {
-    count -= count == stream.size() ? 0 : count % kEntriesPerPiece;
+    count -= count == stream.size() ? 0 : count % kEntriesPerNode;
     const auto limit = static_cast<std::uint64_t>(std::max<std::int64_t>(operation.number2, 0));
     if (limit != 0 && count > limit) {
-      count = limit - limit % kEntriesPerPiece;
+      count = limit - limit % kEntriesPerNode;
     }
   }
   return std::min(count, kElementsMax);

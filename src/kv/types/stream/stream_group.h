@@ -20,7 +20,7 @@
 
 namespace ostraka::kv {
 
-inline constexpr std::int64_t kReadUnknown = -1;
+inline constexpr std::int64_t kEntriesReadUnknown = -1;
 
 // An entry that a consumer has.
 struct PendingEntry {
@@ -38,9 +38,9 @@ struct GroupConsumer {
 class StreamGroup {
  public:
   struct Head {
-    std::uint64_t number = 0;          // within the stream; never used again
-    codec::StreamId last;              // behind it is what nobody has got
-    std::int64_t read = kReadUnknown;  // how many entries there ever were up to `last`
+    std::uint64_t number = 0;                 // within the stream; never used again
+    codec::StreamId last;                     // behind it is what nobody has got
+    std::int64_t read = kEntriesReadUnknown;  // how many entries there ever were up to `last`
     std::uint64_t pending = 0;
     std::uint64_t consumers = 0;
     std::uint64_t last_consumer = 0;  // the highest number that one got

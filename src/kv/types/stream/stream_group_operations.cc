@@ -43,7 +43,7 @@ base::Status StreamGroupOperations::create_group(const Operation& operation, Wri
   }
   group.create();
   group.change_head().last = id_of_group(operation, stream);
-  group.change_head().read = operation.number < 0 ? kReadUnknown : operation.number;
+  group.change_head().read = operation.number < 0 ? kEntriesReadUnknown : operation.number;
   OSTRAKA_TRY(group.save());
   OSTRAKA_TRY(context_.commit(stream));
   out.ok();
@@ -59,7 +59,7 @@ base::Status StreamGroupOperations::set_group(const Operation& operation, Writer
     return {};
   }
   group.change_head().last = id_of_group(operation, stream);
-  group.change_head().read = operation.number < 0 ? kReadUnknown : operation.number;
+  group.change_head().read = operation.number < 0 ? kEntriesReadUnknown : operation.number;
   OSTRAKA_TRY(group.save());
   OSTRAKA_TRY(context_.commit(stream));
   out.ok();

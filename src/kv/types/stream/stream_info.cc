@@ -27,7 +27,7 @@ std::int64_t entries_up_to(const Stream& stream, StreamId id) {
   }
   const bool is_whole = head.max_removed == StreamId() || head.max_removed < head.first;
   if (id > head.last || !is_whole || id > head.first) {
-    return kReadUnknown;
+    return kEntriesReadUnknown;
   }
   return added - size + (id == head.first ? 1 : 0);
 }
@@ -35,18 +35,18 @@ std::int64_t entries_up_to(const Stream& stream, StreamId id) {
 namespace {
 
 void write_count(std::int64_t count, ResultWriter& out) {
-  count == kReadUnknown ? out.nil() : out.integer(count);
+  count == kEntriesReadUnknown ? out.nil() : out.integer(count);
 }
 
 // Entries that the group has yet to read; nil when that can't be told.
 void write_lag(const Stream& stream, const StreamGroup::Head& group, ResultWriter& out) {
   const auto added = static_cast<std::int64_t>(stream.head().added);
-  const bool is_counted = group.read != kReadUnknown && !has_gap_after(stream, group.last);
+  const bool is_counted = group.read != kEntriesReadUnknown && !has_gap_after(stream, group.last);
   const std::int64_t read =
       is_counted && added != 0 ? group.read : entries_up_to(stream, group.last);
   if (added == 0) {
     out.integer(0);
-  } else if (read == kReadUnknown) {
+  } else if (read == kEntriesReadUnknown) {
     out.nil();
   } else {
     out.integer(added - read);

@@ -16,7 +16,7 @@ using codec::StreamId;
 namespace {
 
 // Entries that stream_claim_idle looks at for each that it may give.
-constexpr std::uint64_t kLooksPerEntry = 10;
+constexpr std::uint64_t kAttemptsPerEntry = 10;
 
 bool is_idle(const PendingEntry& entry, std::int64_t for_ms, std::int64_t now_ms) {
   return for_ms <= 0 || now_ms - entry.delivered_ms >= for_ms;
@@ -226,7 +226,7 @@ base::Status StreamPendingOperations::claim_idle(const Operation& operation, Wri
     return {};
   }
   const auto enough = std::min(static_cast<std::uint64_t>(operation.number2), kElementsMax);
-  const std::uint64_t looks_max = std::min(enough * kLooksPerEntry, kElementsMax);
+  const std::uint64_t examined_max = std::min(enough * kAttemptsPerEntry, kElementsMax);
   const std::int64_t now = context_.now_ms();
   const bool ids_only = has_option(operation, codec::kClaimIdsOnly);
   std::vector<std::pair<StreamId, PendingEntry>> idle;
@@ -234,8 +234,8 @@ base::Status StreamPendingOperations::claim_idle(const Operation& operation, Wri
   EntryList claimed_entries;
   EntryList removed;
   StreamGroup::Scan iter = group.iter(*xclaim->id, std::nullopt);
-  for (std::uint64_t looks = 0; iter.valid() && looks < looks_max && !claimed_entries.is_full() &&
-                                idle.size() + gone.size() < enough;
+  for (std::uint64_t looks = 0; iter.valid() && looks < examined_max &&
+                                !claimed_entries.is_full() && idle.size() + gone.size() < enough;
        iter.next(), ++looks) {
     const StreamId id = iter.id();
     OSTRAKA_ASSIGN(const PendingEntry entry, iter.entry());

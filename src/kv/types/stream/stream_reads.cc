@@ -311,7 +311,7 @@ base::Result<bool> StreamReads::deliver_new(const Reading& reading, StreamGroup&
                  group.touch_consumer(reading.consumer, context_.now_ms()));
   StreamGroup::Head& head = group.change_head();
   for (const StreamId id : ids) {
-    const bool counts_on = head.read != kReadUnknown && !has_gap_after(stream, id);
+    const bool counts_on = head.read != kEntriesReadUnknown && !has_gap_after(stream, id);
     head.read = counts_on ? head.read + 1 : entries_up_to(stream, id);
     head.last = id;
     if (!has_option(*reading.operation, codec::kStreamNoAck) &&

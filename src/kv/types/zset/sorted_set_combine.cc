@@ -188,7 +188,7 @@ class Combination {
 };
 
 // False, with the answer written, when there is nothing to go on with.
-bool went_well(Outcome outcome, codec::ResultWriter& out) {
+bool is_ok(Outcome outcome, codec::ResultWriter& out) {
   switch (outcome) {
     case Outcome::done:
       return true;
@@ -219,7 +219,7 @@ base::Status SortedSetOperations::combine(const Operation& operation, Writer& ou
   append_keys(operation.value, keys);
   std::vector<ScoredMember> members;
   OSTRAKA_ASSIGN(const Outcome outcome, Combination(keys_, operation).run(keys, members));
-  if (!went_well(outcome, out)) {
+  if (!is_ok(outcome, out)) {
     return {};
   }
   if ((operation.flags & codec::kCombineCount) != 0) {
@@ -237,7 +237,7 @@ base::Status SortedSetOperations::store_combined(const Operation& operation, Wri
   append_keys(operation.value, keys);
   std::vector<ScoredMember> members;
   OSTRAKA_ASSIGN(const Outcome outcome, Combination(keys_, operation).run(keys, members));
-  if (!went_well(outcome, out)) {
+  if (!is_ok(outcome, out)) {
     return {};
   }
   OSTRAKA_TRY(replace(operation.keyspace, operation.key, members));

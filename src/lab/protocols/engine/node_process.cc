@@ -27,7 +27,7 @@ Message redirect_to(model::NodeId leader, std::int64_t number) {
           .hidden = {{"leader", leader.value()}}};
 }
 
-std::string note_of(const Spec& spec, const Told& told, const protocol::TraceRecord& record) {
+std::string note_of(const Spec& spec, const TraceNote& told, const protocol::TraceRecord& record) {
   std::string text = fmt::format(fmt::runtime(told.text), fmt::arg("a", record.a),
                                  fmt::arg("b", record.b), fmt::arg("c", record.c),
                                  fmt::arg("term", name_of_term(spec, model::Term{record.b})));
@@ -413,7 +413,7 @@ void NodeProcess::take_rest(Effects& out) {
     const auto at =
         std::ranges::find(spec.traces, record.kind, [](const auto& each) { return each.first; });
     if (at != spec.traces.end()) {
-      const Told& told = at->second;
+      const TraceNote& told = at->second;
       out.at(told.step);
       out.note(std::string(told.topic),
                told.text.empty() ? engine_->describe(record) : note_of(spec, told, record));
@@ -524,8 +524,8 @@ void NodeProcess::watch(base::Instant now, Effects& out) {
     all.invariants->observe_lease(node, engine->lease_covers(now));
   }
   const std::optional<std::string> violation = all.invariants->check();
-  if (violation && !all.is_told) {
-    all.is_told = true;
+  if (violation && !all.is_reported) {
+    all.is_reported = true;
     out.at(0);
     out.output("invariant", {{"text", *violation}}, "invariant violated: " + *violation);
   }

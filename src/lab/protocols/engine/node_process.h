@@ -27,7 +27,7 @@ inline constexpr const char* kSnapshotTimer = "snapshot";  // beside those of th
 struct Watch {
   std::unique_ptr<protocol::ClusterInvariants> invariants;
   std::map<model::NodeId, const protocol::Protocol*> up;
-  bool is_told = false;  // one violation is enough
+  bool is_reported = false;  // one violation is enough
 };
 
 class NodeProcess final : public Process {

@@ -35,7 +35,7 @@ struct Kind {
 inline constexpr bool kRoutine = true;
 
 // A trace record as a note.
-struct Told {
+struct TraceNote {
   std::string_view topic;
   int step = 0;
   // With the record's {a}, {b}, {c}, and {term}, which is b as a term. Empty: the engine's words.
@@ -51,7 +51,7 @@ struct Spec {
   std::string_view term_name = "term";        // what the page calls it
   unsigned term_node_bits = 0;                // a term is round << bits | node; 0: a plain number
   // Trace records that are worth a note, with the step they belong to.
-  std::vector<std::pair<std::uint16_t, Told>> traces = {};
+  std::vector<std::pair<std::uint16_t, TraceNote>> traces = {};
   int propose_step = 0;
   int apply_step = 0;
   int role_step = 0;

@@ -242,7 +242,7 @@ void ServiceProcess::carry_out(Effects& effects) {
   bool is_repairing = false;
   for (const FrameCollector::Frame& frame : frames) {
     const ProcessId to = cluster_->process_of(frame.to);
-    for (Wire::Told& told : wire_.to_lab(to, frame.body)) {
+    for (Wire::TraceNote& told : wire_.to_lab(to, frame.body)) {
       if (told.step == writes && has_begun_repair()) {
         is_repairing = true;
         effects.at(repairs);

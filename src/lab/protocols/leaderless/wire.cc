@@ -69,20 +69,21 @@ Fields fields_of_question(const product::Message& question) {
   return {};
 }
 
-std::optional<Wire::Told> describe_request(const product::Message& question) {
+std::optional<Wire::TraceNote> describe_request(const product::Message& question) {
   const Exchange* const exchange = exchange_of(question.kind);
   if (exchange == nullptr) {
     return std::nullopt;
   }
-  return Wire::Told{.message = {.kind = exchange->question,
-                                .fields = fields_of_question(question),
-                                .is_routine = question.kind == Kind::roots},
-                    .step = exchange->step};
+  return Wire::TraceNote{.message = {.kind = exchange->question,
+                                     .fields = fields_of_question(question),
+                                     .is_routine = question.kind == Kind::roots},
+                         .step = exchange->step};
 }
 
 }  // namespace
 
-std::optional<Wire::Told> Wire::describe_answer(ProcessId to, const Said& answer) const {
+std::optional<Wire::TraceNote> Wire::describe_answer(ProcessId to,
+                                                     const WireMessage& answer) const {
   const auto asked = asked_.find({to, answer.id});
   if (asked == asked_.end()) {
     return std::nullopt;
@@ -102,23 +103,23 @@ std::optional<Wire::Told> Wire::describe_answer(ProcessId to, const Said& answer
   } else if (exchange.kind == Kind::records) {
     told.fields = values_in_pairs(answer.body);
   }
-  return Told{.message = std::move(told), .step = exchange.step};
+  return TraceNote{.message = std::move(told), .step = exchange.step};
 }
 
-std::vector<Wire::Told> Wire::to_lab(ProcessId to, base::ByteView frame) const {
-  std::vector<Told> all;
+std::vector<Wire::TraceNote> Wire::to_lab(ProcessId to, base::ByteView frame) const {
+  std::vector<TraceNote> all;
   std::string routine;
   while (!frame.empty()) {
     base::Reader reader(frame);
-    Said said;
+    WireMessage said;
     const bool is_known = product::take_message(reader, said);
     const base::ByteView bytes =
         frame.substr(0, frame.size() - (is_known ? reader.remaining() : 0));
     frame.remove_prefix(bytes.size());
     const bool is_answer = said.kind == Kind::done || said.kind == Kind::refused;
-    std::optional<Told> told = !is_known   ? std::nullopt
-                               : is_answer ? describe_answer(to, said)
-                                           : describe_request(said);
+    std::optional<TraceNote> told = !is_known   ? std::nullopt
+                                    : is_answer ? describe_answer(to, said)
+                                                : describe_request(said);
     if (told.has_value()) {
       told->message.hidden.set(kFrame, bytes);
       all.push_back(*std::move(told));
@@ -138,7 +139,7 @@ std::vector<Wire::Told> Wire::to_lab(ProcessId to, base::ByteView frame) const {
 base::ByteView Wire::from_lab(ProcessId from, const Message& message) {
   const base::ByteView frame = message.hidden.text(kFrame);
   base::Reader reader(frame);
-  if (Said said; product::take_message(reader, said) && exchange_of(said.kind) != nullptr) {
+  if (WireMessage said; product::take_message(reader, said) && exchange_of(said.kind) != nullptr) {
     asked_[{from, said.id}] = said.kind;
   }
   return frame;

@@ -20,19 +20,20 @@ namespace ostraka::lab::quorums {
 // Of one node: an answer is called after its question, so the questions are remembered.
 class Wire {
  public:
-  struct Told {
+  struct TraceNote {
     Message message;
     int step = 0;  // of the algorithm on the page
   };
 
-  [[nodiscard]] std::vector<Told> to_lab(ProcessId to, base::ByteView frame) const;
+  [[nodiscard]] std::vector<TraceNote> to_lab(ProcessId to, base::ByteView frame) const;
   // Valid as long as the message.
   [[nodiscard]] base::ByteView from_lab(ProcessId from, const Message& message);
 
  private:
-  using Said = ostraka::leaderless::Message;
+  using WireMessage = ostraka::leaderless::Message;
 
-  [[nodiscard]] std::optional<Told> describe_answer(ProcessId to, const Said& answer) const;
+  [[nodiscard]] std::optional<TraceNote> describe_answer(ProcessId to,
+                                                         const WireMessage& answer) const;
 
   std::map<std::pair<ProcessId, std::uint64_t>, ostraka::leaderless::Kind> asked_;
 };

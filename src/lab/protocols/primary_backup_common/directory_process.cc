@@ -31,7 +31,7 @@ void DirectoryProcess::step(const Event& event, Effects& effects) {
     record(*std::exchange(writing_, std::nullopt), effects);
   } else {
     if (std::holds_alternative<TimerFired>(event.body)) {
-      tell_all(engine::kReminder, effects);
+      notify_all(engine::kReminder, effects);
     }
     effects.arm("remind", event.now + kRemindEvery);
   }
@@ -70,10 +70,10 @@ void DirectoryProcess::record(model::PrimaryConfig next, Effects& effects) {
     effects.output("appoints", {{"epoch", epoch}, {"named", named}},
                    fmt::format("records {} in epoch {}", named, epoch));
   }
-  tell_all(engine::kUpdate, effects);
+  notify_all(engine::kUpdate, effects);
 }
 
-void DirectoryProcess::tell_all(const char* kind, Effects& effects) const {
+void DirectoryProcess::notify_all(const char* kind, Effects& effects) const {
   const Message message = engine::message_of(kind, recorded_);
   for (std::uint32_t each = 1; each <= options_.processes; ++each) {
     if (ProcessId{each} != self_) {

@@ -29,7 +29,7 @@ class DirectoryProcess final : public Process {
  private:
   void on_message(ProcessId from, const Message& message, Effects& effects);
   void record(model::PrimaryConfig next, Effects& effects);
-  void tell_all(const char* kind, Effects& effects) const;
+  void notify_all(const char* kind, Effects& effects) const;
 
   ProcessId self_;
   Options options_;

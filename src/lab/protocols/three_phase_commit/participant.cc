@@ -158,7 +158,7 @@ void Participant::on_decision(bool is_commit, Effects& effects) {
   decide(is_commit, is_commit ? "commits" : "aborts", effects);
   if (backup_ != Backup::none) {
     effects.at(Step::conclude);
-    tell_all(effects);
+    notify_all(effects);
   }
 }
 
@@ -262,7 +262,7 @@ void Participant::on_prepared(ProcessId from, State goal, Effects& effects) {
 void Participant::conclude(bool is_commit, const std::string& why, Effects& effects) {
   effects.at(Step::conclude);
   decide(is_commit, why, effects);
-  tell_all(effects);
+  notify_all(effects);
 }
 
 void Participant::wait_on(base::Instant now, const char* why, Effects& effects) {

@@ -28,7 +28,7 @@ void Party::tell(ProcessId to, Effects& effects) const {
   effects.send_after_durable(to, has_committed() ? "commit" : "abort");
 }
 
-void Party::tell_all(Effects& effects) const {
+void Party::notify_all(Effects& effects) const {
   for (std::uint32_t id = 1; id <= participants_ + 1; ++id) {
     if (ProcessId{id} != self_) {
       tell(ProcessId{id}, effects);
@@ -146,7 +146,7 @@ void Coordinator::on_acks_late(base::Instant now, Effects& effects) {
 void Coordinator::finish(bool is_commit, const char* why, Effects& effects) {
   effects.at(is_commit ? Step::commit : Step::pre_commit);
   decide(is_commit, why, effects);
-  tell_all(effects);
+  notify_all(effects);
 }
 
 }  // namespace ostraka::lab::three_phase

@@ -42,7 +42,7 @@ class Party : public Process {
   [[nodiscard]] std::size_t quorum() const { return participants_ / 2 + 1; }
   void decide(bool is_commit, const std::string& why, Effects& effects);
   // The decision, to everyone else or to one.
-  void tell_all(Effects& effects) const;
+  void notify_all(Effects& effects) const;
   void tell(ProcessId to, Effects& effects) const;
   // For the outcome, of everyone else, again and again.
   void ask_all(base::Instant now, Effects& effects);

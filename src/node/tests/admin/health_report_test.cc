@@ -62,7 +62,7 @@ class KeyspaceShow : public LeaderlessWorldTest {
                 HasSubstr(" 200 "));
     wait(Duration::seconds(3));
     EXPECT_THAT(shown(third, "audit"), HasSubstr(R"("troubles":[])"));
-    fabric_.cut(machines_[(third + 1) % 3]->name, machines_[(third + 2) % 3]->name);
+    fabric_.partition(machines_[(third + 1) % 3]->name, machines_[(third + 2) % 3]->name);
     wait(Duration::seconds(8));
     return shown(third, "audit");
   }
@@ -85,7 +85,7 @@ TEST_F(KeyspaceShow, AnswersIsWhatTheNodeThatWasAskedSees) {
   begin(3);
   const std::size_t leading = leader().value();
   const std::size_t asked = (leading + 1) % 3;
-  fabric_.cut(machines_[asked]->name, machines_[(leading + 2) % 3]->name);
+  fabric_.partition(machines_[asked]->name, machines_[(leading + 2) % 3]->name);
   wait(Duration::seconds(7));
   EXPECT_THAT(shown(asked), HasSubstr(R"("answers":false)"));
   EXPECT_THAT(shown(asked), HasSubstr("check the link"));

@@ -191,7 +191,7 @@ TEST_F(KeyspacesTest, AfterARestartWhatWasSplitOffComesWithItsParent) {
   ASSERT_TRUE(run_until([&] { return pieces(restarted).size() == 2; }));
   ASSERT_EQ(add(meta_shard, 17, "key4", 10), 15);
   machines_[restarted]->crash();
-  fabric_.cut(machines_[restarted]->name, machines_[leads]->name);
+  fabric_.partition(machines_[restarted]->name, machines_[leads]->name);
   start(restarted, member());
   run_until([] { return false; }, Duration::seconds(3));
   fabric_.heal_all();

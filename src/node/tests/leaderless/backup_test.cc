@@ -5,7 +5,7 @@
 #include "leaderless/messages.h"
 #include "leaderless/repair/merkle_tree.h"
 #include "node/tests/fixtures/leaderless_world_test.h"
-#include "router/caller.h"
+#include "router/callback_client.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -43,10 +43,10 @@ class LeaderlessBackup : public LeaderlessWorldTest {
     EXPECT_TRUE(run_until([&] { return !answer.has_value() || !answer->empty(); }));
     all.error = answer.has_value() ? "" : answer.error().context;
     const std::string results = answer.value_or("");
-    const auto page = codec::read_gathered_rows(results).value_or(codec::GatheredRows());
+    const auto page = codec::read_merged_key_rows(results).value_or(codec::MergedKeyRows());
     for (const auto& row :
          leaderless::parse_pairs(page.rows.rows).value_or(std::vector<leaderless::Pair>())) {
-      const auto key = codec::decode_gathered_key(row.value).value_or(codec::GatheredKey());
+      const auto key = codec::decode_merged_key(row.value).value_or(codec::MergedKey());
       EXPECT_TRUE(
           all.keys.emplace(codec::key_at(model::Partition::ring, row.key), key.values).second);
     }
@@ -76,7 +76,7 @@ TEST_F(LeaderlessBackup, HasWhatOnlyOneNodeHasBeItOwnerOrNot) {
   write_alone(60);
   ASSERT_THAT(pipeline(1, numbered("INCRBY", 0, 60, " 10")), ::testing::Each("10"));
   EXPECT_EQ(gather().error, "away: n5");
-  const Gathered without = gather(codec::kGatherSkipsAbsent);
+  const Gathered without = gather(codec::kMergeSkipsAbsent);
   EXPECT_THAT(without.absent, ::testing::ElementsAre("n5"));
   EXPECT_THAT(without.keys, ::testing::Each(::testing::Pair(::testing::_, Lines{"10"})));
 
@@ -128,7 +128,7 @@ TEST_F(LeaderlessBackup, NeverGoesOnWithoutAnyOwnerOfAKey) {
   begin(3, R"(,"replicas":1,"read_quorum":1,"write_quorum":1)");
   lose_power(2);
   wait(Duration::seconds(2));
-  EXPECT_EQ(gather(codec::kGatherSkipsAbsent).error, "of some keys all owners are away: n3");
+  EXPECT_EQ(gather(codec::kMergeSkipsAbsent).error, "of some keys all owners are away: n3");
 }
 
 TEST_F(LeaderlessBackup, IsRefusedWhatMakesNoSense) {

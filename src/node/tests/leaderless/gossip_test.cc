@@ -70,7 +70,7 @@ TEST_F(LeaderlessGossip, TombstonesWaitForAMemberThatIsOnlyHeardOf) {
   ASSERT_THAT(pipeline(1, numbered("DEL", 0, 20)), Each("1"));
   ASSERT_TRUE(converges());
   wait(Duration::seconds(25));  // checked, and in their grace
-  fabric_.cut("n1", "n3");
+  fabric_.partition("n1", "n3");
   wait(Duration::seconds(45));
   EXPECT_EQ(service(0).gossip_of(id_of(2)), "alive");
   // Only n2 reaches everybody, and collects those of which it is the first owner.

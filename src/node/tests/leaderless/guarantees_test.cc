@@ -124,7 +124,7 @@ TEST_F(LeaderlessGuarantees, WhoHasSeenAWriteHereSeesWhatItsWriterHadWrittenInAS
   const std::size_t other = (late + 1) % 3;
   ASSERT_THAT(pipeline(late, {"SELECT 0", "READONLY ANY", "OSTRAKA.SESSION SET \"\"", "GET post"}),
               ElementsAre("OK", "OK", "OK", "old"));
-  fabric_.cut(machines_[late]->name, machines_[3 - late - other]->name);
+  fabric_.partition(machines_[late]->name, machines_[3 - late - other]->name);
   ASSERT_THAT(pipeline(other, {"OSTRAKA.SESSION SET \"\"", "SELECT 0", "SET post new"}),
               Each("OK"));
   ASSERT_THAT(pipeline(other, {"SELECT 23", "SET comment 1"}), Each("OK"));

@@ -100,7 +100,7 @@ TEST_F(Leaderless, StandInsKeepHintsUntilTheOwnersAreBack) {
   begin(5);
   for (const char* small : {"n4", "n5"}) {
     for (const char* large : {"n1", "n2", "n3"}) {
-      fabric_.cut(small, large);
+      fabric_.partition(small, large);
     }
   }
   wait(Duration::seconds(2));

@@ -102,7 +102,7 @@ TEST_F(MembershipTest, WhoEntersAsksAgainWhenNobodyKnowsWhetherItDid) {
   const std::string asked = machines_[*leader()]->name;
   for (const char* other : {"n1", "n2", "n3"}) {
     if (other != asked) {
-      fabric_.cut(asked, other);
+      fabric_.partition(asked, other);
     }
   }
   start(3, joining(asked + ":7"));

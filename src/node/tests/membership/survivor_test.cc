@@ -284,7 +284,7 @@ TEST_P(EveryEngineKeyspaces, OfEveryKindAreServedByTheSurvivor) {
   ASSERT_EQ(report.keyspaces.size(), 6U);
   for (const KeyspaceSurvey& keyspace : report.keyspaces) {
     EXPECT_GT(keyspace.parts, 0U) << keyspace.name;
-    EXPECT_EQ(keyspace.parts_here, keyspace.parts) << keyspace.name;
+    EXPECT_EQ(keyspace.local_shards, keyspace.parts) << keyspace.name;
   }
   for (const std::uint32_t database : {0U, 17U, 18U, 19U}) {
     expect_served(database);
@@ -312,7 +312,7 @@ TEST_F(SurvivorKeyspaces, OtherNodesContributeWhatTheSurvivorLacks) {
   SurvivorReport report;
   recover_first(&report);
   ASSERT_EQ(report.keyspaces.size(), 3U);
-  EXPECT_EQ(report.keyspaces[0].parts_here, 1U);
+  EXPECT_EQ(report.keyspaces[0].local_shards, 1U);
   EXPECT_THAT(report.keyspaces[0].others, ::testing::ElementsAre("n2", "n3"));
   expect_served(18);
   ASSERT_EQ(add(0, 18, "key0", 100), 101);
@@ -340,7 +340,7 @@ TEST_F(SurvivorKeyspaces, ASplitThatIsOnlyInTheLogsIsListedAndKept) {
   recover_first(&report);
   ASSERT_EQ(report.keyspaces.size(), 1U);
   EXPECT_EQ(report.keyspaces[0].parts, 2U);
-  EXPECT_EQ(report.keyspaces[0].parts_here, 2U);
+  EXPECT_EQ(report.keyspaces[0].local_shards, 2U);
   expect_served(17);
 }
 

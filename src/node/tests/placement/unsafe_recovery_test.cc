@@ -152,7 +152,7 @@ TEST_F(ShardRecoveryTest, AReturningNodeDropsItsOldReplicasAndNeverServesThem) {
   for (const std::size_t i : gone_) {
     start(i, one_of_five());
     for (std::size_t other = 0; other < 3; ++other) {
-      fabric_.cut(machines_[i]->name, machines_[other]->name);
+      fabric_.partition(machines_[i]->name, machines_[other]->name);
     }
   }
   bool led = false;

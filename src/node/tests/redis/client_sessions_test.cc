@@ -27,8 +27,8 @@ class ClientSessionsTest : public RedisWorldTest {
   }
 
   void isolate_third_node() {
-    fabric_.cut("n3", "n1");
-    fabric_.cut("n3", "n2");
+    fabric_.partition("n3", "n1");
+    fabric_.partition("n3", "n2");
     scheduler_.run_until(scheduler_.now() + Duration::seconds(3));
   }
   void write_at_first(const std::string& line) {
@@ -80,9 +80,9 @@ TEST_F(ClientSessionsTest, WhileNothingIsWrittenShardsAreReadInTurnWithoutAnyLea
       ASSERT_EQ(say(client, "GET a") + say(client, "GET b"), "11");
     }
   }
-  fabric_.cut("n1", "n2");
-  fabric_.cut("n1", "n3");
-  fabric_.cut("n2", "n3");
+  fabric_.partition("n1", "n2");
+  fabric_.partition("n1", "n3");
+  fabric_.partition("n2", "n3");
   for (std::size_t client = 0; client < 3; ++client) {
     const std::string first = say(client, "GET a");
     const std::string second = say(client, "GET b");

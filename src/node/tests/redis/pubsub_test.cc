@@ -135,7 +135,7 @@ TEST_F(ChannelsTest, AfterAPartitionBothSidesRelearnSubscribers) {
   ask(*here, "SUBSCRIBE news");
   ask(*there, "SUBSCRIBE news");
   EXPECT_TRUE(run_until([&] { return ask(*speaker, "PUBLISH news one") == ":2\r\n"; }));
-  fabric_.cut("n1", "n2");
+  fabric_.partition("n1", "n2");
   EXPECT_TRUE(run_until([&] { return ask(*speaker, "PUBLISH news two") == ":1\r\n"; }));
   fabric_.heal_all();
   EXPECT_TRUE(run_until([&] { return ask(*speaker, "PUBLISH news three") == ":2\r\n"; }));

@@ -32,7 +32,7 @@ class ReplyGuarantees : public RedisWorldTest {
   std::size_t primary() { return shard(0).primary_config->primary.value() - 1; }
   void isolate(std::size_t machine) {
     for (std::size_t other = 1; other < 3; ++other) {
-      fabric_.cut(machines_[machine]->name, machines_[(machine + other) % 3]->name);
+      fabric_.partition(machines_[machine]->name, machines_[(machine + other) % 3]->name);
     }
   }
 };

@@ -225,7 +225,7 @@ TEST_F(ConsistencyTest, ADivergedReplicaServesNothingUntilRebuiltAlsoAfterAResta
   EXPECT_THAT(page(bad, "/metrics"), HasSubstr("\nostraka_replicas_diverged 1"));
 
   for (const char* other : {"n1", "n2", "n3"}) {
-    fabric_.cut(machines_[bad]->name, other);
+    fabric_.partition(machines_[bad]->name, other);
   }
   machines_[bad]->disk->set_capacity(sim_ports::SimDisk::kUnlimited);
   ASSERT_TRUE(run_until(

@@ -1,6 +1,6 @@
 // Keyspaces whose copies are appointed, on whole nodes: what is refused, and what operators see.
 #include "node/tests/fixtures/keyspaces_world_test.h"
-#include "router/caller.h"
+#include "router/callback_client.h"
 
 #include <gtest/gtest.h>
 

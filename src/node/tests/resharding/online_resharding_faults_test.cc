@@ -50,7 +50,7 @@ TEST_F(OverdueTransaction, PutsOffTheSwitchAndTheDatabaseServesMeanwhile) {
   send(client, {"MOVE a 18"});
   run_until_prepared();
   for (const std::size_t i : {client, other}) {
-    fabric_.cut(machines_[lone]->name, machines_[i]->name);
+    fabric_.partition(machines_[lone]->name, machines_[i]->name);
   }
   wait(Duration::seconds(4));
 
@@ -125,7 +125,7 @@ class RecoveredTarget : public PrepareWorldTest {
 
   void lose(const Loss& loss) {
     for (const std::size_t i : loss.gone) {
-      fabric_.cut(machines_[i]->name, machines_[loss.behind]->name);
+      fabric_.partition(machines_[i]->name, machines_[loss.behind]->name);
     }
     ASSERT_TRUE(run_until([this] {
       return codec::decode_progress(map().database(0)->progress)

@@ -1,6 +1,6 @@
 // What clients and operators see of database 0 while it is cut and put back.
 #include "node/tests/fixtures/redis_world_test.h"
-#include "router/caller.h"
+#include "router/callback_client.h"
 
 #include <set>
 #include <string>

@@ -186,7 +186,7 @@ class World : public NodeTest {
       scheduler_.pause(machines_[index]->executor->owner(), lives_[index].resumes_at);
     } else if (draw < 7) {
       say("cut between " + name + " and " + other);
-      fabric_.cut(name, other);
+      fabric_.partition(name, other);
     } else if (draw < 8) {
       say("cut from " + name + " to " + other);
       fabric_.partition_one_way(name, other);

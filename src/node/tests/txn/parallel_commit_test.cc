@@ -38,7 +38,7 @@ TEST_F(ParallelCommitTest, OneRefusalFreesWhatIsPreparedThoughAnotherShardIsSile
   ASSERT_EQ(say(0, fmt::format("EXISTS {} {} {}", free, taken, silent)), "0");
   ASSERT_EQ(say(0, fmt::format("SET {} old", taken)), "OK");
 
-  fabric_.cut("n1", "n3");
+  fabric_.partition("n1", "n3");
   send(0, {fmt::format("MSETNX {} new {} new {} new", free, taken, silent)});
   scheduler_.run_until(scheduler_.now() + Duration::milliseconds(50));
   const base::Instant requested_at = scheduler_.now();

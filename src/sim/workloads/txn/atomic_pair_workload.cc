@@ -21,7 +21,7 @@ KeyPairWorkload::KeyPairWorkload(World& world, CrossShardOptions options,
       locks_shards_(locks_shards),
       pairs_(options_.keys / 2) {}
 
-std::vector<KeyPairWorkload::Key> KeyPairWorkload::keys_of(Some some) const {
+std::vector<KeyPairWorkload::Key> KeyPairWorkload::keys_of(PairRange some) const {
   std::vector<Key> keys;
   for (std::size_t place = some.first; place < some.end; ++place) {
     keys.push_back(key_at(place));
@@ -37,7 +37,7 @@ void KeyPairWorkload::act(std::size_t at) {
     return;
   }
   const std::size_t place = prng_.below(pairs_.size());
-  const Some one{.first = place, .end = place + 1};
+  const PairRange one{.first = place, .end = place + 1};
   const std::uint64_t drawn = prng_.below(13);
   if (drawn < 3) {
     write(at, one, 0);
@@ -66,7 +66,7 @@ void KeyPairWorkload::obey(std::size_t at, OrderKind kind) {
 
 void KeyPairWorkload::read_all(std::size_t at) { obey(at, OrderKind::read); }
 
-Client::OnReply KeyPairWorkload::change(std::size_t at, Some some, Presence after) {
+Client::OnReply KeyPairWorkload::change(std::size_t at, PairRange some, Presence after) {
   for (std::size_t i = some.first; i < some.end; ++i) {
     pairs_[i] = {
         .presence = Presence::unsure, .open = pairs_[i].open + 1, .changes = pairs_[i].changes + 1};
@@ -84,7 +84,7 @@ Client::OnReply KeyPairWorkload::change(std::size_t at, Some some, Presence afte
   };
 }
 
-void KeyPairWorkload::write(std::size_t at, Some some, std::int64_t lives_ms) {
+void KeyPairWorkload::write(std::size_t at, PairRange some, std::int64_t lives_ms) {
   const std::size_t value = writes_.size();
   const bool expires = lives_ms != 0 && lives_ms != kLongLifeMs;
   writes_.push_back({.expires = expires});
@@ -123,7 +123,7 @@ void KeyPairWorkload::flush(std::size_t at) {
       });
 }
 
-void KeyPairWorkload::flush_and_write(std::size_t at, Some some) {
+void KeyPairWorkload::flush_and_write(std::size_t at, PairRange some) {
   const std::size_t value = writes_.size();
   writes_.emplace_back();
   std::vector<Command> commands = {{options_.databases.front(), {"FLUSHDB"}}};
@@ -180,7 +180,7 @@ void KeyPairWorkload::count(std::size_t at) {
       });
 }
 
-void KeyPairWorkload::read(std::size_t at, Some some, port::Closure then) {
+void KeyPairWorkload::read(std::size_t at, PairRange some, port::Closure then) {
   const std::vector<Key> keys = keys_of(some);
   get_all(
       at, keys,

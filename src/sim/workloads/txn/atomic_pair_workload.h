@@ -37,7 +37,7 @@ class KeyPairWorkload final : public CrossShardWorkload {
     std::uint64_t changes = 0;  // that have begun
   };
   // Pairs, from the one to before the other.
-  struct Some {
+  struct PairRange {
     std::size_t first = 0;
     std::size_t end = 0;
   };
@@ -46,17 +46,17 @@ class KeyPairWorkload final : public CrossShardWorkload {
   void obey(std::size_t at, OrderKind kind) override;
   void read_all(std::size_t at) override;
 
-  [[nodiscard]] Some all() const { return {.first = 0, .end = pairs_.size()}; }
+  [[nodiscard]] PairRange all() const { return {.first = 0, .end = pairs_.size()}; }
   // Twins are next to each other.
-  [[nodiscard]] std::vector<Key> keys_of(Some some) const;
+  [[nodiscard]] std::vector<Key> keys_of(PairRange some) const;
   // Begins a change that leaves them so. Returns what takes its reply, and goes on with next().
-  [[nodiscard]] Client::OnReply change(std::size_t at, Some some, Presence after);
-  void write(std::size_t at, Some some, std::int64_t lives_ms);
+  [[nodiscard]] Client::OnReply change(std::size_t at, PairRange some, Presence after);
+  void write(std::size_t at, PairRange some, std::int64_t lives_ms);
   void flush(std::size_t at);
   void count(std::size_t at);
-  void flush_and_write(std::size_t at, Some some);
+  void flush_and_write(std::size_t at, PairRange some);
   void count_at_once(std::size_t at);
-  void read(std::size_t at, Some some, port::Closure then);
+  void read(std::size_t at, PairRange some, port::Closure then);
   [[nodiscard]] std::string check_key_pairs(const Reply& one, const Reply& other,
                                             std::int64_t flushed_ns) const;
 

@@ -1,6 +1,6 @@
-// ChainWorkload whose readers take backups: they send the requests of `ostraka backup create`, and
-// find the keys among the rows. A backup must be consistent, and must survive every fault and admin
-// command once its timestamp is fixed.
+// SequentialWriteWorkload whose readers take backups: they send the requests of `ostraka backup
+// create`, and find the keys among the rows. A backup must be consistent, and must survive every
+// fault and admin command once its timestamp is fixed.
 //
 // Threads: one.
 #pragma once
@@ -13,9 +13,9 @@
 
 namespace ostraka::sim::internal {
 
-class BackupWorkload final : public ChainWorkload {
+class BackupWorkload final : public SequentialWriteWorkload {
  public:
-  using ChainWorkload::ChainWorkload;
+  using SequentialWriteWorkload::SequentialWriteWorkload;
 
  private:
   struct Backup {

@@ -18,7 +18,7 @@ constexpr std::int64_t kFixedForMs = 100'000'000;
 
 }  // namespace
 
-void ChainWorkload::act(std::size_t at) {
+void SequentialWriteWorkload::act(std::size_t at) {
   if (at == 0) {
     add_link(at);
   } else {
@@ -27,7 +27,7 @@ void ChainWorkload::act(std::size_t at) {
 }
 
 // The length of a value counts its rounds: a try that is done late changes nothing.
-void ChainWorkload::add_link(std::size_t at) {
+void SequentialWriteWorkload::add_link(std::size_t at) {
   const Key key = key_at(links_ % options_.keys);
   ask(at, {key.database, {"SETRANGE", key.name, std::to_string(links_ / options_.keys), "x"}},
       [this, at](const Reply& reply) {
@@ -37,7 +37,7 @@ void ChainWorkload::add_link(std::size_t at) {
       });
 }
 
-void ChainWorkload::fix(std::size_t at) {
+void SequentialWriteWorkload::fix(std::size_t at) {
   codec::CommandBuilder command;
   for (const std::uint32_t database :
        std::set(options_.databases.begin(), options_.databases.end())) {
@@ -62,7 +62,7 @@ void ChainWorkload::fix(std::size_t at) {
   });
 }
 
-void ChainWorkload::read_on(std::size_t at, Look look) {
+void SequentialWriteWorkload::read_on(std::size_t at, Look look) {
   if (look.rounds.size() == options_.keys) {
     check(look);
     next(at);
@@ -91,7 +91,7 @@ void ChainWorkload::read_on(std::size_t at, Look look) {
   });
 }
 
-void ChainWorkload::check(const Look& look) {
+void SequentialWriteWorkload::check(const Look& look) {
   ++looks_;
   const std::uint64_t links =
       std::accumulate(look.rounds.begin(), look.rounds.end(), std::uint64_t{0});
@@ -104,7 +104,7 @@ void ChainWorkload::check(const Look& look) {
   }
 }
 
-std::string ChainWorkload::judge() {
+std::string SequentialWriteWorkload::judge() {
   return looks_ == 0 ? "I-X5: no moment was fixed and read" : CrossShardWorkload::judge();
 }
 

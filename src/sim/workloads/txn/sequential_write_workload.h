@@ -16,9 +16,9 @@
 
 namespace ostraka::sim::internal {
 
-class ChainWorkload : public CrossShardWorkload {
+class SequentialWriteWorkload : public CrossShardWorkload {
  public:
-  ChainWorkload(World& world, CrossShardOptions options)
+  SequentialWriteWorkload(World& world, CrossShardOptions options)
       : CrossShardWorkload(world, "chain", std::move(options)) {}
   [[nodiscard]] std::string judge() override;
 

@@ -135,7 +135,7 @@ double distance_along_meridian(double latitude, double other) {
 
 double score_of(GeoPoint place) { return cell_of(place, kStepsMax).scores().first; }
 
-GeoPoint place_of(double score) {
+GeoPoint point_of(double score) {
   constexpr double kEnd = 18446744073709551616.0;  // 2^64: scores may be any number
   const std::uint64_t bits =
       score >= 0 && score < kEnd ? static_cast<std::uint64_t>(score) : std::uint64_t{0};

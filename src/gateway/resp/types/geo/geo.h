@@ -22,7 +22,7 @@ struct GeoPoint {
 // Requires a place within the bounds above.
 [[nodiscard]] double score_of(GeoPoint place);
 // The middle of the smallest cell.
-[[nodiscard]] GeoPoint place_of(double score);
+[[nodiscard]] GeoPoint point_of(double score);
 // The usual text of 11 characters, the last of which is always 0.
 [[nodiscard]] std::string geohash_of(GeoPoint place);
 // In metres.

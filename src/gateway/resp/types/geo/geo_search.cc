@@ -40,7 +40,7 @@ bool add_found(const GeoSearch& search, const ResultValue& range, ResultReader& 
       return false;
     }
     GeoMatch member{.name = name.bytes, .score = codec::decode_score(score.bytes)};
-    member.place = place_of(member.score);
+    member.place = point_of(member.score);
     const std::optional<double> distance = distance_inside(search.shape, member.place);
     if (distance) {
       member.distance = *distance;

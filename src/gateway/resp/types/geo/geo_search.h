@@ -50,7 +50,7 @@ struct GeoSource {
 [[nodiscard]] std::vector<base::ByteView> centers_in(CommandId command, Arguments args);
 // Whether nothing may come between the steps of the search: it stores, or is part of a transaction
 // and reads its centre first.
-[[nodiscard]] bool geo_has_joined_steps(Arguments args, bool in_transaction);
+[[nodiscard]] bool geo_needs_atomic_steps(Arguments args, bool in_transaction);
 // An error reply, or nothing.
 [[nodiscard]] std::string read_geo_search(CommandId command, Arguments args,
                                           const GeoSource& source, GeoSearch& search);

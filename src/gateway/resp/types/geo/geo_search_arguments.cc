@@ -60,7 +60,7 @@ class Words {
     if (known == source_->scores.end() || !known->second) {
       return fail("ERR could not decode requested zset member");
     }
-    search_.shape.center = place_of(*known->second);
+    search_.shape.center = point_of(*known->second);
     return true;
   }
 
@@ -253,7 +253,7 @@ std::vector<base::ByteView> centers_in(CommandId command, Arguments args) {
   return reader.centers();
 }
 
-bool geo_has_joined_steps(Arguments args, bool in_transaction) {
+bool geo_needs_atomic_steps(Arguments args, bool in_transaction) {
   GeoSearch search;
   Words reader(find_command(args[0])->id, args, nullptr, search);
   static_cast<void>(reader.read());

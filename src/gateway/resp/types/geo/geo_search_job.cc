@@ -54,7 +54,7 @@ class GeoSearchJob final : public Job {
       return finish(context, reader);
     }
     if (step_ == Step::search && ++attempts_ == context.server.options.attempts_max) {
-      return fail(context, text::kKeptChanging);
+      return fail(context, text::kTooManyConflicts);
     }
     source_ = std::move(source);
     return search(context);
@@ -148,11 +148,12 @@ class GeoSearchJob final : public Job {
     }
     step_ = Step::store;
     stored_ = found.size();
-    context.call.add({.code = OpCode::remove,
-                      .keyspace = keyspace_,
-                      .number2 = codec::because(found.empty() ? codec::Reason::itself
-                                                              : codec::Reason::part_of_another),
-                      .key = *search_.destination});
+    context.call.add(
+        {.code = OpCode::remove,
+         .keyspace = keyspace_,
+         .number2 = codec::encode_write_reason(found.empty() ? codec::WriteReason::itself
+                                                             : codec::WriteReason::part_of_another),
+         .key = *search_.destination});
     if (!found.empty()) {
       const bool is_search = command_ == CommandId::geosearchstore;
       std::string members;
@@ -162,12 +163,13 @@ class GeoSearchJob final : public Job {
         codec::append_item(members, codec::encode_score(score));
         codec::append_item(members, member.name);
       }
-      context.call.add({.code = OpCode::sorted_put,
-                        .keyspace = keyspace_,
-                        .number2 = codec::because(is_search ? codec::Reason::geosearch
-                                                            : codec::Reason::georadius),
-                        .key = *search_.destination,
-                        .value = members});
+      context.call.add(
+          {.code = OpCode::sorted_put,
+           .keyspace = keyspace_,
+           .number2 = codec::encode_write_reason(is_search ? codec::WriteReason::geosearch
+                                                           : codec::WriteReason::georadius),
+           .key = *search_.destination,
+           .value = members});
     }
     return JobNext::call;
   }

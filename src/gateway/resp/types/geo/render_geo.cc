@@ -24,7 +24,7 @@ bool next_place(ResultReader& results, std::optional<GeoPoint>& place) {
   }
   place.reset();
   if (score.kind == ValueKind::bytes && score.bytes.size() == codec::kScoreBytes) {
-    place = place_of(codec::decode_score(score.bytes));
+    place = point_of(codec::decode_score(score.bytes));
   }
   return place || score.kind == ValueKind::nil;
 }

@@ -69,7 +69,7 @@ double tau(double x) {
 
 }  // namespace
 
-codec::HllUpdate mark_of(base::ByteView element) {
+codec::HllUpdate hll_update_of(base::ByteView element) {
   const std::uint64_t hash = hash_of(element);
   // The highest rank ends the search in a hash that has only zeros left.
   const std::uint64_t rest = hash >> kIndexBits | std::uint64_t{1} << (kRankMax - 1);

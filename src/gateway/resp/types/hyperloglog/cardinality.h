@@ -12,7 +12,7 @@
 
 namespace ostraka::gateway::resp {
 
-[[nodiscard]] codec::HllUpdate mark_of(base::ByteView element);
+[[nodiscard]] codec::HllUpdate hll_update_of(base::ByteView element);
 
 // How many registers have each rank.
 using RegisterHistogram = std::array<std::int64_t, codec::kHllRanks>;

@@ -26,7 +26,7 @@ bool add_union(const EncodeContext& context, Arguments args, OpCode code, Plan& 
 bool encode_pfadd(const EncodeContext& context, Arguments args, Plan& plan) {
   std::string marks;
   for (const base::ByteView element : args.subspan(2)) {
-    codec::append_hll_update(marks, mark_of(element));
+    codec::append_hll_update(marks, hll_update_of(element));
   }
   plan.add({.code = OpCode::hll_add, .keyspace = context.keyspace, .key = args[1], .value = marks});
   return true;

@@ -262,8 +262,8 @@ bool encode_restore(const EncodeContext& context, Arguments args, Plan& plan) {
     return true;
   }
   put.value = list;
-  put.number2 = codec::because(codec::Reason::restore);
-  constexpr std::int64_t kPart = codec::because(codec::Reason::part_of_another);
+  put.number2 = codec::encode_write_reason(codec::WriteReason::restore);
+  constexpr std::int64_t kPart = codec::encode_write_reason(codec::WriteReason::part_of_another);
   plan.add({.code = options.replaces ? OpCode::remove : OpCode::set_if_absent_all,
             .keyspace = context.keyspace,
             .number2 = options.replaces ? kPart : 0,
@@ -287,7 +287,7 @@ bool encode_restore(const EncodeContext& context, Arguments args, Plan& plan) {
   return true;
 }
 
-bool restore_has_joined_steps(Arguments args, bool in_transaction) {
+bool restore_needs_atomic_steps(Arguments args, bool in_transaction) {
   return in_transaction && !read_restore_options(args.subspan(4)).replaces;
 }
 

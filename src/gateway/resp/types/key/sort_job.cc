@@ -116,7 +116,7 @@ class SortJob final : public Job {
     if (source_.failure) {
       return fail(context, failure_reply(*source_.failure));
     }
-    if (!sorting_.by || sorting_.keeps || source_.items.empty()) {
+    if (!sorting_.by || sorting_.caches || source_.items.empty()) {
       return sort(context);
     }
     step_ = Step::weights;
@@ -188,11 +188,12 @@ class SortJob final : public Job {
       return JobNext::done;
     }
     step_ = Step::store;
-    context.call.add({.code = OpCode::remove,
-                      .keyspace = keyspace_,
-                      .number2 = codec::because(values_.empty() ? codec::Reason::itself
-                                                                : codec::Reason::part_of_another),
-                      .key = *sorting_.destination});
+    context.call.add(
+        {.code = OpCode::remove,
+         .keyspace = keyspace_,
+         .number2 = codec::encode_write_reason(
+             values_.empty() ? codec::WriteReason::itself : codec::WriteReason::part_of_another),
+         .key = *sorting_.destination});
     if (!values_.empty()) {
       std::string items;
       for (const std::optional<std::string>& value : values_) {
@@ -200,7 +201,7 @@ class SortJob final : public Job {
       }
       context.call.add({.code = OpCode::list_push,
                         .keyspace = keyspace_,
-                        .number2 = codec::because(codec::Reason::sort),
+                        .number2 = codec::encode_write_reason(codec::WriteReason::sort),
                         .key = *sorting_.destination,
                         .value = items});
     }

@@ -75,7 +75,7 @@ bool weigh(const SortOptions& sorting, std::vector<WeightedItem>& items) {
   return true;
 }
 
-std::vector<std::string> cut(const SortOptions& sorting, std::vector<WeightedItem> items) {
+std::vector<std::string> apply_limit(const SortOptions& sorting, std::vector<WeightedItem> items) {
   const auto size = static_cast<std::int64_t>(items.size());
   const std::int64_t first = std::clamp<std::int64_t>(sorting.first, 0, size);
   const std::int64_t count =
@@ -89,7 +89,7 @@ std::vector<std::string> cut(const SortOptions& sorting, std::vector<WeightedIte
 
 }  // namespace
 
-std::string parse_sort_options(Arguments args, bool may_look_at_others, SortOptions& sorting) {
+std::string parse_sort_options(Arguments args, bool may_read_other_keys, SortOptions& sorting) {
   const bool may_store = !equals_ignoring_case(args[0], "sort_ro");
   for (std::size_t i = 2; i < args.size(); ++i) {
     const std::size_t left = args.size() - i - 1;
@@ -114,13 +114,13 @@ std::string parse_sort_options(Arguments args, bool may_look_at_others, SortOpti
     } else if (is("by") && left >= 1) {
       const base::ByteView pattern = args[++i];
       const bool has_place = pattern.find('*') != base::ByteView::npos;
-      if (has_place && !may_look_at_others) {
+      if (has_place && !may_read_other_keys) {
         return "ERR BY" + std::string(kNoOtherKeys);
       }
       sorting.by = has_place ? std::optional(pattern) : std::nullopt;
-      sorting.keeps = sorting.keeps || !has_place;
+      sorting.caches = sorting.caches || !has_place;
     } else if (is("get") && left >= 1) {
-      if (!may_look_at_others) {
+      if (!may_read_other_keys) {
         return "ERR GET" + std::string(kNoOtherKeys);
       }
       sorting.gets.push_back(args[++i]);
@@ -131,7 +131,7 @@ std::string parse_sort_options(Arguments args, bool may_look_at_others, SortOpti
   return {};
 }
 
-bool sort_has_joined_steps(Arguments args, bool /*in_transaction*/) {
+bool sort_needs_atomic_steps(Arguments args, bool /*in_transaction*/) {
   SortOptions sorting;
   return parse_sort_options(args, true, sorting).empty() && !sorting.is_plain();
 }
@@ -140,7 +140,7 @@ std::string encode_sort_options(const SortOptions& sorting) {
   std::string encoded;
   base::Writer out(encoded);
   out.u8(static_cast<std::uint8_t>((sorting.descending ? kDescending : 0) |
-                                   (sorting.alpha ? kAlpha : 0) | (sorting.keeps ? kKeeps : 0)));
+                                   (sorting.alpha ? kAlpha : 0) | (sorting.caches ? kKeeps : 0)));
   out.i64(sorting.first);
   out.i64(sorting.count);
   return encoded;
@@ -151,7 +151,7 @@ bool decode_sort_options(base::ByteView encoded, SortOptions& sorting) {
   const std::uint8_t flags = in.u8();
   sorting.descending = (flags & kDescending) != 0;
   sorting.alpha = (flags & kAlpha) != 0;
-  sorting.keeps = (flags & kKeeps) != 0;
+  sorting.caches = (flags & kKeeps) != 0;
   sorting.first = in.i64();
   sorting.count = in.i64();
   return in.finished();
@@ -209,8 +209,8 @@ bool read_elements(codec::ResultReader& results, SortSource& source) {
 std::optional<std::vector<std::string>> sort_elements(const SortOptions& sorting,
                                                       SortSource source) {
   SortOptions order = sorting;
-  if (sorting.keeps && source.is_set) {
-    order.keeps = false;
+  if (sorting.caches && source.is_set) {
+    order.caches = false;
     order.alpha = true;
     order.by.reset();
   }
@@ -219,11 +219,11 @@ std::optional<std::vector<std::string>> sort_elements(const SortOptions& sorting
   for (SortItem& item : source.items) {
     items.push_back({.item = std::move(item), .rank = items.size()});
   }
-  if (order.keeps) {
+  if (order.caches) {
     if (order.descending) {
       std::ranges::reverse(items);
     }
-    return cut(order, std::move(items));
+    return apply_limit(order, std::move(items));
   }
   if (!order.alpha && !weigh(order, items)) {
     return std::nullopt;
@@ -232,7 +232,7 @@ std::optional<std::vector<std::string>> sort_elements(const SortOptions& sorting
     const int difference = order.descending ? compare(order, b, a) : compare(order, a, b);
     return difference != 0 ? difference < 0 : a.rank < b.rank;
   });
-  return cut(order, std::move(items));
+  return apply_limit(order, std::move(items));
 }
 
 std::optional<SortLookup> find_by_pattern(base::ByteView pattern, base::ByteView element) {

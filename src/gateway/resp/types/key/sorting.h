@@ -22,8 +22,8 @@ inline constexpr std::string_view kNoNumber =
 
 struct SortOptions {
   bool descending = false;
-  bool alpha = false;  // as text, else as numbers
-  bool keeps = false;  // BY a name without '*': in the order of the key
+  bool alpha = false;   // as text, else as numbers
+  bool caches = false;  // BY a name without '*': in the order of the key
   std::int64_t first = 0;
   std::int64_t count = -1;  // negative: all
   std::optional<base::ByteView> by;
@@ -35,10 +35,10 @@ struct SortOptions {
 };
 
 // An error reply, or nothing. Where keys lie in shards others cannot be looked at.
-[[nodiscard]] std::string parse_sort_options(Arguments args, bool may_look_at_others,
+[[nodiscard]] std::string parse_sort_options(Arguments args, bool may_read_other_keys,
                                              SortOptions& sorting);
 // Whether it looks at other keys, or stores.
-[[nodiscard]] bool sort_has_joined_steps(Arguments args, bool in_transaction);
+[[nodiscard]] bool sort_needs_atomic_steps(Arguments args, bool in_transaction);
 // Of a plain one, for the operation `note`.
 [[nodiscard]] std::string encode_sort_options(const SortOptions& sorting);
 [[nodiscard]] bool decode_sort_options(base::ByteView encoded, SortOptions& sorting);

@@ -192,7 +192,7 @@ bool encode_lpos(const EncodeContext& context, Arguments args, Plan& plan) {
                  .number = 1,
                  .key = args[1],
                  .value = args[2]};
-  std::int64_t looks_max = 0;
+  std::int64_t comparisons_max = 0;
   for (std::size_t i = 3; i < args.size(); i += 2) {
     if (i + 1 == args.size()) {
       return plan.fail(text::kSyntax);
@@ -212,14 +212,14 @@ bool encode_lpos(const EncodeContext& context, Arguments args, Plan& plan) {
       }
       find.flags = 0;
     } else if (equals_ignoring_case(args[i], "maxlen")) {
-      if (!read_from(0, args[i + 1], looks_max, "ERR MAXLEN can't be negative", plan)) {
+      if (!read_from(0, args[i + 1], comparisons_max, "ERR MAXLEN can't be negative", plan)) {
         return false;
       }
     } else {
       return plan.fail(text::kSyntax);
     }
   }
-  const std::string looks = looks_max == 0 ? std::string() : std::to_string(looks_max);
+  const std::string looks = comparisons_max == 0 ? std::string() : std::to_string(comparisons_max);
   find.key2 = looks;
   plan.add(find);
   return true;

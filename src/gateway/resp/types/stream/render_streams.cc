@@ -18,7 +18,7 @@ using codec::ResultValue;
 using codec::ValueKind;
 
 // Entries Redis keeps in one piece.
-constexpr std::int64_t kEntriesPerPiece = 100;
+constexpr std::int64_t kEntriesPerNode = 100;
 // Arrays in arrays: a consumer's pending entries in XINFO STREAM FULL.
 constexpr int kDepthMax = 8;
 
@@ -174,7 +174,7 @@ bool write_info(const ResultValue& info, ResultReader& results, RespWriter& repl
     return false;
   }
   const bool is_full = info.integer == kFullValues;
-  const std::int64_t pieces = (length.integer + kEntriesPerPiece - 1) / kEntriesPerPiece;
+  const std::int64_t pieces = (length.integer + kEntriesPerNode - 1) / kEntriesPerNode;
   reply.map(is_full ? 9 : 10);
   reply.bulk("length");
   reply.integer(length.integer);

@@ -51,7 +51,7 @@ constexpr ExpiryOption kExpiryOptions[] = {
     {"pxat", TimeUnit::milliseconds, TimeBase::absolute},
 };
 
-const ExpiryOption* find_expiry_word(base::ByteView word) {
+const ExpiryOption* find_expiry_option(base::ByteView word) {
   for (const ExpiryOption& expiry : kExpiryOptions) {
     if (equals_ignoring_case(word, expiry.word)) {
       return &expiry;
@@ -91,7 +91,7 @@ bool read_set_options(const EncodeContext& context, Arguments args, bool is_set,
                       SetOptions& options, Plan& plan) {
   SeenOptions seen;
   for (std::size_t i = 0; i < args.size(); ++i) {
-    const ExpiryOption* expiry = find_expiry_word(args[i]);
+    const ExpiryOption* expiry = find_expiry_option(args[i]);
     if (expiry != nullptr && i + 1 < args.size() && !seen.keep && !seen.persist &&
         (seen.expiry == nullptr || seen.expiry == expiry)) {
       seen.expiry = expiry;

@@ -89,7 +89,7 @@ class IncrbyfloatJob final : public Job {
     sum_ = *sum;
     writing_ = true;
     if (field_) {
-      add_field_guard(keyspace_, key_, *field_, present ? std::optional(value.bytes) : std::nullopt,
+      add_field_check(keyspace_, key_, *field_, present ? std::optional(value.bytes) : std::nullopt,
                       context.call);
       add_field_write(keyspace_, key_, *field_, sum_, context.call);
       return JobNext::call;
@@ -101,7 +101,7 @@ class IncrbyfloatJob final : public Job {
     context.call.add({.code = codec::OpCode::set,
                       .keyspace = keyspace_,
                       .flags = codec::kSetKeepTtl,
-                      .number2 = reason_of_sum(context.server),
+                      .number2 = increment_event_reason(context.server),
                       .key = key_,
                       .value = sum_});
     return JobNext::call;
@@ -118,7 +118,7 @@ class IncrbyfloatJob final : public Job {
     } else if (++attempts_ < context.server.options.attempts_max) {
       return ask(context);
     } else {
-      context.reply.error(text::kKeptChanging);
+      context.reply.error(text::kTooManyConflicts);
     }
     return JobNext::done;
   }
@@ -134,9 +134,9 @@ class IncrbyfloatJob final : public Job {
 
 }  // namespace
 
-std::int64_t reason_of_sum(const ServerContext& server) {
-  return codec::because(has_collections(server) ? codec::Reason::incrbyfloat
-                                                : codec::Reason::itself);
+std::int64_t increment_event_reason(const ServerContext& server) {
+  return codec::encode_write_reason(has_collections(server) ? codec::WriteReason::incrbyfloat
+                                                            : codec::WriteReason::itself);
 }
 
 void add_field_read(model::KeyspaceId keyspace, base::ByteView key, base::ByteView field,
@@ -150,7 +150,7 @@ void add_field_read(model::KeyspaceId keyspace, base::ByteView key, base::ByteVi
             .value = name});
 }
 
-void add_field_guard(model::KeyspaceId keyspace, base::ByteView key, base::ByteView field,
+void add_field_check(model::KeyspaceId keyspace, base::ByteView key, base::ByteView field,
                      std::optional<base::ByteView> value, codec::CommandBuilder& call) {
   call.add({.code = codec::OpCode::check_element,
             .keyspace = keyspace,
@@ -168,7 +168,7 @@ void add_field_write(model::KeyspaceId keyspace, base::ByteView key, base::ByteV
   call.add({.code = codec::OpCode::element_put,
             .keyspace = keyspace,
             .flags = codec::flags_for(codec::DataType::hash, codec::kElementExpiries),
-            .number2 = codec::because(codec::Reason::hincrbyfloat),
+            .number2 = codec::encode_write_reason(codec::WriteReason::hincrbyfloat),
             .key = key,
             .value = pair});
 }

@@ -182,7 +182,7 @@ void write_matches(const Wanted& wanted, std::vector<Match> matches, std::uint32
 bool encode_lcs(const EncodeContext& context, Arguments args, Plan& plan) {
   Wanted wanted{.table_bytes_max = context.value_bytes_max};
   read_lcs_options(args.subspan(3), wanted);
-  plan.add_note(context.keyspace, args[1], Note::common_text, encode(wanted));
+  plan.add_note(context.keyspace, args[1], Note::lcs, encode(wanted));
   for (const base::ByteView key : args.subspan(1, 2)) {
     plan.add({.code = OpCode::get, .keyspace = context.keyspace, .key = key});
   }

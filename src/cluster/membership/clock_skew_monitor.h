@@ -1,0 +1,40 @@
+// Tells the operator about clocks that disagree: once when it begins, once when it is over.
+//
+// Threads: the node's reactor. `log` outlives it.
+#pragma once
+
+#include "cluster/log.h"
+#include "model/ids.h"
+#include "replica/clock/clock_fence.h"
+#include "replica/replica.h"
+
+#include <cstdint>
+#include <functional>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace ostraka::cluster {
+
+class ClockSkewMonitor {
+ public:
+  using NameOf = std::function<std::string(model::NodeId)>;
+  explicit ClockSkewMonitor(Log& log, NameOf name_of) : log_(log), name_of_(std::move(name_of)) {}
+
+  // Now and then, with the state of the replica here.
+  void tick(const replica::Status& status);
+  void tick(const replica::ClockFenceStatus& fence);
+
+ private:
+  void check_log_time(base::Duration ahead);
+  void check_peer(const replica::PeerClock& clock);
+
+  Log& log_;
+  NameOf name_of_;
+  bool log_time_skew_ = false;
+  bool is_fenced_ = false;
+  std::uint64_t lagging_checks_ = 0;  // in a row, at which log time was behind the clock
+  std::set<model::NodeId> differing_;
+};
+
+}  // namespace ostraka::cluster

@@ -1,0 +1,61 @@
+// Maintains the voters of the home shard while this node leads it: observes the members, asks
+// voter_plan.h for the next change and proposes it. Inactive below cluster version 4.
+// Design: docs/design/0030-voters.md. Threads: one reactor.
+#pragma once
+
+#include "base/time.h"
+#include "cluster/log.h"
+#include "cluster/membership/member_changes.h"
+#include "cluster/membership/voter_plan.h"
+#include "cluster/router_calls.h"
+#include "model/directory.h"
+#include "port/executor.h"
+#include "router/cluster_router.h"
+#include "store/store.h"
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace ostraka::cluster {
+
+class VoterController final : public VoterPolicy {
+ public:
+  struct Parts {
+    port::Executor& executor;
+    store::Store& store;
+    router::ClusterRouter& router;
+    Log& log;
+    model::NodeId self;
+    base::Duration dead_after;
+    // For how long this leader has heard nothing of a node.
+    std::function<base::Duration(model::NodeId)> silence_duration;
+  };
+
+  explicit VoterController(Parts parts);
+
+  void begin() { tick(); }
+  void stop() { timer_->disarm(); }
+
+  [[nodiscard]] bool is_active() const override;
+  [[nodiscard]] model::NodeId successor_of(model::NodeId removed,
+                                           const std::set<model::NodeId>& silent) const override;
+  void pin(model::NodeId voter, std::move_only_function<void(base::Status)> on_done) override;
+
+ private:
+  void tick();
+  [[nodiscard]] std::vector<VoterCandidate> candidates(replica::Replica& meta_shard) const;
+  void note_readiness(std::vector<VoterCandidate>& members);
+  void propose(replica::Replica& meta_shard, const VoterChange& change);
+
+  Parts parts_;
+  RouterCalls calls_;
+  // Since when each member has been ready, by node and whether it votes.
+  std::map<std::pair<model::NodeId, bool>, base::Instant> ready_since_;
+  std::unique_ptr<port::Timer> timer_;
+};
+
+}  // namespace ostraka::cluster

@@ -1,0 +1,295 @@
+#include "router/forward/forwarding_server.h"
+
+#include "codec/command/operation.h"
+
+#include <algorithm>
+#include <span>
+
+namespace ostraka::router {
+
+namespace {
+
+constexpr std::size_t kReplyFrameBytes = 256U << 10;
+// More replies than so many bytes in an interval go where entries go: heartbeats must not wait
+// behind them. 160 KB/s leave room for heartbeats on any link that carries entries at all.
+constexpr base::Duration kControlInterval = base::Duration::milliseconds(100);
+constexpr std::size_t kControlBytesMax = 16U << 10;
+
+std::uint16_t number_of(base::ErrorCode code) { return static_cast<std::uint16_t>(code); }
+
+// Whether this version can read every one. A command that it cannot read must not get into the
+// log: there it would stop every replica for good.
+base::Status check_readable(std::span<const base::ByteView> commands) {
+  codec::Operation operation;
+  for (const base::ByteView command : commands) {
+    codec::CommandReader reader(command);
+    for (;;) {
+      OSTRAKA_ASSIGN(const bool more, reader.next(operation));
+      if (!more) {
+        break;
+      }
+    }
+  }
+  return {};
+}
+
+// In place of an answer that cannot be carried: told as lost, it would be asked for again for ever.
+ReplyRecord without_results(ReplyRecord record) {
+  const bool is_read = record.kind == ReplyKind::read_result;
+  record.error = number_of(is_read ? base::ErrorCode::too_large : base::ErrorCode::unknown_outcome);
+  record.results = {};
+  return record;
+}
+
+}  // namespace
+
+void RemoteRead::complete(const base::Result<base::ByteView>& results) {
+  owner->on_read(*this, results);
+}
+
+ForwardingServer::ForwardingNode& ForwardingServer::forwarding_node(model::NodeId node) {
+  const auto found = std::ranges::find(forwarding_nodes_, node, &ForwardingNode::node);
+  if (found != forwarding_nodes_.end()) {
+    return *found;
+  }
+  forwarding_nodes_.push_back(
+      ForwardingNode{.node = node, .session = {}, .replies = {}, .began = {}});
+  return forwarding_nodes_.back();
+}
+
+ForwardingServer::ForwardingNode* ForwardingServer::forwarding_node_of(model::SessionId session) {
+  const auto found = std::ranges::find(forwarding_nodes_, session, &ForwardingNode::session);
+  return found == forwarding_nodes_.end() ? nullptr : &*found;
+}
+
+void ForwardingServer::on_request(model::NodeId from, base::ByteView body) {
+  if (!decode_request(body, request_).has_value()) {
+    return;  // a later version of a peer, or noise: the sender's retry ends at its deadline
+  }
+  ForwardingNode& asking = forwarding_node(from);
+  asking.connected = true;
+  switch (request_.kind) {
+    case RequestKind::commands:
+      take_commands(asking, request_.header);
+      break;
+    case RequestKind::register_session: {
+      asking.session = request_.header.session;
+      const base::Status status = context_.shard.register_session(asking.session);
+      if (!status.has_value()) {
+        refuse(asking, request_.header, 0, status.error().code);
+      }
+      break;
+    }
+    case RequestKind::reads:
+    case RequestKind::bounded_reads:
+      take_reads(from, body);
+      break;
+    case RequestKind::waits:
+      break;  // wait_path.h
+  }
+}
+
+void ForwardingServer::take_commands(ForwardingNode& from, const CommandsHeader& header) {
+  from.session = header.session;
+  context_.counters.served += request_.commands.size();
+  base::Status status = check_readable(request_.commands);
+  if (status.has_value()) {
+    status = context_.submit_commands(header.session, header.first_serial, header.acknowledged,
+                                      request_.commands);
+  }
+  if (!status.has_value()) {
+    refuse(from, header, static_cast<std::uint32_t>(request_.commands.size()), status.error().code);
+  }
+}
+
+void ForwardingServer::take_reads(model::NodeId from, base::ByteView body) {
+  context_.counters.served += request_.reads.size();
+  const base::Buffer frame = base::Buffer::copy(body);
+  // A read that completes at once may not use request_: walk a copy of what it says.
+  const std::vector<ForwardedRead> reads = request_.reads;
+  const replica::ReadKind kind = request_.kind == RequestKind::reads
+                                     ? replica::ReadKind::linearizable
+                                     : replica::ReadKind::bounded_staleness;
+  for (const ForwardedRead& item : reads) {
+    if (free_.empty()) {
+      pool_.emplace_back().owner = this;
+      free_.push_back(&pool_.back());
+    }
+    RemoteRead& read = *free_.back();
+    free_.pop_back();
+    read.from = from;
+    read.id = item.id;
+    read.waiting = true;
+    read.kind = kind;
+    read.max_staleness = item.max_staleness;
+    read.command = frame.slice(static_cast<std::size_t>(item.command.data() - body.data()),
+                               item.command.size());
+    context_.shard.read(read);
+  }
+}
+
+void ForwardingServer::on_read(RemoteRead& read, const base::Result<base::ByteView>& results) {
+  const model::NodeId from = read.from;
+  ReplyRecord record{.kind = ReplyKind::read_result, .session = {}, .number = read.id};
+  if (results.has_value()) {
+    record.results = *results;
+  } else {
+    record.error = number_of(results.error().code);
+  }
+  read.command = base::Buffer();
+  read.waiting = false;
+  free_.push_back(&read);
+  add_reply(forwarding_node(from), record);
+}
+
+void ForwardingServer::refuse(ForwardingNode& to, const CommandsHeader& header, std::uint32_t count,
+                              base::ErrorCode code) {
+  add_reply(to, {.kind = ReplyKind::refused,
+                 .session = header.session,
+                 .number = header.first_serial.value(),
+                 .count = count,
+                 .error = number_of(code),
+                 .results = {}});
+}
+
+void ForwardingServer::on_result(model::SessionId session, model::Serial serial,
+                                 const base::Result<base::ByteView>& results) {
+  ForwardingNode* to = forwarding_node_of(session);
+  if (to == nullptr) {
+    return;
+  }
+  ReplyRecord record{.kind = ReplyKind::result, .session = session, .number = serial.value()};
+  if (results.has_value()) {
+    record.results = *results;
+  } else {
+    record.error = number_of(results.error().code);
+  }
+  add_reply(*to, record);
+}
+
+void ForwardingServer::on_refused(model::SessionId session, model::Serial first,
+                                  std::uint32_t count, base::ErrorCode code) {
+  if (ForwardingNode* to = forwarding_node_of(session)) {
+    refuse(*to, {.session = session, .first_serial = first, .acknowledged = {}}, count, code);
+  }
+}
+
+void ForwardingServer::send_wakeup(const Wakeup& turn) {
+  add_reply(forwarding_node(turn.blocked_client.node),
+            {.kind = turn.is_other_type ? ReplyKind::other_type : ReplyKind::turn,
+             .session = {},
+             .number = turn.blocked_client.number,
+             .count = static_cast<std::uint32_t>(turn.key)});
+}
+
+// Programs of the first cluster version take less than a client may be sent.
+bool ForwardingServer::fits(const ForwardingNode& to, const ReplyRecord& record) const {
+  return record.results.size() <= kReplyFrameBytes ||
+         record.results.size() + 2 * kReplyFrameBytes <=
+             context_.transport.frame_bytes_max(to.node);
+}
+
+void ForwardingServer::add_reply(ForwardingNode& to, const ReplyRecord& record) {
+  if (!to.connected) {
+    return;
+  }
+  if (to.replies.empty()) {
+    context_.request_flush();
+  }
+  if (fits(to, record)) {
+    encode_reply(to.replies, record);
+  } else {
+    encode_reply(to.replies, without_results(record));
+  }
+  if (to.replies.size() >= kReplyFrameBytes) {
+    send(to);
+  }
+}
+
+// By the bytes of all recent replies, not of this one: many small ones fill a link as well, and
+// under a steady load replies do not overtake each other.
+peer::Channel ForwardingServer::channel_for(ForwardingNode& to) const {
+  const base::Instant now = context_.executor.now();
+  if (now - to.began >= kControlInterval) {
+    to.bytes_before = now - to.began < kControlInterval * 2 ? to.bytes : 0;
+    to.bytes = 0;
+    to.began = now;
+  }
+  to.bytes += to.replies.size();
+  return std::max(to.bytes, to.bytes_before) > kControlBytesMax ? peer::Channel::bulk
+                                                                : peer::Channel::control;
+}
+
+void ForwardingServer::send(ForwardingNode& to) {
+  if (!context_.transport.send_frame(to.node, channel_for(to), peer::FrameType::forward_reply,
+                                     context_.options.shard, to.replies)) {
+    to.lost = true;
+    context_.request_flush();
+  }
+  end_frame(to.replies);
+}
+
+// Behind every reply that was not lost: bulk, as the slower of the two.
+void ForwardingServer::report_lost_replies(ForwardingNode& to) {
+  std::string frame;
+  encode_reply(frame, {.kind = ReplyKind::lost, .session = {}});
+  to.lost = !context_.transport.send_frame(
+      to.node, peer::Channel::bulk, peer::FrameType::forward_reply, context_.options.shard, frame);
+}
+
+void ForwardingServer::flush() {
+  for (ForwardingNode& to : forwarding_nodes_) {
+    if (!to.replies.empty()) {
+      send(to);
+    }
+    if (to.lost && to.connected) {
+      report_lost_replies(to);
+    }
+  }
+}
+
+base::Instant ForwardingServer::wake_at(base::Instant now) const {
+  const bool owes = std::ranges::any_of(
+      forwarding_nodes_, [](const ForwardingNode& each) { return each.lost && each.connected; });
+  return owes ? now + context_.options.retry_interval : base::Instant::never();
+}
+
+void ForwardingServer::on_connected(model::NodeId peer) {
+  const auto found = std::ranges::find(forwarding_nodes_, peer, &ForwardingNode::node);
+  if (found != forwarding_nodes_.end()) {
+    found->connected = true;
+    context_.request_flush();
+  }
+}
+
+void ForwardingServer::on_disconnected(model::NodeId peer) {
+  const auto gone = std::ranges::find(forwarding_nodes_, peer, &ForwardingNode::node);
+  if (gone == forwarding_nodes_.end()) {
+    return;
+  }
+  gone->connected = false;
+  gone->lost = true;
+  gone->replies.clear();
+  gone->session = model::SessionId{};
+  for (RemoteRead& read : pool_) {
+    if (read.waiting && read.from == peer) {
+      context_.shard.cancel_read(read);
+      read.waiting = false;
+      read.command = base::Buffer();
+      free_.push_back(&read);
+    }
+  }
+}
+
+void ForwardingServer::stop() {
+  for (RemoteRead& read : pool_) {
+    if (read.waiting) {
+      context_.shard.cancel_read(read);
+      read.waiting = false;
+      free_.push_back(&read);
+    }
+  }
+  flush();
+}
+
+}  // namespace ostraka::router
