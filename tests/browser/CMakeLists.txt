@@ -14,8 +14,8 @@ if(NOT TARGET ostraka OR NOT BUILD_TESTING OR OSTRAKA_FUZZ OR OSTRAKA_SANITIZE)
 endif()
 foreach(name IN ITEMS
     load start play step drop link history faults keyboard hover wrong file open simulation
-    simulation_file drag long export tour narrow motion opening folds cells pictures site
-    overlaps_narrow overlaps_wide overlaps_large)
+    simulation_file drag long export tour narrow motion opening verdicts outcomes shards
+    folds cells pictures site overlaps_narrow overlaps_wide overlaps_large)
   add_test(NAME browser.${name}
            COMMAND sh run.sh browser_test.mjs ${name}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})

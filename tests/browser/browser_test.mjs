@@ -5,6 +5,7 @@ import {readFileSync, writeFileSync} from "node:fs";
 import {join} from "node:path";
 import {
   ostraka, playUntilAMessageFlies, pointIn, toNextRun, verdictOf, World} from "./harness.mjs";
+import {passAndFailDiffer, shardsOpenAtTheSplit, verdictsAreComplete} from "./display_pages.mjs";
 import {letFall, showsViolation, simulate} from "./simulated.mjs";
 import {foldsOpenAndClose, logsAreCells, opensWhereDecided, siteWorksUnderAPath,
   startShowsEachProtocol} from "./story_pages.mjs";
@@ -237,7 +238,7 @@ const tests = {
       ["protocol=basic_paxos&t=soon", "t is 'soon'"],
       ["scenario=duel", "protocol=NAME is missing"],
       ["protocol=%zz", "hexadecimal"],
-      ["protocol=a&protocol=b", "stands twice"],
+      ["protocol=a&protocol=b", "appears twice"],
       ["protocol=%3Cimg%20src%3Dx%20onerror%3Dalert(1)%3E", "<img src=x"],
     ];
     for (const [query, text] of cases) {
@@ -301,7 +302,7 @@ const tests = {
     run.interventions = [{text: evil, by: "user", acted: false, remark: evil}];
     writeFileSync(path, JSON.stringify(run));
     await page.locator("#file").setInputFiles(path);
-    await page.locator("#changes .note", {hasText: "no protocol of the laboratory"}).waitFor();
+    await page.locator("#changes .note", {hasText: "not a laboratory protocol"}).waitFor();
     await page.locator("#views").getByText(/Plots/).click();
     await page.locator("#plots svg").waitFor();
     assert.equal(await page.evaluate(() => window.evil), undefined);
@@ -320,7 +321,7 @@ const tests = {
     await page.locator("#file").setInputFiles(simulate(world.folder, "json"));
     await page.locator("#embedded-title", {hasText: "sim.json"}).waitFor();
     await showsViolation(page);
-    await page.locator("#changes .note", {hasText: "no protocol of the laboratory"}).waitFor();
+    await page.locator("#changes .note", {hasText: "not a laboratory protocol"}).waitFor();
   },
 
   async simulation_file(world) {
@@ -502,6 +503,9 @@ const tests = {
   },
 
   async opening(world) { await opensWhereDecided(world); },
+  async verdicts(world) { await verdictsAreComplete(world); },
+  async outcomes(world) { await passAndFailDiffer(world); },
+  async shards(world) { await shardsOpenAtTheSplit(world); },
   async folds(world) { await foldsOpenAndClose(world); },
   async cells(world) { await logsAreCells(world); },
   async pictures(world) { await startShowsEachProtocol(world); },

@@ -93,7 +93,7 @@ async function visitSite(world, url, link, markup) {
   assert.equal(await page.locator("#changes b").count(), 0);
   assert.ok(await page.locator("#changes input").count() === 0, "nothing can be changed");
   await page.goto(url + "?protocol=raft&scenario=election");
-  await page.getByRole("alert").filter({hasText: "none of them"}).waitFor();
+  await page.getByRole("alert").filter({hasText: "not among the runs"}).waitFor();
   await page.getByRole("button", {name: "All protocols"}).click();
   await page.locator(".card").first().waitFor();
   assert.deepEqual(world.requests.filter((it) => !it.startsWith(url) && !it.startsWith("data:")),

@@ -77,6 +77,17 @@ test("a run opens where it is decided, or at its start", () => {
   assert.equal(at({interventions: [crash, {...drop, acted: false}]}), 250);
 });
 
+test("a run without faults opens when a split has reached the parent's replicas", () => {
+  const shows = (ms, process, shard) =>
+    ({time: ms * MS, kind: "output", process, state: {[`shard ${shard}`]: "follower"}});
+  const asked = [shows(1, "a", 2), shows(1, "b", 2), {time: 20 * MS, kind: "input", topic: "split"}];
+  const done = [...asked, shows(25, "a", 3), shows(27, "b", 3), shows(90, "a", 3)];
+  const at = (events) => openingOf(runOf(events)) / MS;
+  assert.equal(at(done), 27);
+  assert.equal(at(asked), 20);
+  assert.equal(at([...done, {time: 50 * MS, kind: "crash"}]), 50);
+});
+
 test("a link can name the end", () => {
   const {request, time} = parseLink("?protocol=p&t=end");
   assert.equal(linkOf(request, time, null), "?protocol=p&seed=1&t=end");
@@ -120,8 +131,8 @@ test("a site finds the runs that it has, and lists no other", () => {
     runs: [{...plain, file: "plain"}, {...changed, file: "changed"}]};
   assert.equal(fileOfRun(site, plain), "plain");
   assert.equal(fileOfRun(site, {...changed, scenario: "", seed: "07"}), "changed");
-  assert.throws(() => fileOfRun(site, {...plain, seed: "2"}), /none of them/);
-  assert.throws(() => fileOfRun(site, {...plain, protocol: "q", scenario: ""}), /none of them/);
+  assert.throws(() => fileOfRun(site, {...plain, seed: "2"}), /not among the runs/);
+  assert.throws(() => fileOfRun(site, {...plain, protocol: "q", scenario: ""}), /not among the runs/);
   const [protocol] = catalogueOfSite(site);
   assert.deepEqual(protocol.scenarios, [{name: "two"}]);
   assert.deepEqual(protocol.changed.map((it) => it.text), ["seed 7, loss = 5"]);

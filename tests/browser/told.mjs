@@ -4,25 +4,26 @@ import assert from "node:assert/strict";
 import {verdictOf} from "./harness.mjs";
 
 export const TOLD = {
-  "Nobody can be sure": [["", {agreement: "violated"}],
+  "Agreement is impossible": [["", {agreement: "violated"}],
     ["drop a.b.order.1", {agreement: "held", attack: "violated"}]],
-  "Almost sure is possible": [["", {agreement: "held", attack: "held"}]],
+  "Near certainty is possible": [["", {agreement: "held", attack: "held"}]],
   "A majority remembers": [["", {agreement: "held", termination: "held"}],
     ["drop p1.a1.accept.1", {termination: "held"}],
     ["drop p1.a1.accept.1;drop p1.a2.accept.1", {agreement: "held", termination: "held"}]],
   "Two proposers, one value": [["", {agreement: "held", termination: "held"}]],
-  "Memory carries the argument": [["", {agreement: "violated"}]],
-  "Safe, and never done": [["", {agreement: "held", termination: "open"}],
+  "Safety needs stable storage": [["", {agreement: "violated"}]],
+  "Safe, but no progress": [["", {agreement: "held", termination: "open"}],
     ["crash p1 at 200ms", {agreement: "held", termination: "held"}]],
-  "Chance ends the duel": [["", {agreement: "held", termination: "held"}]],
+  "Random backoff ends the duel": [["", {agreement: "held", termination: "held"}]],
   "All or nothing": [["", {agreement: "held", termination: "open"}],
     ["restart c at 300ms", {agreement: "held", termination: "held"}]],
   "From one value to a log": [["", {invariants: "held", progress: "held"}]],
   "A log under one leader": [["", {durability: "held", progress: "held"}]],
   "A log that survives": [["", {same_order: "held", durability: "held", progress: "held"}]],
-  "Two copies, and a price for speed": [["", {no_lost_write: "violated", progress: "held"}]],
+  "Two replicas, and the price of speed": [["", {no_lost_write: "violated", progress: "held"}]],
   "No leader at all": [["", {no_lost_write: "held", converges: "held"}]],
-  "More than one node can hold": [["", {one_holder: "held", linearizable: "held", whole: "held"}],
+  "More data than one node can hold": [
+    ["", {one_holder: "held", linearizable: "held", whole: "held"}],
     ["crash n4 at 4000ms", {one_holder: "held", linearizable: "held"}]],
 };
 

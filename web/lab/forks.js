@@ -22,7 +22,7 @@ function fateText(message) {
   if (message.fate === "lost") {
     return `lost at ${timeText(message.ends)}${message.why ? ": " + message.why : ""}`;
   }
-  if (message.fate === "open") return "under way when the run ended";
+  if (message.fate === "open") return "in flight when the run ended";
   return `arrives at ${timeText(message.ends)}`;
 }
 
@@ -45,10 +45,10 @@ export function messageMenu(app, x, y, message) {
         fields: [milliseconds("by", "Delay by milliseconds", 2 * usual, "by ")],
         act: (values) => withTimes(values, ({by}) => app.fork(words.delay(message.id, by)))},
       {label: "Duplicate", isOff: why,
-        fields: [milliseconds("after", "The copy leaves milliseconds later", 0, "after ")],
+        fields: [milliseconds("after", "Milliseconds until the duplicate is sent", 0, "after ")],
         act: (values) =>
           withTimes(values, ({after}) => app.fork(words.duplicate(message.id, after)))},
-      {label: "Cursor to its sending", act: () => app.moveTo(message.sent)},
+      {label: "Move the cursor to the send", act: () => app.moveTo(message.sent)},
     ],
   });
 }

@@ -5,23 +5,23 @@ import {closeMenu, isMenuOpen, openDialog} from "./menu.js";
 // [keys, what they are called, what they do, method of the app].
 export const KEYS_HELP = [
   [[" "], "Space", "play or pause", "toggle"],
-  [["ArrowRight"], "→", "one step on", "stepOn"],
-  [["ArrowLeft"], "←", "one step back", "stepBack"],
+  [["ArrowRight"], "→", "step forward", "stepOn"],
+  [["ArrowLeft"], "←", "step back", "stepBack"],
   [["Home"], "Home", "to the beginning", "rewind"],
   [["End"], "End", "to the end", "toEnd"],
   [["+", "="], "+", "faster", "faster"],
   [["-"], "−", "slower", "slower"],
   [["h"], "h", "show or fold heartbeats", "switchFolds"],
   [["t"], "t", "light or dark", "switchTheme"],
-  [["l"], "l", "large letters", "switchLarge"],
+  [["l"], "l", "large text", "switchLarge"],
   [["?"], "?", "this help", "help"],
 ];
 
 const SIGNS_HELP = [
-  ["◆", "a decision or result, which properties are judged on"],
-  ["○", "a change that the process tells of"],
+  ["◆", "a decision or result, on which properties are checked"],
+  ["○", "a state change that the process reports"],
   ["•", "a message is received"],
-  ["▷", "a client asks"],
+  ["▷", "a client request"],
   ["□", "a timer fires"],
   ["✕", "a message is lost, a process crashes"],
   ["◎", "red ring: part of a counter-example"],
@@ -34,22 +34,22 @@ function table(rows) {
 
 export function helpDialog() {
   openDialog("Help",
-    el("p", {}, "Time runs down, each process is a line. What lies behind the cursor is faint. " +
-      "A run opens where it is decided; Home leads to its start. Time is not to scale: where " +
-      "nothing happens but heartbeats, it is left out (+137 ms)."),
-    el("p", {}, "The heads show the state at the cursor. A cell is an entry of a log, with its " +
-      "term on top: filled when committed, dashed until it is on disk, struck out when cut."),
-    el("p", {}, "Click a message to drop, delay or duplicate it; the line of a process to " +
-      "crash, restart or pause it; the space between lines for a partition. The run forks " +
-      "there and goes on under the real code. The address bar holds the whole run: send it to " +
-      "someone."),
+    el("p", {}, "Time runs downwards, and each process is a line. Everything after the cursor is " +
+      "faint. A run opens at its decisive event; Home goes to its start. Time is not to scale: " +
+      "periods with only heartbeats are left out (+137 ms)."),
+    el("p", {}, "The headers show the state at the cursor. A cell is a log entry with its term " +
+      "on top: filled when committed, dashed until it is on disk, struck out when truncated."),
+    el("p", {}, "Click a message to drop, delay or duplicate it. Click the line of a process to " +
+      "crash, restart or pause it. Click between two lines to add a partition. The run forks " +
+      "there and continues with the real code. The URL describes the whole run, so you can " +
+      "share it."),
     el("div", {class: "help-columns"},
       el("div", {}, el("h3", {}, "Keys"),
         table([...KEYS_HELP.map(([, sign, text]) => [sign, text]),
-          ["Esc", "close what is open"]])),
+          ["Esc", "close the menu or dialog"]])),
       el("div", {}, el("h3", {}, "Signs"), table(SIGNS_HELP))),
-    el("p", {class: "dim"}, "Without a mouse: step to a moment; the list beside the diagram " +
-      "names its processes and messages as buttons that open the same menus."));
+    el("p", {class: "dim"}, "Without a mouse: step to a time; the list beside the diagram " +
+      "shows its processes and messages as buttons that open the same menus."));
 }
 
 // A dialog that has just closed keeps the focus until the browser draws again.

@@ -85,7 +85,8 @@ function rowsOf(group, columns, options) {
   for (const event of group.events) {
     if (!LABELLED.has(event.kind) || event.text === "") continue;
     const measure = (text) => options.measure(text, event.kind === "output");
-    const most = columns.labelWidth < 140 * options.scale ? 3 : 2;
+    // Verdicts rest on outputs, so an output gets the rows to be read in full.
+    const most = event.kind === "output" ? 6 : columns.labelWidth < 140 * options.scale ? 3 : 2;
     const lines = wrap(event.text, columns.labelWidth, most, measure);
     rows.push({event, lines, row});
     row += lines.length;

@@ -14,7 +14,7 @@ function decode(text) {
   try {
     return decodeURIComponent(text.replaceAll("+", " "));
   } catch {
-    throw new LinkError(`'${text}' has a % without two hexadecimal digits behind it`);
+    throw new LinkError(`'${text}' has a % without two hexadecimal digits after it`);
   }
 }
 
@@ -30,9 +30,9 @@ function pairs(text) {
     const equals = part.indexOf("=");
     const key = decode(equals < 0 ? part : part.slice(0, equals));
     if (!KEYS.includes(key)) {
-      throw new LinkError(`the address has '${key}'; known are ${KEYS.join(", ")}`);
+      throw new LinkError(`the address has '${key}'; the known keys are ${KEYS.join(", ")}`);
     }
-    if (found.has(key)) throw new LinkError(`${key} stands twice in the address`);
+    if (found.has(key)) throw new LinkError(`${key} appears twice in the address`);
     found.set(key, equals < 0 ? "" : decode(part.slice(equals + 1)));
   }
   return found;

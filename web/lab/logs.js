@@ -68,7 +68,7 @@ export function lostAfter(state, log, cut) {
 export function cellText(cell) {
   if (cell.kind === "gap") return `entry ${cell.index} is missing`;
   const kinds = {committed: "committed", stored: "on disk, not known to be committed",
-    pending: "not known to be on disk", cut: "thrown away"};
+    pending: "not known to be on disk", cut: "truncated"};
   return `entry ${cell.index} of term ${cell.term}${cell.value ? ", " + cell.value : ""}: ` +
     kinds[cell.kind];
 }

@@ -323,17 +323,17 @@ class Lab {
   whyNoFork() {
     if (this.source === "server") return "";
     if (this.site) {
-      return "This site replays runs and has no protocol inside. To change one, start " +
+      return "This site only replays recorded runs. To change a run, start " +
         "`ostraka lab serve` and open it there.";
     }
     const {protocol} = this.run;
     const isKnown = this.catalogue.some((it) => it.name === protocol);
     if (protocol === "sim" || (this.source === "file" && !isKnown)) {
-      return `'${protocol}' is no protocol of the laboratory: its run can be replayed, not ` +
+      return `'${protocol}' is not a laboratory protocol: its run can be replayed, not ` +
         "changed.";
     }
     return isKnown ? "This run was read from a file. Run it here to change it."
-      : "This file replays one run and has no protocol inside. To change it, start " +
+      : "This file only replays a recorded run. To change it, start " +
         "`ostraka lab serve` and open the run there.";
   }
 

@@ -26,8 +26,30 @@ function timeOfChange(run, text) {
 }
 
 /**
+ * When the first requested split has taken effect: the time at which the last replica of the parent
+ * first shows the new shard, or the time of the request if no replica does.
+ * @param {Run} run @returns {number | undefined}
+ */
+function timeOfSplit(run) {
+  const request = run.events.find((event) => event.kind === "input" && event.topic === "split");
+  if (!request) return undefined;
+  const shardsIn = (/** @type {Run["events"][number]} */ event) =>
+    Object.keys(event.state).filter((key) => key.startsWith("shard "));
+  const before = run.events.slice(0, request.id);
+  const known = new Set(before.flatMap(shardsIn));
+  const waiting = new Set(before.filter((it) => shardsIn(it).length > 0).map((it) => it.process));
+  let {time} = request;
+  for (const event of run.events.slice(request.id)) {
+    if (shardsIn(event).some((key) => !known.has(key)) && waiting.delete(event.process)) {
+      time = event.time;
+    }
+  }
+  return time;
+}
+
+/**
  * The first of these that there is: a violation that the scenario does not have, the reader's last
- * change, a violation, the first fault.
+ * change, a violation, the first fault, a shard split.
  * @param {Run} run @returns {number}
  */
 export function openingOf(run) {
@@ -38,5 +60,5 @@ export function openingOf(run) {
   const first = Math.min(...faults.map((time) => time || Infinity));
   return firstViolation(run, run.properties.filter((it) => it.expected !== "violated")) ??
     (own && timeOfChange(run, own.text)) ?? firstViolation(run, run.properties) ??
-    (first < Infinity ? first : 0);
+    (first < Infinity ? first : timeOfSplit(run) ?? 0);
 }

@@ -13,8 +13,8 @@ function heading(text, ...more) {
 }
 
 function endText(run) {
-  const reasons = {quiet: "quiet since", time_limit: "time limit", event_limit: "too many events",
-    output_limit: "too long a record"};
+  const reasons = {quiet: "idle since", time_limit: "time limit", event_limit: "too many events",
+    output_limit: "record too long"};
   return `${reasons[run.end?.reason] || "ended at"} ${timeText(run.endTime)}`;
 }
 
@@ -31,23 +31,36 @@ function verdict(property, before, isAsWritten, actions) {
         el("span", {class: "dim"}, ` ${property.kind}`),
         changed && el("span", {class: "changed"}, `was ${before}`)),
       property.verdict === "held"
-        ? el("p", {class: "dim one-line", title: property.sentence || property.doc}, property.doc)
+        ? el("p", {class: "dim", title: property.sentence}, property.doc)
         : el("p", {}, property.sentence || property.doc),
-      isPromised && el("p", {class: "dim"}, "This is what the scenario is there to show."),
+      isPromised && el("p", {class: "dim"}, "The scenario is meant to show this."),
       property.verdict === "violated" && (property.events || []).length > 0 &&
         button("Show the counter-example", () => actions.showProof(property),
           {class: "plain link"})));
+}
+
+// Worst first, so that a failure is never below the visible part of the panel.
+const VERDICT_ORDER = ["violated", "open", "held"];
+
+function verdictSummary(properties) {
+  const count = (name) => properties.filter((it) => it.verdict === name).length;
+  const worst = VERDICT_ORDER.find((name) => count(name) > 0) ?? "open";
+  const text = {violated: "Failed", open: "Undecided", held: "Passed"}[worst];
+  return el("p", {class: `outcome outcome-${worst}`},
+    `${SIGNS[worst]} ${text}: ${count(worst)} of ${properties.length} ${worst}`);
 }
 
 // `before`: verdicts by name of the run that this one was forked from, if any.
 export function showVerdicts(run, before, actions) {
   const isAsWritten = Object.keys(run.set).length === 0 &&
     run.interventions.every((each) => each.by === "scenario");
+  const sorted = run.properties.toSorted((one, two) =>
+    VERDICT_ORDER.indexOf(one.verdict) - VERDICT_ORDER.indexOf(two.verdict));
   byId("verdicts").replaceChildren(
     heading("Verdict", el("small", {title: "how the run ended"}, endText(run))),
     run.properties.length === 0 ? el("p", {class: "dim"}, "This run has no properties to judge.")
-      : el("ul", {class: "plain-list"},
-        run.properties.map((each) => verdict(each, before.get(each.name), isAsWritten, actions))),
+      : el("div", {}, verdictSummary(sorted), el("ul", {class: "plain-list"},
+        sorted.map((each) => verdict(each, before.get(each.name), isAsWritten, actions)))),
     ...run.remarks.map((text) => el("p", {class: "note"}, text)));
 }
 
@@ -90,7 +103,7 @@ export function showMoment(run, moment, actions) {
     heading("At ", el("span", {}, timeText(moment))),
     events.length === 0
       ? el("p", {class: "dim"},
-        moment === run.endTime ? "The run ends." : "Nothing happens at this moment.")
+        moment === run.endTime ? "The run ends." : "Nothing happens at this time.")
       : el("ul", {class: "moment"},
         events.slice(0, MOMENT_ITEMS_MAX).map((event) => momentItem(run, event, actions))),
     ...(more > 0 ? [el("p", {class: "dim"}, `and ${more} more`)] : []));
@@ -102,7 +115,7 @@ function changeItem(each, remove) {
     el("code", {}, each.text),
     isOwn ? remove && button("×", () => remove(each.text),
       {class: "plain", "aria-label": `Remove: ${each.text}`, title: "Remove it"})
-      : el("span", {class: "dim"}, "of the scenario"),
+      : el("span", {class: "dim"}, "from the scenario"),
     !each.acted && each.remark && el("small", {}, `did nothing: ${each.remark}`));
 }
 
@@ -152,7 +165,7 @@ export function makeHeads(run, layout, rows) {
     el("div", {class: "head-name"}, el("strong", {}, process.name), " ",
       el("span", {class: "dim"}, process.role || ""), " ", el("span", {class: "head-status"})),
     el("div", {class: "head-state"}));
-  }), el("div", {class: "heads-time", title: "The heads show the state at the cursor"}));
+  }), el("div", {class: "heads-time", title: "The headers show the state at the cursor"}));
 }
 
 export function showStates(run, layout, states, time) {

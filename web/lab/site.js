@@ -38,6 +38,6 @@ export function fileOfRun(site, request) {
     seed: String(BigInt(request.seed))});
   const found = site.runs.find((run) => queryOf(run) === wanted);
   if (found) return found.file;
-  throw new Error("This site holds chosen runs, and this is none of them. `ostraka lab serve` " +
+  throw new Error("This run is not among the runs exported to this site. `ostraka lab serve` " +
     "runs any.");
 }

@@ -1,6 +1,6 @@
 // The picture on the page: its size, what of it is visible, what lies under the pointer.
 import {byId, show} from "./dom.js";
-import {layOut, placeAt} from "./layout.js";
+import {layOut, placeAt, wrap} from "./layout.js";
 import {Diagram} from "./diagram.js";
 import {makeHeads, showStates, lightSteps, messageTip, groupTip} from "./panels.js";
 import {mostStateLines, StateCursor, stepsAt} from "./run.js";
@@ -8,6 +8,7 @@ import {messageMenu, messageText, partitionMenu, processMenu} from "./forks.js";
 import {closeMenu, isMenuOpen} from "./menu.js";
 
 const STATE_ROWS_MAX = 5;
+const WRAPPED_ROWS_MAX = 7;  // taller heads would hide the diagram: state lines then end in "…"
 const LOG_ROWS = 1.8;  // the height of its cells, in lines of state
 
 function measurer(scale) {
@@ -22,6 +23,20 @@ function measurer(scale) {
     }
     return widths.get(key);
   };
+}
+
+// An upper bound of the rows that a head needs if its state lines wrap at `width`.
+function wrappedStateRows(run, width, measure) {
+  const needs = new Map(run.processes.map((process) => [process.name, new Map()]));
+  for (const event of run.events) {
+    const rows = needs.get(event.process);
+    for (const [key, text] of rows ? Object.entries(event.state) : []) {
+      const count = wrap(`${key} ${text}`, width, Infinity, measure).length;
+      rows.set(key, Math.max(rows.get(key) ?? 0, count));
+    }
+  }
+  return Math.max(...[...needs.values()].map((rows) =>
+    [...rows.values()].reduce((sum, count) => sum + count, 0)));
 }
 
 export class Stage {
@@ -51,8 +66,8 @@ export class Stage {
     const top = keepsPlace ? this.element.scrollTop : 0;
     this.run = run;
     this.states = new StateCursor(run);
-    this.rows = Math.min(STATE_ROWS_MAX, mostStateLines(run)) +
-      (run.events.some((event) => event.log) ? LOG_ROWS : 0);
+    this.rows = Math.min(STATE_ROWS_MAX, mostStateLines(run));
+    this.logRows = run.events.some((event) => event.log) ? LOG_ROWS : 0;
     if (!keepsPlace) this.unfold(false);
     this.build();
     this.element.scrollTop = top;
@@ -67,12 +82,16 @@ export class Stage {
 
   build() {
     this.width = this.element.clientWidth;
+    const measure = measurer(this.scale);
     const layout = layOut(this.run, {
-      width: this.width, scale: this.scale, measure: measurer(this.scale),
+      width: this.width, scale: this.scale, measure,
       isOpen: (fold) => this.isUnfolded || this.opened.has(fold.from)});
     this.diagram = new Diagram(this.run, layout);
     this.canvas.replaceChildren(this.diagram.root);
-    makeHeads(this.run, layout, this.rows);
+    const wrapped = wrappedStateRows(this.run, layout.column - 20 * this.scale, measure);
+    const wraps = wrapped + this.logRows <= WRAPPED_ROWS_MAX;
+    makeHeads(this.run, layout, (wraps ? wrapped : this.rows) + this.logRows);
+    this.heads.classList.toggle("wraps", wraps);
     this.element.setAttribute("aria-label", `Space–time diagram: ${this.run.processes.length} ` +
       `processes, ${this.run.messages.length} messages, ${this.run.events.length} events`);
   }

@@ -10,12 +10,16 @@ export function showPage(...content) {
   show(byId("page"), true);
 }
 
+function scenarioTag(word) {
+  return el("span", {class: `tag tag-${word}`}, word);
+}
+
 function scenarioLink(protocol, scenario) {
   const request = {protocol: protocol.name, scenario: scenario.name, seed: "1", set: [],
                    interventions: []};
   return el("li", {}, el("a", {href: linkOf(request, null, null), title: scenario.title},
     scenario.name.replaceAll("_", " ")),
-  KINDS[scenario.kind] && el("span", {class: "tag"}, KINDS[scenario.kind]));
+  KINDS[scenario.kind] && scenarioTag(KINDS[scenario.kind]));
 }
 
 function changedLink({request, text}) {
@@ -24,14 +28,13 @@ function changedLink({request, text}) {
 }
 
 function tagsLegend() {
-  const line = (tag, text) => el("li", {}, el("span", {class: "tag"}, tag), " ", text);
+  const line = (tag, text) => el("li", {}, scenarioTag(tag), " ", text);
   return el("div", {class: "legend"},
-    el("p", {}, "Every run is judged by what its protocol promises, such as “no two decide " +
-      "differently”. Some are marked:"),
+    el("p", {}, "Every run is checked against its protocol's properties, such as “no two " +
+      "processes decide differently”. Some scenarios are marked:"),
     el("ul", {class: "plain-list"},
-      line("fails", "The run goes wrong on purpose: a promise is broken, or what should happen " +
-        "never does."),
-      line("holds", "The run meets such a danger with its remedy: the promise at stake is kept.")));
+      line("fails", "The run goes wrong on purpose: it violates a property or makes no progress."),
+      line("holds", "The run faces such a fault with the remedy in place: the property holds.")));
 }
 
 function protocolCard(protocol) {
@@ -51,8 +54,8 @@ export function catalogueContent(catalogue, startTour, isFixed) {
     el("div", {class: "lead"},
       el("p", {}, "Protocols of distributed systems as running code. " + (isFixed
         ? "Choose a run and play it, message by message."
-        : "Choose a run, play it, break it: drop a message, crash a process, cut the network, " +
-          "and see what still holds.")),
+        : "Choose a run, play it, break it: drop a message, crash a process, partition the " +
+          "network, and see what still holds.")),
       startTour && button("Take the tour", startTour, {class: "main"})),
     tagsLegend(),
     ...families.map((family) => el("section", {}, el("h2", {}, family),
@@ -114,7 +117,7 @@ export function parametersDialog(declaration, scenarioName, set, apply) {
   group(declaration.title, declaration.parameters.filter((it) => !it.common)),
   group("Network, disk and time", declaration.parameters.filter((it) => it.common)),
   el("div", {class: "buttons"},
-    button("As the scenario has them", () => { dialog.close(); apply([]); }),
+    button("Reset to the scenario", () => { dialog.close(); apply([]); }),
     el("button", {type: "submit", class: "main"}, "Run")));
   const dialog = openDialog(`Parameters of ${declaration.title}`, form);
 }

@@ -4,70 +4,73 @@ import {button, byId, el, show} from "./dom.js";
 
 export const STOPS = [
   {protocol: "two_generals", scenario: "last_messenger",
-    title: "Nobody can be sure",
-    text: "Two generals win only together, and a messenger may be captured. Here the last one " +
-      "is, and its sender attacks alone. Drop the order as well, and nobody attacks: safe, and " +
-      "useless. More confirmations only leave the doubt to a later messenger."},
+    title: "Agreement is impossible",
+    text: "Two generals win only if both attack, and any messenger may be captured. Here the " +
+      "last messenger is captured, and his sender attacks alone. Drop the order as well, " +
+      "and neither attacks: safe, but useless. More confirmations only move the doubt to a " +
+      "later messenger."},
   {protocol: "two_generals", scenario: "many_messengers",
-    title: "Almost sure is possible",
-    text: "Forty messengers carry the same order and three of ten are captured. No certainty, " +
-      "but good odds. Every system that repeats a message until it is confirmed lives by " +
-      "this."},
+    title: "Near certainty is possible",
+    text: "Forty messengers carry the same order, and 30 % are captured. Success is not " +
+      "certain, but very likely. Every system that retries a message until it is " +
+      "acknowledged relies on this."},
   {protocol: "basic_paxos", scenario: "one_proposer",
     title: "A majority remembers",
-    text: "One proposer, three acceptors. First it asks for promises, then for acceptance; a " +
-      "majority is enough. Drop one of the accept messages: nothing is missing. Drop two: the " +
-      "proposer begins again with a higher number, and the value stays."},
+    text: "One proposer and three acceptors. The proposer asks first for promises, then for " +
+      "acceptance; a majority is enough. Drop one accept message, and the value is still " +
+      "chosen. Drop two, and the proposer retries with a higher number and the same value."},
   {protocol: "basic_paxos", scenario: "worked_example",
     title: "Two proposers, one value",
-    text: "Proposer 2 comes with the higher number, hears that an acceptor has accepted " +
-      "something already, and gives up its own value for it. That courtesy is all of " +
-      "Paxos."},
+    text: "Proposer 2 has the higher number. It learns that an acceptor has already accepted a " +
+      "value, and adopts that value instead of its own. This rule is the core of Paxos."},
   {protocol: "basic_paxos", scenario: "forgetful_acceptor",
-    title: "Memory carries the argument",
-    text: "An acceptor forgets what it promised. Now two majorities choose two values: the " +
-      "checker finds it, and the events that prove it are ringed in the diagram."},
+    title: "Safety needs stable storage",
+    text: "An acceptor loses its state in a crash, so two majorities choose different values. " +
+      "The checker finds the violation, and the events that prove it are ringed in the " +
+      "diagram."},
   {protocol: "basic_paxos", scenario: "duel",
-    title: "Safe, and never done",
-    text: "Two proposers overtake each other for ever. Nothing wrong is decided, and nothing " +
-      "is decided: the verdict on termination stays open. Crash one of them and see the " +
-      "other finish."},
+    title: "Safe, but no progress",
+    text: "Two proposers preempt each other forever. Safety holds, but nothing is decided, so " +
+      "the verdict on termination stays open. Crash one proposer and watch the other " +
+      "finish."},
   {protocol: "basic_paxos", scenario: "duel_back_off",
-    title: "Chance ends the duel",
-    text: "The same two, but who was refused waits a random time. Change the seed: it ends " +
-      "differently each time, and it ends."},
+    title: "Random backoff ends the duel",
+    text: "The same two proposers, but a rejected proposer waits for a random time. Change the " +
+      "seed: the duel ends differently each time, but it ends."},
   {protocol: "two_phase_commit", scenario: "blocked",
     title: "All or nothing",
-    text: "A commit needs everyone's yes, not a majority's. Here the coordinator dies between " +
-      "the two phases, and the others wait for it with their locks held. Restart it, and they " +
-      "are free."},
+    text: "A commit needs a yes from every participant, not only from a majority. Here the " +
+      "coordinator crashes between the two phases, and the participants block, holding " +
+      "their locks. Restart the coordinator to unblock them."},
   {protocol: "multi_paxos", scenario: "pipelined",
     title: "From one value to a log",
-    text: "A leader asks for promises once, for all entries to come, and then needs one round " +
-      "trip for each, several under way at once. It is an engine of the product: servers can run " +
-      "it."},
+    text: "A leader asks for promises once, for all future entries. Each entry then needs one " +
+      "round trip, and several can be in flight at once. This is a production engine that " +
+      "Ostraka's servers can run."},
   {protocol: "raft", scenario: "leader_crash",
     title: "A log under one leader",
-    text: "The product's own Raft. The leader dies with a write under way; another is elected, " +
-      "goes on where a majority stood, and the old one follows when it is back."},
+    text: "Ostraka's production Raft. The leader crashes during a write. A new leader is " +
+      "elected and continues from the majority's log, and the old leader becomes a follower " +
+      "when it restarts."},
   {protocol: "raft", scenario: "partition_old_leader",
     title: "A log that survives",
-    text: "A leader cut off from the majority may believe what it likes: it cannot commit. Add " +
-      "faults of your own, crash and cut as you please: what was acknowledged stays."},
+    text: "A leader that is partitioned from the majority cannot commit, even while it still " +
+      "considers itself leader. Add your own crashes and partitions: acknowledged writes " +
+      "are never lost."},
   {protocol: "primary_backup", scenario: "performance_loses",
-    title: "Two copies, and a price for speed",
-    text: "No majority here: a directory says who is primary. This one answers before its backup " +
-      "has a write, and dies; the backup takes over without it. Under Parameters, choose " +
-      "another mode."},
+    title: "Two replicas, and the price of speed",
+    text: "There is no majority here: a directory records which node is primary. This primary " +
+      "acknowledges a write before its backup has it, and crashes; the backup is promoted " +
+      "without the write. Choose another mode under Parameters."},
   {protocol: "leaderless", scenario: "siblings",
     title: "No leader at all",
-    text: "Both sides of a partition take a write to one shopping cart. Neither is thrown away: " +
-      "the next reader gets both values, and writes one in their place."},
+    text: "Both sides of a partition accept a write to the same shopping cart. Neither write is " +
+      "lost: the next reader gets both values as siblings and replaces them with one value."},
   {protocol: "shards", scenario: "split_and_move",
-    title: "More than one node can hold",
-    text: "Four real nodes. The keys of one group are cut in two, and then every copy leaves the " +
-      "first node for the fourth, while clients go on writing. At the head of each node stands " +
-      "which keys it has. Crash the fourth in the middle of it."},
+    title: "More data than one node can hold",
+    text: "Four real nodes. A shard has just been split; next, the replicas on n1 move to n4 " +
+      "while clients keep writing. The header of each node shows its shards and their key " +
+      "ranges. Crash n4 during the move."},
 ];
 
 // catalogue: [{name, scenarios: [{name}]}].

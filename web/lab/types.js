@@ -24,6 +24,7 @@
  * @property {number} id
  * @property {number} time
  * @property {string} kind
+ * @property {string} [topic]
  * @property {string} [process]
  * @property {string} [message]
  * @property {string[]} sent
