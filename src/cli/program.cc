@@ -93,7 +93,8 @@ int run_program(int argc, char** argv, std::span<const CommandFactory> factories
   app.set_version_flag("--version", std::string(version()));
   app.footer(
       "Exit codes: 0 success, 1 failed, 2 invalid flags or input, 3 server unreachable,\n"
-      "4 outcome unknown; 'server': 5 storage failure, 6 rejected by its cluster.\n"
+      "4 outcome unknown; 'txn': 5 conflict; 'server': 5 storage failure, 6 rejected by its\n"
+      "cluster, 7 out of memory.\n"
       "Example: ostraka server & ostraka put greeting hello && ostraka get greeting");
   std::vector<std::pair<std::unique_ptr<Command>, CLI::App*>> commands;
   for (const CommandFactory factory : factories) {

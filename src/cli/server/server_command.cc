@@ -20,7 +20,7 @@ constexpr const char* kServerHelp =
     "reloads\n"
     "the secret, ACL and certificate files.\n"
     "Exit codes: 0 stopped, 1 could not start, 2 invalid flags, 5 a write or sync of the data\n"
-    "directory failed, 6 the cluster rejected this data directory.\n"
+    "directory failed, 6 the cluster rejected this data directory, 7 out of memory.\n"
     "Examples:\n"
     "  ostraka server\n"
     "  ostraka server --name n1 --data-dir d1 --redis 127.0.0.1:6401 --http 127.0.0.1:8401 \\\n"
