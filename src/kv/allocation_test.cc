@@ -1,5 +1,5 @@
-// The steady state allocates next to nothing: an entry of 64 blind writes in a session, over an
-// engine that only counts.
+// Checks that steady-state apply barely allocates, using entries of 64 blind writes in a session
+// and an engine that only counts.
 #include "base/testing/allocation_count_test.h"
 #include "kv/test_world.h"
 
@@ -45,7 +45,7 @@ class EmptyIterator final : public port::EngineIterator {
   [[nodiscard]] base::Status status() const override { return {}; }
 };
 
-// Holds nothing.
+// Stores nothing.
 class CountingEngine final : public port::Engine {
  public:
   std::unique_ptr<port::WriteBatch> new_batch() override {
@@ -127,7 +127,7 @@ port::LogEntry entry_of_sets(std::uint64_t index) {
 
 TEST(Allocation, AnEntryOfBlindWritesReadsNothingAndHardlyAllocates) {
   CountingEngine engine;
-  // What keeps records for reads is full before the count begins.
+  // A small record cache, so that it is full before the measurement begins.
   StateMachine machine(model::ShardId(1), engine, {}, {.cache_bytes = std::size_t{1} << 20});
   ASSERT_TRUE(machine.load().has_value());
   std::vector<port::LogEntry> entries;
@@ -149,10 +149,10 @@ TEST(Allocation, AnEntryOfBlindWritesReadsNothingAndHardlyAllocates) {
   const std::size_t allocations = base::testing::g_allocations - before;
   EXPECT_EQ(listener.results, kMeasured * kCommands);
   EXPECT_EQ(engine.gets, 0U);
-  // The writes; for each batch an applied record and the replies that are not acknowledged yet.
+  // The writes, plus an applied record and the unacknowledged replies for each batch.
   EXPECT_NEAR(static_cast<double>(engine.operations), kMeasured * (kCommands + 0.1),
               kMeasured * 0.1);
-  // One for each batch on its way, besides.
+  // Allows one allocation per batch in flight.
   EXPECT_LE(allocations, kMeasured / 12);
   RecordProperty("allocations", static_cast<int>(allocations));
 }

@@ -20,7 +20,7 @@ inline constexpr std::uint32_t kChecksumVersion = 1;
 
 // One hash per kind of state, so that a report can say which kind differs.
 struct Checksum {
-  std::uint64_t metadata = 0;  // configuration, bounds, clocks, write intents, gates
+  std::uint64_t metadata = 0;  // configuration, bounds, clocks, write intents, fences
   std::uint64_t sessions = 0;
   std::uint64_t keys = 0;     // live keys and the elements of their collections
   std::uint64_t history = 0;  // old versions that can still be read

@@ -1,3 +1,4 @@
+// Tests that the replica checksum detects lost rows and ignores garbage collection and restarts.
 #include "kv/checksum.h"
 
 #include "codec/types/collection.h"

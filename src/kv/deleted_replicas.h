@@ -1,4 +1,4 @@
-// What an engine keeps of replicas that were deleted: see has_replica_tombstone() and
+// Finds the markers that deleted replicas leave in the engine: see has_replica_tombstone() and
 // had_replica().
 #pragma once
 
@@ -11,7 +11,7 @@
 
 namespace ostraka::kv {
 
-// One range for each mark, of all shards but the `open` ones. Errors: io_error, corruption.
+// One range per marker, for all shards except the `open` ones. Errors: io_error, corruption.
 [[nodiscard]] base::Result<std::vector<port::FamilyRange>> marks_of_deleted_replicas(
     port::Engine& engine, std::span<const model::ShardId> open);
 

@@ -1,8 +1,8 @@
-// What the next entries would do: commands are executed as they will be, see each other, and leave
-// nothing behind. So a leader can run a script before it knows what to put into the log.
+// A dry run of the next log entries: commands execute as they would in apply and see each other's
+// writes, but leave no effect. The leader uses it to run a script before proposing its effects.
 //
-// Reads and maintenance may come between two commands: they see and write applied state only.
-// Nothing may be applied as long as the trial is of use. Threads: the shard's reactor.
+// Reads and maintenance may run between two commands; they use only applied state. Applying an
+// entry invalidates the dry run. Threads: the shard's reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -22,16 +22,15 @@ class DryRun {
   DryRun& operator=(const DryRun&) = delete;
   virtual ~DryRun() = default;
 
-  // The next entry begins, with so many commands of the session: the first one is that behind
-  // StateMachine::applied(). Of its commands those up to the serial that is returned will not be
-  // executed, since they were before; none: the session does not exist, or misses some.
+  // Begins the next entry, with `count` commands of the session. The first entry follows
+  // StateMachine::applied(). Returns the last serial already executed; commands up to it would be
+  // deduplicated. Returns none if the session does not exist or `first` leaves a gap.
   [[nodiscard]] virtual std::optional<model::Serial> begin_entry(model::SessionId session,
                                                                  model::Serial first,
                                                                  std::uint32_t count) = 0;
-  // Executes a command of the entry and appends its results. Errors: malformed, format_unknown (it
-  // would do nothing, or stop the shard; or it is a step of a transaction over shards, which
-  // cannot be tried); stale_epoch: the state has moved on, and the trial is
-  // over; io_error, corruption.
+  // Executes a command of the entry and appends its results. Errors: malformed, format_unknown (the
+  // command would do nothing or stop the shard, or it is a transaction step, which has no dry run);
+  // stale_epoch (the state has changed, which ends the dry run); io_error, corruption.
   [[nodiscard]] virtual base::Status execute(base::ByteView command, std::string& results) = 0;
 };
 

@@ -14,13 +14,13 @@
 namespace ostraka::kv {
 namespace {
 
-// A millisecond or two of the reactor.
+// Limits one call to one or two milliseconds of reactor time.
 constexpr std::size_t kDumpedPerCall = 2000;
 constexpr std::size_t kDumpedBytesPerCall = 256U << 10;
 
 class EngineDump final : public Dump {
  public:
-  // `source` keeps the state, and what that reads, alive.
+  // `source` keeps the state and its engine alive.
   EngineDump(std::shared_ptr<void> source, ShardState& state)
       : source_(std::move(source)), state_(state) {}
 
@@ -47,7 +47,7 @@ class EngineDump final : public Dump {
     if (std::exchange(keyspace_, keyspace) != keyspace) {
       cursor_.seek_forward(keyspace, {}, {});
     }
-    // Walks last from call to call. An engine that has failed meanwhile has ended them all.
+    // Iterators persist between calls, and an engine failure invalidates all of them.
     OSTRAKA_TRY(state_.buffer.check_epoch());
     OSTRAKA_TRY(cursor_.status());
     std::size_t bytes = 0;
@@ -64,7 +64,7 @@ class EngineDump final : public Dump {
   }
 
  private:
-  // Both say how many bytes they have gone through.
+  // Both write functions return the number of bytes processed.
   base::Result<std::size_t> write_key(std::uint64_t database, rdb::KeySink& file) {
     LiveRecord live;
     OSTRAKA_ASSIGN(const bool present, cursor_.read(live));
@@ -104,8 +104,8 @@ class EngineDump final : public Dump {
   ShardState& state_;
   LiveKeys keys_{state_};
   Cursor cursor_{state_};
-  model::KeyspaceId keyspace_;        // of the cursor
-  std::unique_ptr<ValueDump> value_;  // begun, of the key before the cursor
+  model::KeyspaceId keyspace_;        // the cursor's keyspace
+  std::unique_ptr<ValueDump> value_;  // in progress, for the key before the cursor
 };
 
 struct SnapshotView {

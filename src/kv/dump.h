@@ -1,10 +1,10 @@
-// A shard with whole keyspaces as it was at one moment, written bit by bit in Redis' file format.
+// Writes a point-in-time view of a shard's keyspaces incrementally in Redis' RDB format.
 //
-// That format has the length of a collection in front of its elements. Only a state that does not
-// change can be written so without holding a collection in memory, hence a snapshot of the engine:
-// writes go on, and the engine keeps what they replace for as long as this object lives.
-// Errors: io_error (also when the engine was opened anew), corruption, those of the file.
-// Threads: the shard's reactor. Goes before the engine, and does not need the state machine.
+// RDB stores a collection's length before its elements, so streaming a collection requires a state
+// that does not change. The dump therefore reads an engine snapshot: writes continue, and the
+// engine keeps the replaced data while this object lives. Errors: io_error (also after the engine
+// was reopened), corruption, and the sink's errors. Threads: the shard's reactor. A Dump may
+// outlive the state machine, but not the engine.
 #pragma once
 
 #include "base/bytes.h"
@@ -25,13 +25,14 @@ namespace ostraka::kv {
 
 class Dump {
  public:
-  // Of what the engine has now: StateMachine::write_out() comes first.
+  // Dumps the engine's current content. Call StateMachine::write_out() first.
   [[nodiscard]] static base::Result<std::unique_ptr<Dump>> take(model::ShardId shard,
                                                                 port::Engine& engine);
-  // Of an engine that holds nothing but what mvcc_rows gave, of all shards of a keyspace or of the
-  // home shard: as it was at `moment`, which is not later than that of the rows, and not earlier
-  // than the one behind which the former ones were asked for. `all`: the keyspace without bounds;
-  // none for the home shard. What has expired and was not removed is in it, with its deadline.
+  // Dumps the state at `timestamp` from an engine that holds only the output of mvcc_rows, for all
+  // shards of a keyspace or for the meta shard. `timestamp` must lie between the timestamp after
+  // which old versions were requested and the timestamp of the rows. `all` is the keyspace's entire
+  // range, or none for the meta shard. Expired keys that were not yet removed are included with
+  // their expiry.
   [[nodiscard]] static base::Result<std::unique_ptr<Dump>> of_rows(
       port::Engine& engine, const std::optional<model::ShardBounds>& all,
       codec::Timestamp timestamp);
@@ -40,13 +41,13 @@ class Dump {
   Dump& operator=(const Dump&) = delete;
   virtual ~Dump() = default;
 
-  // The last entry that is in it.
+  // The last log entry that the dump includes.
   [[nodiscard]] virtual model::LogIndex index() const = 0;
-  // The strings under all keys that begin so, at once: for a keyspace whose size is bounded.
+  // The string values of all keys with this prefix, in one call. Use only for small keyspaces.
   [[nodiscard]] virtual base::Result<std::vector<std::string>> strings(model::KeyspaceId keyspace,
                                                                        base::ByteView prefix) = 0;
-  // The next 2,000 keys and elements, or 256 KB and one element. False: the keyspace has no more;
-  // until then it has to be the same one.
+  // Writes the next 2,000 keys and elements, or 256 KiB plus one element. Returns false at the end
+  // of the keyspace; until then, every call must pass the same keyspace.
   [[nodiscard]] virtual base::Result<bool> write_more(model::KeyspaceId keyspace,
                                                       std::uint64_t database,
                                                       rdb::KeySink& file) = 0;

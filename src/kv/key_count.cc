@@ -8,17 +8,16 @@
 namespace ostraka::kv {
 namespace {
 
-// A step may keep others waiting for so long. What it examines follows from what the last one took:
-// keys that lie on a disk take longer.
+// The time budget of a step. The number of keys per step adapts to the duration of the previous
+// step, because keys on disk take longer.
 constexpr base::Duration kStepMax = base::Duration::milliseconds(1);
 constexpr std::size_t kKeysPerStepMin = 50;
 constexpr std::size_t kKeysPerStepMax = 2000;
-// So many keys are counted while the asker waits.
+// Up to this many keys are counted synchronously.
 constexpr std::size_t kKeysAtOnce = 1000;
 constexpr base::Duration kStepInterval = base::Duration::milliseconds(20);
 constexpr base::Duration kScanInterval = base::Duration::seconds(5);
-// Pauses, as multiples of the work before them. Steps that came more often would show among the
-// slowest hundredth of all answers.
+// Pauses, as multiples of the preceding work. More frequent steps would show in p99 latency.
 constexpr std::int64_t kPauseInFirstScan = 20;
 constexpr std::int64_t kPauseInScan = 400;
 constexpr std::int64_t kPauseBetweenScans = 50;

@@ -1,5 +1,5 @@
-// How many keys a keyspace has, for people: counted again and again in the background, in steps too
-// short to be noticed, so that no write has to know whether its key is new.
+// Approximate key counts for statistics. A background scan recounts the keys in short steps, so
+// that a write does not have to find out whether its key is new.
 //
 // Threads: the shard's reactor. `executor` outlives the counter.
 #pragma once
@@ -20,8 +20,8 @@ class StateMachine;
 
 struct KeyCount {
   std::uint64_t keys = 0;
-  std::uint64_t expiring = 0;   // of these, keys with a deadline
-  double remaining_ms_sum = 0;  // of the expiring keys, until their deadlines
+  std::uint64_t expiring = 0;   // keys with a TTL
+  double remaining_ms_sum = 0;  // sum of their remaining TTLs
 
   [[nodiscard]] std::uint64_t mean_remaining_ms() const {
     return expiring == 0
@@ -30,18 +30,18 @@ struct KeyCount {
   }
 };
 
-// Keys of [lower, upper), by their positions; an empty upper is the end.
+// The keys at positions [lower, upper); an empty upper means the end.
 struct CountedKeys {
   model::KeyspaceId keyspace;
   std::string lower = {};
   std::string upper = {};
 };
 
-// Walks the keyspaces one after the other, in steps of about a millisecond at most. That takes less
-// than a hundredth of the reactor's time; during the first walk a twentieth.
+// Scans the keyspaces in turn, in steps of about 1 ms at most. Uses less than 1% of the reactor's
+// time, or 5% during the first scan.
 class KeyCounter {
  public:
-  // The state machine of now, or null.
+  // Returns the current state machine, or null.
   using Source = std::function<StateMachine*()>;
 
   KeyCounter(port::Executor& executor, std::vector<CountedKeys> keyspaces, Source source);
@@ -49,22 +49,22 @@ class KeyCounter {
   KeyCounter(const KeyCounter&) = delete;
   KeyCounter& operator=(const KeyCounter&) = delete;
 
-  // Of each keyspace: of this moment when all together are small; else of the last whole walk, or
-  // what the first one has seen, but not less than what is seen at once.
+  // One count per keyspace. Exact if the keyspaces together are small. Otherwise the result of the
+  // last complete scan (or the partial first scan), but at least what one immediate step finds.
   [[nodiscard]] std::vector<KeyCount> counts();
 
  private:
-  // Where a walk over all keyspaces stands.
+  // The progress of a scan over all keyspaces.
   struct Scan {
     std::vector<KeyCount> counts;
-    std::size_t keyspace = 0;  // the one it is in
-    std::string next;          // the key to go on with; empty: the first
+    std::size_t keyspace = 0;  // index of the current keyspace
+    std::string next;          // resume key; empty: the first key
     base::Duration took;
   };
 
   [[nodiscard]] Scan begin() const;
-  // Examines at most `keys_max` keys; true at the end of the last keyspace. False too when nothing
-  // can be read now.
+  // Examines at most `keys_max` keys. Returns true at the end of the last keyspace, and false
+  // before that or if nothing can be read now.
   [[nodiscard]] bool step(Scan& iter, std::size_t keys_max);
   void on_timer();
 

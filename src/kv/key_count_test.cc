@@ -1,3 +1,4 @@
+// Tests of the background key counter and the count operation.
 #include "kv/key_count.h"
 
 #include "kv/test_world.h"
@@ -82,7 +83,7 @@ TEST_F(KeyCountTest, LargeOnesAreCountedInTheBackground) {
   EXPECT_EQ(counter.counts()[0].keys, 3000U);
   EXPECT_EQ(counter.counts()[1].keys, 1U);
   replica.run(op(OpCode::set, "one more", "v"));
-  EXPECT_EQ(counter.counts()[0].keys, 3000U);  // what was counted last
+  EXPECT_EQ(counter.counts()[0].keys, 3000U);  // the previous count
   run(base::Duration::seconds(10));
   EXPECT_EQ(counter.counts()[0].keys, 3001U);
 }
@@ -95,7 +96,7 @@ TEST_F(KeyCountTest, WithoutAStateTheLastCountStands) {
   EXPECT_EQ(counter.counts()[0].keys, 3000U);
 }
 
-// A step of DBSIZE names how far it may go; a transaction does not.
+// A DBSIZE step passes a limit; a transaction does not.
 TEST_F(KeyCountTest, AStepIsBoundedInKeysAndBytes) {
   fill(20);
   Operation step = op(OpCode::count);

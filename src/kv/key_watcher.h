@@ -1,9 +1,8 @@
-// Somebody outside the state who is told which keys apply has changed: for clients that keep copies
-// of values, and for those that listen to events of keys.
+// The observer of applied key changes, for client-side caching and keyspace notifications.
 //
-// Told after the results of what was applied, so whoever asks for a key then finds the change. An
-// entry that is applied again, because the engine had lost it, is told once. Threads: the shard's
-// reactor. Must not call the state machine from within.
+// The watcher is notified after the results are delivered, so a subsequent read sees the change. An
+// entry that is replayed because the engine lost it is reported only once. Threads: the shard's
+// reactor. The watcher must not call back into the state machine.
 #pragma once
 
 #include "base/bytes.h"
@@ -14,7 +13,7 @@
 
 namespace ostraka::kv {
 
-// Kinds of events, as Redis' notify-keyspace-events tells them apart. Bits.
+// The event classes of Redis' notify-keyspace-events, as bits.
 enum class EventKind : std::uint16_t {
   generic = 1,      // g
   string = 2,       // $
@@ -23,24 +22,24 @@ enum class EventKind : std::uint16_t {
   hash = 16,        // h
   sorted_set = 32,  // z
   expired = 64,     // x
-  evicted = 128,    // e: there are none
+  evicted = 128,    // e: never emitted
   stream = 256,     // t
   missed = 512,     // m: a read found no key
-  module = 1024,    // d: there are none
+  module = 1024,    // d: never emitted
   created = 2048,   // n
 };
 
 struct KeyChange {
   model::KeyspaceId keyspace;
   base::ByteView key;
-  std::int64_t writer = 0;  // whoever said so by codec::OpCode::touch in the same command
+  std::int64_t writer = 0;  // set by a codec::OpCode::touch in the same command
 };
 
 struct KeyEvent {
   model::KeyspaceId keyspace;
   base::ByteView key;
   EventKind kind = EventKind::generic;
-  std::string_view name;  // as Redis calls it
+  std::string_view name;  // Redis' name for the event
 };
 
 class KeyWatcher {
@@ -52,13 +51,13 @@ class KeyWatcher {
 
   struct Subscription {
     bool changes = false;
-    std::uint16_t events = 0;  // of EventKind
+    std::uint16_t events = 0;  // EventKind bits
   };
-  // Asked before each piece of the log that is applied.
+  // Called before each batch of entries is applied.
   [[nodiscard]] virtual Subscription subscription(model::ShardId shard) = 0;
   virtual void on_change(model::ShardId shard, const KeyChange& change) = 0;
   virtual void on_event(model::ShardId shard, const KeyEvent& event) = 0;
-  // Any key of the shard may be another one now: a flush, a swap, a snapshot, another cut.
+  // Any key of the shard may have changed: after a flush, a swap, a snapshot or new bounds.
   virtual void on_all_changed(model::ShardId shard) = 0;
 };
 

@@ -1,6 +1,5 @@
-// The state machine on hostile logs and engines: entries of arbitrary bytes, and an
-// engine whose records of the shard are arbitrary. It refuses, or goes on; the same log gives the
-// same state.
+// Fuzzes the state machine with arbitrary log entries and arbitrary stored records. It must either
+// refuse them or continue, and the same log must give the same state.
 #include "base/assert.h"
 #include "base/testing/one_of_test.h"
 #include "codec/command/result_value.h"
@@ -32,7 +31,7 @@ void use(kv::StateMachine& machine) {
   static_cast<void>(machine.unresolved_txns(base::WallTime::from_milliseconds(1'000'000'000), 16));
 }
 
-// Records: family, key behind the shard, value.
+// Input records: family, key after the shard ID, value.
 void engine(base::ByteView input) {
   kv::testing::World world;
   const auto batch = world.engine().new_batch();
@@ -80,7 +79,7 @@ void entries(base::ByteView input) {
   OSTRAKA_ASSERT(replay(input) == replay(input), "the same log, the same state");
 }
 
-// A leader refuses the others; in the log they would stop the state machine.
+// A leader refuses commands of an unknown format; in the log they would stop the state machine.
 bool is_of_known_format(base::ByteView command) {
   codec::CommandReader reader(command);
   codec::Operation operation;
@@ -92,7 +91,7 @@ bool is_of_known_format(base::ByteView command) {
   }
 }
 
-// Commands in a session, so that their values get far.
+// Runs the commands in a session, so that they reach more code.
 void commands(base::ByteView input) {
   kv::testing::World world;
   kv::testing::Replica replica(world, kShard);
@@ -113,7 +112,7 @@ void commands(base::ByteView input) {
   use(replica.machine());
 }
 
-// Commands to a shard that holds an interval, which goes in the end.
+// Runs commands on a shard with bounds, which is erased at the end.
 void bounded(base::ByteView input) {
   kv::testing::World world;
   kv::testing::Replica replica(world, kShard, {},
@@ -144,7 +143,7 @@ void bounded(base::ByteView input) {
   use(child);
 }
 
-// A whole value: what is taken can be given, and taken again.
+// A serialized value that is accepted must survive a round trip.
 void serialized_value(base::ByteView input) {
   using codec::OpCode;
   using kv::testing::op;

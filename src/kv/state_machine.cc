@@ -26,7 +26,7 @@ namespace ostraka::kv {
 
 namespace {
 
-// Of the answer to one read command: a client is not sent more
+// The limit on the reply to one read command. A client is never sent more
 // (gateway::resp::ConnectionLimits::output_bytes_max).
 constexpr std::size_t kReadBytesMax = std::size_t{256} << 20;
 
@@ -51,7 +51,7 @@ class StateMachine::Impl {
     maintenance.reset();
     base::Status loaded = state.load(&sessions);
     if (!loaded.has_value()) {
-      // Half a state must not be written over the whole one in the engine, nor answer reads.
+      // A partially loaded state must neither overwrite the engine's state nor serve reads.
       state.buffer.invalidate();
     }
     return loaded;
@@ -65,8 +65,8 @@ class StateMachine::Impl {
     base::Status status = applier.apply(entries, listener);
     state.changes.end();
     if (!status.has_value() && status.error().code != base::ErrorCode::busy) {
-      // An entry may be half done: memory goes back to what the engine holds, and the entries can
-      // be applied again from there.
+      // An entry may be partially applied. Reset memory to the engine's state, from which the
+      // entries can be replayed.
       const base::Status loaded = load();
       failure = loaded.has_value() ? status.error() : loaded.error();
     }
@@ -99,7 +99,7 @@ class StateMachine::Impl {
         return base::fail(base::ErrorCode::invalid_argument, "a write in a read command");
       }
       if (!state.meta.extent.holds(operation)) {
-        results.resize(size);  // the answer to all of the command
+        results.resize(size);  // the failure replaces all results of the command
         out.failure(state.meta.extent.rejection_of({&operation, 1}));
         return {};
       }
@@ -115,7 +115,7 @@ class StateMachine::Impl {
           return {};
         }
       }
-      // A command that names one large key many times would fill the memory.
+      // A command that names one large key many times would exhaust memory.
       if (results.size() > kReadBytesMax) {
         return base::fail(base::ErrorCode::too_large, "the answer to one command");
       }
@@ -170,8 +170,7 @@ base::Result<std::unique_ptr<DryRun>> StateMachine::begin_dry_run(base::WallTime
   }
   OSTRAKA_TRY(impl_->state.buffer.check_epoch());
   if (!impl_->state.buffer.is_writing()) {
-    OSTRAKA_TRY(
-        impl_->state.buffer.wait_for_write());  // nothing new while the engine refuses what waits
+    OSTRAKA_TRY(impl_->state.buffer.wait_for_write());  // fails if the engine refuses writes
   }
   return std::make_unique<DryRunLayer>(impl_->state, impl_->steps, impl_->sessions, impl_->loads,
                                        log_time);
@@ -192,7 +191,7 @@ base::Result<std::size_t> StateMachine::count_keys(model::KeyspaceId keyspace, s
 base::Status StateMachine::write_out() { return impl_->state.write(); }
 
 void StateMachine::wait_for_write() {
-  // What was refused goes on waiting here.
+  // Refused writes stay buffered.
   std::ignore = impl_->state.buffer.wait_for_write();
 }
 
@@ -251,8 +250,7 @@ std::uint64_t StateMachine::await(model::KeyspaceId keyspace, base::ByteView key
 
 void StateMachine::forget(std::uint64_t awaited) { impl_->state.awaited.remove(awaited); }
 
-// A failing engine shows itself at the next apply; there is nothing to expire or collect until
-// then.
+// An engine error is dropped here: the next apply reports it, and expiry can wait until then.
 std::string StateMachine::expired_command(base::WallTime now, std::size_t max) {
   return impl_->maintenance.expired_command(now, max).value_or(std::string());
 }
@@ -316,7 +314,8 @@ base::Status StateMachine::erase(bool leaves_tombstone) {
   if (tombstoned || (freeze().has_value() && freeze()->absorbed)) {
     put_replica_tombstone(*batch, impl_->state.shard);
   }
-  // A deletion that was interrupted is done again, by somebody who does not know why.
+  // An interrupted deletion is repeated by a caller that does not know its reason, so an existing
+  // marker is kept.
   OSTRAKA_ASSIGN(const bool left_tombstone, had_replica(impl_->state.engine, impl_->state.shard));
   if (leaves_tombstone || left_tombstone) {
     batch->put(port::Family::meta, meta_key(impl_->state.shard, MetaKind::had_replica),

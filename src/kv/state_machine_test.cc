@@ -1,4 +1,5 @@
-// The machine as a whole: scans, expiry, garbage, shards side by side, snapshots, failures.
+// Tests of the entire state machine: scans, expiry, garbage collection, shards that share an
+// engine, snapshots and failures.
 #include "kv/state_machine.h"
 
 #include "codec/log/configuration.h"
@@ -153,7 +154,7 @@ TEST_F(Machine, StaleEntriesOfTheExpiryIndexAreDropped) {
   EXPECT_EQ(replica.read(op(OpCode::count)), "10");
 }
 
-// A deadline that comes back finds its old index entry, or a new one: the key expires either way.
+// A restored expiry reuses its old index entry or gets a new one. The key expires in both cases.
 TEST_F(Machine, EveryLiveExpiryIsInTheIndex) {
   Operation with = op(OpCode::set, "a", "v");
   with.expiry_ms = replica.now_ms + 10;
@@ -284,8 +285,8 @@ TEST_F(Machine, ASnapshotCarriesEverything) {
   EXPECT_EQ(fresh.read(op(OpCode::count)), "5");
 }
 
-// A chosen value that is proposed again under a later ballot is applied under another term here
-// than there.
+// A chosen value that is proposed again under a later ballot has different terms on different
+// replicas.
 TEST_F(Machine, TheHashSeesNoTerms) {
   const auto hash_under = [](std::uint64_t term) {
     World own;
@@ -343,7 +344,7 @@ TEST_F(Machine, WhatItDoesNotKnowStopsApplyAndLeavesTheStateBeforeIt) {
   EXPECT_EQ(replica.read(op(OpCode::get, "a")), "\"2\"");
 }
 
-// Of the test's own engine, which can refuse and be opened anew.
+// Uses an engine that can refuse writes and be reopened.
 class WriteBehind : public ::testing::Test {
  protected:
   WriteBehind() { EXPECT_TRUE(machine.load().has_value()); }
@@ -390,7 +391,7 @@ TEST_F(WriteBehind, ReadsSeeWhatTheEngineDoesNotHaveYet) {
   EXPECT_EQ(in_engine(), 2U);
   EXPECT_EQ(machine.stored(), model::LogIndex(1));
   EXPECT_EQ(read(op(OpCode::get, "a")), "\"2\"");
-  // Past the bound it is handed over without being asked.
+  // Above the limit, the buffer is written without a call to write_out().
   ASSERT_TRUE(apply({set("c", std::string(3000, 'v'))}).has_value());
   EXPECT_EQ(machine.stored(), model::LogIndex(2));
 }
@@ -400,7 +401,7 @@ TEST_F(WriteBehind, AnEngineThatStallsHoldsBackNewEntriesAndLosesNothing) {
   engine.error = base::ErrorCode::busy;
   ASSERT_TRUE(apply({set("a", large)}).has_value());
   EXPECT_EQ(machine.write_out().error().code, base::ErrorCode::busy);
-  // The entry that passes the bound is applied and told; the next one is not.
+  // The entry that exceeds the limit is applied and reported; the next entry is not.
   EXPECT_EQ(apply({set("b", large + large)}).error().code, base::ErrorCode::busy);
   EXPECT_EQ(machine.applied(), model::LogIndex(2));
   EXPECT_EQ(told.results, (std::vector<std::string>{"ok", "ok"}));
@@ -445,7 +446,7 @@ TEST_F(WriteBehind, AnErrorTakesTheStateBackToTheEngineUntilItIsLoaded) {
   EXPECT_EQ(told.results, (std::vector<std::string>{"ok", "ok"}));
 }
 
-// It may hold less than was applied: a read would go back in time.
+// The engine may have lost applied writes, so a read would go back in time.
 TEST_F(WriteBehind, AnEngineThatWasOpenedAnewIsNotReadBeforeTheStateIsLoaded) {
   ASSERT_TRUE(apply({set("a", "1")}).has_value());
   ASSERT_TRUE(machine.write_out().has_value());
@@ -477,11 +478,11 @@ TEST_F(WriteBehind, WhatIsDueIsFoundThoughTheEngineDoesNotHaveIt) {
   EXPECT_NE(machine.expired_command(base::WallTime::from_milliseconds(2'000'000), 10), "");
 }
 
-// What is on its way to the engine is neither here nor there: everything sees it all the same.
+// In-flight writes are in neither `pending` nor the engine, but must stay visible.
 class BesideTheReactor : public WriteBehind {
  protected:
   BesideTheReactor() { world.hold_jobs(); }
-  // As many bytes as are handed over.
+  // Writes enough bytes to start an engine write.
   base::Status fill() { return apply({set("fill", std::string(2001, 'v'))}); }
 };
 
@@ -522,7 +523,7 @@ TEST_F(BesideTheReactor, NobodyWaitsForTheEngineUntilAsMuchAgainHasCome) {
   ASSERT_TRUE(apply({set("b", std::string(1000, 'v'))}));
   EXPECT_EQ(in_engine(), 0U);
   ASSERT_TRUE(apply({set("c", std::string(1500, 'v'))}));
-  EXPECT_EQ(in_engine(), 1U);  // the first part; the next is on its way
+  EXPECT_EQ(in_engine(), 1U);  // the first batch; the next is in flight
   EXPECT_EQ(machine.stored(), model::LogIndex(1));
   world.run_jobs();
   EXPECT_EQ(in_engine(), 4U);
@@ -573,13 +574,13 @@ TEST_F(WriteBehind, KeysOfAnOldGenerationDoNotComeBehindItsCollection) {
   EXPECT_EQ(in_engine(), 0U);
 }
 
-// Handed over by a timer, it would be a pause of the reactor ten times a second.
+// Writing the buffer from the timer would stall the reactor ten times a second.
 TEST_F(WriteBehind, WhatWaitsGoesOnWaitingWhenThereIsNoGarbage) {
   ASSERT_TRUE(apply({set("a", "1"), set("b", "2", source.now_ms + 1000)}).has_value());
   EXPECT_FALSE(machine.collect_garbage(100));
   EXPECT_EQ(in_engine(), 0U);
   ASSERT_TRUE(machine.write_out().has_value());
-  // Nor when what waits for its time has an entry in the engine.
+  // The same holds when the engine has an index entry that is not yet due.
   ASSERT_TRUE(apply({set("c", "3")}).has_value());
   EXPECT_FALSE(machine.collect_garbage(100));
   EXPECT_EQ(in_engine(), 2U);

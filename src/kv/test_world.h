@@ -1,5 +1,5 @@
-// What tests of the state machine stand on: a memory engine over files in memory, a machine that is
-// fed with commands, and results as text.
+// Fixtures for state machine tests: a memory engine over in-memory files, a replica that is fed
+// commands, and results as text.
 #pragma once
 
 #include "codec/command/operation.h"
@@ -42,7 +42,7 @@ class TestFiles final : public port::FileSystem {
   std::map<std::string, Contents> files_;
 };
 
-// Runs jobs at once, or with their completions when asked.
+// Runs jobs immediately, or holds them and their completions until drained.
 class TestExecutor final : public port::Executor {
  public:
   base::Instant now() override { return {}; }
@@ -71,7 +71,7 @@ class TestExecutor final : public port::Executor {
   std::deque<port::Closure> posted_;
 };
 
-// A write that took no time.
+// A write that has already completed.
 class EndedWrite final : public port::EngineWrite {
  public:
   explicit EndedWrite(base::Status outcome) : outcome_(std::move(outcome)) {}
@@ -82,7 +82,7 @@ class EndedWrite final : public port::EngineWrite {
   base::Status outcome_;
 };
 
-// Another engine, whose writes fail when told so.
+// Wraps an engine and fails its writes on demand.
 class FaultyEngine final : public port::Engine {
  public:
   explicit FaultyEngine(port::Engine& engine) : engine_(engine) {}
@@ -130,7 +130,7 @@ class FaultyEngine final : public port::Engine {
 
   std::optional<base::ErrorCode> error;
   bool is_closed = false;      // get() fails
-  std::uint64_t reopened = 0;  // times
+  std::uint64_t reopened = 0;  // number of simulated reopens
 
  private:
   port::Engine& engine_;
@@ -146,10 +146,10 @@ class World {
   [[nodiscard]] port::Engine& engine() { return *engine_; }
   [[nodiscard]] port::FileSystem& files() { return files_; }
   void checkpoint();
-  // From now on writes beside the reactor take place in run_jobs(), or when somebody needs them.
+  // Holds asynchronous writes until run_jobs(), or until something waits for them.
   void hold_jobs() { executor_.jobs_wait = true; }
   void run_jobs() { executor_.drain(); }
-  // Back to the last checkpoint. State machines on the engine must be gone.
+  // Reverts to the last checkpoint. All state machines on the engine must be destroyed first.
   void crash();
 
  private:
@@ -173,7 +173,7 @@ inline constexpr model::KeyspaceId kSpace = model::KeyspaceId(1);
 // by blanks.
 [[nodiscard]] std::string text_of(base::ByteView results);
 
-// Where the results of an entry go: "text", or "error <name>".
+// Collects the results of entries as "text" or "error <name>".
 class Notification final : public ApplyListener {
  public:
   void on_result(model::SessionId session, model::Serial serial,
@@ -199,8 +199,8 @@ class Notification final : public ApplyListener {
 // The engine has every entry as soon as it was applied.
 [[nodiscard]] inline StateMachineOptions written_at_once() { return {.write_behind_bytes = 0}; }
 
-// One replica: a state machine and the log it was fed with. That of a shard which was cut from
-// another one begins behind the cut; nobody looks at the places before.
+// One replica: a state machine and its log. The log of a split's child starts after the split;
+// earlier indexes are unused.
 class Replica {
  public:
   Replica(World& world, model::ShardId shard, SessionLimits limits = {},
@@ -213,7 +213,7 @@ class Replica {
   // Appends one entry and applies it.
   std::vector<std::string> apply(codec::EntryHeader header,
                                  const std::vector<std::string>& commands);
-  // Without a session; the text of its results.
+  // Runs a command without a session and returns its results as text.
   std::string run(std::initializer_list<Operation> operations);
   std::string run(const Operation& operation) { return run({operation}); }
   std::string read(const Operation& operation);
@@ -222,7 +222,7 @@ class Replica {
                                   const std::vector<std::string>& commands,
                                   std::uint64_t acknowledged = 0);
   void register_session(std::uint64_t session);
-  // What a shard that learns its bounds holds.
+  // Sets the bounds of a shard that learns them from its log.
   void define(const model::ShardBounds& bounds);
   void split(model::ShardId child, const std::string& at);
   void merge(const codec::ShardMerge& merge);

@@ -1,5 +1,5 @@
-// Transactions over shards that a shard has not heard of for longer than their lease: whoever leads
-// it has to see to them. Values.
+// The input of transaction recovery: cross-shard transactions whose lease has run out in this
+// shard, which its leader must finish. Plain values.
 #pragma once
 
 #include "codec/txn/mvcc.h"
@@ -12,23 +12,24 @@
 
 namespace ostraka::kv {
 
-// Among the numbers of ApplyListener::on_awaited(): a transaction has left something in the shard.
+// A special identifier in ApplyListener::on_awaited(): a transaction has added state to the shard.
 inline constexpr std::uint64_t kAwaitedByTransactions = 0;
 
 struct UnresolvedTxns {
-  // By identifier: the keys that it claims without having staged anything.
+  // By transaction ID: the keys that it has locked but not prepared.
   std::map<std::string, std::vector<codec::QualifiedKey>> expired_locks;
-  // By codec::TxnMeta: the keys that wait for its decision.
+  // By encoded codec::TxnMeta: the keys whose write intents await the outcome.
   std::map<std::string, std::vector<codec::QualifiedKey>> prepared;
-  // By the same: it has committed, and its keys elsewhere may not know.
+  // A committed transaction whose write intents in other shards may be unresolved. The map key is
+  // the encoded codec::TxnMeta.
   struct Commit {
     std::vector<codec::QualifiedKey> keys;
     codec::Timestamp timestamp = 0;
   };
   std::map<std::string, Commit> committed;
-  // Names of those that were aborted and could not commit any more anyway.
+  // The codec::TxnMeta of aborted transactions that are past their commit deadline.
   std::vector<std::string> aborted;
-  // There is something, overdue or not.
+  // The shard has transaction state, whether overdue or not.
   bool has_unresolved = false;
 };
 

@@ -1,3 +1,4 @@
+// Implements the test fixtures of test_world.h.
 #include "base/assert.h"
 #include "codec/cluster/directory.h"
 #include "codec/command/result_value.h"

@@ -1,6 +1,6 @@
-// What all members of a cluster understand: formats of the log, the state and the frames that
-// differ from the first release are written and sent only from the cluster version on that brought
-// them. docs/design/0008-cluster-version.md.
+// The cluster version: the newest feature set that all members support. A log, state or frame
+// format that is newer than the first release is used only once the cluster has reached the version
+// that introduced it. Design: docs/design/0008.
 #pragma once
 
 #include "base/strong_id.h"
@@ -11,27 +11,27 @@ namespace ostraka::model {
 
 using ClusterVersion = base::StrongOrdinal<struct ClusterVersionTag, std::uint16_t>;
 
-// A cluster is at this one until an entry of its log raises it.
+// A cluster is at this version until a log entry raises it.
 inline constexpr ClusterVersion kClusterVersionFirst{1};
-// The first one in which operations on hashes, sets and other collections are proposed and read.
+// Operations on hashes, sets and other collections.
 inline constexpr ClusterVersion kClusterVersionCollections{3};
-// Shards that lost their majority go on from what is left, and reads are spread as keyspaces say.
+// Unsafe recovery of shards that lost their majority, and read routing per keyspace.
 inline constexpr ClusterVersion kClusterVersionRecovery{3};
-// The first one in which shards are merged.
+// Shard merges.
 inline constexpr ClusterVersion kClusterVersionMerges{3};
-// The first one in which the directory keeps what operators order by hand.
+// The directory stores manual placement orders.
 inline constexpr ClusterVersion kClusterVersionManualPlacement{3};
-// The first one with transactions over shards.
+// Cross-shard transactions.
 inline constexpr ClusterVersion kClusterVersionTransactions{3};
-// The first one in which shards keep their past: snapshots, reads at a time, backups.
+// MVCC: snapshots, historical reads and backups.
 inline constexpr ClusterVersion kClusterVersionMvcc{3};
-// The first one in which databases 0 to 15 are cut.
+// Resharding of databases 0 to 15.
 inline constexpr ClusterVersion kClusterVersionResharding{3};
-// The first one in which keyspaces are replicated other than by consensus.
+// Replication kinds other than consensus.
 inline constexpr ClusterVersion kClusterVersionReplication{3};
 // Replicas compare checksums.
 inline constexpr ClusterVersion kClusterVersionVerification{4};
-// The controller maintains the voters of the home shard.
+// The controller maintains the voters of the meta shard.
 inline constexpr ClusterVersion kClusterVersionManagedVoters{4};
 // The directory stores the pipeline order of a keyspace.
 inline constexpr ClusterVersion kClusterVersionPipelineOrder{4};
@@ -41,8 +41,8 @@ inline constexpr ClusterVersion kClusterVersionShortCursors{4};
 inline constexpr ClusterVersion kClusterVersionAppendLimit{4};
 // The owner of a leaderless key writes for another node only under that node's lease.
 inline constexpr ClusterVersion kClusterVersionForwardLeases{4};
-// The highest version that this program knows. Version 2 brought the entry that raises the version,
-// larger entries and frames, and shards; versions 3 and 4 brought what is named above.
+// The highest version that this binary supports. Version 2 introduced the entry that raises the
+// version, larger entries and frames, and shards. Versions 3 and 4 introduced the features above.
 inline constexpr ClusterVersion kClusterVersionNewest{4};
 
 }  // namespace ostraka::model

@@ -1,8 +1,8 @@
-// What the home shard says about the others: which keyspaces there are, how they are cut, who holds
-// the pieces, and what the nodes are. Values only.
+// The directory: the meta shard's catalogue of keyspaces, shards, replica locations and nodes.
+// Values only.
 //
-// Every node has a copy, as old as its replica of the home shard. A stale copy costs a round trip,
-// never a wrong answer: a shard refuses what it does not hold. Stored as in
+// Every node has a copy, as current as its replica of the meta shard. A stale copy costs a round
+// trip but never causes a wrong answer, because a shard refuses keys that it does not hold. Format:
 // docs/formats/directory.md.
 #pragma once
 
@@ -20,33 +20,33 @@
 
 namespace ostraka::model {
 
-// Who answers a read that any copy may answer (READONLY). Numbers are stored: never re-used.
+// Which replica serves a READONLY read. The values are stored; never reuse one.
 enum class ReadRouting : std::uint8_t {
-  near = 0,  // the copy of the node that is asked, else the leader's
+  near = 0,  // the local replica if there is one, otherwise the leader
   round_robin = 1,
-  weighted = 2,  // by the nodes' labels `weight`
+  weighted = 2,  // by each node's label `weight`
   random = 3,
   least_connections = 4,
   weighted_least_connections = 5,
-  source = 6,   // a client machine stays with a copy
-  latency = 7,  // of two drawn ones, the one that has answered sooner lately
+  source = 6,   // a client host sticks to one replica
+  latency = 7,  // the faster of two random replicas, by recent latency
 };
 
-// Of one of databases 0 to 15 on its way between the home shard and a keyspace. Numbers are stored:
-// never re-used.
+// The resharding phase of one of databases 0 to 15, which moves between the meta shard and its own
+// keyspace. The values are stored; never reuse one.
 enum class MigrationPhase : std::uint8_t {
-  serving = 0,       // as all other keyspaces
-  filling = 1,       // clients use the home shard, from which the keys are copied
-  taking_over = 2,   // they wait for the last changes
+  serving = 0,       // no migration in progress
+  filling = 1,       // clients use the meta shard, from which the keys are copied
+  taking_over = 2,   // clients wait while the last changes are copied
   emptying = 3,      // clients use the keyspace, from which the keys are copied
-  handing_back = 4,  // they wait for the last changes
+  handing_back = 4,  // clients wait while the last changes are copied back
 };
 
-// It is part of the five seconds that a command has.
+// The commit wait counts against a command's five-second timeout.
 inline constexpr std::uint64_t kCommitWaitMsMax = 1000;
 
-// Which pipelined writes of one connection take effect in the order sent. Numbers are stored: never
-// re-used.
+// Which pipelined writes of one connection take effect in the order sent. The values are stored;
+// never reuse one.
 enum class PipelineOrder : std::uint8_t {
   implied = 0,     // by the database number: see implied_pipeline_order()
   connection = 1,  // all of them
@@ -60,21 +60,21 @@ enum class PipelineOrder : std::uint8_t {
 
 struct KeyspaceRecord {
   KeyspaceId id;
-  std::string name;            // for people, unique
-  std::uint32_t database = 0;  // SELECT n reaches it; unique
+  std::string name;            // unique display name
+  std::uint32_t database = 0;  // the number for SELECT; unique
   Partition partition = Partition::range;
-  std::uint8_t replicas = 3;        // copies wanted; with consensus 1, 3 or 5
+  std::uint8_t replicas = 3;        // replication factor; 1, 3 or 5 with consensus
   std::vector<std::string> spread;  // labels whose values differ between the replicas of a shard
-  std::string prefer_leader = {};   // LABEL=VALUE of nodes that lead if they can; empty: any
-  std::uint64_t split_bytes = 256U << 20;  // a shard that is larger is cut in two; 0 = never
-  std::uint64_t split_ops = 5'000;         // or gets more reads and writes a second; 0 = never
+  std::string prefer_leader = {};   // LABEL=VALUE of the preferred leader nodes; empty: any
+  std::uint64_t split_bytes = 256U << 20;  // split a shard above this size; 0 = never
+  std::uint64_t split_ops = 5'000;         // split above this many operations per second; 0 = never
   ReadRouting reads = ReadRouting::near;
-  std::uint64_t history_ms = 0;      // for how long former values are kept
-  std::uint64_t commit_wait_ms = 0;  // for how long writes wait out the difference of clocks
+  std::uint64_t history_ms = 0;      // MVCC retention
+  std::uint64_t commit_wait_ms = 0;  // how long writes wait out clock skew
   MigrationPhase phase = MigrationPhase::serving;
-  std::string progress = {};  // of that phase, as the controller writes it
+  std::string progress = {};  // progress of that phase, written by the controller
   Replication replication = {};
-  std::string ring = {};  // of a leaderless one: who has what (leaderless/membership/layout.h)
+  std::string ring = {};  // leaderless only: the ring layout (leaderless/membership/layout.h)
   PipelineOrder pipeline_order = PipelineOrder::implied;
   friend bool operator==(const KeyspaceRecord&, const KeyspaceRecord&) = default;
 };
@@ -86,28 +86,29 @@ struct KeyspaceRecord {
              : keyspace.pipeline_order;
 }
 
-// As operators write it.
+// The spelling that operators use.
 [[nodiscard]] constexpr const char* pipeline_order_name(const KeyspaceRecord& keyspace) {
   return pipeline_order_of(keyspace) == PipelineOrder::connection ? "connection" : "per-key";
 }
 
-// A disk history of a node; another one has to be told everything anew.
+// One incarnation of a node. A different incarnation has none of the replica's data.
 struct ReplicaNode {
   NodeId node;
   Incarnation incarnation;
   friend auto operator<=>(const ReplicaNode&, const ReplicaNode&) = default;
 };
 
-// What a takeover in the mode performance has cost, as the node that answered the writes found it.
+// Acknowledged writes lost in a failover in performance mode, as found by the node that
+// acknowledged them.
 struct LostWrites {
-  NodeId node;    // keeps them in a file; none: nothing was ever lost
-  Term epoch;     // of the last of them
-  LogIndex from;  // their first entry
+  NodeId node;    // the node that keeps them in a file; none: nothing was ever lost
+  Term epoch;     // epoch of the last lost write
+  LogIndex from;  // index of the first lost write
   std::uint64_t count = 0;
   friend bool operator==(const LostWrites&, const LostWrites&) = default;
 };
 
-// Shared, since directories are copied and most shards have none; compared by value.
+// A shared pointer, because directories are copied and most shards have none. Compared by value.
 struct SharedPrimaryConfig : std::shared_ptr<const PrimaryConfig> {
   friend bool operator==(const SharedPrimaryConfig& a, const SharedPrimaryConfig& b) {
     return a.get() == b.get() || (a && b && *a == *b);
@@ -117,28 +118,29 @@ struct SharedPrimaryConfig : std::shared_ptr<const PrimaryConfig> {
 struct ShardRecord {
   ShardId id;  // from 2, never re-used
   ShardBounds bounds;
-  // Who votes first, until the group has a leader. A holder that has nothing of the shard begins it
-  // with these; the first of them asks for leadership. Whoever comes later begins with nothing.
+  // The initial voters, listed until the group has a leader. A listed node without state starts the
+  // shard with these members, and the first of them campaigns. Later replicas start empty.
   std::vector<ReplicaNode> initial_members;
-  // Who may hold a copy now; whoever is not in it deletes what it has.
+  // The nodes that may hold a replica. Any other node deletes its replica.
   std::vector<ReplicaNode> replica_nodes;
-  // To be split off from the shard that has its keys; nobody has confirmed yet that it was. It is
-  // not routed to, not begun and not deleted.
+  // The shard is the child of a split that is not yet confirmed. It is not routed to, and its
+  // replicas are neither created nor deleted.
   bool expected = false;
-  // Its left neighbour has its keys. It is not routed to, not begun and not deleted: for a while
-  // its copies answer what is sent again, and give the keys to copies of the neighbour that lag.
+  // The left neighbour has absorbed the shard. It is not routed to, and its replicas are neither
+  // created nor deleted: for a while they answer retries and hand the keys to lagging replicas of
+  // the neighbour.
   bool merged = false;
   // Only for a shard with an external configuration. Only its own replicas change it.
   SharedPrimaryConfig primary_config = {};
-  LostWrites lost = {};  // the last time
+  LostWrites lost = {};  // the most recent loss
   friend bool operator==(const ShardRecord&, const ShardRecord&) = default;
 };
 
 struct NodeRecord {
   NodeId id;
   std::map<std::string, std::string> labels;  // zone=a, host=m7
-  bool draining = false;                      // everything is moved away from it
-  // Keyspace by name -> HOST:PORT where clients of Redis Cluster reach it on this node.
+  bool draining = false;                      // all replicas are being moved off the node
+  // Keyspace name -> HOST:PORT at which Redis Cluster clients reach the keyspace on this node.
   std::map<std::string, std::string> cluster_addresses;
   friend bool operator==(const NodeRecord&, const NodeRecord&) = default;
 };
@@ -148,8 +150,8 @@ struct RecoveryId {
   friend auto operator<=>(const RecoveryId&, const RecoveryId&) = default;
 };
 
-// A shard lost the majority of its copies for good: one of those left goes on as another shard, and
-// takes the old one's place as soon as it leads that.
+// An unsafe recovery. The shard has permanently lost a majority of its replicas, so one survivor
+// continues as a new shard, which replaces the old shard once the survivor leads it.
 struct RecoveryRecord {
   RecoveryId id;
   ShardId successor;
@@ -157,10 +159,10 @@ struct RecoveryRecord {
   friend bool operator==(const RecoveryRecord&, const RecoveryRecord&) = default;
 };
 
-// What an operator does by hand. Numbers are stored: never re-used.
+// An operator's manual placement order. The values are stored; never reuse one.
 enum class ManualPlacementKind : std::uint8_t {
-  move = 1,   // one node's copy to another node, where it stays
-  lead = 2,   // another node leads, and goes on doing so
+  move = 1,   // move a replica to another node and pin it there
+  lead = 2,   // transfer leadership to another node and pin it there
   merge = 3,  // with the left neighbour
 };
 
@@ -172,19 +174,19 @@ struct ManualPlacementId {
   friend auto operator<=>(const ManualPlacementId&, const ManualPlacementId&) = default;
 };
 
-// Kept here, the order outlives the controller that took it.
+// Stored in the directory, so that the order survives a change of controller.
 struct ManualPlacementRecord {
   ManualPlacementId id;
   ManualPlacementState state = ManualPlacementState::open;
-  NodeId from = {};         // of a move
-  NodeId to = {};           // who gets the copy, or leads
-  base::WallTime since;     // given, or over, by the log time of the home shard
-  std::string reason = {};  // why it failed, for people
+  NodeId from = {};         // the source of a move
+  NodeId to = {};           // the node that gets the replica or the leadership
+  base::WallTime since;     // when it was issued or finished, in the meta shard's log time
+  std::string reason = {};  // human-readable cause of a failure
   friend bool operator==(const ManualPlacementRecord&, const ManualPlacementRecord&) = default;
 };
 
 struct Directory {
-  // Identifiers from here on have never been given away.
+  // The next unused identifiers.
   KeyspaceId next_keyspace = kPartitionedFirst;
   ShardId next_shard{2};
   std::vector<KeyspaceRecord> keyspaces;  // sorted by id

@@ -1,5 +1,5 @@
-// Who leads a shard of a keyspace with a primary and backups, or a chain, and whose copies count.
-// Values only; stored as in docs/formats/directory.md, reasoned in docs/design/0021-appointed.md.
+// The configuration of a primary-backup or chain shard: its primary and its in-sync backups. Values
+// only. Format: docs/formats/directory.md; design: docs/design/0021.
 #pragma once
 
 #include "model/ids.h"
@@ -13,10 +13,10 @@
 
 namespace ostraka::model {
 
-// Added to the identifier of such a shard: whoever opens a copy knows its engine by that alone.
+// Added to the ID of such a shard, so that the ID alone determines its replication engine.
 inline constexpr ShardId kFirstPrimaryBackupShard{1'000'000'000};
 
-// As Directory::next_shard counts it.
+// The ID without that offset, as Directory::next_shard counts it.
 [[nodiscard]] constexpr ShardId shard_number_of(ShardId shard) {
   return shard >= kFirstPrimaryBackupShard
              ? ShardId(shard.value() - kFirstPrimaryBackupShard.value())
@@ -27,7 +27,7 @@ inline constexpr ShardId kFirstPrimaryBackupShard{1'000'000'000};
   return rules.kind == ReplicationKind::primary_backup && rules.mode == mode;
 }
 
-// How many backups are to count, of a shard with so many voters.
+// How many backups should be in sync in a shard with this many voters.
 [[nodiscard]] constexpr std::size_t backups_wanted(const Replication& rules, std::size_t voters) {
   const std::size_t least = has_mode(rules, BackupMode::protection) ? 1 : 0;
   return rules.synchronous != 0 ? rules.synchronous : std::max(voters, least + 1) - 1;
@@ -42,17 +42,16 @@ struct EpochEnd {
 inline constexpr std::size_t kEpochEndsMax = 64;
 
 struct PrimaryConfig {
-  std::uint64_t serial =
-      1;          // one more with each change, which is recorded only over the one before
-  Term epoch{2};  // one more with each takeover; a shard's first entries have 1
+  std::uint64_t serial = 1;  // incremented by each change, which is a compare-and-swap
+  Term epoch{2};             // incremented by each failover; a shard's first entries have 1
   NodeId primary;
-  std::vector<NodeId> backups = {};  // that count; of a chain in its order, the tail last
-  Configuration members = {};        // all that get the log; the named ones are among the voters
+  std::vector<NodeId> backups = {};  // the in-sync backups; in chain order, tail last
+  Configuration members = {};        // all that receive the log; primary and backups are voters
   Replication rules = {};
-  bool is_handed_over = false;  // whoever led before has given up its lease for good
-  // In the mode performance: where earlier epochs end in the log of the primary of `ends_of`.
+  bool is_handed_over = false;  // the previous primary has permanently given up its lease
+  // In performance mode: where earlier epochs end in the log of the primary of epoch `ends_of`.
   Term ends_of = {};
-  std::vector<EpochEnd> ends = {};  // rising
+  std::vector<EpochEnd> ends = {};  // ascending
   friend bool operator==(const PrimaryConfig&, const PrimaryConfig&) = default;
 
   [[nodiscard]] bool has_backup(NodeId node) const {
@@ -62,13 +61,13 @@ struct PrimaryConfig {
   [[nodiscard]] std::size_t backups_wanted() const {
     return model::backups_wanted(rules, members.voters.size());
   }
-  // None of what is no chain, and of a head alone.
+  // None if the shard is not a chain, or the chain has only a head.
   [[nodiscard]] NodeId tail() const {
     return rules.kind == ReplicationKind::chain && !backups.empty() ? backups.back() : NodeId{};
   }
 };
 
-// Of a new shard. Requires a founder; the first one leads.
+// The configuration of a new shard. Requires at least one member; the first is the primary.
 [[nodiscard]] inline PrimaryConfig initial_primary_config(
     const Replication& rules, const std::vector<Member>& initial_members) {
   PrimaryConfig first{

@@ -1,5 +1,5 @@
-// How the copies of a keyspace are kept alike: what its operator has chosen. Values only; stored as
-// in docs/formats/directory.md. Numbers are stored: never re-used.
+// The replication settings of a keyspace, as chosen by the operator. Values only. Format:
+// docs/formats/directory.md. The enum values are stored; never reuse one.
 #pragma once
 
 #include <cstdint>
@@ -13,23 +13,23 @@ enum class ReplicationKind : std::uint8_t {
   leaderless = 3,
 };
 
-// What a write of a primary waits for.
+// What the primary waits for before it acknowledges a write.
 enum class BackupMode : std::uint8_t {
-  protection = 0,    // its synchronous backups, however long
-  availability = 1,  // them, until they have been unreachable for a while
-  performance = 2,   // its own disk
+  protection = 0,    // the synchronous backups, indefinitely
+  availability = 1,  // the synchronous backups, unless unreachable for alone_after_ms
+  performance = 2,   // only its own disk
 };
 
-// What becomes of writes to a key of which neither has seen the other.
+// How concurrent writes to one key are resolved.
 enum class ConflictRule : std::uint8_t { siblings = 0, last_writer_wins = 1 };
 
 struct Replication {
   ReplicationKind kind = ReplicationKind::consensus;
-  // Of primary_backup:
+  // For primary_backup:
   BackupMode mode = BackupMode::protection;
   std::uint8_t synchronous = 0;      // backups that a write waits for; 0 = all
-  std::uint32_t alone_after_ms = 0;  // in the mode availability
-  // Of leaderless; copies that answer before the client is answered:
+  std::uint32_t alone_after_ms = 0;  // in availability mode
+  // For leaderless. A quorum is the number of replicas that must respond before the reply:
   std::uint8_t read_quorum = 0;
   std::uint8_t write_quorum = 0;
   ConflictRule conflicts = ConflictRule::siblings;

@@ -1,3 +1,4 @@
+// Tests that the capabilities of each replication kind are consistent.
 #include "model/replication_descriptor.h"
 
 #include "model/replication_names.h"

@@ -1,4 +1,4 @@
-// The names by which operators choose a replication, in flags and in JSON.
+// The names of the replication settings in flags and JSON.
 #pragma once
 
 #include "model/replication.h"
@@ -9,7 +9,7 @@
 
 namespace ostraka::model {
 
-// Each by the numbers of its enumeration.
+// Each array is indexed by the values of its enum.
 inline constexpr std::array<std::string_view, 4> kReplicationKindNames{
     "consensus", "primary-backup", "chain", "leaderless"};
 inline constexpr std::array<std::string_view, 3> kBackupModeNames{"protection", "availability",

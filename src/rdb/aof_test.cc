@@ -1,3 +1,4 @@
+// Tests of the manifest parser and the command reader for append-only files.
 #include "rdb/aof.h"
 
 #include <gtest/gtest.h>

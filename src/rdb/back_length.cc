@@ -11,7 +11,7 @@ std::optional<std::string> recode_stream(base::ByteView stream, BackLength wante
   constexpr std::size_t kNoLimit = std::numeric_limits<std::size_t>::max();
   base::Reader in(stream);
   std::string out;
-  std::size_t copied = 0;  // bytes of `stream` that `out` stands for
+  std::size_t copied = 0;  // bytes of `stream` already converted into `out`
   for (std::uint64_t nodes = read_length(in); nodes > 0; --nodes) {
     const std::optional<std::string> first_id = read_string(in, kNoLimit);
     const std::size_t begin = stream.size() - in.remaining();

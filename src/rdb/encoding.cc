@@ -9,11 +9,11 @@ namespace {
 
 constexpr std::size_t kFooterBytes = 10;
 constexpr std::size_t kChecksumBytes = 8;
-// The first byte of a length: 6 bits of it, 14, or how many bytes follow.
+// The first byte of a length selects a 6-, 14-, 32- or 64-bit encoding.
 constexpr unsigned kLength14 = 0x40;
 constexpr unsigned kLength32 = 0x80;
 constexpr unsigned kLength64 = 0x81;
-// Of a string that has another form.
+// The first bytes of the special string encodings.
 constexpr unsigned kInteger8 = 0xc0;
 constexpr unsigned kInteger16 = 0xc1;
 constexpr unsigned kInteger32 = 0xc2;
@@ -33,8 +33,8 @@ constexpr std::array<std::uint64_t, 256> make_table() {
 }
 constexpr auto kTable = make_table();
 
-// LibLZF's format: a byte below 32 is that many and one more literal bytes; others are a length and
-// a distance back.
+// LibLZF's format: a control byte n below 32 is followed by n + 1 literal bytes; other control
+// bytes start a back reference with a length and a distance.
 std::optional<std::string> decompress(base::ByteView bytes, std::size_t size) {
   base::Reader in(bytes);
   std::string out;
@@ -51,7 +51,7 @@ std::optional<std::string> decompress(base::ByteView bytes, std::size_t size) {
       return std::nullopt;
     }
     for (std::size_t i = 0; i < length + 2; ++i) {
-      out.push_back(out[out.size() - back]);  // what is copied may be written by this copy
+      out.push_back(out[out.size() - back]);  // source and destination may overlap
     }
   }
   return in.ok() && out.size() == size ? std::optional(std::move(out)) : std::nullopt;

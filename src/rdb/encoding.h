@@ -1,5 +1,5 @@
-// Pieces of Redis' RDB format that files and the payloads of DUMP and FUNCTION DUMP are made of:
-// lengths, strings, and a CRC-64 at the end.
+// The primitives of Redis' RDB format, shared by files and the payloads of DUMP and FUNCTION DUMP:
+// lengths, strings and the trailing CRC-64.
 //
 // Threads: pure functions.
 #pragma once
@@ -13,32 +13,32 @@
 
 namespace ostraka::rdb {
 
-// What is written: as Redis 7.0 does.
+// The version written: that of Redis 7.0.
 inline constexpr std::uint16_t kVersion = 10;
-// But for payloads of hashes whose fields expire: as Redis 7.4 does.
+// The version written for payloads of hashes with field expiries: that of Redis 7.4.
 inline constexpr std::uint16_t kVersionWithFieldExpiry = 12;
-// What is read: as Redis does up to 8.8. Unknown forms of a value are refused where they stand.
+// The newest version read: that of Redis 8.8. An unknown value type fails when it is encountered.
 inline constexpr std::uint16_t kVersionNewest = 14;
-// And as Valkey 9 does.
+// The version of Valkey 9, which is also read.
 inline constexpr std::uint16_t kVersionOfValkey = 80;
 
-// From 22 on, forms of values mean one thing to Redis and another to Valkey 9.
+// Type bytes from 22 on have different meanings in Redis and Valkey 9.
 enum class Dialect : std::uint8_t { redis, valkey };
 
 void append_length(std::uint64_t length, std::string& out);
 void append_string(base::ByteView text, std::string& out);
-// Ends a payload: the version, and the checksum of everything.
+// Ends a payload with the version and the checksum.
 void append_footer(std::string& payload, std::uint16_t version = kVersion);
 
-// What stands before the footer; nothing: it is damaged, or of a later version than this.
+// Returns the payload without its footer; none if it is corrupt or its version is too new.
 [[nodiscard]] std::optional<base::ByteView> read_footer(base::ByteView payload);
-// By the version in its footer.
+// Determined by the version in the footer.
 [[nodiscard]] Dialect dialect_of(base::ByteView payload);
 [[nodiscard]] std::uint64_t read_length(base::Reader& in);
-// It may be written as an integer, or compressed (LZF). Nothing: damaged, or longer than that.
+// Also decodes integer and LZF encodings. None if the string is corrupt or exceeds `bytes_max`.
 [[nodiscard]] std::optional<std::string> read_string(base::Reader& in, std::size_t bytes_max);
 
-// CRC-64 with Jones' polynomial, reflected; `before` is that of what stands in front.
+// Reflected CRC-64 with the Jones polynomial. `before` is the checksum of the preceding bytes.
 [[nodiscard]] std::uint64_t checksum(base::ByteView bytes, std::uint64_t before = 0);
 
 }  // namespace ostraka::rdb

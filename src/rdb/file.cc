@@ -13,17 +13,17 @@ namespace {
 
 constexpr std::string_view kMagic = "REDIS";
 constexpr std::string_view kMagicOfValkey = "VALKEY";
-constexpr std::size_t kHeadBytes = 9;  // either of them, and the digits of a version
+constexpr std::size_t kHeadBytes = 9;  // the magic string and the version digits
 constexpr unsigned kVersionOldest = 1;
 constexpr unsigned kVersionWithChecksum = 5;
 constexpr std::size_t kStringMax = std::numeric_limits<std::size_t>::max();
 
-// What stands between keys.
+// Opcodes of the records between keys.
 constexpr std::uint8_t kSlotImport = 243;       // of Valkey
 constexpr std::uint8_t kModuleDataOfKey = 243;  // of Redis
 constexpr std::uint8_t kSlot = 244;
 constexpr std::uint8_t kLibrary = 245;
-constexpr std::uint8_t kLibraryOfCandidate = 246;  // of Redis 7.0 before it was released
+constexpr std::uint8_t kLibraryOfCandidate = 246;  // Redis 7.0 release candidates
 constexpr std::uint8_t kModule = 247;
 constexpr std::uint8_t kIdle = 248;
 constexpr std::uint8_t kFrequency = 249;
@@ -140,7 +140,7 @@ bool FileReader::skip(std::uint8_t mark) {
   }
 }
 
-// A replica passes on the commands of its master as they come, without a SELECT in front.
+// A Redis replica forwards its master's commands unchanged, without a leading SELECT.
 void FileReader::read_note() {
   const std::string name = string();
   const std::string value = string();
@@ -149,7 +149,7 @@ void FileReader::read_note() {
   }
 }
 
-// The name of a job, and its ranges of slots.
+// The record holds a job name and its slot ranges.
 void FileReader::skip_slot_import() {
   static_cast<void>(string());
   for (std::uint64_t left = read_length(in_); left > 0 && in_.ok(); --left) {
@@ -157,7 +157,7 @@ void FileReader::skip_slot_import() {
   }
 }
 
-// What a module keeps beside its keys: nobody here could use it.
+// A module's auxiliary data is unusable without the module.
 void FileReader::skip_module() {
   enum Kind : std::uint8_t { end = 0, signed_one = 1, unsigned_one = 2, single = 3, real = 4 };
   skipped_modules_.insert(module_name(read_length(in_)));
@@ -227,7 +227,7 @@ base::Result<std::optional<FileItem>> FileReader::next() {
       error(base::ErrorCode::malformed, "the file is damaged, or ends too early"));
 }
 
-// Zero: whoever wrote it did without.
+// A checksum of zero means that the writer disabled checksums.
 base::Status FileReader::compare() {
   if (!has_checksum_) {
     return {};

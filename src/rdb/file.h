@@ -1,4 +1,4 @@
-// Redis' file dump.rdb: read piece by piece, and written.
+// A streaming reader and writer for Redis' RDB files.
 //
 // Threads: one at a time.
 #pragma once
@@ -21,37 +21,37 @@ struct FileItem {
   Kind kind = Kind::key;
   std::uint64_t database = 0;
   std::string key = {};
-  std::optional<std::int64_t> expires_ms = {};  // since 1970
-  std::uint8_t form = 0;                        // and
-  base::ByteView value = {};                    // what stands behind it, as read_value() takes them
-  std::string code = {};                        // of a library of functions
-  Dialect dialect = Dialect::redis;             // of the form
+  std::optional<std::int64_t> expires_ms = {};  // Unix time
+  std::uint8_t form = 0;                        // the RDB type byte
+  base::ByteView value = {};                    // the bytes after the type byte, for read_value()
+  std::string code = {};                        // source of a function library
+  Dialect dialect = Dialect::redis;             // determines the meaning of `form`
 };
 
 class FileReader {
  public:
-  // `file` outlives this. The checksum of the whole is compared only if it is asked for.
+  // `file` outlives the reader. The file's checksum is verified only if `compares` is set.
   FileReader(base::ByteView file, bool compares);
 
-  // The next one, nothing at the end. Errors: malformed, format_unknown; both name the place.
+  // The next item, or none at the end. Errors: malformed, format_unknown; both give the offset.
   [[nodiscard]] base::Result<std::optional<FileItem>> next();
-  // How far this has come. At the end: the size of the dump, which commands may follow.
+  // Bytes consumed. At the end this is the size of the dump, which commands may follow.
   [[nodiscard]] std::uint64_t offset() const { return file_.size() - in_.remaining(); }
-  // Where the commands that a server sends behind this dump write until their first SELECT. Known
-  // at the end.
+  // The database that replicated commands after this dump use until their first SELECT. Valid at
+  // the end of the file.
   [[nodiscard]] std::uint64_t database_of_commands() const { return database_of_commands_; }
   // The modules whose auxiliary data, which belongs to no key, was skipped so far.
   [[nodiscard]] const std::set<std::string>& skipped_modules() const { return skipped_modules_; }
 
  private:
   [[nodiscard]] base::Status begin();
-  // What stands between keys. False: this mark is none of it.
+  // Skips a metadata record between keys. Returns false if `mark` is not such an opcode.
   [[nodiscard]] bool skip(std::uint8_t mark);
   void read_note();
   void skip_slot_import();
   void skip_module();
   void skip_lengths(int count);
-  // Nothing: the collection is empty.
+  // None if the collection is empty.
   [[nodiscard]] base::Result<std::optional<FileItem>> read_key(std::uint8_t form);
   [[nodiscard]] base::Status compare();
   [[nodiscard]] base::Error error(base::ErrorCode code, std::string_view what) const;
@@ -62,7 +62,7 @@ class FileReader {
   bool compares_;
   bool has_begun_ = false;
   bool has_checksum_ = true;
-  std::uint64_t at_ = 0;  // the piece that is being read begins there
+  std::uint64_t at_ = 0;  // offset of the item being read
   Dialect dialect_ = Dialect::redis;
   std::uint64_t database_ = 0;
   std::uint64_t database_of_commands_ = 0;
@@ -70,7 +70,7 @@ class FileReader {
   std::set<std::string> skipped_modules_;
 };
 
-// Takes keys whose values may come in parts.
+// Receives keys whose values may arrive in several parts.
 class KeySink {
  public:
   KeySink() = default;
@@ -78,9 +78,10 @@ class KeySink {
   KeySink& operator=(const KeySink&) = delete;
   virtual ~KeySink() = default;
 
-  // Keys of a database one after the other, databases in any order. In the dialect of Redis.
+  // The keys of one database must be consecutive; databases may come in any order. Uses the Redis
+  // dialect.
   [[nodiscard]] virtual base::Status add_key(const FileItem& key) = 0;
-  // More of the last key's value.
+  // Appends to the last key's value.
   [[nodiscard]] virtual base::Status add_to_value(base::ByteView bytes) = 0;
 };
 
@@ -91,7 +92,7 @@ class FileWriter final : public KeySink {
 
   [[nodiscard]] base::Status add_key(const FileItem& key) override;
   [[nodiscard]] base::Status add_to_value(base::ByteView bytes) override { return write(bytes); }
-  // Readers pass over names that they do not know.
+  // Writes an auxiliary field. Readers ignore unknown names.
   [[nodiscard]] base::Status add_note(base::ByteView name, base::ByteView value);
   [[nodiscard]] base::Status add_library(base::ByteView code);
   [[nodiscard]] base::Status finish();

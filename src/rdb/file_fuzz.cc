@@ -1,4 +1,4 @@
-// A file and a value of arbitrary bytes: read to an end or an error, within their bounds.
+// Fuzzes the file and value readers: they must finish or fail without reading out of bounds.
 #include "base/assert.h"
 #include "codec/types/field_expiry.h"
 #include "rdb/back_length.h"

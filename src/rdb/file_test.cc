@@ -1,4 +1,4 @@
-// Whole files: one that Redis 7.0 wrote, and our own.
+// Tests with complete RDB files: one written by Redis 7.0, and files from FileWriter.
 #include "rdb/file.h"
 
 #include "rdb/encoding.h"

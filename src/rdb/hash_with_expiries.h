@@ -1,4 +1,4 @@
-// A hash whose fields expire, of either dialect, written again as Redis 7.4 does.
+// Rewrites a hash with field expiries, from either dialect, in the format of Redis 7.4.
 //
 // Threads: pure functions.
 #pragma once
@@ -14,11 +14,11 @@
 
 namespace ostraka::rdb {
 
-// Gives the deadline that stands for this one, both in ms since 1970.
+// Maps an expiry to its replacement, both in Unix milliseconds.
 using ExpiryMapper = std::function<std::int64_t(std::int64_t ms)>;
 
-// With its form in front. Nothing: it is no such hash, is damaged, or its strings have more bytes
-// than that.
+// The result begins with the type byte. None if the value is not such a hash, is corrupt, or its
+// strings exceed `bytes_max`.
 [[nodiscard]] std::optional<std::string> rewrite_hash_with_expiries(
     std::uint8_t form, base::ByteView value, Dialect dialect, std::size_t bytes_max,
     const ExpiryMapper& change = std::identity());

@@ -1,4 +1,4 @@
-// Files that Redis 8.6.2, Redis 8.8.0 and Valkey 9.1.0 saved behind the commands named here.
+// Tests with files that Redis 8.6.2, Redis 8.8.0 and Valkey 9.1.0 saved after the commands shown.
 #include "rdb/encoding.h"
 #include "rdb/file.h"
 #include "rdb/hash_with_expiries.h"

@@ -1,4 +1,4 @@
-// Streams with their groups, as Redis writes them.
+// Streams and their consumer groups in RDB format.
 //
 // Threads: pure functions.
 #pragma once
@@ -15,7 +15,7 @@ namespace ostraka::rdb {
 
 struct StreamEntry {
   codec::StreamId id = {};
-  std::vector<std::string> fields = {};  // each with its value
+  std::vector<std::string> fields = {};  // alternating fields and values
 };
 
 // Delivered to a consumer and not acknowledged.
@@ -23,7 +23,7 @@ struct PendingEntry {
   codec::StreamId id = {};
   std::int64_t delivered_ms = 0;
   std::uint64_t times = 0;
-  std::size_t consumer = 0;  // which one of the group
+  std::size_t consumer = 0;  // index into the group's consumers
 };
 
 struct Consumer {
@@ -34,23 +34,23 @@ struct Consumer {
 struct StreamGroup {
   std::string name = {};
   codec::StreamId last = {};
-  std::int64_t read = -1;  // entries; negative: not known
+  std::int64_t read = -1;  // entries read; negative if unknown
   std::vector<Consumer> consumers = {};
-  std::vector<PendingEntry> pending = {};  // in their order
+  std::vector<PendingEntry> pending = {};  // sorted by ID
 };
 
-// What a stream has beside its entries.
+// A stream's metadata and groups.
 struct StreamState {
   codec::StreamId last = {};
-  codec::StreamId removed = {};  // the highest of those that were
-  std::uint64_t added = 0;       // ever
+  codec::StreamId removed = {};  // the highest deleted ID
+  std::uint64_t added = 0;       // entries ever added
   std::vector<StreamGroup> groups = {};
 };
 
 [[nodiscard]] std::string write_stream(const std::vector<StreamEntry>& entries,
                                        const StreamState& state);
 
-// Says where a piece of entries ends.
+// Decides where a node of entries ends.
 class StreamNodeSize {
  public:
   [[nodiscard]] bool is_full_with(std::size_t entry_bytes);
@@ -60,9 +60,9 @@ class StreamNodeSize {
   std::size_t bytes_ = 0;
 };
 
-// The parts of what write_stream() gives, in their order, for a stream that is not in memory. In
-// front of the pieces, the groups and the consumers of a group stands their number (append_length).
-// No part writes the lists that its argument has.
+// The parts of write_stream(), in order, for a stream that is not held in memory. The caller writes
+// the count (append_length) before the nodes, the groups and each group's consumers. No function
+// writes the nested lists of its argument.
 void append_stream_form(std::string& out);
 void append_stream_node(std::span<const StreamEntry> entries, std::string& out);
 void append_stream_state(std::uint64_t entries, codec::StreamId first, const StreamState& state,

@@ -18,7 +18,7 @@ namespace {
 
 using codec::DataType;
 
-// Forms of a value.
+// RDB type bytes.
 constexpr std::uint8_t kString = 0;
 constexpr std::uint8_t kList = 1;
 constexpr std::uint8_t kSet = 2;
@@ -38,7 +38,7 @@ constexpr std::uint8_t kListOfPacks = 18;
 constexpr std::uint8_t kStreamCounting = 19;
 constexpr std::uint8_t kSetPacked = 20;
 constexpr std::uint8_t kStreamActive = 21;
-// Both begin with the earliest deadline.
+// Both begin with the earliest expiry.
 constexpr std::uint8_t kHashTimed = 24;
 constexpr std::uint8_t kHashTimedPacked = 25;
 constexpr std::uint8_t kStreamIdempotent = 26;
@@ -76,7 +76,7 @@ constexpr FormRow kForms[] = {
     {kStreamReleasing, DataType::stream},
 };
 
-// Takes a value apart.
+// Decodes one value.
 class ValueReader {
  public:
   ValueReader(base::Reader& in, std::size_t bytes_max, Visitor& visitor)
@@ -180,7 +180,7 @@ class ValueReader {
     }
   }
 
-  // In front of a field stands 0, or its deadline, counted from 1 for the earliest.
+  // Each field is preceded by 0, or by its expiry's offset from the earliest expiry plus 1.
   void add_timed() {
     constexpr std::uint64_t kTooLate = codec::kFieldExpiryMax + 1;  // so that no sum wraps
     const std::uint64_t earliest = std::min(in_.u64(), kTooLate);
@@ -191,7 +191,7 @@ class ValueReader {
     }
   }
 
-  // Behind a field and its value stands 0, or its deadline.
+  // Each field and value is followed by its expiry, or 0.
   void add_timed_pack() {
     in_.u64();
     std::vector<std::string> field;
@@ -210,7 +210,7 @@ class ValueReader {
     }
   }
 
-  // Behind a field and its value stands -1, or its deadline, which may be later than any of Redis.
+  // Each field and value is followed by -1, or by its expiry, which may exceed Redis' maximum.
   void add_timed_of_valkey() {
     for (std::uint64_t left = read_length(in_); left > 0 && in_.ok(); --left) {
       std::string field = string();

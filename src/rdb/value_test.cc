@@ -1,4 +1,4 @@
-// Values in each form, old ones too, and what is written here read again.
+// Tests reading each value encoding, including old ones, and round trips of written values.
 #include "rdb/value.h"
 
 #include "codec/types/score.h"
@@ -53,7 +53,7 @@ std::string with_string(std::uint8_t form, base::ByteView text) {
 
 using Words = std::vector<std::string>;
 
-// Each has its length in front: of the item before, and its own.
+// Each item is preceded by the previous item's length and its own.
 TEST(Values, ZiplistsOfRedis6) {
   using namespace std::string_literals;
   const std::string list =

@@ -1,3 +1,4 @@
+// Encodes streams and their consumer groups in RDB format (stream.h).
 #include "rdb/encoding.h"
 #include "rdb/internal/packed.h"
 #include "rdb/internal/read_stream.h"
@@ -10,7 +11,7 @@ namespace {
 
 using codec::StreamId;
 
-// As Redis makes its pieces, as long as nobody has set other limits.
+// Redis' default limits for a stream node.
 constexpr std::size_t kEntriesPerNode = 100;
 constexpr std::size_t kBytesPerNode = 4096;
 constexpr std::int64_t kFieldsOfFirst = 2;
@@ -48,7 +49,7 @@ void add_entry(const StreamEntry& first, const StreamEntry& entry, ListpackWrite
   pack.add(is_short ? fields + 3 : 2 * fields + 4);
 }
 
-// How many entries go into the next piece.
+// The number of entries in the next node.
 std::size_t size_of_node(std::span<const StreamEntry> left) {
   StreamNodeSize size;
   std::size_t count = 0;
@@ -66,7 +67,7 @@ std::string node_of(std::span<const StreamEntry> entries) {
   const StreamEntry& first = entries.front();
   ListpackWriter pack;
   pack.add(static_cast<std::int64_t>(entries.size()));
-  pack.add(std::int64_t{0});  // removed ones
+  pack.add(std::int64_t{0});  // deleted entries
   pack.add(static_cast<std::int64_t>(first.fields.size() / 2));
   for (std::size_t i = 0; i < first.fields.size(); i += 2) {
     pack.add(base::ByteView(first.fields[i]));

@@ -1,10 +1,9 @@
-// Stored keys of the family `data`: keyspace id (u32, big-endian), generation (u32, big-endian),
-// user key as it is. Bytewise order of stored keys is the order (keyspace, generation, user key),
-// the user key bytewise.
+// Stored keys of the family `data`: keyspace ID (u32, big-endian), generation (u32, big-endian) and
+// the unmodified user key. Stored keys sort bytewise by (keyspace, generation, user key).
 //
-// The generation is the keyspace's number of flushes: a flush raises it, so that the old keys are
-// out of sight at once and are deleted later. Nothing here allocates beyond the caller's string.
-// Format: docs/formats/engine.md.
+// The generation counts the keyspace's flushes. A flush increments it, which hides the old keys at
+// once; they are deleted later. Nothing here allocates except in the caller's string. Format:
+// docs/formats/engine.md.
 #pragma once
 
 #include "base/bytes.h"
@@ -43,8 +42,8 @@ inline void append_key(std::string& out, KeyPrefix prefix, base::ByteView user_k
   out.append(user_key);
 }
 
-// Appends the exclusive upper bound of one generation; appends nothing ("to the end" of the family)
-// behind the last generation of the last keyspace.
+// Appends the exclusive upper bound of one generation. For the last generation of the last keyspace
+// it appends nothing, which means the end of the family.
 inline void append_prefix_end(std::string& out, KeyPrefix prefix) {
   constexpr auto kLast = std::numeric_limits<std::uint32_t>::max();
   if (prefix.generation != kLast) {
@@ -54,7 +53,7 @@ inline void append_prefix_end(std::string& out, KeyPrefix prefix) {
   }
 }
 
-// Takes a stored key apart. Errors: corruption when it is shorter than a prefix.
+// Errors: corruption if the key is shorter than a prefix.
 [[nodiscard]] inline base::Result<StoredKey> decode_key(base::ByteView stored) {
   if (stored.size() < kKeyPrefixBytes) {
     return base::fail(base::ErrorCode::corruption, "stored key is too short");

@@ -1,4 +1,4 @@
-// Stored keys and records: bytewise order is logical order, and nothing is lost on the way.
+// Tests that stored keys sort in logical order, and that keys and records survive a round trip.
 #include "versioned/key.h"
 
 #include "base/prng.h"

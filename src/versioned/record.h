@@ -1,13 +1,13 @@
-// Stored values: a header {flags and type, version, deadline} and the user value.
+// Stored values: a header (flags and type, version, expiry) followed by the user value.
 //
-//   byte 0      bits 0-3 type (fixed by the caller; 0 = string), bit 4 tombstone, bit 5 deadline
+//   byte 0      bits 0-3 type (fixed by the caller; 0 = string), bit 4 tombstone, bit 5 expiry
 //               present, bit 6 version present, bit 7 zero
 //   12 bytes    version, big-endian; only when present
-//   8 bytes     deadline in milliseconds of log time, little-endian; only when present
+//   8 bytes     expiry in milliseconds of log time, little-endian; only when present
 //   rest        user value
 //
-// A record without version and deadline costs one byte. Encoding allocates only in the caller's
-// string; decoding allocates nothing. Format: docs/formats/engine.md.
+// Without a version and an expiry, the header is one byte. Encoding allocates only in the caller's
+// string; decoding does not allocate. Format: docs/formats/engine.md.
 #pragma once
 
 #include "base/assert.h"
@@ -41,7 +41,7 @@ inline constexpr std::uint8_t kVersion = 0x40;
 inline constexpr std::uint8_t kUnknown = 0x80;
 }  // namespace record_bits
 
-// Appends the header alone; the caller appends the user value behind it.
+// Appends only the header; the caller appends the user value.
 inline void append_record_header(std::string& out, const RecordHeader& header) {
   OSTRAKA_ASSERT(header.type <= record_bits::kType, "record types are below 16");
   unsigned flags = header.type;

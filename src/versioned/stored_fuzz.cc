@@ -1,5 +1,5 @@
-// Stored keys and records: the order of stored keys is that of what they stand
-// for; records are refused or come back.
+// Fuzzes stored keys and records: keys must sort in logical order, and a record must be rejected or
+// survive a round trip.
 #include "base/assert.h"
 #include "base/testing/one_of_test.h"
 #include "versioned/key.h"

@@ -19,7 +19,7 @@
 namespace ostraka::kv {
 namespace {
 
-// Memory that stays with the applier between batches.
+// Buffer capacity retained between batches.
 constexpr std::size_t kArenaKept = std::size_t{4} << 20;
 
 }  // namespace
@@ -29,7 +29,7 @@ base::Status Applier::apply(std::span<const port::LogEntry> entries, ApplyListen
   if (!state_.buffer.is_writing()) {
     OSTRAKA_TRY(state_.buffer.wait_for_write());
   }
-  OSTRAKA_TRY(flush_if_full());  // nothing new while the engine does not take what waits
+  OSTRAKA_TRY(flush_if_full());  // backpressure: apply nothing while the engine refuses writes
   for (const port::LogEntry& entry : entries) {
     OSTRAKA_TRY(apply_one(entry, listener));
     if (state_.buffer.is_write_due()) {
@@ -41,7 +41,7 @@ base::Status Applier::apply(std::span<const port::LogEntry> entries, ApplyListen
   return {};
 }
 
-// The reactor waits for the engine when as much again has come meanwhile.
+// Blocks on the write in flight only when twice the limit has accumulated.
 base::Status Applier::flush_if_full() {
   const std::size_t limit = state_.options.write_behind_bytes;
   if (!state_.buffer.is_write_due()) {
@@ -168,7 +168,7 @@ base::Status Applier::raise_cluster_version(codec::EntryReader& reader) {
     return {};
   }
   OSTRAKA_TRY(known);
-  // Two leaders may have proposed it.
+  // Two leaders may have proposed a raise, so the version only goes up.
   state_.meta.applied.cluster_version =
       std::max(state_.meta.applied.cluster_version,
                model::ClusterVersion(static_cast<model::ClusterVersion::rep>(version)));
@@ -179,15 +179,15 @@ base::Status Applier::define_shard(codec::EntryReader& reader) {
   base::ByteView body;
   OSTRAKA_ASSIGN(const bool present, reader.next(body));
   OSTRAKA_ASSIGN(model::ShardBounds bounds, codec::decode_bounds(present ? body : ""));
-  // What is not cut belongs to the home shard, whose keys are in the same engine.
+  // Unsharded keyspaces belong to the meta shard, whose keys are in the same engine.
   if (!state_.options.learns_bounds || !model::is_partitioned(bounds.keyspace) ||
       (!bounds.upper.empty() && bounds.lower >= bounds.upper)) {
     return base::fail(base::ErrorCode::malformed, "log entry: bounds that the shard cannot have");
   }
-  // Once: other bounds would show keys of another shard, or hide some of this one.
+  // Only the first definition counts: other bounds would expose another shard's keys or hide ours.
   if (!state_.meta.extent.bounds().has_value()) {
     state_.set_bounds(std::move(bounds));
-    // Only clusters of this version have such shards; nobody tells the new one.
+    // Shards with bounds exist only from version 2 on, and a new shard gets no raise entry.
     state_.meta.applied.cluster_version =
         std::max(state_.meta.applied.cluster_version, model::ClusterVersion(2));
   }
@@ -207,7 +207,7 @@ base::Status Applier::split_shard(codec::EntryReader& reader, model::LogIndex in
   OSTRAKA_ASSIGN(const bool present, reader.next(body));
   OSTRAKA_ASSIGN(const codec::ShardSplit split, codec::decode_split(present ? body : ""));
   if (kv::split_shard(state_, split, index)) {
-    deliver(listener);  // in the order of the log
+    deliver(listener);  // notify in log order
     listener.on_split(split.child);
   }
   return {};
@@ -220,7 +220,7 @@ base::Status Applier::prepare_merge(codec::EntryReader reader, ApplyListener& li
   if (merge.step != codec::MergeStep::absorb || !is_due(state_, merge)) {
     return {};
   }
-  deliver(listener);  // in the order of the log
+  deliver(listener);  // notify in log order
   OSTRAKA_TRY(state_.write());
   return listener.prepare_absorb(merge.other, merge.frozen_at);
 }
@@ -257,7 +257,7 @@ base::Status Applier::merge_shards(codec::EntryReader& reader, model::LogIndex i
 base::Status Applier::report_state_hash(model::LogIndex index, ApplyListener& listener) {
   const base::Status written = state_.write();
   if (!written.has_value()) {
-    // This replica has nothing to compare while its engine stalls.
+    // A replica whose engine stalls skips this comparison.
     return written.error().code == base::ErrorCode::busy ? base::Status() : written;
   }
   OSTRAKA_ASSIGN(const std::uint64_t hash, hash_state(state_, sessions_));
@@ -317,13 +317,14 @@ base::Status Applier::apply_commands(const codec::EntryHeader& header, codec::En
 
 base::Status Applier::apply_in_session(const codec::EntryHeader& header, SessionHead& head,
                                        codec::EntryReader& reader, model::LogIndex index) {
-  // What its owner has had answers for and is not here was lost in a takeover, and never comes.
+  // Skip over commands that were acknowledged to the session's owner but lost in a failover. They
+  // are never resent.
   if (header.first_serial.value() > head.last + 1 &&
       (state_.options.tolerates_log_gaps ||
        (model::descriptor_of(state_.shard).may_acknowledge_early &&
         header.first_serial <= header.acknowledged.next()))) {
     head.last = header.first_serial.value() - 1;
-    head.floor = head.last;  // no replies are known there
+    head.floor = head.last;  // the skipped commands have no stored replies
   }
   const bool gap = header.first_serial.value() > head.last + 1;
   if (gap) {
@@ -332,7 +333,7 @@ base::Status Applier::apply_in_session(const codec::EntryHeader& header, Session
   const bool forgets = planted(base::PlantedBug::kv_done_again_behind_split) &&
                        state_.meta.extent.bounds().has_value() &&
                        state_.meta.extent.bounds()->epoch > model::Epoch(1);
-  // Replies that are told again come first in the arena: the record is one piece.
+  // Replayed replies precede new ones in the arena, so the reply record stays contiguous.
   base::ByteView command;
   bool open = false;
   for (std::uint64_t i = 0; !gap; ++i) {

@@ -1,6 +1,7 @@
-// Applies entries: decodes, deduplicates, executes, writes one batch, then tells the listener.
+// Applies log entries: decodes them, deduplicates retries, executes the commands, buffers the
+// writes and reports the results to the listener.
 //
-// Threads: the shard's reactor. The listener must not call apply from within.
+// Threads: the shard's reactor. The listener must not re-enter apply.
 #pragma once
 
 #include "base/result.h"
@@ -27,14 +28,14 @@ class Applier {
 
   [[nodiscard]] base::Status apply(std::span<const port::LogEntry> entries,
                                    ApplyListener& listener);
-  // Forgets results that have not been told, and what was begun for an entry.
+  // Drops unreported results and any work begun for an entry.
   void reset() {
     drop();
     mvcc_flush_.reset();
   }
 
  private:
-  // A result that is told behind those before it.
+  // A result queued for delivery in log order.
   struct Notification {
     model::SessionId session;
     model::Serial serial;
@@ -56,7 +57,7 @@ class Applier {
   void store_bounds(ApplyListener& listener);
   [[nodiscard]] base::Status split_shard(codec::EntryReader& reader, model::LogIndex index,
                                          ApplyListener& listener);
-  // What an entry wants that has to wait for another shard is asked before anything of it is done.
+  // These two run before the entry has any effect, because they may postpone it with `busy`.
   [[nodiscard]] base::Status prepare_merge(codec::EntryReader reader, ApplyListener& listener);
   [[nodiscard]] base::Status prepare_flush(const codec::EntryReader& reader, model::LogIndex index,
                                            ApplyListener& listener);
@@ -67,9 +68,9 @@ class Applier {
   [[nodiscard]] base::Status replay_result(const codec::EntryHeader& header,
                                            const SessionHead& head, model::Serial serial);
   void fail_all_commands(const codec::EntryHeader& header, base::ErrorCode error);
-  // reply_ lies at the end of the arena.
+  // Requires a copy of reply_ at the end of the arena.
   void queue_result(model::SessionId session, model::Serial serial);
-  // Hands what waits to the engine when it is more than its bound.
+  // Hands the buffered writes to the engine if they exceed their limit.
   [[nodiscard]] base::Status flush_if_full();
   [[nodiscard]] base::Status report_state_hash(model::LogIndex index, ApplyListener& listener);
   [[nodiscard]] base::Status begin_check(codec::EntryReader& reader, model::LogIndex index);
@@ -82,7 +83,7 @@ class Applier {
   MvccFlush mvcc_flush_;
   std::vector<codec::Operation> decoded_;
   std::string reply_;
-  std::string arena_;  // of results that are not told yet
+  std::string arena_;  // bytes of the undelivered results
   std::vector<Notification> notifications_;
 };
 

@@ -49,7 +49,7 @@ base::Status DryRunLayer::execute(base::ByteView command, std::string& results) 
     return base::fail(base::ErrorCode::stale_epoch, "the shard's state has moved on");
   }
   OSTRAKA_ASSIGN(const bool understood, decode_command(command, decoded_));
-  if (!understood || codec::changes_locks(command)) {  // claims have no overlay
+  if (!understood || codec::changes_locks(command)) {  // locks have no overlay
     return base::fail(base::ErrorCode::malformed, "command");
   }
   codec::ResultWriter out(results);
@@ -64,8 +64,8 @@ base::Status DryRunLayer::execute(base::ByteView command, std::string& results) 
   return status;
 }
 
-// A shard that is a piece of a keyspace forgets at once what waits for the engine. No command needs
-// that here: the keyspace is emptied by all of its shards.
+// In a shard with bounds, a flush discards buffered writes at once, which a dry run could not undo.
+// No script needs it here: such a keyspace is flushed by a cross-shard transaction.
 bool DryRunLayer::flushes_shard() const {
   return state_.meta.extent.bounds().has_value() &&
          std::ranges::find(decoded_, codec::OpCode::flush_keyspace, &codec::Operation::code) !=

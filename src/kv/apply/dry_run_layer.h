@@ -1,4 +1,4 @@
-// A trial: commands are executed in an overlay, as the next entries would be.
+// Implements DryRun: executes commands in an Overlay, as the next entries would execute them.
 //
 // Threads: the shard's reactor.
 #pragma once
@@ -17,7 +17,7 @@ namespace ostraka::kv {
 
 class DryRunLayer final : public DryRun {
  public:
-  // `loads` counts how often the state was loaded.
+  // `loads` counts the loads of the state; a reload invalidates the dry run.
   DryRunLayer(ShardState& state, TxnParticipant& steps, const Sessions& sessions,
               const std::uint64_t& loads, base::WallTime log_time);
 
@@ -36,10 +36,10 @@ class DryRunLayer final : public DryRun {
   const std::uint64_t loads_;
   const model::LogIndex applied_;
   model::LogIndex index_;
-  std::map<model::SessionId, model::Serial> tried_;  // the last serials
+  std::map<model::SessionId, model::Serial> tried_;  // last serial of each session
   std::vector<codec::Operation> decoded_;
   Overlay overlay_;
-  LockConflicts refusals_;  // exchanged with those of the state
+  LockConflicts refusals_;  // swapped with the state's counts
   const base::WallTime log_time_;
 };
 

@@ -1,4 +1,4 @@
-// A trial says what the next entries will do, and leaves nothing behind.
+// Tests that a dry run predicts the next entries and leaves no effect.
 #include "kv/dry_run.h"
 
 #include "base/prng.h"
@@ -74,7 +74,7 @@ TEST_F(DryRuns, KnowsWhichCommandsOfASessionWillBeExecuted) {
   EXPECT_EQ(begin()->begin_entry(session, model::Serial(3), 1), std::nullopt);  // expires with it
 }
 
-// That takes tens of milliseconds, in which no script could run.
+// An engine write takes tens of milliseconds, and scripts must be able to run meanwhile.
 TEST_F(DryRuns, SeesWhatTheEngineIsJustTaking) {
   world.hold_jobs();
   Replica busy(world, model::ShardId(2), {}, {.write_behind_bytes = 1000});
@@ -92,7 +92,7 @@ TEST_F(DryRuns, SeesWhatTheEngineIsJustTaking) {
   EXPECT_EQ(busy.machine().stored(), model::LogIndex());
 }
 
-// Commands on all types of values under few names.
+// Generates commands for all value types on a few keys.
 class Commands {
  public:
   explicit Commands(base::Prng& prng) : prng_(prng) {}
@@ -135,7 +135,7 @@ class Commands {
     builder.add(operation);
   }
 
-  // Enough of them that a collection is spread now and then.
+  // Generates enough elements that a collection sometimes becomes row-encoded.
   std::string elements(Operation& operation) {
     const bool is_sorted =
         operation.code == OpCode::sorted_put || operation.code == OpCode::sorted_range;
@@ -164,7 +164,7 @@ class Commands {
   base::Prng& prng_;
 };
 
-// One replica tries things between its entries, and is restarted; the other one does neither.
+// One replica does dry runs between its entries and is restarted; the other does neither.
 TEST(DryRunModel, WhatWasTriedIsWhatIsDoneAndNothingElseChanges) {
   for (std::uint64_t seed = 1; seed <= 40 && !::testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
@@ -180,7 +180,7 @@ TEST(DryRunModel, WhatWasTriedIsWhatIsDoneAndNothingElseChanges) {
     std::uint64_t serial = 1;
     for (int i = 0; i < 60; ++i) {
       steady.now_ms = trying.now_ms = trying.now_ms + prng.between(0, 2);
-      {  // of no consequence
+      {  // this dry run must have no effect
         const auto dry_run = trying.machine().begin_dry_run(at(trying.now_ms + 3)).value();
         static_cast<void>(
             dry_run->begin_entry(model::SessionId(kSession), model::Serial(serial), 5));

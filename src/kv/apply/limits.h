@@ -10,20 +10,19 @@ namespace ostraka::kv {
 
 // As in Redis (proto-max-bulk-len).
 inline constexpr std::size_t kValueBytesMax = std::size_t{512} << 20;
-// What one log entry may write into values by append, set_range, rename and copy; beyond: too_long.
+// Bytes that one log entry may write by append, set_range, rename and copy; above this: too_long.
 inline constexpr std::size_t kEntryBytesMax = std::size_t{1} << 30;
-// Elements of collections that one operation looks at or writes: what takes longer would hold up
-// everything else.
+// Collection elements that one operation may read or write. More would block the reactor too long.
 inline constexpr std::uint64_t kElementsMax = 1'000'000;
-// What one answer may have of them.
+// Bytes of elements in one result.
 inline constexpr std::size_t kResultBytesMax = std::size_t{128} << 20;
-// Bounds of one scan, one count, one random_key.
+// Limits on one scan, count or random_key operation.
 inline constexpr std::size_t kScanKeysMax = 1'000;
 inline constexpr std::size_t kScanBytesMax = std::size_t{1} << 20;
 inline constexpr std::size_t kCountKeysMax = 100'000;
 inline constexpr std::size_t kRandomStepsMax = 100;
 
-// Whether the entry that is being applied may write a string of so many bytes, too.
+// Whether the current entry may write one more string of this size.
 [[nodiscard]] inline bool may_write(const ShardState& state, std::size_t bytes) {
   return bytes <= kValueBytesMax && state.buffer.pending.entry_bytes() + bytes <= kEntryBytesMax;
 }

@@ -1,4 +1,4 @@
-// Asks an operation for its flags.
+// Tests the flags of an operation.
 #pragma once
 
 #include "codec/command/operation.h"
@@ -7,7 +7,7 @@
 
 namespace ostraka::kv {
 
-// Any of them.
+// True if any of `flags` is set.
 [[nodiscard]] inline bool has_flag(const codec::Operation& operation, std::uint32_t flags) {
   return (operation.flags & flags) != 0;
 }

@@ -9,7 +9,7 @@
 #include "kv/reshard/migration_chunks.h"
 #include "kv/types/dump/value_operations.h"
 
-// Operations on collections are listed where they are.
+// The op codes of collections are dispatched by their own classes.
 #pragma GCC diagnostic ignored "-Wswitch-enum"
 
 namespace ostraka::kv {
@@ -51,8 +51,7 @@ base::Status Operations::perform_all(std::span<const Operation> operations, mode
 base::Status Operations::perform_watched(std::span<const Operation> operations, Writer& out) {
   KeyChanges& changes = state_.changes;
   changes.begin_command(operations, index_.value(), scripts_.is_replaying());
-  // Of a key that is overwritten unseen nobody would know that it was there, or that its time was
-  // over.
+  // A blind write does not read the old record, but the events "new" and "expired" depend on it.
   const bool wants_ends = changes.wants(EventKind::expired) || changes.wants(EventKind::hash);
   const bool looks =
       changes.wants(EventKind::created) || (wants_ends && state_.expired(state_.expiry_min));
@@ -68,7 +67,7 @@ base::Status Operations::perform_watched(std::span<const Operation> operations, 
   return {};
 }
 
-// Nothing may have been done when the answer is wrong_shard: whoever gets it sends the command to
+// wrong_shard must mean that nothing was executed, because the router resends the command to
 // another shard.
 bool Operations::holds_all(std::span<const Operation> operations) const {
   for (const Operation& operation : operations) {
@@ -175,7 +174,7 @@ base::Status Operations::perform(const Operation& operation, Writer& out) {
     case OpCode::check_version:
     case OpCode::check_element:
     case OpCode::check_keys:
-    case OpCode::set_if_absent_all:  // a guard that holds
+    case OpCode::set_if_absent_all:  // a read-set check that has passed
     case OpCode::touch:
       out.nil();
       return {};
@@ -192,12 +191,13 @@ base::Status Operations::perform_migration(const Operation& operation, Writer& o
                                                  : import_chunk(keys_, operation, index_, out);
 }
 
-// On bits and collections, and what scripts did.
+// Dispatches script effects and the operations that other classes implement.
 base::Status Operations::perform_other(const Operation& operation, Writer& out) {
   if (operation.code == OpCode::script_done) {
     return scripts_.replay(operation, index_, out);
   }
-  // The leader's replica runs the one, and the others have their places in a command (steps.h).
+  // Invalid here: only the leader runs a script, and transaction steps and MVCC reads have fixed
+  // positions in a command (txn/participant.h).
   if (operation.code == OpCode::run_script || codec::is_txn_step(operation.code) ||
       MvccReads::begins(operation.code)) {
     out.failure(Failure::bad_arguments);

@@ -33,7 +33,7 @@
 
 namespace ostraka::kv {
 
-// Takes a command apart. False: it is malformed. Errors: format_unknown.
+// Decodes a command. Returns false if it is malformed. Errors: format_unknown.
 [[nodiscard]] inline base::Result<bool> decode_command(base::ByteView command,
                                                        std::vector<codec::Operation>& operations) {
   operations.clear();
@@ -69,25 +69,25 @@ class Operations {
         lists_(keys_),
         streams_(keys_) {}
 
-  // A command as part of the entry at `index`: judges whether all of it belongs here, then the
-  // guards, then does the operations in order.
+  // Executes a command of the entry at `index`: checks that the shard holds all its keys, evaluates
+  // the read-set checks, then performs the operations in order.
   [[nodiscard]] base::Status execute(std::span<const codec::Operation> operations,
                                      model::LogIndex index, codec::ResultWriter& out);
-  // The three parts of that. A guard that does not hold writes the answer of the whole command.
+  // The three stages of execute(). A failed read-set check writes the result of the entire command.
   [[nodiscard]] bool holds_all(std::span<const codec::Operation> operations) const;
   [[nodiscard]] base::Result<bool> check_read_set(std::span<const codec::Operation> operations,
                                                   codec::ResultWriter& out);
   [[nodiscard]] base::Status perform_all(std::span<const codec::Operation> operations,
                                          model::LogIndex index, codec::ResultWriter& out);
-  // Whether the key, or a field of it, has a deadline.
+  // Whether the key or one of its fields has an expiry.
   [[nodiscard]] base::Result<bool> may_expire(model::KeyspaceId keyspace, base::ByteView key) {
     return key_operations_.may_expire(keyspace, key);
   }
-  // What key_read_version says of the operation's key.
+  // The result of key_read_version for the operation's key.
   [[nodiscard]] base::Result<std::int64_t> read_version_of(const codec::Operation& operation) {
     return key_operations_.read_version_of(operation);
   }
-  // One read (codec::is_read) of what the shard holds.
+  // Executes one read (codec::is_read). Requires that the shard holds its keys.
   [[nodiscard]] base::Status read(const codec::Operation& operation, codec::ResultWriter& out);
   // As StateMachine::count_keys().
   [[nodiscard]] base::Result<std::size_t> count_keys(model::KeyspaceId keyspace, std::string& next,
@@ -99,12 +99,12 @@ class Operations {
   using Operation = codec::Operation;
   using Writer = codec::ResultWriter;
 
-  // The guard that fails first, or null.
+  // The first read-set check that fails, or null.
   [[nodiscard]] base::Result<const Operation*> first_failed_check(
       std::span<const Operation> operations);
-  // Says which keys that changes, and why.
+  // Performs the operations and records key changes and events for the KeyWatcher.
   [[nodiscard]] base::Status perform_watched(std::span<const Operation> operations, Writer& out);
-  // The one place that knows what every operation does; codec knows which ones there are.
+  // The dispatcher for all op codes, which codec defines.
   [[nodiscard]] base::Status perform(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status perform_migration(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status perform_other(const Operation& operation, Writer& out);

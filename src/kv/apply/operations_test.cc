@@ -1,4 +1,4 @@
-// Each operation, with the meaning that Redis 7.0 gives it.
+// Tests each operation against the semantics of Redis 7.0.
 #include "kv/key_count.h"
 #include "kv/test_world.h"
 
@@ -408,8 +408,8 @@ TEST_F(Operations, ACommandThatCannotBeDecodedDoesNothingAndIsToldSo) {
   EXPECT_EQ(told, (std::vector<std::string>{"ok", "error malformed", "error malformed", "ok"}));
 }
 
-// Each look at the clock takes a millisecond here. Some keys are examined whatever the time;
-// entries do not ask for it.
+// Each clock reading takes 1 ms here. A step examines some keys regardless of the time, and log
+// entries ignore the clock.
 TEST(Scans, AStepThatIsReadEndsInTime) {
   std::int64_t now_ms = 0;
   StateMachineOptions options = written_at_once();
@@ -420,7 +420,7 @@ TEST(Scans, AStepThatIsReadEndsInTime) {
     replica.run(op(OpCode::set, std::to_string(i), "v"));
   }
   Operation count = op(OpCode::count);
-  EXPECT_EQ(replica.read(count), "100");  // in a transaction: whole
+  EXPECT_EQ(replica.read(count), "100");  // in a transaction: not timed
   count.number = 100;
   EXPECT_EQ(replica.read(count), "[\"116\", 16]");
   EXPECT_EQ(replica.run(count), "100");

@@ -1,7 +1,7 @@
-// Writes that are only tried: a layer of their own over what waits for the engine.
+// A temporary layer above the write buffer that takes the writes of a dry run.
 //
-// During a turn `pending` is the overlay's and the other layers move down by one. So operations
-// work as always, and none of them asks whether it is tried. Threads: the shard's reactor.
+// Within a Scope, `pending` is the overlay's layer and the other layers move down by one.
+// Operations therefore need not know that they are in a dry run. Threads: the shard's reactor.
 #pragma once
 
 #include "kv/state/shard_state.h"
@@ -11,16 +11,16 @@
 
 namespace ostraka::kv {
 
-// Of keys that a transaction has written and not committed: above every index, and the same each
-// time that it looks, so that its own guards hold.
+// The version of a transaction's uncommitted writes. It is above every log index and constant, so
+// the transaction's own read-set checks pass.
 inline constexpr model::LogIndex kDryRunVersion{std::uint64_t{1} << 61};
 
 class Overlay {
  public:
   explicit Overlay(ShardState& state);
 
-  // As long as it lives, operations see the overlay and write into it, at this log time. Nobody is
-  // told of changes, and a read that is under way does not notice.
+  // While a Scope lives, operations read and write the overlay at this log time. Changes are not
+  // reported, and a read in progress is unaffected.
   class Scope {
    public:
     Scope(Overlay& overlay, base::WallTime log_time);
@@ -37,12 +37,12 @@ class Overlay {
   void exchange();
 
   ShardState& state_;
-  // What is exchanged with that of the state.
+  // Swapped with the corresponding members of the state.
   Pending pending_;
   Elements::DryRunWrites elements_;
   Orphans orphans_;
   Keyspaces keyspaces_;
-  std::unique_ptr<port::WriteBatch> batch_;  // of flushes; nobody writes it
+  std::unique_ptr<port::WriteBatch> batch_;  // takes flushes; never written
   std::int64_t expiry_min_;
   std::uint64_t expired_keys_ = 0;
   base::WallTime log_time_;

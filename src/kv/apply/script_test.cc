@@ -1,4 +1,4 @@
-// What the log has of a script.
+// Tests how a script's effects are applied from the log.
 #include "codec/types/collection.h"
 #include "kv/test_world.h"
 
@@ -34,7 +34,7 @@ TEST_F(ScriptDone, DoesEachCommandByItselfAndGivesTheAnswer) {
   replica.run(op(OpCode::set, "a", "1"));
   const std::string effects = list_of({
       command({numbered(OpCode::increment, "a", 4)}),
-      // A guard that fails stops its own command only.
+      // A failed read-set check stops only its own command.
       command({numbered(OpCode::check_version, "a", 999), op(OpCode::set, "b", "no")}),
       command({op(OpCode::set, "c", "x"), op(OpCode::append, "c", "y")}),
   });
@@ -57,7 +57,7 @@ TEST_F(ScriptDone, WhatNoLeaderWritesIsRefused) {
   EXPECT_EQ(replica.run(op(OpCode::script_done, "answer", "\x7f")), "!bad_arguments");
   EXPECT_EQ(replica.run(op(OpCode::script_done, "answer", list_of({"\x01\x01"}))),
             "!bad_arguments");
-  // Scripts in scripts would have no bound.
+  // Nested scripts would allow unbounded recursion.
   const std::string inner = command({op(OpCode::script_done, "answer")});
   EXPECT_EQ(replica.run(op(OpCode::script_done, "answer", list_of({inner}))), "\"answer\"");
   EXPECT_EQ(replica.run(op(OpCode::set, "a", "1")), "ok");

@@ -123,7 +123,7 @@ TEST_F(Session, ExpiresByLogTimeWhenIdle) {
   replica.advance_time(999);
   EXPECT_EQ(replica.run_in(5, 2, {increment()}), Texts{"2"});
   replica.advance_time(999);
-  EXPECT_EQ(replica.run_in(5, 3, {}), Texts{});  // says: alive
+  EXPECT_EQ(replica.run_in(5, 3, {}), Texts{});  // keeps the session alive
   replica.advance_time(999);
   EXPECT_EQ(replica.run_in(5, 1, {increment()}), Texts{"1"});  // so does a retry
   replica.advance_time(1000);
@@ -137,7 +137,7 @@ TEST_F(Session, TheEntryThatBringsTheTimeFindsItExpired) {
   replica.run_in(5, 1, {increment()});
   replica.now_ms += 1000;
   EXPECT_EQ(replica.run_in(5, 1, {increment()}), Texts{"error session_expired"});
-  replica.register_session(5);  // anew: it begins at 1 and the old replies are gone
+  replica.register_session(5);  // restarts at serial 1, without the old replies
   EXPECT_EQ(replica.run_in(5, 1, {increment()}), Texts{"2"});
 }
 
@@ -183,12 +183,13 @@ TEST(SessionBehindTheEngine, WhatIsAcknowledgedMeanwhileNeverGetsThere) {
   for (std::uint64_t serial = 1; serial <= 200; ++serial) {
     replica.run_in(5, serial, {increment()}, serial - std::min<std::uint64_t>(serial, 3));
     if (serial == 10) {
-      static_cast<void>(replica.hash());  // three records get there, and have to go again
+      // Three records reach the engine and must be deleted later.
+      static_cast<void>(replica.hash());
     }
   }
   EXPECT_LT(replica.machine().waiting_bytes(), 1000U);
   const std::uint64_t hash = replica.hash();
-  EXPECT_EQ(records_in(world), 1U + 3U);  // that of the registration, too
+  EXPECT_EQ(records_in(world), 1U + 3U);  // including the registration's record
   world.checkpoint();
   replica.stop();
   world.crash();

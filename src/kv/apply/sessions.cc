@@ -13,7 +13,7 @@ namespace ostraka::kv {
 namespace {
 
 constexpr std::uint8_t kSessionFormat = 1;
-// Records are deleted by ranges of at least this many.
+// Records are deleted in ranges of at least this many.
 constexpr std::size_t kForgetBatch = 64;
 
 struct RecordHeader {
@@ -168,7 +168,7 @@ void Sessions::add_reply(std::string& arena, base::ByteView reply) {
   ++record_replies_;
 }
 
-// A record's replies are those of the serials up to head.last.
+// The record holds the replies of consecutive serials, ending at head.last.
 void Sessions::close_record(model::SessionId id, SessionHead& head, std::uint64_t acknowledged,
                             std::string& arena) {
   const std::uint64_t kept = state_.limits.replies_kept_max;

@@ -7,7 +7,7 @@
 namespace ostraka::kv {
 namespace {
 
-// Of room for one session, between two writes: a reply may have megabytes.
+// The capacity that one session retains between writes. A single reply can be megabytes.
 constexpr std::size_t kReplyBytesKept = std::size_t{16} << 10;
 
 }  // namespace
@@ -18,11 +18,11 @@ void UnwrittenReplies::add(model::SessionId session, std::uint64_t first, base::
   own.records.push_back({.first = first, .bytes = record.size()});
   own.arena.append(record);
   bytes_ += record.size();
-  // The newest one stays: it holds the session's numbers.
+  // The newest record stays, because it holds the session's head.
   while (own.dead + 1 < own.records.size() && own.records[own.dead + 1].first <= floor + 1) {
     own.dead_bytes += own.records[own.dead++].bytes;
   }
-  if (own.dead_bytes > own.arena.size() / 2) {  // so each byte is moved once, on average
+  if (own.dead_bytes > own.arena.size() / 2) {  // amortized: each byte moves once
     own.records.erase(own.records.begin(),
                       own.records.begin() + static_cast<std::ptrdiff_t>(own.dead));
     own.arena.erase(0, own.dead_bytes);
@@ -46,7 +46,7 @@ void UnwrittenReplies::drop(model::SessionId session) {
 }
 
 void UnwrittenReplies::emit(port::WriteBatch& batch) {
-  // Those in use keep their memory for the next time.
+  // Active sessions keep their buffers for reuse.
   std::erase_if(sessions_, [](const auto& each) { return each.second.records.empty(); });
   for (auto& [session, own] : sessions_) {
     if (own.removed_from != 0) {

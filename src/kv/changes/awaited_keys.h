@@ -1,8 +1,8 @@
-// Keys that somebody waits for, and which of them were written since anybody asked.
+// The keys that blocking commands wait for, and which of them were written since the last poll.
 //
-// A key is known by a number that its keyspace and position give, so that it stays the same when
-// the keyspace is emptied. Two keys may share one: whoever is told looks at the key. Not part of
-// the state. Threads: the shard's reactor.
+// A key's identifier is derived from its keyspace and position, so it survives a flush. Two keys
+// may share an identifier, so a woken waiter must check its key. Not replicated. Threads: the
+// shard's reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -17,22 +17,21 @@ namespace ostraka::kv {
 
 class AwaitedKeys {
  public:
-  // The keyspaces outlive it.
+  // `keyspaces` outlives this object.
   explicit AwaitedKeys(const Keyspaces& keyspaces) : keyspaces_(keyspaces) {}
 
-  // As often as remove().
+  // Reference-counted: each add() needs one remove().
   std::uint64_t add(model::KeyspaceId keyspace, base::ByteView position);
   void remove(std::uint64_t number);
 
-  // Of a key as it is stored. Called for every write of every key: nothing is done while nobody
-  // waits.
+  // Called for every write of every key; does nothing if there are no waiters.
   void note(base::ByteView stored_key) {
     if (!waits_for_.empty()) {
       note_if_awaited(stored_key);
     }
   }
   [[nodiscard]] bool has_any() const { return !waits_for_.empty(); }
-  // Any of them may have another value now.
+  // Any awaited key may have changed.
   void note_all() { all_written_ = !waits_for_.empty(); }
   [[nodiscard]] bool has_written() const { return all_written_ || !written_.empty(); }
   [[nodiscard]] std::vector<std::uint64_t> take_written();
@@ -41,9 +40,10 @@ class AwaitedKeys {
   void note_if_awaited(base::ByteView stored_key);
 
   const Keyspaces& keyspaces_;
-  std::unordered_map<std::uint64_t, std::uint32_t> waits_for_;  // how many do
-  std::vector<std::uint64_t> written_;                          // each once in a row
-  // Listed when asked: a transaction may flush thousands of times while thousands are awaited.
+  std::unordered_map<std::uint64_t, std::uint32_t> waits_for_;  // number of waiters
+  std::vector<std::uint64_t> written_;                          // without consecutive duplicates
+  // Expanded lazily: a transaction may flush thousands of times while thousands of keys are
+  // awaited.
   bool all_written_ = false;
 };
 

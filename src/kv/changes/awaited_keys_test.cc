@@ -1,4 +1,4 @@
-// Whoever waits for a key is told of every way to write it, and of no other key.
+// Tests that a waiter is notified of every kind of write to its key, and of no other key.
 #include "codec/types/collection.h"
 #include "kv/test_world.h"
 
@@ -22,7 +22,7 @@ std::string item(base::ByteView value) {
 
 class Awaited : public ::testing::Test {
  protected:
-  // What the listener was told since the last call.
+  // The notifications since the last call.
   Keys told() { return std::exchange(replica_.told.awaited, {}); }
   std::string push(base::ByteView key) {
     return replica_.run(op(OpCode::list_push, key, item("x")));
@@ -77,7 +77,7 @@ TEST_F(Awaited, AKeyIsAwaitedInItsKeyspaceWhoseKeysWereSwapped) {
   Operation swap = op(OpCode::swap_keyspaces);
   swap.keyspace2 = model::KeyspaceId(2);
   replica_.run(swap);
-  EXPECT_EQ(told(), Keys{number});  // it may be another key now
+  EXPECT_EQ(told(), Keys{number});  // the key may have a different value now
   push("k");
   EXPECT_EQ(told(), Keys{number});
 }

@@ -23,7 +23,7 @@ struct Row {
   EventName event;
 };
 
-// Whatever the flags say.
+// Events that do not depend on the operation's flags.
 constexpr Row kRows[] = {
     {OpCode::set, {EventKind::string, "set"}},
     {OpCode::set_for, {EventKind::string, "set"}},
@@ -70,7 +70,7 @@ std::string_view name_of_combined(const Operation& operation, std::string_view b
   return has_flag(operation, codec::kCombineDifference) ? by_difference : by_common;
 }
 
-// ZREMRANGEBY*, which only count, and ZPOPMIN and ZPOPMAX.
+// ZREMRANGEBY* return only a count; ZPOPMIN and ZPOPMAX return the members.
 std::string_view name_of_range(const Operation& operation) {
   if (has_flag(operation, codec::kElementNames)) {
     return has_flag(operation, codec::kSortedReverse) ? "zpopmax" : "zpopmin";
@@ -146,7 +146,7 @@ EventName by_code(const Operation& operation) {
   return row != std::end(kRows) ? row->event : by_flags(operation);
 }
 
-// Without a value it is the side of the source.
+// A put_value without a value is the source side of the operation.
 EventName of_put_value(const Operation& put) {
   const OpCode whole = parent_op_code(put);
   const bool is_source = put.value.empty();

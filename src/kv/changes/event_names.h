@@ -1,4 +1,4 @@
-// What Redis calls the changes that an operation makes.
+// Maps operations to the event names of Redis' keyspace notifications.
 //
 // Constant data; threads: any.
 #pragma once
@@ -13,13 +13,14 @@ namespace ostraka::kv {
 struct EventName {
   EventKind kind = EventKind::generic;
   std::string_view name;  // empty: no event
-  // When nothing is left of the key there is another event for that, behind this one.
+  // If the operation leaves the key empty, a separate event for the key's removal follows.
   bool is_removal_event = false;
 };
 
-// Of the key that an operation changes; not of those that move something from one key to another.
+// The event for the key that the operation changes. Does not cover operations that move data
+// between keys.
 [[nodiscard]] EventName event_name(const codec::Operation& operation);
-// Of a put_value: the operation with several keys that it is a part of. Else its own.
+// For put_value, the multi-key operation that it is part of; otherwise the operation's own code.
 [[nodiscard]] codec::OpCode parent_op_code(const codec::Operation& operation);
 
 }  // namespace ostraka::kv

@@ -20,7 +20,7 @@ constexpr std::string_view kRemoved = "del";
 constexpr std::string_view kExpired = "expired";
 constexpr std::string_view kCreated = "new";
 
-// What is there is replaced as if it had been removed first.
+// These operations replace an existing key as if it had been removed first.
 bool recreates_key(const Operation& operation) {
   const OpCode code = parent_op_code(operation);
   return code == OpCode::rename || code == OpCode::copy;
@@ -125,7 +125,7 @@ void KeyChanges::emit_events(const Operation& operation) {
     if (touched.before == Before::emptied) {
       add_event(keyspace, key_of(touched), EventKind::generic, kRemoved);
     }
-    // Of RESTORE Redis tells that the key is new, of what SORT and GEOSEARCH store it does not.
+    // Redis reports "new" when RESTORE replaces a key, but not when SORT or GEOSEARCHSTORE does.
     const codec::WriteReason reason = codec::write_reason_of(operation);
     const bool replaces = has_cleared_ && reason != codec::WriteReason::itself &&
                           reason != codec::WriteReason::restore;
@@ -143,7 +143,7 @@ void KeyChanges::emit_events(const Operation& operation) {
   }
 }
 
-// What has become of their deadlines.
+// Emits the events for changed field expiries.
 void KeyChanges::emit_field_events(const Operation& operation) {
   if ((operation.flags & codec::kFieldSetsExpiry) != 0) {
     add_event(operation.keyspace, operation.key, EventKind::hash,
@@ -153,7 +153,7 @@ void KeyChanges::emit_field_events(const Operation& operation) {
   }
 }
 
-// Something goes from one key to another.
+// For operations that move data from one key to another.
 void KeyChanges::emit_two_key_events(const Operation& operation) {
   const model::KeyspaceId from = operation.keyspace;
   const model::KeyspaceId to = operation.keyspace2.is_none() ? from : operation.keyspace2;
@@ -192,7 +192,7 @@ void KeyChanges::emit_key_event(const Operation& operation, const Touched& touch
   const model::KeyspaceId keyspace = keyspace_of(touched);
   const base::ByteView key = key_of(touched);
   if (operation.code == OpCode::remove_expired) {
-    return;  // told above
+    return;  // already reported
   }
   const EventName event = event_name(operation);
   const bool sets = operation.code == OpCode::set || operation.code == OpCode::set_for;
@@ -213,7 +213,7 @@ void KeyChanges::emit_key_event(const Operation& operation, const Touched& touch
       codec::write_reason_of(operation) == codec::WriteReason::part_of_another) {
     return;
   }
-  if (sets) {  // for a time that has passed
+  if (sets) {  // with an expiry in the past
     add_event(keyspace, key, EventKind::expired, kExpired);
   } else {
     add_event(keyspace, key, EventKind::generic, kRemoved);

@@ -1,8 +1,8 @@
-// What apply does to keys, for a KeyWatcher: noted where every write of a key passes, named by the
-// operation that wrote, told together.
+// Collects key changes and keyspace notifications during apply, and delivers them to the KeyWatcher
+// in batches. Every write notes its key here; the writing operation determines the event name.
 //
-// Costs a comparison for each write while nobody wants to know. Not part of the state. Threads: the
-// shard's reactor.
+// Without a subscriber, the cost is one comparison per write. Not replicated. Threads: the shard's
+// reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -23,39 +23,39 @@ namespace ostraka::kv {
 
 class KeyChanges {
  public:
-  // What a key was before it was written, as far as that is known. Emptied: a hash all of whose
-  // fields had expired.
+  // The key's state before the write, as far as it is known. `emptied`: a hash whose fields had all
+  // expired.
   enum class Before : std::uint8_t { absent, expired, emptied, live };
 
-  // All of them outlive it; the watcher may be null.
+  // All arguments outlive this object; `watcher` may be null.
   KeyChanges(model::ShardId shard, KeyWatcher* watcher, const Keyspaces& keyspaces,
              const Extent& extent)
       : shard_(shard), watcher_(watcher), keyspaces_(keyspaces), extent_(extent) {}
 
-  // Only between these two anything is noted: trials and maintenance concern nobody.
+  // Changes are recorded only between begin() and end(), which excludes dry runs and maintenance.
   void begin();
   void end() { is_on_ = false; }
   bool exchange_on(bool is_on) { return std::exchange(is_on_, is_on); }
   [[nodiscard]] bool is_on() const { return is_on_; }
-  // Whether a key that is overwritten unseen has to be looked at for its event.
+  // Whether the watcher subscribes to this event class. A blind write may then have to read its
+  // key.
   [[nodiscard]] bool wants(EventKind kind) const {
     return (subscription_.events & static_cast<std::uint16_t>(kind)) != 0;
   }
 
-  // A command in the entry of this version begins.
+  // Begins a command of the entry with this version.
   void begin_command(std::span<const codec::Operation> operations, std::uint64_t version,
                      bool is_of_script);
-  // Of a key as it is stored.
   void note(base::ByteView stored_key, Before before, bool is_there);
-  // The operation has removed entries of the stream to which it has added one.
+  // The operation trimmed the stream to which it appended.
   void note_trimmed(bool trimmed) { trimmed_ = trimmed; }
-  // It has removed fields that had expired; or some to which it gave a deadline that has passed.
+  // The operation removed expired fields, or gave fields an expiry in the past.
   void note_expired_fields() { expired_fields_ = is_on_; }
   void note_elapsed_expiry() { has_elapsed_expiry_ = is_on_; }
   void end_operation(const codec::Operation& operation);
   void note_all() { all_changed_ = all_changed_ || is_on_; }
-  // The state is what the engine holds: what is applied again is not told again, and a snapshot may
-  // have changed everything.
+  // The state was reloaded from the engine. Replayed entries are not reported again, and a snapshot
+  // may have changed every key.
   void reload();
 
   [[nodiscard]] bool has_any() const { return all_changed_ || !notifications_.empty(); }
@@ -72,7 +72,7 @@ class KeyChanges {
     std::string key;
     std::int64_t writer = 0;
     EventKind kind = EventKind::generic;
-    std::string_view name = {};  // none: a change
+    std::string_view name = {};  // empty for a change without an event
   };
 
   void add_event(model::KeyspaceId keyspace, base::ByteView key, EventKind kind,
@@ -83,7 +83,7 @@ class KeyChanges {
   void emit_key_event(const codec::Operation& operation, const Touched& touched);
   [[nodiscard]] model::KeyspaceId keyspace_of(const Touched& touched) const;
   [[nodiscard]] base::ByteView key_of(const Touched& touched) const;
-  // Null: the operation has not changed it.
+  // Null if the operation has not changed the key.
   [[nodiscard]] const Touched* find(model::KeyspaceId keyspace, base::ByteView key) const;
 
   const model::ShardId shard_;
@@ -95,14 +95,14 @@ class KeyChanges {
   bool all_changed_ = false;
   bool trimmed_ = false;
   bool expired_fields_ = false;
-  bool has_cleared_ = false;  // the last operation removed a key for the next one to fill
+  bool has_cleared_ = false;  // the previous operation removed a key for the next to fill
   bool has_elapsed_expiry_ = false;
-  bool is_repeated_ = false;  // the command was told before
+  bool is_repeated_ = false;  // the command is a replay and was already reported
   std::uint64_t version_ = 0;
   std::uint64_t repeated_until_ = 0;
   std::int64_t writer_ = 0;
-  std::vector<Touched> touched_;             // by the operation, each key once
-  std::vector<Notification> notifications_;  // not yet
+  std::vector<Touched> touched_;             // by the current operation, each key once
+  std::vector<Notification> notifications_;  // not yet delivered
 };
 
 }  // namespace ostraka::kv

@@ -1,4 +1,4 @@
-// Whoever wants to know is told which keys apply has changed, and what Redis calls it.
+// Tests the key changes and Redis event names that a KeyWatcher receives.
 #include "codec/command/write_reason.h"
 #include "codec/types/collection.h"
 #include "codec/types/field_expiry.h"

@@ -25,7 +25,7 @@ codec::Operation with_absolute_expiry(const ShardState& state, const codec::Oper
   return absolute;
 }
 
-// Zero is a time like others here, and has passed: stored deadlines are never zero.
+// Here 0 is a time in the past, not "no expiry", so it must never be stored as an expiry.
 void set_key_expiry(LiveKeys& keys, Slot& slot, std::int64_t expiry_ms, model::LogIndex index) {
   if (expiry_ms == 0 || keys.state().expired(expiry_ms)) {
     keys.remove(slot);

@@ -9,7 +9,7 @@
 
 namespace ostraka::kv {
 
-// Whether the conditions kExpireIf* hold for a key or a field; without a deadline `old_ms` is 0.
+// Whether the kExpireIf* conditions hold for a key or field. `old_ms` is 0 if it has no expiry.
 [[nodiscard]] bool may_change_expiry(std::uint32_t flags, std::int64_t old_ms, std::int64_t new_ms);
 
 // The operation with op code `code` and its TTL converted to an absolute time, counted from the

@@ -32,7 +32,7 @@ base::Result<bool> KeyOperations::may_expire(model::KeyspaceId keyspace, base::B
   return present && lifetime_of(live).due_ms != 0;
 }
 
-// A key that has expired has its version until it is removed.
+// An expired key keeps its version until it is removed.
 base::Result<std::int64_t> KeyOperations::read_version_of(const Operation& operation) {
   LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
@@ -40,8 +40,9 @@ base::Result<std::int64_t> KeyOperations::read_version_of(const Operation& opera
     const std::uint64_t removal = state_.last_removal(keys_.selected_hash());
     return -static_cast<std::int64_t>(std::max(live.version, removal));
   }
-  // An entry has one version, and may write at several moments. What lies between them gets one
-  // that the key will never have: its guard must not take the later value for the one it saw.
+  // An entry has one version but may write at several timestamps. A value that the same entry later
+  // replaced gets an impossible version, so that a read-set check cannot mistake the later value
+  // for the one that was read.
   if (state_.is_changed_later) {
     const std::uint64_t written =
         std::max(live.version, state_.keyspaces.swapped_at(operation.keyspace));
@@ -54,7 +55,6 @@ base::Result<std::int64_t> KeyOperations::read_version_of(const Operation& opera
   return static_cast<std::int64_t>(version);
 }
 
-// What one key tells about itself.
 base::Status KeyOperations::look_up(const Operation& operation, Writer& out) {
   LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
@@ -71,7 +71,7 @@ base::Status KeyOperations::look_up(const Operation& operation, Writer& out) {
   return {};
 }
 
-// An error of the command itself, which is told only where the key would have been looked at.
+// Reports an error in the command's arguments that Redis detects only after looking up the key.
 base::Status KeyOperations::refuse(const Operation& operation, Writer& out) {
   LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
@@ -127,7 +127,7 @@ void KeyOperations::flush_keyspace(const Operation& operation, Writer& out) {
     state_.keyspaces.flush(state_.shard, operation.keyspace, *state_.buffer.batch);
   }
   state_.note_removals();
-  state_.awaited.note_all();  // consumers of its streams wait in vain
+  state_.awaited.note_all();  // wakes consumers that are blocked on the flushed streams
   state_.changes.note_all();
   out.ok();
 }
@@ -146,7 +146,7 @@ void KeyOperations::swap_keyspaces(const Operation& operation, model::LogIndex i
 
 base::Status KeyOperations::remove_expired(const Operation& operation, model::LogIndex index,
                                            Writer& out) {
-  // What is staged will be done at the time when it was tried, and the key may have lived then.
+  // A write intent is applied at the log time of its prepare step, when the key may have been live.
   if (state_.locks.is_prepared(operation.key)) {
     out.integer(0);
     return {};

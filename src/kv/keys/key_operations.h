@@ -22,7 +22,7 @@ class KeyOperations {
 
   explicit KeyOperations(LiveKeys& keys) : state_(keys.state()), keys_(keys), fields_(keys) {}
 
-  // For the op codes exists, deadline and key_version.
+  // For the op codes exists, expiry_of and key_version.
   [[nodiscard]] base::Status look_up(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status refuse(const Operation& operation, Writer& out);
   // The version that WATCH and read-set checks see; 0 if the key is absent.

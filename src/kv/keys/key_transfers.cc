@@ -47,7 +47,7 @@ base::Status KeyTransfers::rename(const Operation& operation, model::LogIndex in
     return {};
   }
   keys_.release(*to);
-  to->type = std::exchange(from->type, 0);  // what has moved is not released
+  to->type = std::exchange(from->type, 0);  // the moved value must not be released
   to->value = std::move(value);
   keys_.written(*to, index, from->expiry_ms);
   keys_.remove(*from);
@@ -93,9 +93,9 @@ base::Status KeyTransfers::copy(const Operation& operation, model::LogIndex inde
   return {};
 }
 
-// Rows stay where they are, and say whose they are now: so renaming takes no longer than of a small
-// value. Where rows and key could be parted by a cut they are copied. `value` and the answer are as
-// of copy_value().
+// Leaves the rows in place and records their new owner, so a rename takes constant time. The rows
+// are copied if a split could separate them from the key. `value` and the result are as in
+// copy_value().
 base::Result<bool> KeyTransfers::move_value(const Operation& operation, Slot& from, const Slot& to,
                                             std::string& value) {
   if (from.type == 0 || !is_row_encoded(from.value)) {
@@ -124,7 +124,8 @@ base::Result<bool> KeyTransfers::move_value(const Operation& operation, Slot& fr
   return true;
 }
 
-// `value` is what a record of the key `to` has to say. False: more than one entry may write.
+// Sets `value` to the record value for the key `to`. Returns false if the copy exceeds what one
+// entry may write.
 base::Result<bool> KeyTransfers::copy_value(const Slot& from, const Slot& to, std::string& value) {
   if (from.type == 0 || !is_row_encoded(from.value)) {
     value = from.value;
@@ -137,7 +138,7 @@ base::Result<bool> KeyTransfers::copy_value(const Slot& from, const Slot& to, st
   std::string first;
   append_rows_of(first, from.key, root);
   const std::size_t skipped = first.size();
-  first.push_back(static_cast<char>(Part::members));  // behind the owner's row
+  first.push_back(static_cast<char>(Part::members));  // skips the owner row
   std::string last = first;
   last.back() = '\xff';
   root.origin_position = position_of(to);
@@ -147,7 +148,7 @@ base::Result<bool> KeyTransfers::copy_value(const Slot& from, const Slot& to, st
   append_rows_of(rows, to.key, root);
   state_.buffer.elements.fence(rows);
   std::vector<std::pair<std::string, std::string>> piece;
-  do {  // piece by piece, since writing ends a walk
+  do {  // in chunks, because a write invalidates the iterator
     constexpr std::size_t kChunkRows = 1024;
     piece.clear();
     const auto iter =

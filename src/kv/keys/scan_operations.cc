@@ -12,7 +12,7 @@
 namespace ostraka::kv {
 namespace {
 
-// The smallest position that does not begin with `prefix`; empty when there is none.
+// The exclusive upper bound of the positions that begin with `prefix`; empty if there is none.
 std::string prefix_end(base::ByteView prefix) {
   std::string end(prefix);
   while (!end.empty() && static_cast<unsigned char>(end.back()) == 0xff) {
@@ -35,7 +35,7 @@ bool is_wanted(const codec::Operation& iter, base::ByteView key, const LiveRecor
          (iter.value.empty() || base::glob_matches(iter.value, key));
 }
 
-// Releases the engine's iterator when a walk ends.
+// Releases the engine's iterator at the end of a scan.
 class Scan {
  public:
   explicit Scan(Cursor& cursor) : cursor_(cursor) {}
@@ -47,7 +47,7 @@ class Scan {
   Cursor& cursor_;
 };
 
-// Ends a step of a walk that has taken its time. At least a few keys are examined in each.
+// The time budget of a scan step. Every step examines at least a few keys.
 class StepTime {
  public:
   StepTime(const std::function<base::Instant()>& now, bool counts)
@@ -65,21 +65,21 @@ class StepTime {
   static constexpr base::Duration kStepMax = base::Duration::milliseconds(2);
   static constexpr std::size_t kKeysPerTimeCheck = 8;
 
-  const std::function<base::Instant()>* now_;  // null: there is no end
+  const std::function<base::Instant()>* now_;  // null: no time limit
   base::Instant end_;
 };
 
 }  // namespace
 
-// Who asks for more keys than a step may examine takes no part of the answer: KEYS in a
-// transaction.
+// A request for more keys than one step may examine (KEYS in a transaction) cannot use a partial
+// result, so it is not timed.
 bool ScanOperations::is_timed(const Operation& operation, std::size_t keys_max) const {
   return state_.is_reading() && operation.number > 0 &&
          static_cast<std::size_t>(operation.number) <= keys_max;
 }
 
-// An upwards walk goes on at the first key that was not examined; a downwards walk below the last
-// one that was.
+// A forward scan resumes at the first unexamined key; a reverse scan resumes below the last
+// examined key.
 base::Status ScanOperations::scan(const Operation& operation, Writer& out) {
   const Scan iter(cursor_);
   const bool forward = operation.code == codec::OpCode::scan;
@@ -130,8 +130,8 @@ base::Status ScanOperations::scan(const Operation& operation, Writer& out) {
   return {};
 }
 
-// The range was one step of a walk. One that has doubled since has changed, by all odds, and must
-// not hold up the log.
+// The range was covered by one scan step. If it has doubled since, it has almost certainly changed,
+// and the check stops rather than block the log.
 base::Result<bool> ScanOperations::has_keys(const Operation& check) {
   const Scan iter(cursor_);
   cursor_.seek_forward(check.keyspace, check.key, check.key2, Cursor::TombstoneRuns::passed);
@@ -177,15 +177,16 @@ base::Result<std::size_t> ScanOperations::count_keys(model::KeyspaceId keyspace,
   return limits.keys;
 }
 
-// A step of a walk names how many keys it may examine, and is bounded in bytes as well. Without a
-// number, in transactions, the result depends on the keys alone: every replica has the same.
+// A scan step passes a key limit and is also limited in bytes. Without a limit, as in transactions,
+// the result depends only on the keys and is the same on every replica.
 base::Status ScanOperations::count(const Operation& operation, Writer& out) {
   CountLimits limits;
   if (operation.number > 0) {
     limits = {.keys = std::min(static_cast<std::size_t>(operation.number), kCountKeysMax),
               .bytes = kScanBytesMax};
   }
-  // Of whole keyspaces the first release counted all, and an entry means the same for ever.
+  // The first release ignored the upper bound in unsharded keyspaces, and the meaning of a log
+  // entry must never change.
   const base::ByteView end =
       state_.meta.extent.bounds().has_value() ? operation.key2 : base::ByteView();
   limits.end = end;
@@ -209,9 +210,9 @@ base::Status ScanOperations::count(const Operation& operation, Writer& out) {
   return {};
 }
 
-// Goes down the tree of common prefixes and draws the next byte between the smallest and the
-// largest one there is, so that keys like user:1, user:2, … are drawn about evenly. Depends on the
-// keys and the number only.
+// Descends the trie of common prefixes and draws each next byte between the smallest and largest
+// byte present, so keys like user:1, user:2, … are drawn about evenly. Depends only on the keys and
+// the seed.
 base::Status ScanOperations::random_descent(model::KeyspaceId keyspace, std::uint64_t seed,
                                             std::string& key) {
   constexpr int kLevelsMax = 32;
@@ -250,7 +251,8 @@ base::Status ScanOperations::random_descent(model::KeyspaceId keyspace, std::uin
   return {};
 }
 
-// From position `key` on, for a bounded number of steps. `key` gets that of the one that was found.
+// Searches a bounded number of keys from position `key` on, and sets `key` to the position of the
+// first live key.
 base::Result<bool> ScanOperations::first_live(model::KeyspaceId keyspace, std::string& key) {
   cursor_.seek_forward(keyspace, key, {});
   for (std::size_t i = 0; i < kRandomStepsMax && cursor_.valid(); ++i) {

@@ -21,8 +21,8 @@ namespace ostraka::kv {
 struct CountLimits {
   std::size_t keys = kCountKeysMax;
   std::size_t bytes = std::numeric_limits<std::size_t>::max();  // of keys and values
-  base::ByteView end = {};  // position, exclusive; empty: to the last one
-  bool timed = true;        // ends when it has taken its time, too
+  base::ByteView end = {};  // exclusive position; empty: unbounded
+  bool timed = true;        // also stop when the time budget is used up
 };
 
 class ScanOperations {

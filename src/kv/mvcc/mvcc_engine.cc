@@ -1,5 +1,6 @@
-// The present is always looked at before the former rows. A batch may arrive in between: then its
-// former rows say what was seen anyway. The other way round its writes would be seen without them.
+// Current data is always read before old versions. If a batch arrives in between, its old versions
+// restore what was already read. In the opposite order, the batch's writes would be seen without
+// their old versions.
 #include "kv/mvcc/mvcc_engine.h"
 
 #include "kv/mvcc/version_key.h"
@@ -126,7 +127,7 @@ class MvccRowIterator final : public port::EngineIterator {
     }
   }
 
-  // Leaves the former rows of key_. True: one of them says what was there, and is in value_.
+  // Moves past the old versions of key_. Returns true if one of them applies; it is then in value_.
   bool take_old_version() {
     const std::string version_prefix = old_version_prefix(kind_, key_);
     const auto is_at = [&] {
@@ -146,7 +147,7 @@ class MvccRowIterator final : public port::EngineIterator {
         version_prefix_->prev();
       }
     } else if (is_found) {
-      version_prefix_->next();  // most have one, and a step costs less than a search
+      version_prefix_->next();  // most keys have one old version, and a step is cheaper than a seek
       if (is_at()) {
         version_prefix_->seek(old_versions_end(version_prefix));
       }
@@ -160,7 +161,7 @@ class MvccRowIterator final : public port::EngineIterator {
   std::size_t skips_left_;
   std::unique_ptr<port::EngineIterator> present_;
   std::unique_ptr<port::EngineIterator> version_prefix_;
-  std::optional<std::string> changed_;  // the key at whose former rows version_prefix_ stands
+  std::optional<std::string> changed_;  // the key whose old versions version_prefix_ is on
   bool forward_ = true;
   At at_ = At::nothing;
   std::string key_;

@@ -1,7 +1,8 @@
-// Records and rows of collections as they were at a moment: former rows over those of the engine.
-// It has no other families. A walk stays within one generation of one keyspace.
+// A read-only engine that shows records and collection rows as of an MVCC timestamp, by overlaying
+// old versions on the current data. It has no other families. An iterator must stay within one
+// generation of one keyspace.
 //
-// Threads: the engine's reactor. Goes before the engine.
+// Threads: the engine's reactor. Must not outlive the engine.
 #pragma once
 
 #include "codec/txn/mvcc.h"
@@ -15,8 +16,8 @@ namespace ostraka::kv {
 
 class MvccEngine final : public ReadOnlyEngine {
  public:
-  // A walk that shows no gaps fails with too_large when it has passed `skipped_max` rows that came
-  // later.
+  // An iterator that does not show gaps fails with too_large after skipping `skipped_max` rows that
+  // were created after the timestamp.
   MvccEngine(port::Engine& engine, std::size_t skipped_max)
       : ReadOnlyEngine(engine), skipped_max_(skipped_max) {}
 

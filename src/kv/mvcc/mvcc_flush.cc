@@ -9,7 +9,7 @@
 namespace ostraka::kv {
 namespace {
 
-// Two milliseconds or so: all shards of a node may be at it together.
+// About 2 ms per step, because all shards of a node may be copying at the same time.
 constexpr std::size_t kFlushCopiedBytes = std::size_t{512} << 10;
 
 }  // namespace
@@ -28,7 +28,8 @@ codec::Timestamp MvccFlush::flush_timestamp_in(codec::EntryReader commands) cons
   return 0;
 }
 
-// Should the entry not do it, being sent out of turn, a later one will, at the same moment.
+// If this entry does not flush because it is out of sequence, a later entry flushes at the same
+// timestamp.
 base::Result<bool> MvccFlush::step(codec::EntryReader commands, model::LogIndex index) {
   const codec::Timestamp timestamp = flush_timestamp_in(commands);
   if (timestamp <= codec::kUnorderedTimestamp || !state_.meta.extent.bounds().has_value()) {

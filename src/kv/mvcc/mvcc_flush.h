@@ -1,6 +1,6 @@
-// A shard that is a piece of a keyspace is emptied by removing a range, which leaves no former
-// rows. Where the past is kept, they are written before the entry that does it, some at a time:
-// the shard is sealed, so nothing changes meanwhile.
+// Saves old versions before a shard with bounds is flushed. The flush is a range deletion, which
+// writes none. If the shard retains history, its records are therefore copied incrementally before
+// the flushing entry is applied. The shard lock keeps them from changing meanwhile.
 //
 // Threads: the shard's reactor.
 #pragma once
@@ -19,17 +19,17 @@ class MvccFlush {
  public:
   explicit MvccFlush(ShardState& state) : state_(state) {}
 
-  // Before the commands of the entry at `index` of a shard that is sealed. False: there is more to
-  // do. Errors: those of the engine.
+  // Call before executing the commands of the entry at `index` in a locked shard. Returns false if
+  // more steps are needed. Errors: those of the engine.
   [[nodiscard]] base::Result<bool> step(codec::EntryReader commands, model::LogIndex index);
   void reset() { index_ = {}; }
 
  private:
-  // Of the flush that the entry releases; 0: there is none.
+  // The timestamp of the flush that the entry commits; 0 if there is none.
   [[nodiscard]] codec::Timestamp flush_timestamp_in(codec::EntryReader commands) const;
 
   ShardState& state_;
-  model::LogIndex index_;  // for which it is under way
+  model::LogIndex index_;  // the entry for which the copy is in progress
   std::string from_;
 };
 

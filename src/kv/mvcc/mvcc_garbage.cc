@@ -9,10 +9,10 @@
 namespace ostraka::kv {
 namespace {
 
-// Less than a millisecond; a search costs as much as some steps.
+// Under 1 ms per step. A seek costs as much as several iterator steps.
 constexpr std::size_t kOldVersionsPerStep = 1024;
 constexpr std::size_t kStepsOfSearch = 4;
-// Of one key, that are removed one by one. One removal of a range costs later reads more.
+// Up to this many versions of a key get point deletions; a range deletion slows later reads more.
 constexpr std::size_t kOldVersionPointDeletesMax = 256;
 constexpr codec::Timestamp kGcPassesPerWindow = 4;
 constexpr codec::Timestamp kGcIntervalMin = 5000 * codec::kTimestampsPerMs;
@@ -42,7 +42,7 @@ base::Result<bool> MvccGarbageCollector::collect(port::WriteBatch& batch) {
   }
   if (!from_.has_value()) {
     if (!state_.mvcc.is_retained() &&
-        state_.buffer.old_versions.is_unwritten(state_.mvcc.now())) {  // the last ones
+        state_.buffer.old_versions.is_unwritten(state_.mvcc.now())) {  // the final old versions
       may_have_rows_ = true;
       OSTRAKA_TRY(state_.write());
       state_.buffer.old_versions.note_written();
@@ -63,7 +63,7 @@ base::Result<bool> MvccGarbageCollector::collect(port::WriteBatch& batch) {
       const std::string prefix(it->key().substr(0, versioned::kKeyPrefixBytes));
       if (const std::string first = prefix + static_cast<char>(OldVersionKind::record);
           it->key() < first) {
-        it->seek(first);  // past the elements of a whole keyspace
+        it->seek(first);  // skips the elements of an unsharded keyspace
       } else if (state_.mvcc.is_retained()) {
         OSTRAKA_TRY(remove_old(*it, batch));
       } else {
@@ -89,8 +89,8 @@ void MvccGarbageCollector::remove_all(port::EngineIterator& iter, base::ByteView
   spent_ += kStepsOfSearch;
 }
 
-// By what was kept when the look began. After a crash the log is applied up to there again before
-// anybody reads.
+// Uses the threshold from the start of the pass. After a crash, the log is replayed up to that
+// point before any read is served.
 base::Status MvccGarbageCollector::remove_old(port::EngineIterator& iter, port::WriteBatch& batch) {
   OSTRAKA_ASSIGN(const OldVersionKey first, decode_old_version_key(iter.key()));
   const std::string version_prefix(first.version_prefix);

@@ -1,7 +1,8 @@
-// Removes former rows that nobody can read any more, in small steps.
+// MVCC garbage collection: incrementally deletes old versions that can no longer be read.
 //
-// They are in the order of keys, so all are looked through: each time that a quarter of them may
-// have become useless. Each replica does it when it likes. Threads: the shard's reactor.
+// Old versions are ordered by key, not by time, so a pass scans all of them. A pass starts whenever
+// a quarter of them may have become garbage. Each replica collects on its own schedule. Threads:
+// the shard's reactor.
 #pragma once
 
 #include "base/result.h"
@@ -20,19 +21,19 @@ class MvccGarbageCollector {
   explicit MvccGarbageCollector(ShardState& state) : state_(state) {}
 
   void reset();
-  // One step, if any is due; the removals go into `batch`. True when there is more. Errors:
-  // io_error, corruption, busy.
+  // Runs one step if due and adds its deletions to `batch`. Returns true if more work remains.
+  // Errors: io_error, corruption, busy.
   [[nodiscard]] base::Result<bool> collect(port::WriteBatch& batch);
 
  private:
   [[nodiscard]] bool is_due();
-  // Both move the walk on, and count that against the budget.
+  // Both advance the iterator and charge the step's budget.
   void remove_all(port::EngineIterator& iter, base::ByteView upper, port::WriteBatch& batch);
   [[nodiscard]] base::Status remove_old(port::EngineIterator& iter, port::WriteBatch& batch);
 
   ShardState& state_;
-  std::optional<std::string> from_;         // where the look goes on; none: there is none under way
-  codec::Timestamp last_gc_threshold_ = 0;  // what was kept when the last one began
+  std::optional<std::string> from_;         // resume key; none: no pass in progress
+  codec::Timestamp last_gc_threshold_ = 0;  // mvcc.since() when the last pass began
   bool may_have_rows_ = true;
   std::size_t spent_ = 0;  // in this step
 };

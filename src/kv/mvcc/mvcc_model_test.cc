@@ -1,6 +1,6 @@
-// Whatever was read at a time is read as of that time for as long as it is kept: over writes of all
-// types, expiry, flushes, swaps, collection of garbage, crashes, splits and merges, and from the
-// rows that a backup gets.
+// A model test of MVCC: a read as of a retained timestamp returns what a read at that time
+// returned. Covers writes of all types, expiry, flushes, swaps, garbage collection, crashes,
+// splits, merges and the rows exported for backups.
 #include "base/hash.h"
 #include "base/prng.h"
 #include "codec/types/collection.h"
@@ -24,7 +24,7 @@ namespace {
 using codec::DataType;
 using namespace std::string_literals;
 
-// With a common tag a large collection is renamed where it lies.
+// With a shared hash tag, a row-encoded collection is renamed in place.
 const std::array kMvccKeys = {""s, "a"s, "a\0"s, "a\0b"s, "p"s, "{t}1"s, "{t}2"s};
 
 class MvccHistory {
@@ -57,7 +57,7 @@ class MvccHistory {
     }
   }
 
-  // The rows are asked for once; a dump of them as of any time is as a dump of the engine.
+  // Exports the rows once. A dump of them as of any timestamp must equal a dump of the engine.
   void check_rows() {
     const codec::Timestamp timestamp = codec::last_timestamp_of(now_ms_);
     const codec::Timestamp after = codec::last_timestamp_of(now_ms_ - kKeptMs + 1);
@@ -113,7 +113,7 @@ class MvccHistory {
     }
   }
 
-  // Often enough for rows of their own.
+  // Sometimes generates enough items for a row-encoded collection.
   std::string items(bool in_pairs, bool scored = false) {
     std::string list;
     for (std::int64_t n = prng_.below(4) == 0 ? 140 : 3; n > 0; --n) {
@@ -191,7 +191,7 @@ class MvccHistory {
     } else if (kind < 4) {
       merge_into(*first_, 2, *second_, second_id_);
       second_.reset();
-      checkpoint();  // the other one's log is gone
+      checkpoint();  // the other shard's log is gone
     } else if (kind == 4) {
       checkpoint();
     } else if (kind == 5 && second_ == nullptr) {
@@ -219,7 +219,7 @@ class MvccHistory {
     Page page;
     do {
       const bool forward = code == OpCode::scan;
-      // Downwards it goes on below that key.
+      // A reverse scan resumes below that key.
       const bool is_in_first =
           second_ == nullptr ||
           (forward ? page.next < bound() : !page.next.empty() && page.next <= bound());
@@ -285,7 +285,7 @@ class MvccHistory {
 
   std::string dump_of(port::Engine& engine, codec::Timestamp at) {
     each_shard([](Replica& shard) { ASSERT_TRUE(shard.machine().write_out().has_value()); });
-    if (!in_pieces()) {  // of_rows() knows the table of keyspaces by former ones alone
+    if (!in_pieces()) {  // of_rows() learns the keyspace table only from old versions
       first_->run({.code = OpCode::flush_keyspace, .keyspace = model::KeyspaceId(9)});
       EXPECT_TRUE(first_->machine().write_out().has_value());
     }

@@ -39,7 +39,7 @@ void retain_history(ShardState& state, const codec::Operation& operation,
   answer_mvcc_status(state, out);
 }
 
-// The shards of other keyspaces are sealed meanwhile: `expiry_ms` is the latest moment of those.
+// Runs while the shards of the other keyspaces are locked; `expiry_ms` is their latest timestamp.
 void choose_snapshot_timestamp(ShardState& state, const codec::Operation& operation,
                                codec::ResultWriter& out) {
   hold_history(state, operation);
@@ -59,7 +59,8 @@ void perform_mvcc_operation(ShardState& state, const codec::Operation& operation
     answer_mvcc_status(state, out);
     return;
   }
-  // The past has no overlay. And only its router can fix a moment of a keyspace that is cut.
+  // MVCC state has no overlay for dry runs. For a partitioned keyspace, only the router can choose
+  // a snapshot timestamp.
   const bool fixes = operation.code == codec::OpCode::choose_snapshot_timestamp;
   if (state.is_dry_run() || (fixes && state.options.learns_bounds)) {
     out.failure(codec::Failure::bad_arguments);

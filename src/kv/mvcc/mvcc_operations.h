@@ -1,4 +1,4 @@
-// The operations that say how much of a shard's past is kept, and that close moments.
+// The operations that set a shard's MVCC retention and close timestamps.
 //
 // Threads: the shard's reactor.
 #pragma once

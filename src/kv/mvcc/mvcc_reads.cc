@@ -14,7 +14,7 @@
 namespace ostraka::kv {
 namespace {
 
-// Elements that came since, which one walk passes: some tenths of a second.
+// Newer elements that one scan may skip; that takes a few tenths of a second.
 constexpr std::size_t kSkippedRowsMax = 200'000;
 
 bool supports_mvcc_read(const codec::Operation& operation) {
@@ -110,7 +110,8 @@ bool MvccReads::admits(std::span<const codec::Operation> operations,
   return false;
 }
 
-// A transaction has no earlier moment than its stages, so what is staged later is no matter.
+// A commit timestamp is never below the prepare timestamps, so intents prepared later are
+// irrelevant.
 bool MvccReads::is_undecided(const codec::Operation& operation, codec::Timestamp timestamp) const {
   const LockTable& locks = state_.locks;
   if (!locks.has_locks() || codec::has_no_key(operation.code) ||

@@ -1,4 +1,5 @@
-// Read commands that are answered as of a moment, once nothing can change what was there.
+// Executes read commands as of an MVCC timestamp, once that timestamp is closed and no write intent
+// can still commit at or before it.
 //
 // Threads: the shard's reactor.
 #pragma once
@@ -24,22 +25,22 @@ class MvccReads {
   [[nodiscard]] static bool begins(codec::OpCode code) {
     return code == codec::OpCode::as_of || code == codec::OpCode::mvcc_rows;
   }
-  // Answers `first` and all that `rest` has, or gives one failure for all. Errors: as
-  // StateMachine::read(); busy.
+  // Executes `first` and all operations in `rest`, or writes one failure for all of them. Errors:
+  // as StateMachine::read(); busy.
   [[nodiscard]] base::Status read(const codec::Operation& first, codec::CommandReader& rest,
                                   std::string& results);
 
  private:
   struct Reader;
 
-  // False, with the failure in `out`.
+  // If the read is not admitted, writes the failure to `out` and returns false.
   [[nodiscard]] bool admits(std::span<const codec::Operation> operations,
                             codec::ResultWriter& out) const;
   [[nodiscard]] bool is_undecided(const codec::Operation& operation,
                                   codec::Timestamp timestamp) const;
 
   ShardState& state_;
-  std::unique_ptr<Reader> reader_;  // made by the first of them
+  std::unique_ptr<Reader> reader_;  // created by the first read
 };
 
 }  // namespace ostraka::kv

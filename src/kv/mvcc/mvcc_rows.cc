@@ -1,5 +1,5 @@
-// A cursor is the kind of rows, and the key at which they go on. The position only finds the shard:
-// it may be behind the cursor, and moves on when a shard has no more.
+// A cursor consists of the row kind and the resume key. The position only selects the shard: it may
+// be past the cursor, and it advances when a shard has no more rows.
 #include "kv/mvcc/mvcc_rows.h"
 
 #include "kv/mvcc/version_key.h"
@@ -17,7 +17,7 @@ namespace {
 using codec::RowKind;
 using RowInterval = std::pair<std::string, std::string>;
 
-// Clients wait behind each answer: a fraction of a millisecond of the reactor.
+// Clients wait while a page is built, so a page takes a fraction of a millisecond.
 constexpr std::size_t kPageRowsMax = 500;
 constexpr std::size_t kRowPageBytesMax = std::size_t{64} << 10;
 
@@ -31,7 +31,7 @@ RowInterval interval_of(RowKind kind, const model::ShardBounds& bounds) {
   return kind == RowKind::record ? stored_interval(bounds) : element_interval(bounds);
 }
 
-// Of one generation of a whole keyspace.
+// For one generation of an unsharded keyspace.
 RowInterval interval_of(RowKind kind, versioned::KeyPrefix prefix) {
   RowInterval interval;
   versioned::append_prefix(interval.first, prefix);
@@ -83,7 +83,7 @@ class RowPageBuilder {
                : std::optional(RowKind::old_keyspaces);
   }
 
-  // All of these say whether there may be more rows of the kind.
+  // These functions return whether more rows of the current kind may remain.
   base::Result<bool> add_sharded_intervals(const model::ShardBounds& bounds) {
     OSTRAKA_ASSIGN(const bool has_more, add(interval_of(kind_, bounds)));
     if (!has_more) {
@@ -114,7 +114,7 @@ class RowPageBuilder {
     return !from_.empty();
   }
 
-  // A generation may have nothing but former rows.
+  // A generation may consist only of old versions.
   base::Result<std::optional<versioned::KeyPrefix>> next_prefix() const {
     std::optional<versioned::KeyPrefix> first;
     if (from_.size() > versioned::kKeyPrefixBytes) {
@@ -135,7 +135,7 @@ class RowPageBuilder {
     return first;
   }
 
-  // The last one says what the table was at the moment itself.
+  // The last row gives the keyspace table at the timestamp itself.
   base::Result<bool> add_keyspaces() {
     const std::string version_prefix = old_keyspaces_prefix(view_.state.options.keyspace_first);
     OSTRAKA_ASSIGN(const bool has_more, add({old_versions_after(version_prefix, after_),
@@ -197,7 +197,7 @@ class RowPageBuilder {
   std::string from_;
   std::string position_;
   std::string rows_;
-  std::size_t bytes_ = 0;  // that were looked at
+  std::size_t bytes_ = 0;  // bytes examined
 };
 
 }  // namespace

@@ -1,4 +1,4 @@
-// The rows of a shard as they were at a moment, and former ones, a few at a time: for backups.
+// Exports a shard's rows as of a timestamp, and its old versions, page by page for backups.
 //
 // Threads: the shard's reactor.
 #pragma once
@@ -10,7 +10,7 @@
 
 namespace ostraka::kv {
 
-// Answers mvcc_rows; `view` shows its moment. Errors: io_error, corruption.
+// Executes mvcc_rows. `view` must show the operation's timestamp. Errors: io_error, corruption.
 [[nodiscard]] base::Status answer_mvcc_rows(MvccView& view, const codec::Operation& operation,
                                             codec::ResultWriter& out);
 

@@ -9,7 +9,7 @@
 namespace ostraka::kv {
 namespace {
 
-// Beyond, two become one, which keeps more than either asked for.
+// Above this, two holds are merged, which retains more than either requested.
 constexpr std::size_t kHoldsMax = 16;
 
 codec::Timestamp span_of(std::int64_t ms) {
@@ -34,7 +34,7 @@ void MvccState::advance_slow_path() {
 void MvccState::set_since() {
   Timestamp since = 0;
   if (retention_ms_ != 0 || !holds_.empty() || !owned_.empty()) {
-    // By the log time: a moment far ahead, which a wrong clock has brought, must drop nothing.
+    // Uses the log time, so that a far-future timestamp from a wrong clock cannot drop history.
     Timestamp wanted =
         std::min(log_ - span_of(retention_ms_), holds_.empty() ? now_ : holds_.front().from);
     for (const auto& [owner, hold] : owned_) {
@@ -78,7 +78,7 @@ void MvccState::hold(Timestamp from, std::int64_t ms, std::uint64_t owner) {
   set_since();
 }
 
-// One too many counts as nobody's: it cannot be ended before its time.
+// A hold above the limit loses its owner and cannot be released early.
 void MvccState::add_hold(std::uint64_t owner, const RetentionHold& added) {
   if (owner == 0 || owned_.size() >= kHoldsMax) {
     add_hold(added);
@@ -99,7 +99,8 @@ void MvccState::add_hold(const RetentionHold& added) {
   std::erase_if(holds_, [&](const RetentionHold& each) { return covers(added, each); });
   holds_.insert(std::ranges::upper_bound(holds_, added.from, {}, &RetentionHold::from), added);
   if (holds_.size() > kHoldsMax) {
-    // The closest two: else a reader that comes every second would keep one of them for ever.
+    // Merge the closest pair. Otherwise a reader that arrives every second could extend one hold
+    // forever.
     auto closest = holds_.begin();
     for (auto each = holds_.begin(); std::next(each) != holds_.end(); ++each) {
       if (each[1].until - each[0].from < closest[1].until - closest[0].from) {

@@ -1,7 +1,13 @@
-// A shard's hybrid clock, and how much of its past it keeps. Part of the replicated state, so a
-// moment that was read stays closed whoever leads.
+// A shard's hybrid logical clock and its MVCC retention window.
 //
-// docs/design/0018-the-past.md; format: docs/formats/state.md. Threads: the shard's reactor.
+// The clock is the log time in microseconds, or a later timestamp that the shard has reached. It
+// never goes back. A timestamp below the clock is closed: no new write can get it, although an
+// existing write intent may still commit at it. The clock is replicated state, so a timestamp that
+// was read stays closed across leader changes, restarts, splits and merges. Unsafe recovery keeps
+// the clock but drops the history.
+//
+// Old versions are retained for the keyspace's policy and for readers, whose holds expire by log
+// time. Design: docs/design/0018; format: docs/formats/state.md. Threads: the shard's reactor.
 #pragma once
 
 #include "base/result.h"
@@ -23,7 +29,7 @@ class MvccState {
  public:
   using Timestamp = codec::Timestamp;
 
-  // Numbers from commands: sums of two of them must not overflow.
+  // Clamps a value from a command so that the sum of two timestamps cannot overflow.
   [[nodiscard]] static Timestamp bounded(Timestamp timestamp) {
     return std::clamp<Timestamp>(timestamp, 0, kTimestampMax);
   }
@@ -33,7 +39,7 @@ class MvccState {
            codec::kTimestampsPerMs;
   }
 
-  // An entry with this log time is applied.
+  // Called when an entry with this log time is applied.
   void advance(base::WallTime log_time) {
     log_ = timestamp_of(log_time);
     now_ = log_;
@@ -41,35 +47,35 @@ class MvccState {
       advance_slow_path();
     }
   }
-  // Of writes; never falls. Earlier moments are closed, but for what is staged.
+  // The timestamp for writes; monotonic. Earlier timestamps are closed, except for write intents.
   [[nodiscard]] Timestamp now() const { return now_; }
-  // No write has an earlier moment from here on.
+  // Advances the clock, so that no later write gets an earlier timestamp.
   void reach(Timestamp timestamp);
-  // Whether the moment may be reached on the word of somebody else.
+  // Whether a timestamp from another shard or node is close enough to be passed to reach().
   [[nodiscard]] bool is_within_skew(Timestamp timestamp) const;
 
   [[nodiscard]] bool is_retained() const { return since_ != 0; }
-  // The earliest moment that can be read; 0: none.
+  // The earliest readable timestamp; 0 if no history is retained.
   [[nodiscard]] Timestamp since() const { return since_; }
   [[nodiscard]] std::int64_t retention_ms() const { return retention_ms_; }
-  // For how long behind this log time all from now on is kept for readers.
+  // How long after this log time readers' holds will still retain history.
   [[nodiscard]] std::int64_t held_ms(base::WallTime log_time) const;
   void set_retention(std::int64_t ms);
-  // What there still is from `from` on (0: now) stays for so long. A hold with an `owner` takes the
-  // place of that one's last, so 0 ms end it.
+  // Retains the existing history from `from` on (0: now) for `ms`. A hold with an `owner` replaces
+  // that owner's previous hold, so `ms` = 0 releases it.
   void hold(Timestamp from, std::int64_t ms, std::uint64_t owner = 0);
-  // Keys have changed without leaving their former rows: nothing before now can be read.
+  // Keys changed without writing old versions, so earlier timestamps become unreadable.
   void reset_history();
-  // Takes over the clock and the promises of a neighbour whose keys come here.
+  // Merges the clock and the retention of an absorbed neighbour.
   void absorb(const MvccState& other, base::WallTime log_time);
 
   // Errors: io_error, corruption, format_unknown.
   [[nodiscard]] base::Status load(port::Engine& engine, model::ShardId shard,
                                   base::WallTime log_time);
-  // Empty when there is nothing to say.
+  // Empty if there is nothing to store.
   [[nodiscard]] std::string encode() const;
   void emit(port::WriteBatch& batch, model::ShardId shard);
-  // For a shard that goes on with keys of this one.
+  // Stores this state for a shard that inherits keys from this shard.
   void copy_to(port::WriteBatch& batch, model::ShardId shard) const;
   [[nodiscard]] MvccState without_retention() const;
 
@@ -87,12 +93,13 @@ class MvccState {
 
   Timestamp log_ = 0;
   Timestamp now_ = 0;
-  // The last moment that was reached ahead of the log time; 0: none. It waits for the log time:
-  // running along, it would make each step of that, too, and get ahead of all clocks.
+  // The last timestamp reached ahead of the log time; 0: none. The clock stays there until the log
+  // time catches up. If it advanced in parallel, it would add every jump of the log time to its
+  // lead and run ahead of all clocks.
   Timestamp lead_ = 0;
   Timestamp since_ = 0;
   std::int64_t retention_ms_ = 0;
-  std::vector<RetentionHold> holds_;  // both members rise
+  std::vector<RetentionHold> holds_;  // sorted by both `from` and `until`
   std::map<std::uint64_t, RetentionHold> owned_;
   bool is_dirty_ = false;
 };

@@ -1,4 +1,4 @@
-// Moments and what is kept of the past, in one shard or two.
+// Tests of MVCC timestamps and retention, in one or two shards.
 #include "kv/dump.h"
 #include "kv/mvcc/mvcc_world_test.h"
 
@@ -85,7 +85,7 @@ TEST_F(MvccTest, ATimestampIsReadOnlyWhenTheLogHasClosedIt) {
   crash();
   std::unique_ptr<Replica> child;
   split_off(world, *shard, child, 3, "j");
-  child->run(on(OpCode::set, "k", "2"));  // at a log time in front of that moment
+  child->run(on(OpCode::set, "k", "2"));  // at a log time before that timestamp
   EXPECT_EQ(get(ahead, "k", child.get()), "\"1\"");
   close(*child, ahead + 9000);
   merge_into(*shard, 2, *child, 3);
@@ -122,8 +122,8 @@ TEST_F(MvccTest, ATransactionIsSeenFromItsTimestampOnAndAwaitedUntilThatIsKnown)
   EXPECT_EQ(get(prepared + 5000, "k"), "\"new\"");
 }
 
-// Both values have the entry's version. A transaction on a snapshot between them must not write
-// over the second one, which it has not seen.
+// Both values have the entry's version. A transaction whose snapshot lies between them must not
+// overwrite the second value, which it has not seen.
 TEST_F(MvccTest, WhatAnEntryMakesAndReplacesAtALaterTimestampPassesNoGuard) {
   const std::unique_ptr<Replica> origin_position = open_shard(world, 1);
   set_retention(*origin_position, kHourMs);
@@ -163,7 +163,7 @@ TEST_F(MvccTest, WritesBehindATransactionHaveNoEarlierTimestamp) {
   EXPECT_EQ(get(ahead - 1, "k"), "nil");
 }
 
-// As when a clock that was behind is put right, or a leader with a better one comes.
+// This happens when a slow clock is corrected, or a leader with a better clock takes over.
 TEST_F(MvccTest, AStepOfTheLogTimeCarriesNoTimestampAhead) {
   set_retention(*shard, kHourMs);
   close(*shard, now() + (kHourMs * codec::kTimestampsPerMs), codec::kRetainAnySkew);
@@ -184,7 +184,7 @@ TEST_F(MvccTest, ATimestampFarAheadIsNotTakenOver) {
   const codec::Timestamp far = now() + codec::kTimestampSkewMax + 1;
   EXPECT_EQ(close(*shard, far), "!clocks_differ");
   EXPECT_EQ(commit(far, far, codec::kNeedsTimestamp), "!clocks_differ");
-  EXPECT_EQ(commit(far, far), "ok 1 ok");  // nobody keeps a past: it needs no moment
+  EXPECT_EQ(commit(far, far), "ok 1 ok");  // no shard retains history, so no timestamp is needed
   set_retention(*shard, kHourMs);
   EXPECT_EQ(commit(far, far), "!clocks_differ");
   EXPECT_EQ(commit(now(), now() - codec::kTimestampSkewMax - 1), "!clocks_differ");
@@ -206,7 +206,7 @@ TEST_F(MvccTest, ATransactionWithoutATimestampEndsAHistoryThatWasBegunMeanwhile)
 TEST_F(MvccTest, AHoldKeepsItsTimestampForItsTimeAndNoLonger) {
   hold(10'000);
   const codec::Timestamp first = now();
-  // More than a shard keeps apart.
+  // More holds than a shard stores separately.
   for (int i = 0; i < 99; ++i) {
     shard->advance_time(100);
     shard->run(on(OpCode::set, "k", "later"));
@@ -272,7 +272,7 @@ TEST_F(MvccTest, TheKeysOfALargeFlushAreKeptSomeAtATime) {
   world.checkpoint();
   EXPECT_GE(flush_piece(*shard, now()), 3);
   shard->advance_time(1);
-  // A node that starts applies its log in one go.
+  // A restarting node applies its log in one call.
   shard->stop();
   world.crash();
   shard->restart();

@@ -32,7 +32,7 @@ base::Status MvccView::show(const std::optional<model::ShardBounds>& bounds,
                             const Keyspaces& present, codec::Timestamp timestamp) {
   engine.set_timestamp(timestamp);
   if (!state.buffer.check_epoch().has_value()) {
-    OSTRAKA_TRY(state.load());  // of nothing: it takes up the engine's epoch
+    OSTRAKA_TRY(state.load());  // loads nothing, but adopts the engine's epoch
   }
   state.is_changed_later = [this, timestamp](base::ByteView key,
                                              std::uint64_t version) -> base::Result<bool> {

@@ -1,7 +1,7 @@
-// A second, read-only state of a shard, as it was at a moment: the code that reads the present
-// reads that.
+// A second, read-only ShardState that shows the shard as of an MVCC timestamp, so that the ordinary
+// read code can serve historical reads.
 //
-// Threads: the shard's reactor. Goes before the engine.
+// Threads: the shard's reactor. Must not outlive the engine.
 #pragma once
 
 #include "base/result.h"
@@ -15,19 +15,19 @@
 
 namespace ostraka::kv {
 
-// Where the keyspaces were stored at the moment; `present`: where they are. The engine must have
-// all former tables. Errors: io_error, corruption.
+// The keyspace table at `timestamp`; `present` is the current table. Requires that the engine has
+// all old versions of the table. Errors: io_error, corruption.
 [[nodiscard]] base::Result<Keyspaces> keyspaces_at(port::Engine& engine,
                                                    const StateMachineOptions& options,
                                                    const Keyspaces& present,
                                                    codec::Timestamp timestamp);
 
 struct MvccView {
-  // `options` are those of the shard; `skipped_max` as of MvccEngine.
+  // `options` are the shard's options; for `skipped_max`, see MvccEngine.
   MvccView(port::Engine& real, const StateMachineOptions& options, std::size_t skipped_max);
 
-  // Nothing has expired in it until `state.meta.applied.log_time` says so: a moment may be far
-  // ahead of the log time. Errors: as keyspaces_at().
+  // Selects the timestamp. Expiry in the view follows `state.meta.applied.log_time`, because a
+  // timestamp may be far ahead of the log time. Errors: as keyspaces_at().
   [[nodiscard]] base::Status show(const std::optional<model::ShardBounds>& bounds,
                                   const Keyspaces& present, codec::Timestamp timestamp);
 

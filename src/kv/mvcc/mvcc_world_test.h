@@ -1,4 +1,4 @@
-// What tests of the past have in common.
+// Shared helpers of the MVCC tests.
 #pragma once
 
 #include "codec/txn/mvcc.h"
@@ -26,7 +26,7 @@ inline model::ShardBounds all_keys() {
   return {.keyspace = kInPieces, .partition = model::Partition::range, .lower = {}, .upper = {}};
 }
 
-// Of the shard as a whole.
+// Builds a shard-level operation.
 inline Operation about(Replica& shard, OpCode code) {
   const auto& bounds = shard.machine().bounds();
   return {.code = code,
@@ -70,7 +70,7 @@ inline std::string read_as_of(Replica& shard, codec::Timestamp timestamp,
 
 inline void collect_all(Replica& shard) {
   ASSERT_TRUE(shard.machine().write_out().has_value());
-  // Collections without a key are looked for with pauses of so many calls.
+  // The sweep for orphaned collections pauses for up to this many calls.
   for (int calls = 0; shard.machine().collect_garbage(1000) || calls < 1300; ++calls) {
   }
 }
@@ -85,7 +85,7 @@ inline std::size_t rows_in_history(World& world) {
   return rows;
 }
 
-// As the applier is asked by a replica: again while it is busy. Returns how often it was.
+// Retries apply while it is busy, as a replica does. Returns the number of retries.
 inline int run_patiently(Replica& shard, const Operation& operation) {
   shard.append({}, {command({operation})});
   shard.told.is_patient = true;

@@ -1,6 +1,6 @@
-// What engines have in common through which the code that reads a shard reads its past.
+// The base class of engine adapters that show a shard's earlier state. Writes are fatal.
 //
-// Threads: the engine's reactor. Goes before the engine.
+// Threads: the engine's reactor. Must not outlive the engine.
 #pragma once
 
 #include "base/assert.h"

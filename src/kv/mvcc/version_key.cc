@@ -14,10 +14,10 @@ namespace {
 
 using versioned::kKeyPrefixBytes;
 
-constexpr std::size_t kOldVersionEndBytes = 2;     // of a terminated key
-constexpr std::size_t kOldVersionOrderBytes = 20;  // moment, version, count
+constexpr std::size_t kOldVersionEndBytes = 2;     // the key's terminator
+constexpr std::size_t kOldVersionOrderBytes = 20;  // timestamp, version, count
 
-// What keys of this kind have in common within one generation.
+// The length of the prefix that keys of this kind share within one generation.
 std::size_t head_bytes(OldVersionKind kind) {
   return kKeyPrefixBytes + (kind == OldVersionKind::element ? 1 : 0);
 }
@@ -71,7 +71,7 @@ std::string old_versions_end(base::ByteView version_prefix) {
   return std::string(version_prefix) + '\xff';
 }
 
-// Without its end a terminated key is what those that follow begin with, or are behind.
+// Without its terminator, an encoded key is a lower bound for itself and all greater keys.
 std::pair<std::string, std::string> old_version_interval(OldVersionKind kind, base::ByteView lower,
                                                          base::ByteView upper) {
   const auto bound = [kind](base::ByteView key) {

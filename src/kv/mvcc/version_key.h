@@ -1,6 +1,8 @@
-// Keys of former rows: what a record, a row of a collection, or the table of keyspaces was before a
-// write. They lie in the family `history`, in the order of what they stand for and then of their
-// moments, so that the first one behind a moment says what was there at it.
+// The encoding of MVCC old versions. An old version is an undo record: it holds what a record, a
+// collection row or the keyspace table contained before a write. Old versions are stored in the
+// family `history`, ordered by key and then by the write's timestamp. The first old version after a
+// timestamp therefore gives the value at that timestamp; if there is none, the current value
+// applies.
 //
 // Format: docs/formats/state.md. Threads: pure functions.
 #pragma once
@@ -22,25 +24,26 @@ namespace ostraka::kv {
 
 inline constexpr port::Family kOldVersionFamily = port::Family::history;
 
-// Behind keyspace and generation, where rows of elements have kElementRow.
+// The byte after keyspace and generation, where element rows have kElementRow.
 enum class OldVersionKind : char { record = 'k', element = 'r', keyspaces = 't' };
-// No former row has this letter, or a later one.
+// Greater than every OldVersionKind.
 inline constexpr char kOldVersionKindEnd = 'u';
 
-// What the former rows of `key`, as the engine has that, begin with.
+// The prefix of all old versions of the stored key `key`.
 [[nodiscard]] std::string old_version_prefix(OldVersionKind kind, base::ByteView key);
-// Of a shard whose keyspaces are whole from `first` on; in a generation that none of them reaches.
+// The prefix for the keyspace table of a shard whose unsharded keyspaces start at `first`. It uses
+// a generation that no keyspace reaches.
 [[nodiscard]] std::string old_keyspaces_prefix(model::KeyspaceId first);
-// The first one behind `moment` is not in front of this.
+// The seek key for the first old version after `timestamp`.
 [[nodiscard]] std::string old_versions_after(base::ByteView version_prefix,
                                              codec::Timestamp timestamp);
-// `version` and `count` order those of one moment.
+// `version` and `count` order the old versions of one timestamp.
 [[nodiscard]] std::string old_version_key(base::ByteView version_prefix, codec::Timestamp timestamp,
                                           std::uint64_t version, std::uint32_t count);
-// Behind all that begin with `formers`.
+// The exclusive upper bound of the keys that begin with `version_prefix`.
 [[nodiscard]] std::string old_versions_end(base::ByteView version_prefix);
 
-// The former rows of keys in [lower, upper), up to the end of the generation that `lower` is in.
+// The range of old versions for the keys in [lower, upper), within the generation of `lower`.
 [[nodiscard]] std::pair<std::string, std::string> old_version_interval(OldVersionKind kind,
                                                                        base::ByteView lower,
                                                                        base::ByteView upper);
@@ -48,27 +51,27 @@ inline constexpr char kOldVersionKindEnd = 'u';
     OldVersionKind kind, const model::ShardBounds& bounds);
 
 struct OldVersionKey {
-  base::ByteView version_prefix;  // as of old_version_prefix()
+  base::ByteView version_prefix;  // see old_version_prefix()
   codec::Timestamp timestamp = 0;
   std::uint64_t version = 0;
 };
-// Errors, of both: corruption.
+// This function and the next fail with corruption.
 [[nodiscard]] base::Result<OldVersionKey> decode_old_version_key(base::ByteView key);
 // The reverse of old_version_prefix().
 [[nodiscard]] base::Result<std::string> key_of_version_prefix(base::ByteView version_prefix);
 
-// The value of a former row. None: there was nothing.
+// The stored value of an old version. None: the key did not exist.
 [[nodiscard]] std::string encode_old_version(std::optional<base::ByteView> value);
 [[nodiscard]] inline std::optional<base::ByteView> decode_old_version(base::ByteView encoded) {
   return encoded.empty() ? std::nullopt : std::optional(encoded.substr(1));
 }
 
-// The value of the first of `formers` behind the moment. False: nothing was written since.
+// Reads the first old version after `timestamp`. Returns false if the key was not written since.
 // Errors: io_error, corruption.
 [[nodiscard]] base::Result<bool> find_old_version(port::Engine& engine,
                                                   base::ByteView version_prefix,
                                                   codec::Timestamp timestamp, std::string& encoded);
-// The version of the entry that wrote that one; 0: there is none.
+// The version of the entry that wrote the first old version after `timestamp`; 0 if there is none.
 [[nodiscard]] base::Result<std::uint64_t> first_version_after(port::Engine& engine,
                                                               base::ByteView version_prefix,
                                                               codec::Timestamp timestamp);

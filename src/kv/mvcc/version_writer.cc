@@ -11,7 +11,7 @@ void OldVersionWriter::write_at(codec::Timestamp timestamp, std::uint64_t versio
     return;
   }
   if (timestamp_ == 0 && timestamp != 0) {
-    unwritten_ = 0;  // what was written before has no moment
+    unwritten_ = 0;  // earlier writes have no timestamp
     has_changes_ = true;
   }
   is_on_ = timestamp != 0;
@@ -41,7 +41,8 @@ void OldVersionWriter::may_change(const Slot& slot) {
   records_.emplace_hint(place, slot.key, std::move(encoded));
 }
 
-// Not at once when it is looked at: a key that is staged may get an earlier moment afterwards.
+// Not written in may_change(), because a key with a write intent may still get an earlier
+// timestamp.
 void OldVersionWriter::has_changed(const Slot& slot) {
   const auto found = records_.find(slot.key);
   if (found == records_.end()) {
@@ -61,7 +62,7 @@ void OldVersionWriter::note_element(base::ByteView row, std::optional<base::Byte
   put(old_version_prefix(OldVersionKind::element, row), encode_old_version(value));
 }
 
-// Readers take the present table from memory, so the engine must have all former ones.
+// Readers take the current table from memory, so the engine must have all its old versions.
 void OldVersionWriter::note_keyspaces(const std::string& version_prefix, base::ByteView table) {
   put(version_prefix, encode_old_version(table));
   unwritten_ = 0;

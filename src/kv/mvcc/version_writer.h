@@ -1,8 +1,8 @@
-// Writes what a key or a row of a collection held, in front of the write that changes it: once for
-// each entry and moment.
+// Writes the old version of a record or collection row when a write changes it, once per entry and
+// timestamp.
 //
-// Off, which it is where no past is kept and while writes are only tried, it costs a write one
-// comparison. Threads: the shard's reactor.
+// The writer is off if the shard retains no history, and during dry runs. It then costs one
+// comparison per write. Threads: the shard's reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -26,41 +26,43 @@ namespace ostraka::kv {
 
 class OldVersionWriter {
  public:
-  // `batch` outlives it.
+  // `batch` outlives the writer.
   explicit OldVersionWriter(const std::unique_ptr<port::WriteBatch>& batch) : batch_(batch) {}
 
   [[nodiscard]] bool is_on() const { return is_on_; }
   bool exchange_on(bool is_on) { return std::exchange(is_on_, is_on); }
-  // Of the writes from here on; 0: they leave nothing. `version` is that of their entry.
+  // Sets the timestamp of subsequent writes; 0: they leave no old versions. `version` is the
+  // version of their entry.
   void write_at(codec::Timestamp timestamp, std::uint64_t version);
 
-  // Operations change a slot where it is, and say only afterwards that they have.
+  // Operations modify a slot in place and report the change afterwards, so may_change() saves the
+  // old content first.
   void may_change(const Slot& slot);
   void has_changed(const Slot& slot);
-  // Whether what the row holds has to be told.
+  // Whether the caller must pass the row's old content to note_element().
   [[nodiscard]] bool wants_element(base::ByteView row);
   void note_element(base::ByteView row, std::optional<base::ByteView> value);
-  // The rows that begin so are those of a collection that no former record names.
+  // Rows with this prefix belong to a new collection, which no old version refers to.
   void note_new_collection(const std::string& rows) { new_collection_ = rows; }
   void note_keyspaces(const std::string& version_prefix, base::ByteView table);
-  // All keys are removed unseen.
+  // All keys are removed without being read.
   void note_flush() {
     records_.clear();
     unwritten_ = 0;
   }
 
-  // What a write cannot say itself: the entry fails by it.
+  // Records an error that the write cannot return itself. The entry then fails with it.
   void fail(const base::Error& error) { failure_ = failure_.value_or(error); }
   [[nodiscard]] base::Status status() const {
     return failure_.has_value() ? std::unexpected(*failure_) : base::Status();
   }
 
-  // Whether the engine may lack writes up to the moment, or something that readers of it need.
+  // Whether the engine may lack writes up to `timestamp`, or data that a read at `timestamp` needs.
   [[nodiscard]] bool is_unwritten(codec::Timestamp timestamp) const {
     return unwritten_ <= timestamp;
   }
   void note_written() { unwritten_ = std::numeric_limits<codec::Timestamp>::max(); }
-  // Whether there may be former rows that the last call did not say so of.
+  // Whether old versions may have been added since the last call.
   [[nodiscard]] bool take_changed() { return std::exchange(has_changes_, false); }
   void note_update() { has_changes_ = true; }
   void reset();
@@ -73,7 +75,7 @@ class OldVersionWriter {
   codec::Timestamp timestamp_ = 0;
   std::uint64_t version_ = 0;
   std::uint32_t count_ = 0;
-  // By stored key, of this entry and moment; none: it is written.
+  // Saved content by stored key, for this entry and timestamp; none: already written.
   std::map<std::string, std::optional<std::string>, std::less<>> records_;
   std::set<std::string, std::less<>> elements_;
   std::string new_collection_;

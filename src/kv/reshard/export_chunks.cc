@@ -1,5 +1,6 @@
-// One page of pieces: of all keys, or of what the marks of a round name. Each piece says how things
-// are now, whatever was written when the mark was made.
+// The source side of a database migration: builds one page of chunks, from all keys or from the
+// dirty marks of a round. A chunk holds the current content, not the content at the time of
+// marking.
 #include "codec/cluster/migration_fence.h"
 #include "kv/reshard/migration_chunks.h"
 #include "kv/state/cursor.h"
@@ -14,16 +15,17 @@ namespace ostraka::kv {
 namespace {
 
 constexpr std::size_t kPageBytesMax = std::size_t{256} << 10;
-// What it costs to look at anything, however small: it bounds the time that a page takes.
+// The nominal cost of examining any item, however small. It bounds the time per page.
 constexpr std::size_t kExaminedBytesMax = 128;
-// Of a long string so many times a page goes at once: each part writes all of it again.
+// A long string is sent in parts of this many pages, because importing a part rewrites the entire
+// string.
 constexpr std::size_t kPagesOfPart = 128;
 constexpr char kRowsEnd = '\xff';
 
 // Where a page begins.
 struct MigrationCursor {
-  std::string at;  // a position, or a mark
-  // From here on: its record has been told, and that is not all of it.
+  std::string at;  // a position or a dirty mark
+  // The fields below apply inside a key whose record is sent but whose content is not complete.
   bool is_inside = false;
   std::uint64_t offset = 0;
   std::string row = {};
@@ -51,7 +53,7 @@ std::optional<MigrationCursor> decode_migration_cursor(base::ByteView cursor) {
   return in.finished() ? std::optional(std::move(place)) : std::nullopt;
 }
 
-// Its functions say whether they have come to their end: false, the page is full.
+// The add functions return true when they are finished, and false when the page is full.
 class MigrationPageBuilder {
  public:
   MigrationPageBuilder(LiveKeys& keys, model::KeyspaceId keyspace, std::size_t bytes_max,
@@ -153,7 +155,7 @@ class MigrationPageBuilder {
     }
   }
 
-  // A key that changes between two of its pages has been marked, and goes again.
+  // A key that changes between two of its pages gets a dirty mark and is sent again.
   [[nodiscard]] base::Result<bool> add_key(base::ByteView key, const LiveRecord& live,
                                            MigrationChunkKind kind) {
     const std::size_t part = live.type == 0 ? bytes_max_ * kPagesOfPart : live.value.size();
@@ -165,7 +167,7 @@ class MigrationPageBuilder {
       add(key, kind, head, live.value.substr(0, part));
       ++keys_begun_;
       place_.offset = part;
-      place_.row.assign(1, static_cast<char>(Part::members));  // behind the owner's row
+      place_.row.assign(1, static_cast<char>(Part::members));  // skips the owner row
     } else if (live.type == 0 && place_.offset < live.value.size()) {
       out.varint(place_.offset);
       add(key, MigrationChunkKind::more, head, live.value.substr(place_.offset, part));
@@ -184,7 +186,7 @@ class MigrationPageBuilder {
     append_rows_of(rows, prefix_, root);
     const auto iter = state_.buffer.elements.iter(
         {.lower = rows + place_.row, .upper = rows + kRowsEnd}, Elements::CacheFill::no);
-    // One row at least: the page may have begun here.
+    // Add at least one row, or a page that begins here would make no progress.
     for (; iter->valid() && (rows_.empty() || has_room()); iter->step()) {
       add_row(iter->key().substr(rows.size()), iter->value());
     }
@@ -207,7 +209,7 @@ class MigrationPageBuilder {
     return true;
   }
 
-  // The key that has the collection now; false: none has.
+  // Finds the key that currently owns the collection. Returns false if there is none.
   [[nodiscard]] base::Result<bool> find_owner(const std::string& rows, std::string origin_position,
                                               std::string& key, LiveRecord& live) {
     std::string renamed;
@@ -224,9 +226,9 @@ class MigrationPageBuilder {
     return origin_position == rows;
   }
 
-  // All marks of the collection at which `marks` stands, and leaves it behind them. A collection
-  // comes to a key with its fence, or by a rename, which writes the owner's row: marks of these
-  // stand first, and then all of it goes.
+  // Handles all marks of the collection at `marks`, and moves the iterator past them. A collection
+  // is attached to a key by writing its boundary rows or, in a rename, its owner row. The marks of
+  // those rows sort first and cause the entire collection to be sent.
   [[nodiscard]] base::Result<bool> add_marked_collection(port::EngineIterator& marks,
                                                          const std::string& first) {
     base::ByteView rest = base::ByteView(place_.at).substr(place_.at.empty() ? 0 : 1);
@@ -252,7 +254,7 @@ class MigrationPageBuilder {
     return is_done;
   }
 
-  // It may leave some: the page is full then, which the next look finds.
+  // May leave marks unprocessed; the page is then full, which the next check detects.
   [[nodiscard]] base::Result<bool> add_marked_rows(port::EngineIterator& marks,
                                                    const std::string& own_marks,
                                                    const std::string& rows, base::ByteView key) {
@@ -272,9 +274,9 @@ class MigrationPageBuilder {
   const model::KeyspaceId keyspace_;
   const std::size_t bytes_max_;
   MigrationCursor place_;
-  std::string prefix_;  // of stored keys
+  std::string prefix_;  // prefix of the stored keys
   std::string list_;
-  std::string rows_;  // of the piece that is being made
+  std::string rows_;  // rows of the chunk being built
   std::string content_;
   std::size_t examined_bytes_ = 0;
   std::uint64_t keys_begun_ = 0;
@@ -287,7 +289,7 @@ base::Status answer_export_chunks(LiveKeys& keys, const codec::Operation& operat
   ShardState& state = keys.state();
   const codec::MigrationPageRequest page_request = codec::read_migration_page_request(operation);
   std::optional<MigrationCursor> place = decode_migration_cursor(page_request.cursor);
-  // Where pages end depends on what the engine has collected: that is nothing for an entry.
+  // Page boundaries depend on local garbage collection, so a log entry must not export.
   if (!state.is_reading() || !place.has_value() || page_request.bytes == 0) {
     out.failure(codec::Failure::bad_arguments);
     return {};
@@ -305,7 +307,7 @@ base::Status answer_export_chunks(LiveKeys& keys, const codec::Operation& operat
   MigrationPageBuilder page(keys, operation.keyspace,
                             std::min<std::size_t>(page_request.bytes, kPageBytesMax),
                             *std::move(place));
-  // A key whose time is just over by the clock must not send the read back.
+  // A key that has just expired by the read clock must not fail the read with too_stale.
   const ShardState::Observers observers = state.enter_dry_run();
   const base::Result<bool> is_last =
       page_request.pass == 0 ? page.add_all_keys() : page.add_marked(page_request.pass);

@@ -1,5 +1,6 @@
-// A database is copied in small pages while all kinds of things are done to it, and while movers
-// and replicas come and go: in the end the copy holds what it holds. Then the same on the way back.
+// A model test of database migration. A database is copied in small pages under random writes and
+// restarts of the migration and the replicas. The target must end up equal to the source, in both
+// directions.
 #include "base/prng.h"
 #include "codec/types/collection.h"
 #include "codec/types/field_expiry.h"
@@ -28,17 +29,17 @@ class FenceModel : public ::testing::TestWithParam<std::uint64_t> {
          .partition = GetParam() % 2 == 0 ? model::Partition::slots : model::Partition::range,
          .lower = {},
          .upper = {}});
-    // Its keys are stored under another number.
+    // After the swap, the keys are stored under another keyspace ID.
     origin_position_.run({.code = OpCode::swap_keyspaces, .keyspace = kSpace, .keyspace2 = kOther});
   }
 
-  // Most have one tag, so that a rename leaves the rows where they are.
+  // Most keys share a hash tag, so that a rename leaves the rows in place.
   static std::string key_of(std::uint64_t number) {
     return (number < 5 ? "{t}" : "") + std::to_string(number);
   }
   std::int64_t below(std::uint64_t end) { return static_cast<std::int64_t>(prng_.below(end)); }
 
-  // So many now and then that the collection gets rows of its own.
+  // Sometimes generates enough items for a row-encoded collection.
   std::string draw_list(bool scores, bool values) {
     std::string list;
     for (std::int64_t i = below(4) == 0 ? 140 : below(3); i >= 0; --i) {
@@ -126,7 +127,7 @@ class FenceModel : public ::testing::TestWithParam<std::uint64_t> {
 
   void run(const Operation& operation) const { static_cast<void>(from_.run(operation)); }
 
-  // What replicas do by themselves.
+  // Runs a replica's background work.
   void tend(World& world, Replica& replica) {
     replica.now_ms += below(6);
     const auto now = base::WallTime::from_milliseconds(replica.now_ms);
@@ -198,7 +199,7 @@ class FenceModel : public ::testing::TestWithParam<std::uint64_t> {
       ASSERT_NO_FATAL_FAILURE(copy_pass(pass, true));
       change();
     }
-    // Whichever clock is ahead, the copy expires nothing that the source has not.
+    // Whichever clock is ahead, the target must not expire keys that are live in the source.
     from_.replica->now_ms = std::max(origin_position_.now_ms, sharded_.now_ms);
     from_.replica->advance_time(0);
     const std::vector<std::string> expected = content_of(from_);

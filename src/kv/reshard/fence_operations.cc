@@ -11,7 +11,7 @@ namespace {
 
 using codec::FenceState;
 
-// What has closed never serves the same keys again, and what has opened takes no more pieces.
+// A closed fence never serves the same keys again, and an opened fence accepts no more chunks.
 FenceState state_after(const MigrationFence& fence, const codec::FenceRequest& order) {
   const bool is_closed_state =
       fence.state == FenceState::closed || fence.state == FenceState::vacated;
@@ -22,9 +22,9 @@ FenceState state_after(const MigrationFence& fence, const codec::FenceRequest& o
   return is_closed_state && order.state != FenceState::vacated ? fence.state : order.state;
 }
 
-// The record of a commit would go with the keyspace, while another shard may still ask for it.
-// Those of the home shard stay where they are.
-// Only what is from before the log time `until_ms` counts.
+// Whether no write intent or commit record remains. A commit record would be dropped with the
+// keyspace while another shard may still query it; the meta shard's records stay in place. Only
+// state from before the log time `until_ms` counts.
 bool is_drained(const ShardState& state, std::int64_t until_ms) {
   const LockTable& locks = state.locks;
   const auto is_prepared = [until_ms](const KeyLock& lock) {
@@ -39,7 +39,7 @@ bool is_drained(const ShardState& state, std::int64_t until_ms) {
           }));
 }
 
-// Of a gate that marks. Who begins a round has ended the pass over the last but one.
+// For a fence that marks writes. Starting round n implies that the pass over round n - 2 is done.
 void begin_round(ShardState& state, model::KeyspaceId keyspace, const MigrationFence& before,
                  const codec::FenceRequest& order, MigrationFence& fence) {
   const bool goes_on = before.marks() && before.attempt == order.attempt;
@@ -53,14 +53,14 @@ void begin_round(ShardState& state, model::KeyspaceId keyspace, const MigrationF
 }
 
 void open_filled(ShardState& state, const codec::FenceRequest& order) {
-  // What had expired in its old place must not come back.
+  // Keys that had expired in the source must not reappear.
   state.meta.applied.log_time =
       std::max(state.meta.applied.log_time, base::WallTime::from_milliseconds(order.log_time_ms));
   state.begin_timestamp();
   state.mvcc.reach(MvccState::bounded(order.timestamp) +
-                   1);  // behind the transactions that it holds
+                   1);  // after the transactions that the keyspace contains
   state.write_at(state.mvcc.now());
-  state.mvcc.reset_history();  // pieces leave no former rows
+  state.mvcc.reset_history();  // imported chunks leave no old versions
   state.note_removals();
   state.awaited.note_all();
 }
@@ -81,7 +81,7 @@ base::Status FenceOperations::set_fence(const Operation& operation, bool in_scri
     return {};
   }
   const bool is_restart = before.attempt != order->attempt;
-  // As a copy that went on by force without ever having heard of the attempt.
+  // For example, a replica that went through unsafe recovery without ever seeing this attempt.
   const bool has_lost_chunks = order->state == FenceState::filling && order->round != 0;
   MigrationFence fence{.state = state_after(before, *order),
                        .epoch = order->epoch,

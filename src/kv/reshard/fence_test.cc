@@ -1,4 +1,4 @@
-// What passes a gate in each of its states, and whom it listens to.
+// Tests which operations pass a migration fence in each state, and which epochs it accepts.
 #include "codec/txn/mvcc.h"
 #include "codec/txn/transaction.h"
 #include "kv/reshard/fence_world_test.h"
@@ -31,7 +31,7 @@ class FenceStates : public ::testing::Test {
   static std::optional<CopiedPage> page_of(const FencedPlace& from, std::uint64_t pass) {
     return read_page(from, {.epoch = 5, .pass = pass, .bytes = 10'000});
   }
-  // The first piece of the home shard.
+  // The first chunk that the meta shard exports.
   std::pair<std::string, std::string> piece_of(const Operation& write) {
     origin_position_.run(write);
     on_meta_shard_.expect_set(order(FenceState::leaving));

@@ -1,4 +1,4 @@
-// For tests of gates: what a mover says to one replica, and hears.
+// Helpers for fence tests: a migration's requests to one replica, and the replies.
 #pragma once
 
 #include "codec/cluster/migration_fence.h"
@@ -43,7 +43,7 @@ struct CopiedPage {
   std::vector<std::pair<std::string, std::string>> pieces;
 };
 
-// None: the gate refuses.
+// None if the fence refuses.
 inline std::optional<CopiedPage> read_page(const FencedPlace& from,
                                            const codec::MigrationPageRequest& page_request) {
   std::string results;

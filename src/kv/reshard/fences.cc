@@ -124,7 +124,7 @@ void MigrationFences::mark_record_dirty(base::ByteView stored_key) {
   mark(stored_key, {&kDirtyRecordMark, 1});
 }
 
-// A write that is only tried has a batch of its own, which nobody writes.
+// In a dry run, the mark goes to the overlay's batch, which is never written.
 void MigrationFences::mark(base::ByteView stored, base::ByteView kind) {
   const base::Result<versioned::StoredKey> key = versioned::decode_key(stored);
   for (const auto& [keyspace, fence] : fences_) {

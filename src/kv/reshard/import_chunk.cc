@@ -1,4 +1,4 @@
-// A piece becomes part of a keyspace that is being filled.
+// The target side of a database migration: imports a chunk into a keyspace that is being filled.
 #include "kv/apply/operations.h"
 #include "kv/reshard/migration_chunks.h"
 #include "kv/types/collection/collection.h"
@@ -13,7 +13,7 @@ bool holds_rows(const Slot& slot) {
   return slot.present && slot.type != 0 && is_row_encoded(slot.value);
 }
 
-// Its functions say whether the piece is well formed.
+// The functions return whether the chunk is well formed.
 class ChunkImporter {
  public:
   ChunkImporter(LiveKeys& keys, const codec::Operation& operation, model::LogIndex index)
@@ -63,8 +63,8 @@ class ChunkImporter {
     return true;
   }
 
-  // Its identity is one of this shard, and its rows lie with its key: nothing says that it was ever
-  // renamed.
+  // The collection gets a new identity in this shard and its rows are stored under its current key,
+  // so earlier renames leave no trace.
   [[nodiscard]] base::Result<bool> take_collection_header(const LiveRecord& given,
                                                           bool is_restart) {
     base::Result<CollectionHeader> root = decode_collection_header(given.value);
@@ -93,7 +93,7 @@ class ChunkImporter {
   [[nodiscard]] base::Result<bool> take_rows(base::Reader& in) {
     OSTRAKA_ASSIGN(const Slot* const slot, keys_.edit(operation_.keyspace, operation_.key));
     if (!holds_rows(*slot)) {
-      return true;  // the collection has come to the key since, and will go as a whole
+      return true;  // the key got this collection later; it will be resent in full
     }
     OSTRAKA_ASSIGN(const CollectionHeader root, decode_collection_header(slot->value));
     std::string row;
@@ -145,7 +145,8 @@ base::Status import_chunk(LiveKeys& keys, const codec::Operation& operation, mod
     out.nil();
     return {};
   }
-  // Nobody is told, and it happens before all deadlines: the source may yet take one away.
+  // Import without notifications and at log time zero: nothing may expire, because the source may
+  // still remove an expiry.
   const ShardState::Observers observers = state.enter_dry_run();
   const base::WallTime present = std::exchange(state.meta.applied.log_time, base::WallTime());
   const base::Result<bool> is_taken = ChunkImporter(keys, operation, index).take();

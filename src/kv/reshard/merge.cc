@@ -23,7 +23,7 @@ void freeze(ShardState& state, const codec::ShardMerge& merge, model::LogIndex i
   MergeRecord now = state.meta.merge;
   now.freeze = {.left = merge.other, .left_epoch = merge.epoch, .at = index, .absorbed = false};
   state.set_merge(now);
-  // Whose keys are out of sight takes every entry of the expiry index for a stale one.
+  // A frozen shard cannot see its keys, so it treats every entry of the expiry index as stale.
   state.buffer.batch->remove(port::Family::meta, meta_key(state.shard, MetaKind::unindexed));
   state.meta.unindexed.reset();
 }
@@ -40,7 +40,7 @@ void thaw(ShardState& state) {
   MergeRecord now = state.meta.merge;
   now.freeze.reset();
   state.set_merge(now);
-  raise_epoch(state);  // what was judged before the freeze has not come about
+  raise_epoch(state);  // voids orders that were prepared before the freeze
   build_index_from(state, state.meta.extent.bounds()->lower);
 }
 
@@ -52,7 +52,7 @@ base::Status absorb(ShardState& state, const codec::ShardMerge& merge, model::Lo
   OSTRAKA_ASSERT(
       state.buffer.stored_index == state.meta.applied.index && !state.buffer.is_engine_cleared(),
       "the engine holds everything before the merge");
-  state.buffer.clear_caches();  // what they say of these keys may be from before a split
+  state.buffer.clear_caches();  // cached entries for these keys may predate a split
   state.orphans.reset();
   std::string record;
   const std::string right_key = meta_key(merge.other, MetaKind::merge);
@@ -93,7 +93,7 @@ bool is_due(const ShardState& state, const codec::ShardMerge& merge) {
   if (!own.has_value() || merge.other == state.shard) {
     return false;
   }
-  // Its bounds have to stay.
+  // A shard lock and a migration both rely on stable bounds.
   const bool is_shard_locked = state.locks.shard_lock().has_value() || !state.fences.allows_merge();
   switch (merge.step) {
     case codec::MergeStep::freeze:

@@ -1,8 +1,24 @@
-// Makes one shard of two neighbours that lie in the same engine: the keys stay, the right one lets
-// go of them when the left one takes them.
+// Shard merge: the left shard absorbs its right neighbour, whose replica is in the same engine. No
+// keys are copied.
 //
-// The order of the steps, and why none of them can be taken back wrongly: docs/design/0009.
-// Threads: the shard's reactor.
+// - freeze (right log): the right shard stops serving and answers wrong_shard.
+// - absorb (left log): one atomic batch extends the left shard's bounds, takes over each ShardPart
+//   and marks the right shard as absorbed.
+// - renounce (left log): raises the left shard's epoch, which voids any absorb still in flight.
+// - thaw (right log): the right shard serves again, with a higher epoch.
+//
+// Invariant: every key has exactly one owner. The left log alone decides the outcome, so a thaw is
+// proposed only when the left shard can no longer absorb.
+//
+// Failures:
+// - A duplicate or late step fails is_due() and does nothing.
+// - The controller dies after the freeze: the right leader asks the left leader to renounce, then
+//   thaws.
+// - The local right replica has not reached the freeze: absorb waits
+//   (ApplyListener::prepare_absorb).
+// - A crash keeps or loses the entire batch, and log replay repeats the step.
+//
+// Design: docs/design/0009. Threads: the shard's reactor.
 #pragma once
 
 #include "base/result.h"
@@ -14,22 +30,22 @@
 
 namespace ostraka::kv {
 
-// Whether the entry says what this shard, as it is now, is to do. Two leaders may have proposed it,
-// or one that was paused since it judged.
+// Whether the step applies to the shard's current state. Two leaders may have proposed it, or a
+// proposer may have been paused after checking its preconditions.
 [[nodiscard]] bool is_due(const ShardState& state, const codec::ShardMerge& merge);
 
-// Does what the entry at `index` says. Requires is_due(); of `absorb`, that nothing waits for the
-// engine, which holds the right shard as it was frozen. Errors: io_error, corruption; nothing was
-// done.
+// Applies the merge step at `index`. Requires is_due(). `absorb` also requires that no writes are
+// buffered and that the engine holds the right shard as frozen. Errors: io_error, corruption;
+// nothing was done.
 [[nodiscard]] base::Status merge_shards(ShardState& state, const codec::ShardMerge& merge,
                                         model::LogIndex index);
 
 // Steps that a thaw shares with a merge.
 
-// Deadlines of keys from `position` on may be missing in the expiry index.
+// Schedules an index rebuild: keys from `position` on may be missing from the expiry index.
 void build_index_from(ShardState& state, std::string position);
-// The shard has answered wrong_shard for keys that it serves from now on. A pipelined command that
-// was sent behind such a command must be rejected too, or it would overtake the retry.
+// The shard has answered wrong_shard for keys that it serves from now on. A command pipelined after
+// such a command must be rejected too, or it would overtake the retry.
 void reject_pipelined_successors(ShardState& state);
 
 }  // namespace ostraka::kv

@@ -1,5 +1,5 @@
-// Two neighbours that become one shard: what each answers at every step, and that a crash at any
-// of them loses nothing.
+// Tests of shard merges: what each shard answers at every step, and that a crash at any step loses
+// nothing.
 #include "kv/test_world.h"
 
 #include <gtest/gtest.h>
@@ -29,7 +29,7 @@ Operation all() {
   return scan;
 }
 
-// Nothing reaches the engine by itself.
+// Writes reach the engine only on request.
 std::unique_ptr<Replica> open(World& world, model::ShardId shard) {
   return std::make_unique<Replica>(
       world, shard, SessionLimits(),
@@ -45,7 +45,7 @@ model::ShardBounds between(const std::string& lower, const std::string& upper,
           .epoch = model::Epoch(epoch)};
 }
 
-// What the left one is told of the right one as it is now.
+// The absorb order for the left shard, built from the right shard's current state.
 codec::ShardMerge absorb(Replica& left, Replica& right) {
   const StateMachine& frozen = right.machine();
   return {.step = MergeStep::absorb,
@@ -141,14 +141,14 @@ TEST_F(Merge, AThawedShardGoesOnAndOnlyItsOwnFreezeIsTakenBack) {
   EXPECT_EQ(right->machine().freeze(), std::nullopt);
   EXPECT_EQ(right->machine().bounds(), between("m", "", 5));
   EXPECT_EQ(right->read(at(OpCode::get, "z")), "\"1\"");
-  // Meanwhile the entries of its expiry index may have been taken for stale ones.
+  // While the shard was frozen, its expiry index entries may have been dropped as stale.
   while (right->machine().collect_garbage(10)) {
   }
   const auto due = base::WallTime::from_milliseconds(right->now_ms + 10);
   EXPECT_NE(right->machine().expired_command(due, 10), "");
 }
 
-// Each of them may come from a controller that was paused, or from a leader that has been replaced.
+// Any of these may come from a paused controller or a deposed leader.
 TEST_F(Merge, WhatWasJudgedByAnotherStateDoesNothing) {
   right->merge(freeze(*left));
   const codec::ShardMerge order = absorb(*left, *right);
@@ -169,7 +169,7 @@ TEST_F(Merge, WhatWasJudgedByAnotherStateDoesNothing) {
   EXPECT_EQ(left->machine().bounds(), between("", "", 5));
 }
 
-// A split that was ordered before the merge would make a shard a second time that is no more.
+// A split ordered before the merge would recreate a shard that no longer exists.
 TEST_F(Merge, ASplitThatComesLateDoesNothing) {
   codec::EntryHeader header;
   header.type = codec::EntryType::split_shard;
@@ -208,8 +208,8 @@ TEST_F(Merge, TheLeftOneWaitsForTheRightOneOnItsNode) {
   EXPECT_EQ(left->read(at(OpCode::get, "z")), "\"2\"");
 }
 
-// A client that watches a key must see its next write, also when the log of the left shard is
-// shorter than that of the right one was.
+// A client that watches a key must see its next write, even if the left shard's log is shorter than
+// the right shard's was.
 TEST_F(Merge, VersionsOfKeysGoOnRising) {
   for (int i = 0; i < 20; ++i) {
     right->run(at(OpCode::set, "y", "1"));
@@ -221,7 +221,7 @@ TEST_F(Merge, VersionsOfKeysGoOnRising) {
   left->run(at(OpCode::set, "y", "2"));
   const int after = std::stoi(left->read(at(OpCode::key_version, "y")));
   EXPECT_GT(after, before);
-  // Also those of a shard that is split off later.
+  // The same holds for a shard that is split off later.
   left->split(model::ShardId(4), "m");
   ASSERT_TRUE(left->machine().write_out().has_value());
   const auto child = open(world, model::ShardId(4));
@@ -248,7 +248,7 @@ TEST_F(Merge, WhatHadExpiredDoesNotComeBackAndWhatHasAnExpiryExpires) {
             std::vector<std::string>{"1 1"});
 }
 
-// A cache or a record from before a split must not be believed after the parts are one again.
+// Cached records from before a split must not be used after the parts are merged again.
 TEST_F(Merge, APartThatWasSplitOffComesBackWithWhatWasWrittenThere) {
   join();
   left->run(at(OpCode::set, "x", "old"));
@@ -265,7 +265,7 @@ TEST_F(Merge, APartThatWasSplitOffComesBackWithWhatWasWrittenThere) {
   EXPECT_EQ(left->read(at(OpCode::get, "x")), "\"new\"");
 }
 
-// The copy here is deleted, its keys are not; its log alone must never be replayed.
+// The local replica is deleted but its keys stay. Its log must never be replayed alone.
 TEST_F(Merge, WhatIsLeftOfTheRightOneIsDeletedWithoutTheKeys) {
   join();
   ASSERT_TRUE(left->machine().write_out().has_value());
@@ -280,7 +280,7 @@ TEST_F(Merge, WhatIsLeftOfTheRightOneIsDeletedWithoutTheKeys) {
   EXPECT_FALSE(has_replica_tombstone(world.engine(), kRight).value());
 }
 
-// Replicas that have merged have the same hash as those that have not yet.
+// A frozen shard has the same hash on replicas that have merged and replicas that have not.
 TEST_F(Merge, AFrozenShardHasOneHashWhoeverHasItsKeys) {
   right->merge(freeze(*left));
   const std::uint64_t before = right->hash();
@@ -288,7 +288,7 @@ TEST_F(Merge, AFrozenShardHasOneHashWhoeverHasItsKeys) {
   EXPECT_EQ(right->hash(), before);
 }
 
-// After each step the node dies and comes back with its last checkpoint and its logs.
+// After each step, the node crashes and restarts from its last checkpoint and its logs.
 TEST(MergeCrash, NothingIsLostWhicheverStepWasTheLast) {
   constexpr int kSteps = 7;
   for (int last = 1; last < kSteps; ++last) {

@@ -1,9 +1,9 @@
-// A database on its way to another place, as it is stored: records and rows of elements, whether
-// they have expired or not. So a collection of any size goes exactly, and later only what has
-// changed of it.
+// Export and import of a migrating database in its stored form: records and element rows, including
+// expired ones. A collection of any size is copied exactly, and later passes send only its changed
+// rows.
 //
-// Format: docs/formats/command.md; why the copy is whole in the end: docs/design/0020-cutting.md.
-// A Status error means that the engine failed. Threads: the shard's reactor.
+// Format: docs/formats/command.md; why the copy converges: docs/design/0020. A Status error means
+// that the engine failed. Threads: the shard's reactor.
 #pragma once
 
 #include "base/result.h"
@@ -15,21 +15,20 @@
 
 namespace ostraka::kv {
 
-// Numbers are stored: never re-used.
+// The values are stored; never reuse one.
 enum class MigrationChunkKind : std::uint8_t {
   absent = 0,
-  record = 1,  // a large collection keeps the rows that it has
-  anew = 2,    // the same, and it begins without rows
-  rows = 3,    // of the large collection that the key holds, if it holds one
-  more = 4,    // of a long string
+  record = 1,  // a row-encoded collection keeps its rows
+  anew = 2,    // as `record`, but the collection starts without rows
+  rows = 3,    // rows of the key's row-encoded collection, if it has one
+  more = 4,    // the next part of a long string
 };
 
-// LiveKeys and Cursor tell what an expired key holds, too; one that is absent has no end.
+// LiveKeys and Cursor also fill `live` for an expired key. An absent key has no expiry and no type.
 [[nodiscard]] inline bool is_stored(bool is_live, const LiveRecord& live) {
   return is_live || live.expiry_ms != 0 || live.type != 0;
 }
 
-// export_chunks
 [[nodiscard]] base::Status answer_export_chunks(LiveKeys& keys, const codec::Operation& operation,
                                                 codec::ResultWriter& out);
 [[nodiscard]] base::Status import_chunk(LiveKeys& keys, const codec::Operation& operation,

@@ -11,7 +11,7 @@ bool split_shard(ShardState& state, const codec::ShardSplit& split, model::LogIn
   const std::optional<model::ShardBounds>& present = state.meta.extent.bounds();
   const bool is_late =
       split.epoch != model::Epoch() && present.has_value() && split.epoch != present->epoch;
-  // Who has sealed the shard knows it by its bounds.
+  // The holder of a shard lock identifies the shard by its bounds, so a locked shard is not split.
   if (!present.has_value() || is_late || state.locks.shard_lock().has_value() ||
       state.meta.extent.frozen() || split.at <= present->lower ||
       (!present->upper.empty() && split.at >= present->upper) || split.child == state.shard ||
@@ -21,8 +21,8 @@ bool split_shard(ShardState& state, const codec::ShardSplit& split, model::LogIn
   if (!state.fences.allows_split()) {
     return false;
   }
-  // Keys of the child that wait for the engine go in front of its records: later this shard does
-  // not know them any more, and a flush would forget them.
+  // Emit the child's buffered keys before its metadata. Afterwards they are outside this shard's
+  // bounds, and a flush of this shard would discard them.
   state.emit_pending();
   NewShard child{.id = split.child,
                  .bounds = *present,

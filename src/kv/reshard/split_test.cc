@@ -1,5 +1,5 @@
-// A shard that is cut in two: what the second one begins with, and that a crash at any step loses
-// nothing of either.
+// Tests of shard splits: the child's initial state, and that a crash at any step loses nothing from
+// either shard.
 #include "codec/log/configuration.h"
 #include "kv/test_world.h"
 
@@ -28,7 +28,7 @@ Operation all(base::ByteView from = {}) {
   return scan;
 }
 
-// Nothing reaches the engine by itself.
+// Writes reach the engine only on request.
 std::unique_ptr<Replica> open(World& world, model::ShardId shard) {
   return std::make_unique<Replica>(
       world, shard, SessionLimits(),
@@ -74,7 +74,7 @@ TEST_F(Split, TheUpperPartIsAShardOfItsOwnAsSoonAsTheEngineHasIt) {
   EXPECT_EQ(child->machine().applied_term(), model::Term(1));
   EXPECT_EQ(child->machine().log_time(), parent->machine().log_time());
   EXPECT_EQ(child->read(all("m")), "[nil, [\"z\", \"1\"]]");
-  // Whoever watches a key sees its next write.
+  // A client that watches a key sees its next write.
   const std::string version = child->read(at(OpCode::key_version, "z"));
   child->run(at(OpCode::set, "z", "2"));
   EXPECT_GT(std::stoi(child->read(at(OpCode::key_version, "z"))), std::stoi(version));
@@ -107,7 +107,7 @@ TEST_F(Split, TheMembersAreThoseOfTheFirst) {
 TEST_F(Split, ASuccessorHasAllOfItAtOnceAndNothingIsLeftOfTheFirst) {
   parent->register_session(9);
   write_out(*parent);
-  parent->run(at(OpCode::set, "b", "2"));  // waits for the engine
+  parent->run(at(OpCode::set, "b", "2"));  // stays buffered
   const auto alone = std::make_shared<model::Configuration>();
   alone->voters = {{model::NodeId(1), model::Incarnation(3), "", ""}};
   ASSERT_TRUE(parent->machine().recover_as(kChild, alone).has_value());
@@ -121,7 +121,7 @@ TEST_F(Split, ASuccessorHasAllOfItAtOnceAndNothingIsLeftOfTheFirst) {
   ASSERT_NE(child->machine().configuration(), nullptr);
   EXPECT_EQ(*child->machine().configuration(), *alone);
   EXPECT_EQ(child->read(all()), "[nil, [\"a\", \"1\", \"b\", \"2\", \"z\", \"1\"]]");
-  // Deleting what is left of the first one takes nothing from it.
+  // Deleting the remains of the old shard does not affect its successor.
   const auto rest = open(world, kParent);
   ASSERT_TRUE(rest->machine().erase().has_value());
   EXPECT_EQ(child->read(at(OpCode::get, "z")), "\"1\"");
@@ -141,7 +141,7 @@ TEST_F(Split, APositionThatIsNotInsideAnyMoreChangesNothing) {
   EXPECT_EQ(parent->told.splits, std::vector<model::ShardId>{kChild});
 }
 
-// The child's keys wait for the engine when their first shard flushes what it has left.
+// The child's keys are still buffered when the parent flushes its own range.
 TEST_F(Split, AFlushBehindTheSplitLeavesTheOtherPart) {
   parent->split(kChild, "m");
   parent->run(at(OpCode::flush_keyspace));
@@ -175,7 +175,7 @@ TEST_F(Split, KeysOfTheNewShardExpireThoughNothingWasCopied) {
   EXPECT_EQ(parent->machine().expired_command(due, 10), "");
 }
 
-// After each step the node dies and comes back with its last checkpoint and its logs.
+// After each step, the node crashes and restarts from its last checkpoint and its logs.
 TEST(SplitCrash, NothingIsLostWhicheverStepWasTheLast) {
   constexpr int kSteps = 8;
   for (int last = 0; last < kSteps; ++last) {
@@ -199,7 +199,7 @@ TEST(SplitCrash, NothingIsLostWhicheverStepWasTheLast) {
       for (int step = 0; step <= last; ++step) {
         steps[static_cast<std::size_t>(step)]();
         if (step == checkpoint) {
-          // As the store does it: the engine has all that was applied.
+          // Like the store, write out all applied state before the checkpoint.
           ASSERT_TRUE(parent->machine().write_out().has_value());
           ASSERT_TRUE(child == nullptr || child->machine().write_out().has_value());
           world.checkpoint();

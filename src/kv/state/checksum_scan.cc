@@ -207,7 +207,7 @@ class SnapshotChecksum final : public ChecksumScan {
     return range_of(Rows::elements, kElementFamily, prefix, prefix + kFirstLocalPart);
   }
 
-  // Versions up to the start of the retained history are garbage. In the home shard the range also
+  // Versions up to the start of the retained history are garbage. In the meta shard the range also
   // holds element rows.
   void add_old_version(base::ByteView key, base::ByteView value) {
     if (key.size() <= versioned::kKeyPrefixBytes ||

@@ -1,5 +1,5 @@
-// The cluster version in the state: nothing new is written before it is raised, and who does not
-// know it stops.
+// Tests of the cluster version: no new format is written before it is raised, and a binary that
+// does not support it stops.
 #include "base/bytes.h"
 #include "kv/state/stored_keys.h"
 #include "kv/test_world.h"
@@ -60,7 +60,7 @@ TEST_F(ClusterVersion, IsRaisedByItsEntryAndStaysOverRestarts) {
   EXPECT_EQ(replica.machine().cluster_version(), model::ClusterVersion(2));
   EXPECT_NE(replica.hash(), before);
   EXPECT_EQ(applied_record()[0], '\2');
-  raise(replica, 1);  // proposed by a leader that did not know better
+  raise(replica, 1);  // proposed by a leader with stale information
   EXPECT_EQ(replica.machine().cluster_version(), model::ClusterVersion(2));
   world.checkpoint();
   replica.stop();

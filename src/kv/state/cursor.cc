@@ -10,7 +10,7 @@
 namespace ostraka::kv {
 namespace {
 
-// Whether a walk meets `a` behind `b`.
+// Whether the scan reaches `a` after `b`.
 struct Later {
   bool forward;
   bool operator()(const Slot* a, const Slot* b) const {
@@ -67,7 +67,7 @@ void Cursor::step_pending() {
 
 void Cursor::step_engine() { forward_ ? engine_->next() : engine_->prev(); }
 
-// Decides where the next key is; passes over keys that a pending write removes.
+// Selects the source of the next key, skipping keys that a buffered write deletes.
 void Cursor::settle() {
   for (;;) {
     const Slot* slot = pending_slot();

@@ -1,9 +1,8 @@
-// Walks the shard's keys of one keyspace in order of their positions, pending writes over the
-// engine. Keys that have expired are walked too: whoever examines keys counts them, so that work is
-// bounded.
+// Iterates over the shard's keys of one keyspace in position order, merging buffered writes with
+// the engine. Expired keys are included, so that callers can count them against their work limit.
 //
-// One direction at a time; every seek starts anew. Writing invalidates the cursor until the next
-// seek. Threads: the shard's reactor.
+// Each seek fixes the direction. A write invalidates the cursor until the next seek. Threads: the
+// shard's reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -21,25 +20,26 @@ class Cursor {
  public:
   explicit Cursor(ShardState& state) : state_(state) {}
 
-  // Whether places among removed keys are walked like keys that have expired, so that no move takes
-  // long. Replicas have different ones: not for what an entry does.
+  // Whether the cursor stops inside long runs of engine tombstones, as it does at expired keys, so
+  // that every move is fast. These stops differ between replicas, so log entries must not use
+  // `shown`.
   enum class TombstoneRuns : bool { passed, shown };
 
-  // First key of [lower, upper), positions; an empty upper is the end of the keyspace.
+  // Seeks to the first key at positions [lower, upper); an empty upper means the keyspace's end.
   void seek_forward(model::KeyspaceId keyspace, base::ByteView lower, base::ByteView upper,
                     TombstoneRuns gaps = TombstoneRuns::passed);
   // Last key of [lower, upper).
   void seek_reverse(model::KeyspaceId keyspace, base::ByteView lower, base::ByteView upper);
   [[nodiscard]] bool valid() const { return source_ != Source::none; }
   void advance();
-  // Valid until the next move, both of them.
+  // Both views are valid until the next move.
   [[nodiscard]] base::ByteView position() const;
   [[nodiscard]] base::ByteView user_key() const { return state_.meta.extent.key_at(position()); }
   // False when the key has expired. Errors: corruption.
   [[nodiscard]] base::Result<bool> read(LiveRecord& live) const;
-  // Errors: what ended the walk (io_error, corruption).
+  // The error that ended the iteration: io_error, corruption.
   [[nodiscard]] base::Status status() const { return engine_->status(); }
-  // Gives the engine's iterator back: it may pin what it sees.
+  // Releases the engine's iterator, which may pin memory and files.
   void release();
 
  private:
@@ -55,8 +55,8 @@ class Cursor {
   bool forward_ = true;
   Source source_ = Source::none;
   std::unique_ptr<port::EngineIterator> engine_;
-  // Those that the walk has not passed: a heap with the next one on top, since most walks end after
-  // a few keys and need no order of all.
+  // The buffered slots not yet visited. A heap, because most scans end after a few keys and do not
+  // need a full sort.
   std::vector<const Slot*> slots_;
 };
 

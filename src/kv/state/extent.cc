@@ -14,7 +14,7 @@ namespace {
 
 using codec::OpCode;
 
-// Appends the stored keys of all generations of [first, last], of which there may be none.
+// Appends the stored key range of all generations of [first, last], unless that range is empty.
 void append_unsharded(model::KeyspaceId first, model::KeyspaceId last,
                       std::vector<std::pair<std::string, std::string>>& out) {
   if (first > last) {
@@ -27,8 +27,9 @@ void append_unsharded(model::KeyspaceId first, model::KeyspaceId last,
 
 constexpr model::KeyspaceId kUnshardedLast{model::kPartitionedFirst.value() - 1};
 
-// What is about the shard, and the ends of transactions. The home shard decides those of others
-// under the name of database 0, wherever that is.
+// Shard-level operations and the steps that finish a transaction bypass fences. The meta shard
+// decides other shards' transactions under the keyspace of database 0, even after that database has
+// migrated.
 bool bypasses_fences(const codec::Operation& operation) {
   const OpCode code = operation.code;
   if (code == OpCode::shard_lock) {
@@ -99,7 +100,7 @@ bool Extent::holds_key(base::ByteView key) const {
 
 bool Extent::holds_slow_path(const codec::Operation& operation) const {
   if (codec::has_no_key(operation.code) || operation.code == OpCode::script_done) {
-    return true;  // of no keyspace, or its commands are judged one by one
+    return true;  // has no keyspace, or its commands are checked individually
   }
   return (fenced_.empty() || !is_blocked_by_fence(operation)) &&
          overlaps_keyspace(operation.keyspace) &&
@@ -109,7 +110,7 @@ bool Extent::holds_slow_path(const codec::Operation& operation) const {
 
 bool Extent::holds_positions(const codec::Operation& operation) const {
   if (operation.code == OpCode::random_key || operation.code == OpCode::flush_keyspace) {
-    return true;  // of the shard's own keys
+    return true;  // applies to the shard's own keys
   }
   if (operation.code == OpCode::scan || operation.code == OpCode::count ||
       codec::is_shard_operation(operation.code)) {
@@ -172,7 +173,7 @@ std::vector<std::pair<std::string, std::string>> Extent::element_ranges() const 
   if (bounds_.has_value() && !intervals.empty()) {
     return {element_interval(*bounds_)};
   }
-  return intervals;  // whole keyspaces, whatever their rows begin with
+  return intervals;  // unsharded keyspaces, regardless of row kind
 }
 
 std::vector<std::pair<std::string, std::string>> Extent::old_version_ranges() const {
@@ -195,8 +196,8 @@ std::pair<std::string, std::string> stored_interval(const model::ShardBounds& bo
   return interval;
 }
 
-// Terminated positions are in the order of positions; without their end they are what those that
-// follow begin with, or are behind.
+// Terminated positions sort like positions. Without its terminator, an encoded position is a lower
+// bound for itself and all greater positions.
 std::pair<std::string, std::string> element_interval(const model::ShardBounds& bounds) {
   std::string prefix;
   versioned::append_prefix(prefix, {.keyspace = bounds.keyspace});

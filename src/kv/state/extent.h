@@ -1,8 +1,8 @@
-// What a shard holds: whole keyspaces, as configured, or the interval of one keyspace's positions
-// that its log has told it.
+// The keys that a shard owns: either configured unsharded keyspaces, or a range of one keyspace's
+// positions that its log defines.
 //
-// A *position* is what stands behind the prefix of a stored key (codec/cluster/position.h). Where
-// keyspaces are whole it is the user key, so that walks need to know one order only. Threads: none.
+// A position is the part of a stored key after the prefix (codec/cluster/position.h). In an
+// unsharded keyspace it equals the user key, so scans need only one order. Threads: none.
 #pragma once
 
 #include "base/bytes.h"
@@ -23,35 +23,36 @@ namespace ostraka::kv {
 
 class Extent {
  public:
-  // `options` outlive it.
+  // `options` outlives this object.
   explicit Extent(const StateMachineOptions& options);
 
-  // None: of a shard that learns its bounds, nothing is here.
+  // With none, a shard that learns its bounds holds nothing.
   void set_bounds(std::optional<model::ShardBounds> bounds) {
     bounds_ = std::move(bounds);
     by_slot_ = bounds_.has_value() && bounds_->partition == model::Partition::slots;
   }
   [[nodiscard]] const std::optional<model::ShardBounds>& bounds() const { return bounds_; }
-  // A shard that is being merged, or was: it answers for no key; `absorbed`, and has none.
+  // A shard frozen for a merge serves no keys. Once `absorbed`, it also owns none.
   void set_frozen(bool frozen, bool absorbed) {
     frozen_ = frozen;
     absorbed_ = absorbed;
   }
   [[nodiscard]] bool frozen() const { return frozen_; }
-  // Keyspaces whose gates let no client in (gates.h): holds() says no to all that does not pass.
+  // Keyspaces whose migration fences refuse clients (reshard/fences.h). holds() is false for their
+  // operations, except those that bypass fences.
   void set_fenced(std::vector<model::KeyspaceId> fenced);
   [[nodiscard]] bool is_fenced(model::KeyspaceId keyspace) const;
-  // The answer to a command of which holds() has refused an operation.
+  // The failure for a command with an operation that holds() has refused.
   [[nodiscard]] codec::Failure rejection_of(std::span<const codec::Operation> command) const;
 
-  // Whether all that the operation looks at or changes is here.
+  // Whether the shard holds everything that the operation reads or writes.
   [[nodiscard]] bool holds(const codec::Operation& operation) const {
     const bool in_fast_path = operation.keyspace.value() - fast_path_first_ < fast_path_count_;
     return (in_fast_path && operation.keyspace2.is_none()) || holds_slow_path(operation);
   }
   // Whether any key of the keyspace may be here.
   [[nodiscard]] bool overlaps_keyspace(model::KeyspaceId keyspace) const;
-  // Of a stored key.
+  // Whether the shard holds the key at this position.
   [[nodiscard]] bool holds(model::KeyspaceId keyspace, base::ByteView position) const;
 
   void append_position(std::string& out, base::ByteView key) const {
@@ -66,20 +67,20 @@ class Extent {
                                                             : position;
   }
 
-  // The part of [lower, upper) that is here; an empty upper is the end.
+  // The intersection of [lower, upper) with the shard; an empty upper means the end.
   [[nodiscard]] std::pair<base::ByteView, base::ByteView> clamp(base::ByteView lower,
                                                                 base::ByteView upper) const;
-  // Where a walk to `end` goes on that has seen all there is here: in the next shard, or nowhere,
-  // which is empty.
+  // Where a scan up to `end` resumes after this shard: in the next shard, or empty if it is done.
   [[nodiscard]] base::ByteView behind(base::ByteView end) const;
-  // The same downwards, for a walk to `begin`.
+  // The same for a reverse scan down to `begin`.
   [[nodiscard]] base::ByteView below(base::ByteView begin) const;
 
   // Stored keys of the family `data`: [first, second).
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> stored() const;
-  // Rows of the elements of its collections (collection.h).
+  // The ranges of the collections' element rows (types/collection/collection.h).
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> element_ranges() const;
-  // Former rows (old_version_key.h). Of whole keyspaces they lie among the elements.
+  // The ranges of old versions (mvcc/version_key.h). For unsharded keyspaces, they lie within the
+  // element ranges.
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> old_version_ranges() const;
 
  private:
@@ -96,17 +97,17 @@ class Extent {
   bool frozen_ = false;
   bool absorbed_ = false;
   std::vector<model::KeyspaceId> fenced_;
-  // Keyspaces that are whole and here: the answer for nearly every operation, by one comparison.
+  // The unsharded keyspaces held here, so that one comparison decides almost every operation.
   std::uint32_t fast_path_first_ = 0;
   std::uint32_t fast_path_count_ = 0;
 };
 
-// Of a shard with these bounds.
+// The stored key ranges of a shard with these bounds.
 [[nodiscard]] std::pair<std::string, std::string> stored_interval(const model::ShardBounds& bounds);
 [[nodiscard]] std::pair<std::string, std::string> element_interval(
     const model::ShardBounds& bounds);
 
-// What rows of elements have behind keyspace and generation, in front of the position.
+// The byte between the generation and the position in an element row's key.
 inline constexpr char kElementRow = 'e';
 
 }  // namespace ostraka::kv

@@ -10,7 +10,7 @@ namespace ostraka::kv {
 namespace {
 
 constexpr std::uint8_t kKeyspaceFormat = 1;
-// With what swaps have left behind.
+// Adds the fields that a swap sets.
 constexpr std::uint8_t kFormatVersionSwapped = 2;
 
 }  // namespace

@@ -1,8 +1,9 @@
-// Where the keys of a shard's keyspaces are stored.
+// Maps a shard's unsharded keyspaces to stored key prefixes, so that FLUSHDB and SWAPDB take
+// constant time.
 //
-// A flush raises the generation; the keys of earlier ones are out of sight at once and are deleted
-// in the background, up to `collected`. After a swap of two keyspaces the keys of each are those
-// that are stored under the number of the other one.
+// A flush increments the generation. Keys of earlier generations become invisible at once and are
+// deleted in the background; `collected` tracks the progress. After a swap, each keyspace uses the
+// keys stored under the other's ID.
 #pragma once
 
 #include "base/result.h"
@@ -18,10 +19,10 @@
 namespace ostraka::kv {
 
 struct KeyspaceState {
-  // Of the keys that are stored under its number.
-  std::uint32_t generation = 0;  // keyspaces without a record have this one
+  // These two describe the keys stored under this ID.
+  std::uint32_t generation = 0;  // keyspaces without a record are at 0
   std::uint32_t collected = 0;   // no key of an earlier generation is left
-  // Of the keyspace that clients see. None: its keys are stored under its own number.
+  // These two describe the keyspace that clients see. None: its keys are stored under its own ID.
   model::KeyspaceId stored_as = {};
   std::uint64_t swapped_at = 0;  // the version of the last swap
 };
@@ -30,24 +31,24 @@ class Keyspaces {
  public:
   [[nodiscard]] base::Status load(port::Engine& engine, model::ShardId shard);
 
-  // What the stored keys of a keyspace begin with.
+  // The prefix of the keyspace's stored keys.
   [[nodiscard]] versioned::KeyPrefix prefix(model::KeyspaceId keyspace) const;
-  // Of the keys under this number.
+  // The generation of the keys stored under this ID.
   [[nodiscard]] std::uint32_t generation(model::KeyspaceId stored_as) const;
-  // Whose keys are stored under this number.
+  // The keyspace whose keys are stored under this ID.
   [[nodiscard]] model::KeyspaceId logical_keyspace_of(model::KeyspaceId stored_as) const;
-  // One generation further.
+  // Increments the generation.
   void flush(model::ShardId shard, model::KeyspaceId keyspace, port::WriteBatch& batch);
-  // Each has the keys of the other one from `version` on.
+  // Exchanges the keys of the two keyspaces from `version` on.
   void swap(model::ShardId shard, const std::pair<model::KeyspaceId, model::KeyspaceId>& both,
             std::uint64_t version, port::WriteBatch& batch);
-  // No key of the keyspace has an older version, as clients see it: after a swap each may have
-  // another value.
+  // The minimum version that clients see for the keyspace's keys, because a swap may have changed
+  // every value.
   [[nodiscard]] std::uint64_t swapped_at(model::KeyspaceId keyspace) const;
-  // Everything before that generation is deleted.
+  // Records that all earlier generations are deleted.
   void set_collected(model::ShardId shard, versioned::KeyPrefix first_remaining,
                      port::WriteBatch& batch);
-  // All but what is collected, which differs between replicas.
+  // Omits `collected`, which differs between replicas.
   [[nodiscard]] std::string encode() const;
   // Errors: corruption.
   [[nodiscard]] static base::Result<Keyspaces> decode(base::ByteView table);

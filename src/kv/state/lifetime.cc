@@ -9,7 +9,7 @@
 namespace ostraka::kv {
 namespace {
 
-// Apart, so that other hashes do not set up what it needs.
+// Not inlined, so that hashes without field expiries do not pay for its setup.
 [[gnu::noinline]] Lifetime lifetime_by_fields(base::ByteView record, std::int64_t expiry_ms) {
   CollectionHeader root;
   if (is_row_encoded(record)) {

@@ -1,7 +1,8 @@
-// When a key ends, and when something of it is to be removed: by its own deadline, and by what the
-// record of a hash says about the deadlines of its fields. No element is read for it.
+// Computes when a key expires and when expiry next has work to do on it, from the key's own expiry
+// and a hash's summary of its field expiries. Reads no elements.
 //
-// Times are ms since 1970; 0 is never. Format: docs/formats/state.md. Threads: pure functions.
+// Times are Unix milliseconds; 0 means never. Format: docs/formats/state.md. Threads: pure
+// functions.
 #pragma once
 
 #include "base/bytes.h"
@@ -14,27 +15,27 @@
 
 namespace ostraka::kv {
 
-// The attributes of a hash; they are empty while no field has a deadline.
+// Stored as a hash's attributes, which are empty while no field has an expiry.
 struct FieldExpirySummary {
-  std::uint64_t count = 0;  // of fields with a deadline, expired ones too
+  std::uint64_t count = 0;  // fields with an expiry, including expired ones
   std::int64_t first_ms = 0;
-  std::int64_t last_ms = 0;  // none is later; exact when all fields have one
-  // Of the fields that end at first_ms, those with a smaller hash of their name are removed.
+  std::int64_t last_ms = 0;  // upper bound; exact if all fields have an expiry
+  // Among the fields that expire at first_ms, those with a smaller name hash are already removed.
   std::uint64_t removed_below = 0;
 };
 [[nodiscard]] std::string encode_summary(const FieldExpirySummary& summary);
-// Requires that there are attributes. Errors: corruption.
+// Requires non-empty attributes. Errors: corruption.
 [[nodiscard]] base::Result<FieldExpirySummary> decode_summary(base::ByteView attributes);
 
 struct Lifetime {
-  std::int64_t end_ms = 0;  // from then on the key is absent
-  std::int64_t due_ms = 0;  // where it stands in the expiry index; not later than the end
+  std::int64_t end_ms = 0;  // the key is absent from this time on
+  std::int64_t due_ms = 0;  // the key's time in the expiry index; at most end_ms
 };
 
-// A damaged record counts as one without deadlines of fields: who opens the hash tells of it.
+// Treats a corrupt record as having no field expiries. Opening the hash reports the corruption.
 [[nodiscard]] Lifetime lifetime_of_hash(base::ByteView record, std::int64_t expiry_ms);
 
-// Of whatever has the type, the value and the expiry_ms of a key.
+// For any struct with the members type, value and expiry_ms.
 template <typename Key>
 [[nodiscard]] Lifetime lifetime_of(const Key& key) {
   return key.type == static_cast<std::uint8_t>(codec::DataType::hash)

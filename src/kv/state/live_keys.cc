@@ -13,7 +13,7 @@
 namespace ostraka::kv {
 namespace {
 
-// Large values that are removed give their memory back before the batch ends.
+// Removing a larger value frees its memory before the batch ends.
 constexpr std::size_t kCapacityKept = std::size_t{1} << 16;
 
 }  // namespace
@@ -179,7 +179,7 @@ void LiveKeys::remove(Slot& slot) {
     state_.buffer.old_versions.has_changed(slot);
   }
   release(slot);
-  state_.awaited.note(slot.key);  // consumers of a stream that is gone wait in vain
+  state_.awaited.note(slot.key);  // wakes consumers that are blocked on a deleted stream
   state_.note_removal(slot.hash);
   slot.present = false;
   slot.dirty = true;

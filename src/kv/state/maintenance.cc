@@ -16,11 +16,11 @@
 namespace ostraka::kv {
 namespace {
 
-// Of keys that one call examines for the expiry index.
+// Bytes of keys and values that one call examines to build the expiry index.
 constexpr std::size_t kIndexedBytesMax = std::size_t{1} << 20;
-// Of the expiry index, that one search for its first entry passes.
+// Tombstone gaps that one search for the first index entry may pass.
 constexpr std::size_t kGapsToFront = 2;
-// A gap costs about as much as to examine so many entries.
+// A gap costs about as much as examining this many entries.
 constexpr std::size_t kEntriesOfGap = 64;
 
 struct DueKey {
@@ -29,7 +29,7 @@ struct DueKey {
   bool loses_fields = false;
 };
 
-// Hashes get equal shares of `fields_max`, so that a large one does not let the others wait.
+// Hashes get equal shares of `fields_max`, so that a large hash does not starve the others.
 std::string removal_of(const std::vector<DueKey>& keys, std::size_t fields_max) {
   const std::int64_t hashes = std::ranges::count_if(keys, &DueKey::loses_fields);
   codec::CommandBuilder command;
@@ -104,7 +104,7 @@ base::Result<Maintenance::ExpiryTarget> Maintenance::expiry_target_at(base::Byte
   return lifetime.due_ms == lifetime.end_ms ? ExpiryTarget::key : ExpiryTarget::fields;
 }
 
-// Stale entries count against the bound too, but are gone afterwards.
+// Stale entries count against the limit too, but are deleted along the way.
 base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::size_t max) {
   constexpr std::size_t kStalePerKey = 4;
   constexpr std::size_t kFieldsPerKey = 4;
@@ -141,7 +141,7 @@ base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::
                    versioned::decode_key(it->key().substr(kExpiryPrefixBytes)));
     if (state_.locks.is_prepared(state_.meta.extent.key_at(key.user_key)) ||
         state_.meta.extent.is_fenced(state_.keyspaces.logical_keyspace_of(key.prefix.keyspace))) {
-      continue;  // it would be proposed again and again, in vain
+      continue;  // its removal would be proposed repeatedly without effect
     }
     due.push_back({.keyspace = state_.keyspaces.logical_keyspace_of(key.prefix.keyspace),
                    .key = std::string(state_.meta.extent.key_at(key.user_key)),
@@ -155,8 +155,8 @@ base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::
   return due.empty() ? std::string() : removal_of(due, max * kFieldsPerKey);
 }
 
-// What waits for the engine goes on waiting when there is nothing to do: handed over here, it would
-// be a pause of the reactor at every call.
+// Writes stay buffered if there is no garbage. Writing them out here would stall the reactor on
+// every call.
 base::Result<bool> Maintenance::collect_garbage(std::size_t max_keys) {
   OSTRAKA_ASSIGN(const bool more_old_versions, mvcc_gc_.collect(*batch_));
   OSTRAKA_TRY(write());
@@ -165,7 +165,8 @@ base::Result<bool> Maintenance::collect_garbage(std::size_t max_keys) {
   if (!any) {
     return more_elements || more_old_versions;
   }
-  // It may belong to a generation that is collected now, or to a key whose entry is looked at.
+  // Buffered writes may belong to a generation being collected, or to a key whose index entry is
+  // checked.
   OSTRAKA_TRY(state_.write());
   OSTRAKA_TRY(collect_generations());
   OSTRAKA_TRY(build_index(max_keys));
@@ -185,14 +186,14 @@ base::Result<bool> Maintenance::collect_elements() {
   }
   OSTRAKA_ASSIGN(const bool more, elements_.collect(*batch_));
   if (const base::Status written = write(); !written.has_value()) {
-    state_.orphans.reset();  // what was to be removed has to be found again
+    state_.orphans.reset();  // the orphans must be found again by a sweep
     return std::unexpected(written.error());
   }
   return more;
 }
 
-// Entries and the position up to which there are all of them go to the engine together, so a
-// restart goes on there. What is written meanwhile has its entries by itself.
+// Index entries and the progress marker are written atomically, so the build resumes after a
+// restart. Concurrent writes add their own entries.
 base::Status Maintenance::build_index(std::size_t budget) {
   if (!state_.meta.unindexed.has_value()) {
     return {};
@@ -203,7 +204,7 @@ base::Status Maintenance::build_index(std::size_t budget) {
        .lower = lower.substr(0, versioned::kKeyPrefixBytes) + *state_.meta.unindexed,
        .upper = upper});
   std::string entry;
-  std::size_t bytes = 0;  // large values lie apart, and are read from the disk
+  std::size_t bytes = 0;  // large values are stored separately and cost disk reads
   for (it->seek_first(); it->valid() && budget > 0 && bytes < kIndexedBytesMax;
        it->next(), --budget) {
     bytes += it->value().size();
@@ -226,7 +227,7 @@ base::Status Maintenance::build_index(std::size_t budget) {
   } else {
     batch_->remove(port::Family::meta, key);
   }
-  OSTRAKA_TRY(write());  // refused: all of it again the next time
+  OSTRAKA_TRY(write());  // on failure, the next call repeats this step
   state_.meta.unindexed = std::move(next);
   return {};
 }
@@ -265,8 +266,7 @@ base::Result<bool> Maintenance::has_garbage() {
          state_.meta.unindexed.has_value();
 }
 
-// One removal for all keys of the old generations, however many: a walk through them would read
-// every large value.
+// One range deletion covers all old generations. Scanning them would read every large value.
 base::Status Maintenance::collect_generations() {
   OSTRAKA_ASSIGN(const std::vector<versioned::KeyPrefix> generations, old_generations());
   for (const versioned::KeyPrefix& first_remaining : generations) {
@@ -288,7 +288,7 @@ base::Status Maintenance::collect_generations() {
   return {};
 }
 
-// Entries of keys that have expired but still wait for the leader's command are passed over.
+// Skips the entries of expired keys that still await the leader's remove_expired.
 base::Result<bool> Maintenance::sweep_index(std::size_t& budget) {
   note_indexed(state_.buffer.take_first_indexed());
   const auto it = scan_expiry_index(std::max(front_, sweep_from_));

@@ -1,10 +1,10 @@
-// Work beside apply: finding expired keys for the leader, deleting what nobody can see (keys of old
-// generations, elements without a collection, former rows, stale entries of the expiry index), and
-// building that index behind a split.
+// Background work outside apply: finds expired keys for the leader, rebuilds the expiry index after
+// a split or merge, and collects garbage (old generations, orphaned elements, old versions and
+// stale index entries).
 //
-// Its writes to the engine are not in the log: they change nothing that apply or a read can see, so
-// each replica does them when it likes. Every call does bounded work. Threads: the shard's reactor;
-// not from within apply.
+// These writes bypass the log. They change nothing that apply or a read can see, so each replica
+// runs them on its own schedule. Every call does bounded work. Threads: the shard's reactor. Not
+// callable from within apply.
 #pragma once
 
 #include "base/result.h"
@@ -39,25 +39,25 @@ class Maintenance {
   }
 
  private:
-  // The expiry index from there on, with gaps.
+  // Iterates over the expiry index from `from`, stopping at gaps in tombstone runs.
   [[nodiscard]] std::unique_ptr<port::EngineIterator> scan_expiry_index(
       const std::string& from) const;
-  // Moves front_ back to that time, unless it is earlier.
+  // Moves front_ back to this time if it is later.
   void note_indexed(std::int64_t expiry_ms);
-  // Moves front_ on to the first entry, or some thousand removed ones towards it.
+  // Advances front_ to the first entry, or by a few thousand tombstones towards it.
   [[nodiscard]] base::Status find_front();
-  // Whether there may be something to collect, asked of what the engine has.
+  // Whether the engine may hold garbage. Ignores buffered writes.
   [[nodiscard]] base::Result<bool> has_garbage();
-  // Of collections that are gone. True when there is more to do now.
+  // Collects the elements of deleted collections. Returns true if more work is due now.
   [[nodiscard]] base::Result<bool> collect_elements();
-  // The first generation that somebody may read, of keyspaces that have earlier ones.
+  // For each keyspace with collectable generations, the first generation that may still be read.
   [[nodiscard]] base::Result<std::vector<versioned::KeyPrefix>> old_generations() const;
-  // Deletes keys of old generations; `budget` shrinks by the keys examined.
+  // Deletes the keys of old generations.
   [[nodiscard]] base::Status collect_generations();
-  // Examines at most `budget` keys of a shard whose expiry index is not whole.
+  // Indexes up to `budget` keys if the expiry index is incomplete.
   [[nodiscard]] base::Status build_index(std::size_t budget);
   [[nodiscard]] base::Result<bool> sweep_index(std::size_t& budget);
-  // What ends at the time of an entry of the expiry index; nothing: the entry is stale.
+  // What expires at the time of an index entry; `nothing` means that the entry is stale.
   enum class ExpiryTarget : std::uint8_t { nothing, key, fields };
   [[nodiscard]] base::Result<ExpiryTarget> expiry_target_at(base::ByteView index_key);
   [[nodiscard]] base::Status write();
@@ -66,12 +66,12 @@ class Maintenance {
   ElementGarbageCollector elements_;
   MvccGarbageCollector mvcc_gc_;
   std::unique_ptr<port::WriteBatch> batch_;
-  std::string sweep_from_;  // where the next sweep of the index goes on; empty = at the beginning
-  // The engine has no entry of the index in front of it. Keys that expire or get a new deadline
-  // leave marks there by the million, which each look from the beginning would pass again.
+  std::string sweep_from_;  // resume key of the index sweep; empty: the beginning
+  // The engine has no index entry before this key. Expired and renewed keys leave millions of
+  // tombstones there, which every scan from the beginning would have to skip.
   std::string front_;
-  // Where the next look for expired keys begins, when the last one met none that may go: those of a
-  // database that moves would else hide all others.
+  // Where the next search for expired keys begins if the last search found none that may be
+  // removed. Otherwise the keys of a migrating database would hide all others.
   std::string expiry_resume_key_;
   std::string record_;
 };

@@ -11,7 +11,7 @@ constexpr std::uint8_t kAbsorbed = 2;
 void encode_applied(const AppliedState& applied, std::string& out) {
   out.clear();
   base::Writer writer(out);
-  // Until the version is raised an older program can open the state: nothing new stands in it.
+  // Until the cluster version is raised, write the old format so that an older binary can open it.
   const bool raised = applied.cluster_version > model::kClusterVersionFirst;
   writer.u8(raised ? kAppliedWithVersion : kMetaFormatVersion);
   writer.u64(applied.index.value());

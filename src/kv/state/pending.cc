@@ -10,7 +10,7 @@ namespace ostraka::kv {
 namespace {
 
 constexpr std::size_t kTableSizeMin = 256;
-// Kept from one batch to the next.
+// Capacity retained between batches.
 constexpr std::size_t kSlotsKept = 4096;
 constexpr std::size_t kBytesKept = std::size_t{8} << 20;
 
@@ -131,7 +131,7 @@ void Pending::clear() {
   } else if (slots_.size() > kSlotsKept) {
     slots_.resize(kSlotsKept);
   }
-  // A table that one large batch left behind would have to be cleared at every small one.
+  // Shrink a table that one large batch inflated, or every small batch would pay to clear it.
   const bool oversized = table_.size() > kTableSizeMin && size_ < table_.size() / 16;
   table_.assign(oversized ? table_.size() / 2 : table_.size(), 0);
   size_ = 0;

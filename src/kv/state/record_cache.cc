@@ -12,17 +12,16 @@ namespace {
 
 constexpr std::size_t kAlignment = 8;
 constexpr std::size_t kChunkBytesMax = std::size_t{64} << 10;
-// The chunks of a small cache are smaller, so that it has some to turn over.
+// A small cache uses smaller chunks, so that the ring still has this many.
 constexpr std::size_t kChunksMin = 16;
 constexpr std::size_t kRecordsPerChunkMin = 4;
 constexpr std::size_t kEntriesMin = 16;
-// Given back at a time: when a chunk is full, and by a timer. The latter is less than a
-// millisecond.
+// Chunks freed at a time when a chunk fills up, and by the timer. The latter takes under 1 ms.
 constexpr std::size_t kEvictOnWrite = 2;
 constexpr std::size_t kEvictAtOnce = 64;
-// A read from the engine costs about as much as to put so many records here.
+// One engine read costs about as much as caching this many records.
 constexpr std::size_t kWritesPerRead = 8;
-// What entries can point to.
+// The most that an Entry can address.
 constexpr std::size_t kBytesMax = kAlignment * std::numeric_limits<std::uint32_t>::max();
 
 constexpr std::uint64_t kLocationMask = 0xffff'ffff;
@@ -114,7 +113,7 @@ void RecordCache::put(base::ByteView key, std::uint64_t hash, const CachedRecord
   append(key, hash, record);
 }
 
-// Every entry that could be the key's, so that no record has to be looked at.
+// Erases every entry whose hash tag matches, so that no record has to be read.
 void RecordCache::remove(std::uint64_t hash) {
   Part& part = part_of(hash);
   if (part.size == 0) {
@@ -124,7 +123,7 @@ void RecordCache::remove(std::uint64_t hash) {
   const std::uint64_t tag = hash << 32U;
   for (std::size_t i = ideal_bucket(tag, mask); part.entries[i] != 0;) {
     if ((part.entries[i] & ~kLocationMask) == tag) {
-      erase(part, i);  // another one may be there now
+      erase(part, i);  // another entry may have moved into this bucket
     } else {
       i = (i + 1) & mask;
     }
@@ -174,7 +173,7 @@ void RecordCache::shrink_to_budget() {
   if (chunks_.size() - released_chunks_ == 1) {
     const std::size_t written = written_bytes_;
     clear();
-    written_bytes_ = written;  // else the next writes would fill it again, for nobody
+    written_bytes_ = written;  // or the next writes would refill a cache that nobody reads
   }
 }
 
@@ -228,7 +227,7 @@ void RecordCache::insert(Part& part, Entry entry) {
   ++part.size;
 }
 
-// The index counts, too: it may take chunks away.
+// The index counts against the limit too, so growing it may evict chunks.
 void RecordCache::grow(Part& part) {
   std::vector<Entry> old(std::max(kEntriesMin, part.entries.size() * 2));
   old.swap(part.entries);
@@ -255,7 +254,7 @@ void RecordCache::evict_chunks(std::size_t most, std::size_t chunks_max) {
   share_.hold(status_.bytes);
 }
 
-// Entries behind the free one move up, so that searches need no marks of what was removed.
+// Backward-shift deletion: later entries move up, so lookups need no tombstones.
 void RecordCache::erase(Part& part, std::size_t free) {
   const std::size_t mask = part.entries.size() - 1;
   for (std::size_t i = (free + 1) & mask; part.entries[i] != 0; i = (i + 1) & mask) {
@@ -271,7 +270,7 @@ void RecordCache::erase(Part& part, std::size_t free) {
 
 bool RecordCache::turn() {
   const std::size_t most = limit();
-  // The first one may be more than a fair share when there are many shards.
+  // With many shards, the first chunk may exceed the fair share.
   const bool fits =
       chunks_.empty() ? chunk_bytes_ <= share_.free() : status_.bytes + chunk_bytes_ <= most;
   if (!fits) {

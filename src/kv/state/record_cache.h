@@ -1,23 +1,21 @@
-// Records that were read or written lately, so that a read of one is a look into a hash table
-// instead of a search through the engine's memory, files, indexes and blocks: what an engine on
-// disk costs a read more than a server that holds everything in memory.
+// A cache of recently read or written records. A hit costs one hash lookup instead of a search
+// through the engine's memtables, files, indexes and blocks.
 //
-// It lies under what waits for the engine and says what the engine says, or will say as soon as it
-// has taken that: results never depend on what is in it. Keys that are absent are not remembered.
+// The cache sits below the write buffer and mirrors the engine, including writes in flight, so
+// results never depend on its content. It does not cache absent keys.
 //
-// Written records go in as long as the node is read from as well, and from an empty cache on until
-// as much was written as it holds: so a node that was just loaded answers fast, and one that only
-// writes, as most followers do, pays no more than a look into the index to forget what it had.
+// Writes fill the cache while the node also serves reads, and while an empty cache warms up to its
+// capacity. A freshly loaded node therefore reads fast, while a node that only writes, like most
+// followers, pays just one index lookup to invalidate the key.
 //
-// Records lie one behind the other in chunks, which form a ring. When the bound is reached, the
-// oldest chunk is used again; records in it that were read since the last time stay, up to half of
-// it, so each step is short and frees something. Nothing is allocated per record: it costs 24 bytes
-// and 9 to 18 in the index (8 bytes an entry; open addressing, in parts that grow one by one,
-// because a table of a million entries doubled at once would be a pause).
+// Records are appended to chunks that form a ring. At the memory limit, the oldest chunk is reused.
+// Records that were read since the last pass survive, up to half of the chunk, so each step is
+// short and frees space. There is no allocation per record: the overhead is 24 bytes plus 9 to 18
+// in the index. The index uses open addressing with 8-byte entries, in parts that grow separately,
+// because doubling a million entries at once would stall the reactor.
 //
-// Memory is taken when it is needed, chunk by chunk, and out of what the shards of a node share:
-// who has more than the others need gives chunks back, when it writes and now and then.
-// Threads: none.
+// Chunks are allocated on demand from a budget that the node's shards share. A cache that holds
+// memory which others need returns chunks on writes and periodically. Threads: none.
 #pragma once
 
 #include "base/budget.h"
@@ -42,46 +40,46 @@ struct CachedRecord {
 
 class RecordCache {
  public:
-  // 0 = keeps nothing. Records larger than a 64th of the bound, or than 16 KiB, are not kept.
-  // `budget`: of the node's shards; null: the bound alone counts.
+  // A `bytes_max` of 0 disables the cache. Records above 1/64 of it, or above 16 KiB, are not
+  // cached. `budget` is shared by the node's shards; if null, only `bytes_max` applies.
   explicit RecordCache(std::size_t bytes_max, base::Budget* budget = nullptr);
 
   // `hash` is base::hash64(key) everywhere.
   [[nodiscard]] bool find(base::ByteView key, std::uint64_t hash, CachedRecord& record);
-  // Replaces what was there. `record` does not point into the cache.
+  // Replaces any cached record of the key. `record` must not point into the cache.
   void put(base::ByteView key, std::uint64_t hash, const CachedRecord& record);
-  // Forgets the key. It may forget another one with it.
+  // Evicts the key, and possibly another key with a colliding hash.
   void remove(std::uint64_t hash);
-  // Before written(): so many records are on their way to the engine.
+  // Announces this many calls of written().
   void begin_writes(std::size_t records);
-  // The key's newest record: put() or remove().
+  // Reports the key's newest record, which is either cached or invalidated.
   void written(base::ByteView key, std::uint64_t hash, const CachedRecord& record);
-  // written() of this key comes soon: its part of the index is seldom in the processor's caches.
+  // Prefetches the index for a coming written(); the bucket is rarely in the CPU cache.
   void expect(std::uint64_t hash) const;
-  // Gives the memory back.
+  // Also frees the memory.
   void clear();
-  // Called now and then: gives back what the caches of other shards need; in the end all of it,
-  // while nobody reads here. A little each time.
+  // Call periodically: frees a little of the memory that other shards' caches need. A cache without
+  // reads eventually gives up everything.
   void shrink_to_budget();
 
   [[nodiscard]] const CacheStatus& status() const { return status_; }
 
  private:
-  // In front of each record; key and value follow.
+  // Precedes each record's key and value.
   struct Header {
     std::uint64_t version = 0;
     std::int64_t expiry_ms = 0;
     std::uint16_t key_bytes = 0;
     std::uint16_t value_bytes = 0;
     std::uint8_t type = 0;
-    bool used = false;  // read since the ring came by
+    bool used = false;  // read since the last eviction pass
   };
   struct Chunk {
     std::unique_ptr<char[]> data;
     std::size_t filled = 0;
   };
-  // Upper half: the lower half of the hash. Lower half: where the record lies, in units of
-  // kAlignment from the first chunk on, and one more, so that 0 is a free entry.
+  // Upper 32 bits: the lower half of the hash. Lower 32 bits: the record's offset from the first
+  // chunk in units of kAlignment, plus 1 so that 0 means free.
   using Entry = std::uint64_t;
   struct Part {
     std::vector<Entry> entries;
@@ -95,37 +93,38 @@ class RecordCache {
   [[nodiscard]] Part& part_of(std::uint64_t hash) { return parts_[hash >> 58U]; }
   // The entry of this key, or null.
   [[nodiscard]] Entry* locate(base::ByteView key, std::uint64_t hash);
-  // The entry that points to this place, or null: the record was replaced or removed.
+  // The entry that points to this location; null if the record was replaced or removed.
   [[nodiscard]] static Entry* locate(Part& part, Entry entry);
-  // Writes over the record when the new one is as long; else false.
+  // Overwrites the record in place if the size is unchanged; otherwise returns false.
   [[nodiscard]] bool overwrite(char* to, const CachedRecord& record);
   void append(base::ByteView key, std::uint64_t hash, const CachedRecord& record);
   static void insert(Part& part, Entry entry);
   void grow(Part& part);
   static void erase(Part& part, std::size_t free);
-  // Makes `newest_` a chunk with room. False: there is no memory for the first one.
+  // Makes `newest_` a chunk with free space. Returns false if there is no memory for the first
+  // chunk.
   [[nodiscard]] bool turn();
-  // Gives the oldest chunks back, up to so many, while it holds more than `most`; one stays.
+  // Frees up to `chunks_max` of the oldest chunks while the size exceeds `most`. One chunk stays.
   void evict_chunks(std::size_t most, std::size_t chunks_max);
   [[nodiscard]] std::size_t limit() const { return std::min(bytes_max_, share_.allowance()); }
-  // Keeps what was used, at most `keep_max` bytes of it. The chunk's memory is that of `to` then.
+  // Keeps up to `keep_max` bytes of recently read records. The chunk's memory then belongs to `to`.
   void sweep(std::size_t chunk, std::size_t to, std::size_t keep_max);
   [[nodiscard]] std::size_t chunk_after_newest(std::size_t chunks) const {
     return (newest_ + chunks) % chunks_.size();
   }
 
   std::size_t bytes_max_;
-  base::BudgetShare share_;  // of status_.bytes
+  base::BudgetShare share_;  // accounts for status_.bytes
   std::size_t chunk_bytes_;
   std::vector<Chunk> chunks_;
-  std::size_t newest_ = 0;           // records are appended there; the oldest are behind it
-  std::size_t released_chunks_ = 0;  // chunks without memory; they follow the newest one
+  std::size_t newest_ = 0;           // records are appended here; the oldest chunks follow it
+  std::size_t released_chunks_ = 0;  // chunks without memory, directly after the newest
   std::array<Part, kParts> parts_;
   CacheStatus status_;
   bool takes_writes_ = false;
-  std::uint64_t reads_before_ = 0;        // the last begin_writes()
-  std::uint64_t reads_at_last_trim_ = 0;  // the last shrink_to_budget()
-  std::size_t written_bytes_ = 0;         // taken since the cache was empty
+  std::uint64_t reads_before_ = 0;        // at the last begin_writes()
+  std::uint64_t reads_at_last_trim_ = 0;  // at the last shrink_to_budget()
+  std::size_t written_bytes_ = 0;         // written since the cache was empty
 };
 
 }  // namespace ostraka::kv

@@ -1,4 +1,4 @@
-// The cache by itself, against a map; and that a state machine never answers from what is old.
+// Tests the record cache against a map, and that a state machine never returns stale records.
 #include "kv/state/record_cache.h"
 
 #include "base/budget.h"
@@ -71,7 +71,7 @@ TEST(RecordCache, ARecordCostsLittleMoreThanItsBytes) {
   constexpr std::uint64_t kRecords = 100'000;
   for (std::uint64_t i = 0; i < kRecords; ++i) {
     std::string key = key_of(i);
-    key.resize(24, '.');  // 16 bytes of the user's
+    key.resize(24, '.');  // a 16-byte user key
     put(cache, key, std::string(256, 'v'));
   }
   EXPECT_LT(cache.status().bytes / kRecords, 330U);
@@ -103,13 +103,12 @@ TEST(RecordCache, WritesGoInUntilItWasFullOnceAndThenWhileItIsRead) {
   put(cache, "a", "first");
   cache.begin_writes(1);
   write("a", "second");
-  EXPECT_EQ(get(cache, "a"), "-");  // forgotten, and that was a read
+  EXPECT_EQ(get(cache, "a"), "-");  // evicted; this lookup counts as a read
   write("a", "third");
   EXPECT_EQ(get(cache, "a"), "third");
 }
 
-// The caches of a node's shards: one that is read takes what the others do not need, and gives it
-// back when they do.
+// A cache that is read takes the memory that other shards do not need, and returns it when they do.
 TEST(RecordCache, CachesOfManyShardsShareOneBound) {
   constexpr std::size_t kShared = std::size_t{4} << 20;
   base::Budget budget(kShared);
@@ -171,7 +170,7 @@ TEST(RecordCache, WithoutMemoryForAFirstChunkNothingIsKept) {
   EXPECT_EQ(get(cache, "a"), "1");
 }
 
-// What it says is always the newest, however small it is and whatever it gives back.
+// The cache never returns a stale record, whatever its size and evictions.
 TEST(RecordCache, SaysNothingOld) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);

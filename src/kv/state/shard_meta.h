@@ -51,7 +51,7 @@ class ShardMeta {
   Extent extent;
   AppliedState applied;
   MergeRecord merge;
-  // Where the building of the expiry index goes on; none: it is whole.
+  // Where the rebuild of the expiry index resumes; none if the index is complete.
   std::optional<std::string> unindexed;
 
  private:

@@ -1,4 +1,4 @@
-// What the shards of a keyspace have to say, by maps: without any thought of engines or batches.
+// A reference model for tests: the expected results of a keyspace's shards, computed from maps.
 #pragma once
 
 #include "codec/cluster/position.h"
@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-// The model lists only the operations that are drawn.
+// The model covers only the operations that the tests generate.
 #pragma GCC diagnostic ignored "-Wswitch-enum"
 
 namespace ostraka::kv::testing {
@@ -24,7 +24,7 @@ struct Item {
   std::int64_t expiry_ms = 0;
 };
 
-// What a walk gives: keys, or how many.
+// The result of a scan step: keys or a count.
 struct Page {
   std::string next;  // empty = the end
   std::vector<std::string> keys;
@@ -51,7 +51,7 @@ inline Page page_of(base::ByteView results) {
   return page;
 }
 
-// What one shard has to say. Expired keys stay until something removes them.
+// The model of one shard. Expired keys stay until an operation removes them.
 class ShardModel {
  public:
   explicit ShardModel(model::ShardBounds bounds) : bounds_(std::move(bounds)) {}
@@ -82,7 +82,7 @@ class ShardModel {
     return text;
   }
 
-  // None when the position is not inside; else a shard of its own from there on.
+  // Returns the child from `at` on; none if the position is not inside the shard.
   std::optional<ShardModel> split(const std::string& at) {
     if (at <= bounds_.lower || (!bounds_.upper.empty() && at >= bounds_.upper)) {
       return {};
@@ -197,7 +197,7 @@ class ShardModel {
     return "ok";
   }
 
-  // One step of a walk, which examines expired keys too.
+  // One scan step. Expired keys count as examined.
   std::string page(const Operation& operation) const {
     const bool down = operation.code == OpCode::scan_reverse;
     std::vector<std::string> found;

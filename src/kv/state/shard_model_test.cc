@@ -1,6 +1,6 @@
-// The shards of a keyspace on one engine, against maps: each command to one of them, walks over all
-// of them together, and splits. A second engine has the same shards, but is crashed and restarted,
-// gets many entries in one call, and its writes wait.
+// A model test of a keyspace's shards on one engine, against maps: commands, cross-shard scans and
+// splits. A second, "shaken" engine has the same shards, but crashes and restarts, applies many
+// entries per call, and buffers its writes.
 #include "kv/state/shard_model.h"
 
 #include "base/plant_bug.h"
@@ -33,8 +33,8 @@ struct Piece {
   ShardModel model;
   std::unique_ptr<Replica> steady = {};
   std::unique_ptr<Replica> shaken = {};
-  std::uint64_t serial = 0;                // the last one of the session
-  std::vector<std::string> expected = {};  // what the shaken one has to tell
+  std::uint64_t serial = 0;                // the session's last serial
+  std::vector<std::string> expected = {};  // results expected from the shaken replica
 };
 
 class DryRun {
@@ -85,14 +85,14 @@ class DryRun {
     }
   }
 
-  // Every deadline is found in the end, whatever flushes and splits did to the index of them.
+  // Every expired key is found eventually, whatever flushes and splits did to the expiry index.
   void finish() {
     for (Piece& piece : pieces_) {
       apply_rest(piece);
       while (piece.shaken->machine().collect_garbage(1 + prng_.below(5))) {
       }
       piece.model.now_ms += 10;
-      feed(piece, {}, {});  // what comes next is judged by this time
+      feed(piece, {}, {});  // later commands use this log time
       for (int i = 0; i < 100 && piece.model.has_expired_keys(); ++i) {
         expire(piece, 0);
       }
@@ -114,7 +114,7 @@ class DryRun {
     iter();
   }
 
-  // What was not as it should be, first of all.
+  // The first mismatch.
   [[nodiscard]] const std::string& error_message() const { return complaint_; }
 
  private:
@@ -150,7 +150,7 @@ class DryRun {
     }
     return place;
   }
-  // Mostly one that the piece has.
+  // Usually a key that the shard holds.
   base::ByteView key(const Piece& piece) {
     base::ByteView key = kKeys[prng_.below(kKeys.size())];
     for (int i = 0; i < 8 && !piece.model.has(key); ++i) {
@@ -158,7 +158,7 @@ class DryRun {
     }
     return key;
   }
-  // Keeps it while operations look at it.
+  // Keeps the text alive while operations refer to it.
   base::ByteView kept(std::string text) { return *texts_.insert(std::move(text)).first; }
 
   Operation draw(const Piece& piece) {
@@ -243,7 +243,7 @@ class DryRun {
       replica->split(child, at);
       agree("splits", replica->told.splits, told);
     }
-    // What is left is flushed before the engine has the child: that keeps its keys.
+    // Flush the parent before the engine has the child. The child must keep its keys.
     if (prng_.chance(1, 2)) {
       const Operation flush{.code = OpCode::flush_keyspace, .keyspace = kCut};
       feed(piece, {command({flush})}, {piece.model.execute({flush})});
@@ -292,7 +292,7 @@ class DryRun {
       piece.shaken->stop();
       by_age.push_back(&piece);
     }
-    // A shard comes back by the log of the one that it was cut from.
+    // A child is recreated by its parent's log, so parents restart first.
     std::ranges::sort(by_age, {}, [](const Piece* piece) { return piece->shard; });
     shaken_world_.crash();
     for (Piece* one : by_age) {
@@ -300,7 +300,7 @@ class DryRun {
       std::vector<std::string>& told = piece.shaken->told.results;
       told.clear();
       piece.shaken->restart(1 + prng_.below(5));
-      // Behind those that were told before the crash.
+      // Skip the results that were reported before the crash.
       told.erase(told.begin(), told.end() - static_cast<std::ptrdiff_t>(piece.expected.size()));
       agree("results of a restart", told, piece.expected);
       piece.expected.clear();
@@ -308,7 +308,7 @@ class DryRun {
     }
   }
 
-  // As whoever asks for all keys does: from shard to shard, without knowing of them.
+  // Scans across shards by following continuations, as a client does.
   void iter() {
     const std::string from = prng_.chance(1, 2) ? "" : place();
     const std::string to = prng_.chance(1, 2) ? "" : place();

@@ -63,14 +63,14 @@ void ShardState::note_removals() {
   }
 }
 
-// The removal stands in the batch behind what the engine refused before, and in front of whatever
-// is emitted later. What is leaving goes to the engine all the same, and before the batch.
+// In the batch, the range deletion follows writes that the engine refused earlier and precedes all
+// later writes. In-flight writes still reach the engine, before the batch.
 void ShardState::remove_all_keys() {
   for (const auto& [lower, upper] : meta.extent.stored()) {
     buffer.batch->remove_range(port::Family::data, lower, upper);
   }
   if (std::exchange(flush_copied_for, {}) == meta.applied.index.next() && mvcc.is_retained()) {
-    orphans.note_rows();  // former records name them
+    orphans.note_rows();  // old versions still refer to the rows
     orphans.request_sweep(meta.applied.index.next());
   } else {
     mvcc.reset_history();
@@ -103,7 +103,7 @@ void ShardState::set_merge(const MergeRecord& now) {
 void ShardState::relinquish_keys() {
   meta.mark_absorbed();
   buffer.clear_caches();
-  orphans.reset();  // rows there are the other shard's business
+  orphans.reset();  // the other shard now collects those rows
 }
 
 void ShardState::emit_pending() {

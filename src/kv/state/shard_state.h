@@ -42,79 +42,78 @@ class ShardState {
 
   // Drops buffered writes and loads every part from the engine. A read-only view has no sessions.
   [[nodiscard]] base::Status load(Sessions* sessions = nullptr);
-  // Hands pending writes, in key order, the applied record and whatever else is in `batch` to the
-  // engine as one. After an error all of it goes on waiting.
+  // Writes the pending keys in key order, the applied record and the rest of `batch` to the engine
+  // atomically. After an error, everything stays buffered.
   [[nodiscard]] base::Status write();
-  // Everything pending, and the applied record, into the batch. write() does it.
+  // Adds all pending writes and the applied record to the batch. write() calls this.
   void emit_pending();
-  // As write(), beside the reactor: from then on all of it is `leaving`, until settle(). Requires
+  // As write(), but asynchronous: the writes are `leaving` until buffer.wait_for_write(). Requires
   // that nothing is leaving.
   void begin_write();
-  // Everything goes to the engine, and what is remembered of it is forgotten.
+  // Writes everything to the engine and frees the buffers and caches.
   void release_memory();
   // The shard's configuration from entry `index` on.
   void set_configuration(std::shared_ptr<const model::Configuration> configuration,
                          model::LogIndex index, base::ByteView encoded);
 
-  // An entry's commands begin.
+  // Call before an entry's commands.
   void begin_entry() {
     buffer.pending.begin_entry();
     serials_given_ = 0;
   }
-  // Behind the log time of an entry. The past of a frozen shard stays as its neighbour will find
-  // it.
+  // Call after setting the entry's log time. A frozen shard's MVCC state must not change, because
+  // its neighbour will absorb it.
   void begin_timestamp() {
     if (!meta.extent.frozen()) [[likely]] {
       mvcc.advance(meta.applied.log_time);
     }
     write_at(mvcc.now());
   }
-  // The moment of the entry's writes from here on.
+  // Sets the MVCC timestamp of the entry's subsequent writes.
   void write_at(codec::Timestamp timestamp) {
     if (mvcc.is_retained() || buffer.old_versions.is_on()) [[unlikely]] {
       buffer.old_versions.write_at(mvcc.is_retained() ? timestamp : 0,
                                    meta.applied.index.next().value() + meta.merge.version_offset);
     }
   }
-  // The table of whole keyspaces is about to change.
+  // Call before the table of unsharded keyspaces changes.
   void save_old_keyspaces();
-  // The version that keys get from the entry; it rises with the log, and over cuts of the shard.
+  // The version of the entry's writes. It increases with the log, and across splits and merges.
   void set_version(model::LogIndex version) { version_ = version; }
-  // The identity of a collection that the entry makes: no other one ever has it.
+  // A unique identity for a collection that the entry creates.
   [[nodiscard]] versioned::Version next_serial() {
     return {.high = version_.value(), .low = serials_given_++};
   }
 
-  // What the shard holds from now on.
   void set_bounds(model::ShardBounds bounds);
   void set_merge(const MergeRecord& now);
-  // The keys are another shard's from here on, by what the engine has, or will have first.
+  // Another shard now owns the keys. The engine has that fact, or gets it before any later write.
   void relinquish_keys();
-  // Removes every key of a shard with bounds: at once as anybody sees it, in the engine with the
-  // batch. What is written afterwards stays.
+  // Removes every key of a shard with bounds. The removal is visible at once and reaches the engine
+  // with the batch. Later writes are unaffected.
   void remove_all_keys();
-  // A key has expired iff its deadline is not later than the applied log time.
+  // A key has expired iff its expiry is at or before the applied log time.
   [[nodiscard]] bool expired(std::int64_t expiry_ms) const {
     return expiry_ms != 0 && is_over(expiry_ms);
   }
-  // Between the two, expired() also notes keys whose time is over by `clock` (may be null) alone.
+  // Until end_read(), expired() also records keys that have expired only by `clock` (may be null).
   void begin_read(ReadClock* clock) {
     read_clock_ = clock;
     reading_ = true;
   }
-  // Whether there were any.
+  // Returns whether the read met such a key.
   [[nodiscard]] bool end_read() {
     read_clock_ = nullptr;
     reading_ = false;
     return std::exchange(saw_expired_key_, false);
   }
   [[nodiscard]] bool is_reading() const { return reading_; }
-  // What a read takes for the log time.
+  // The current time for a read: the applied log time, or the read clock if it is later.
   [[nodiscard]] base::WallTime log_time_of_read() const {
     return read_clock_ == nullptr ? meta.applied.log_time
                                   : std::max(meta.applied.log_time, read_clock_->log_time());
   }
-  // Between the two, writes are only tried (overlay.h).
+  // What enter_dry_run() suspends and leave_dry_run() restores (apply/overlay.h).
   struct Observers {
     ReadClock* clock;
     bool is_reading;
@@ -124,8 +123,8 @@ class ShardState {
   [[nodiscard]] Observers enter_dry_run();
   void leave_dry_run(const Observers& observers);
   [[nodiscard]] bool is_dry_run() const { return is_dry_run_; }
-  // A version that the key with this hash has not been removed behind. No part of the state: by it
-  // a reader knows that an absent key was not there in between.
+  // An upper bound on the version at which the key with this hash was last removed. Not replicated.
+  // It lets a reader verify that an absent key did not exist between two reads.
   [[nodiscard]] std::uint64_t last_removal(std::uint64_t hash) const {
     return removals_[hash % removals_.size()];
   }
@@ -148,27 +147,27 @@ class ShardState {
   const StateMachineOptions options;
   ShardMeta meta{shard, engine, options};
   WriteBuffer buffer{shard, engine, options};
-  std::uint64_t expired_keys = 0;  // removed since the start; no part of the state
+  std::uint64_t expired_keys = 0;  // removed since startup; not replicated
   Keyspaces keyspaces;
   MvccState mvcc;
-  model::LogIndex flush_copied_for;  // the entry whose flush has its former rows (kept_flush.h)
+  model::LogIndex flush_copied_for;  // the entry whose flush has its old versions (mvcc_flush.h)
   MigrationFences fences{*this};
   Orphans orphans;
-  bool is_memory_released = false;  // keeps nothing of what is read
-  // In a view of the past: whether the entry with this version has changed the stored key behind
-  // the view's moment.
+  bool is_memory_released = false;  // reads do not fill the caches
+  // Set in an MVCC view: whether the entry with this version changed the stored key after the
+  // view's timestamp.
   std::function<base::Result<bool>(base::ByteView, std::uint64_t)> is_changed_later;
   AwaitedKeys awaited{keyspaces};
   KeyChanges changes{shard, options.watcher, keyspaces, meta.extent};
   LockTable locks{shard};
-  // No entry of the expiry index has an earlier deadline.
+  // A lower bound on the times in the expiry index.
   std::int64_t expiry_min = std::numeric_limits<std::int64_t>::min();
 
  private:
   [[nodiscard]] bool is_over(std::int64_t expiry_ms) const;
 
-  ReadClock* read_clock_ = nullptr;       // of the read that is under way
-  mutable bool saw_expired_key_ = false;  // by it
+  ReadClock* read_clock_ = nullptr;       // of the current read
+  mutable bool saw_expired_key_ = false;  // expired by read_clock_ only
   bool reading_ = false;
   bool is_dry_run_ = false;
   std::array<std::uint64_t, 64> removals_{};

@@ -1,5 +1,4 @@
-// Shards that hold an interval of positions, case by case. shard_model_test.cc compares many of
-// them with one that holds everything.
+// Case-by-case tests of shards with bounds. shard_model_test.cc has the randomized tests.
 #include "base/plant_bug.h"
 #include "codec/cluster/directory.h"
 #include "codec/cluster/position.h"
@@ -84,7 +83,7 @@ TEST_F(Shard, HoldsNothingBeforeItsLogSaysWhat) {
   EXPECT_FALSE(replica.machine().bounds().has_value());
   EXPECT_EQ(replica.machine().ranges().size(), 3U);  // no data
   replica.define(between("", ""));
-  EXPECT_EQ(replica.machine().cluster_version(), model::ClusterVersion(2));  // which brought it
+  EXPECT_EQ(replica.machine().cluster_version(), model::ClusterVersion(2));  // introduced bounds
   EXPECT_EQ(replica.run(at(OpCode::set, "a", "1")), "ok");
   EXPECT_EQ(get("a"), "\"1\"");
   EXPECT_EQ(replica.run(op(OpCode::set, "a", "1")), "!wrong_shard");  // another keyspace
@@ -137,8 +136,7 @@ TEST_F(Shard, KeepsItsFirstBoundsOverRestartsAndInTheHash) {
   EXPECT_EQ(get("m"), "!wrong_shard");
 }
 
-// Whoever gets wrong_shard sends the command to another shard: what was done here would be done
-// twice.
+// The router resends a command after wrong_shard, so a partial effect here would happen twice.
 TEST_F(Shard, ACommandThatIsElsewhereInPartDoesNothing) {
   for (const base::PlantedBug bug :
        {base::PlantedBug::none, base::PlantedBug::kv_judges_first_only}) {
@@ -153,7 +151,7 @@ TEST_F(Shard, ACommandThatIsElsewhereInPartDoesNothing) {
                        shard.run_in(9, 1, {both}) == refused &&
                        shard.read(at(OpCode::get, "a")) == "nil";
     EXPECT_EQ(right, bug == base::PlantedBug::none);
-    // Its serial is used.
+    // The refused command has consumed its serial.
     EXPECT_EQ(shard.run_in(9, 2, {command({at(OpCode::set, "b", "2")})}),
               std::vector<std::string>{"ok"});
   }
@@ -189,7 +187,7 @@ TEST_F(Shard, KeysAreStoredInTheOrderOfTheirSlots) {
   EXPECT_EQ(read({iter(OpCode::scan)}), "[nil, [\"bar\", \"foo\"]]");
 }
 
-// The caller goes on at the next shard without knowing of shards.
+// The caller continues in the next shard without knowing the shard boundaries.
 TEST_F(Shard, AScanGoesOnBehindTheShardUntilItsEndIsReached) {
   replica.define(between("c", "m"));
   replica.run({at(OpCode::set, "c", "1"), at(OpCode::set, "d", "1"), at(OpCode::set, "e", "1")});
@@ -236,7 +234,7 @@ TEST_F(Shard, AFlushRemovesItsIntervalAndNothingElse) {
   EXPECT_EQ(keys_in(world, port::Family::expiry).size(), 0U);
 }
 
-// Nobody waits for the engine, and nobody sees what it still has.
+// A flush does not wait for the engine, and hides the keys that the engine still has.
 TEST_F(Shard, AFlushIsSeenBeforeTheEngineHasIt) {
   for (const base::PlantedBug bug :
        {base::PlantedBug::none, base::PlantedBug::kv_flush_seen_late}) {
@@ -257,7 +255,7 @@ TEST_F(Shard, AFlushIsSeenBeforeTheEngineHasIt) {
   }
 }
 
-// What the engine refused stands in the batch already, in front of the removal.
+// The refused writes are already in the batch, before the range deletion.
 TEST_F(Shard, AFlushRemovesWhatTheEngineRefusedBefore) {
   FaultyEngine engine(world.engine());
   Replica source(world, model::ShardId(6), {}, learning());  // only its log is used
@@ -361,7 +359,7 @@ TEST_F(Shard, AnErasedReplicaLeavesNothingAndNeighboursIntact) {
   EXPECT_EQ(neighbour.hash(), hash);
   EXPECT_EQ(replica.machine().applied(), model::LogIndex(0));
   EXPECT_FALSE(replica.machine().bounds().has_value());
-  // A later copy of the same shard, with another log.
+  // A later replica of the same shard, with another log.
   Replica later(world, model::ShardId(5), {}, learning());
   later.define(between("c", "d"));
   EXPECT_EQ(later.read(iter(OpCode::scan, "c")), "[\"d\", []]");

@@ -13,7 +13,7 @@
 namespace ostraka::kv {
 namespace {
 
-// The elements of a collection that has rows of its own.
+// Hashes the elements of a row-encoded collection.
 base::Status add_elements(ShardState& state, base::ByteView stored_key, base::ByteView value,
                           StateHasher& hasher) {
   OSTRAKA_ASSIGN(const CollectionHeader root, decode_collection_header(value));

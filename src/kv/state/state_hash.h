@@ -1,5 +1,5 @@
-// A hash over a shard's logical state: what a client or a retry can ever see, and nothing of how an
-// engine, the generations or the expiry index hold it.
+// A hash of a shard's logical state. It covers everything that a client or a retry can observe, and
+// is independent of the engine's layout, the generations and the expiry index.
 #pragma once
 
 #include "base/bytes.h"
@@ -40,7 +40,7 @@ class StateHasher {
 [[nodiscard]] base::Status hash_keys(ShardState& state, StateHasher& hasher);
 [[nodiscard]] base::Status hash_sessions(Sessions& sessions, StateHasher& hasher);
 
-// Walks everything. Requires that nothing is pending. Errors: io_error, corruption.
+// Scans the entire state. Requires that no writes are buffered. Errors: io_error, corruption.
 [[nodiscard]] base::Result<std::uint64_t> hash_state(ShardState& state, Sessions& sessions);
 
 }  // namespace ostraka::kv

@@ -1,5 +1,5 @@
-// Random command sequences against a model that is a map: results, and that neither restarts nor
-// the way in which entries are grouped change anything.
+// Tests random command sequences against a map. Neither restarts nor the batching of entries may
+// change any result.
 #include "base/glob.h"
 #include "base/prng.h"
 #include "kv/state/keyspaces.h"
@@ -20,7 +20,7 @@
 #include <utility>
 #include <vector>
 
-// The model lists only the operations that it has to treat in a way of their own.
+// The model lists only the operations that need special handling.
 #pragma GCC diagnostic ignored "-Wswitch-enum"
 
 namespace ostraka::kv::testing {
@@ -34,7 +34,7 @@ struct StoredValue {
 
 std::string in_quotes(const std::string& text) { return '"' + text + '"'; }
 
-// What operations mean, without any thought of speed, storage or batches.
+// The semantics of the operations, independent of storage and batching.
 class Model {
  public:
   std::int64_t now_ms = 0;
@@ -312,7 +312,7 @@ constexpr std::array<base::ByteView, 6> kKeys = {"", "a", "b", "ab", "aa", "\xff
 constexpr std::array<base::ByteView, 5> kValues = {"", "1", "-7", "9223372036854775806", "text"};
 constexpr std::array<base::ByteView, 4> kPatterns = {"", "*", "a*", "[^a]"};
 
-// One trial: a replica that is never restarted, one that is, and the model.
+// One test run: a replica that never restarts, a replica that does, and the model.
 class DryRun {
  public:
   explicit DryRun(std::uint64_t seed) : prng_(seed) {
@@ -421,7 +421,7 @@ class DryRun {
     }
   }
 
-  // A new unit of commands, with some earlier ones of the session in front, as a retry sends them.
+  // Appends new commands, preceded by some of the session's earlier commands as in a retry.
   void entry() {
     codec::EntryHeader header;
     std::vector<std::string> commands;
@@ -482,7 +482,7 @@ class DryRun {
     }
   }
 
-  // Every deadline of a record is in the expiry index, unless the record waits for collection.
+  // Every record's expiry is in the expiry index, unless the record awaits garbage collection.
   static void expect_indexed(port::Engine& engine) {
     Keyspaces keyspaces;
     ASSERT_TRUE(keyspaces.load(engine, kShard).has_value());
@@ -518,7 +518,7 @@ class DryRun {
   World steady_world_;
   World shaken_world_;
   Replica steady_{steady_world_, kShard};
-  // What waits for the engine is little, or all there is; what is kept for reads too, or nothing.
+  // Its write buffer and its cache are each either tiny or large.
   Replica shaken_{
       shaken_world_,
       kShard,
@@ -547,7 +547,7 @@ TEST(Model, RandomCommandsGiveWhatTheModelGives) {
   }
 }
 
-// A key that is there all the time is returned at least once, whatever happens around it.
+// A key that exists throughout a scan is returned at least once, whatever else changes.
 TEST(Model, AScanReturnsWhateverStays) {
   base::Prng prng(5);
   World world;

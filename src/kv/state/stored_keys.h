@@ -1,5 +1,5 @@
-// Keys of the families other than `data`: all begin with the shard id, big-endian, so that a
-// shard's part of a family is one range. Format: docs/formats/state.md.
+// The key encodings of the families `meta`, `expiry` and `session`. Every key begins with the
+// big-endian shard ID, so a shard's part of a family is one range. Format: docs/formats/state.md.
 #pragma once
 
 #include "base/bytes.h"
@@ -20,19 +20,17 @@ enum class MetaKind : std::uint8_t {
   configuration = 1,
   keyspace = 2,
   bounds = 3,
-  unindexed = 4,  // only while the expiry index is being built
-  merge = 5,      // what merging has left in the shard
-  replica_tombstone =
-      6,           // nothing else is left of a shard that was merged: its log counts for nothing
-  locks = 7,       // of a key, by transactions over shards
-  decision = 8,    // of such a transaction
-  shard_lock = 9,  // of all keys, by one that empties the keyspace
-  refusals = 10,   // of plain commands that met a claim
-  had_replica =
-      11,      // the shard goes on elsewhere, and what its copy here acknowledged is forgotten
-  mvcc = 12,   // the hybrid clock, and what is kept of the past
-  fence = 13,  // of a database that moves
-  mark = 14,   // of what was written in it meanwhile
+  unindexed = 4,          // only while the expiry index is being built
+  merge = 5,              // MergeRecord
+  replica_tombstone = 6,  // the shard was merged and deleted; its log must not be replayed
+  locks = 7,              // the lock queue of a key
+  decision = 8,           // a transaction record
+  shard_lock = 9,         // a transaction's lock on the entire shard
+  refusals = 10,          // counts of plain commands that met a lock
+  had_replica = 11,       // a replica was deleted here, with what it had acknowledged
+  mvcc = 12,              // the hybrid clock and the MVCC retention
+  fence = 13,             // a migration fence
+  mark = 14,              // a dirty mark of a migration
 };
 
 inline void append_u32(std::string& out, std::uint32_t value) {
@@ -47,7 +45,7 @@ inline void append_u64(std::string& out, std::uint64_t value) {
   out.append(raw, sizeof raw);
 }
 
-// Empty behind the last shard: "to the end".
+// Empty for the highest shard ID, which means "to the end".
 inline std::string shard_end(model::ShardId shard) {
   std::string end;
   if (shard.value() != std::numeric_limits<std::uint64_t>::max()) {
@@ -74,7 +72,7 @@ inline std::string keyspace_key(model::ShardId shard, model::KeyspaceId keyspace
   return key;
 }
 
-// Deadlines are signed; the flipped sign bit makes bytewise order the numeric order.
+// Expiry times are signed; flipping the sign bit makes bytewise order equal numeric order.
 inline constexpr std::uint64_t kSignBit = std::uint64_t{1} << 63;
 
 inline void append_expiry(std::string& out, std::int64_t expiry_ms) {
@@ -92,7 +90,7 @@ inline void expiry_key(std::string& out, model::ShardId shard, std::int64_t expi
 
 inline constexpr std::size_t kExpiryPrefixBytes = kShardBytes + 8;
 
-// Requires kExpiryPrefixBytes.
+// Requires a key of at least kExpiryPrefixBytes.
 [[nodiscard]] inline std::int64_t expiry_of(base::ByteView expiry_key) {
   return static_cast<std::int64_t>(versioned::get_u64_be(expiry_key.data() + kShardBytes) ^
                                    kSignBit);

@@ -12,9 +12,11 @@
 namespace ostraka::kv {
 namespace {
 
-// Of the default it holds the ranks of ten million members.
+// The row cache gets a fifth of the cache size. By default that holds the ranks of ten million
+// members.
 constexpr std::size_t kCachePartOfRows = 5;
-// However many shards there are: a write of less would cost more than its keys.
+// The minimum batch size, regardless of the number of shards. In a smaller write, overhead
+// dominates.
 constexpr std::size_t kWaitingBytesMin = std::size_t{8} << 10;
 
 }  // namespace
@@ -38,7 +40,7 @@ void WriteBuffer::reset() {
   replies.clear();
   cache.clear();
   epoch_ = engine_.epoch();
-  batch = engine_.new_batch();  // the old ones may be of an earlier epoch of the engine
+  batch = engine_.new_batch();  // the old batches may belong to an earlier engine epoch
   in_flight_batch_ = engine_.new_batch();
   set_clears_engine(false, false);
 }
@@ -98,7 +100,7 @@ base::Status WriteBuffer::wait_for_write() {
     return {};
   }
   OSTRAKA_TRY(check_epoch());
-  // What the engine refused before is tried again.
+  // Retries a batch that the engine refused earlier.
   const base::Status written =
       writing_ != nullptr ? writing_->finish() : engine_.write(*in_flight_batch_);
   writing_.reset();
@@ -122,7 +124,7 @@ void WriteBuffer::release_memory() {
   index_changes_ = {};
 }
 
-// In key order each insert into the engine's memory begins near the one before.
+// In key order, each memtable insert starts near the previous one.
 void WriteBuffer::emit() {
   order_.clear();
   for (std::size_t i = 0; i < pending.size(); ++i) {
@@ -144,7 +146,7 @@ void WriteBuffer::emit() {
   replies.emit(*batch);
 }
 
-// A blind write does not know the old deadline: its index entry stays behind, stale.
+// A blind write does not know the old expiry, so it leaves a stale index entry.
 void WriteBuffer::emit(Slot& slot) {
   const std::int64_t due = slot.present ? lifetime_of(slot).due_ms : 0;
   if (slot.present) {
@@ -189,8 +191,8 @@ void WriteBuffer::emit(Slot& slot) {
   }
 }
 
-// In the order of the index, too: in that of the keys each would be a search of its own, and a
-// fifth of what a command costs that renews a deadline.
+// Sorts by index order. In key order, each change would need its own memtable search, which is a
+// fifth of the cost of a command that renews a TTL.
 void WriteBuffer::emit_index_changes() {
   // Not stable_sort: with libstdc++ 12 it calls a deprecated function, which Clang 19 reports.
   std::ranges::sort(index_changes_, {}, [](const IndexChange& change) {
@@ -207,7 +209,8 @@ void WriteBuffer::emit_index_changes() {
   index_changes_.clear();
 }
 
-// What is on its way to the engine is told again: the caller cannot find it there yet.
+// While writes are in flight, the bound is returned again, because the caller cannot yet find them
+// in the engine.
 std::int64_t WriteBuffer::take_first_indexed() {
   const bool has_arrived = batch->empty() && in_flight_batch_->empty();
   return has_arrived ? std::exchange(first_indexed_, std::numeric_limits<std::int64_t>::max())

@@ -32,7 +32,7 @@ class WriteBuffer {
 
   // Drops all buffered writes and caches, and adopts the engine's current epoch.
   void reset();
-  // io_error when the engine was opened anew since reset(): it may hold less than was applied.
+  // Fails with io_error if the engine was reopened since reset(), because it may have lost writes.
   [[nodiscard]] base::Status check_epoch() const;
   // check_epoch() fails until the next reset(). No engine has epoch 0.
   void invalidate() { epoch_ = 0; }
@@ -44,11 +44,11 @@ class WriteBuffer {
   [[nodiscard]] base::Status write(model::LogIndex applied);
   // As write(), but asynchronous: the writes are `leaving` until wait_for_write().
   void begin_write(model::LogIndex applied);
-  // True while the engine is at it.
+  // True while an asynchronous write is running.
   [[nodiscard]] bool is_writing() const { return writing_ != nullptr && !writing_->done(); }
-  // The end of what is leaving; does nothing when nothing is. After an error it goes on waiting.
+  // Completes the in-flight write, if any. After an error, its writes stay buffered.
   [[nodiscard]] base::Status wait_for_write();
-  // The newest slot of the key that is older than `pending`; null: none waits.
+  // The key's newest buffered slot below `pending`, or null.
   [[nodiscard]] const Slot* find_older(base::ByteView stored_key, std::uint64_t hash) const {
     const Slot* const slot = leaving.find(stored_key, hash);
     return slot != nullptr ? slot : below_dry_run.find(stored_key, hash);
@@ -59,31 +59,32 @@ class WriteBuffer {
     cache.clear();
     elements.cache().clear();
   }
-  // Not handed over yet.
+  // Bytes not yet handed to the engine.
   [[nodiscard]] std::size_t waiting_bytes() const {
     return pending.bytes() + elements.bytes() + replies.bytes() + batch->bytes();
   }
-  // Whether that is more than the shard may let wait, by its own bound or by that of the node.
+  // Whether waiting_bytes() exceeds the shard's limit or its share of the node's budget.
   [[nodiscard]] bool is_write_due();
 
   // `batch` has a range deletion of all keys: drops the buffered writes that the deletion covers.
   void note_all_keys_removed();
-  // No entry that went into the expiry index since the last call has an earlier deadline.
+  // A lower bound on the times added to the expiry index since the last call.
   [[nodiscard]] std::int64_t take_first_indexed();
-  // The keys in the engine are removed by a batch that it has not taken.
+  // A batch that is not yet written deletes all of the shard's keys, so reads must ignore the
+  // engine.
   [[nodiscard]] bool is_engine_cleared() const {
     return batch_clears_engine_ || in_flight_clears_engine_;
   }
 
   model::LogIndex stored_index;  // the applied index that the engine holds
   Pending pending;
-  Pending leaving;        // older than `pending`: what the engine is taking, or refused
-  Pending below_dry_run;  // what is leaving while a trial has its turn (overlay.h); else empty
+  Pending leaving;        // older than `pending`: in flight, or refused by the engine
+  Pending below_dry_run;  // the in-flight layer during a dry run (overlay.h); otherwise empty
   std::unique_ptr<port::WriteBatch> batch;
   OldVersionWriter old_versions{batch};
   Elements elements;
   UnwrittenReplies replies;
-  // What it says of a key holds when neither `pending` nor `leaving` has the key.
+  // Valid for a key only if neither `pending` nor `leaving` has the key.
   RecordCache cache;
 
  private:
@@ -109,10 +110,10 @@ class WriteBuffer {
   std::string record_;
   std::string index_key_;
   std::unique_ptr<port::WriteBatch> in_flight_batch_;
-  model::LogIndex in_flight_index_;             // the applied index in it
-  bool batch_clears_engine_ = false;            // `batch` removes all keys that are older than it
-  bool in_flight_clears_engine_ = false;        // in_flight_batch_ does
-  std::unique_ptr<port::EngineWrite> writing_;  // of in_flight_batch_; goes before it
+  model::LogIndex in_flight_index_;             // the applied index in that batch
+  bool batch_clears_engine_ = false;            // `batch` deletes all older keys
+  bool in_flight_clears_engine_ = false;        // the same for in_flight_batch_
+  std::unique_ptr<port::EngineWrite> writing_;  // writes in_flight_batch_; destroyed first
 };
 
 }  // namespace ostraka::kv

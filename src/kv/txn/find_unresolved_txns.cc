@@ -13,14 +13,14 @@ UnresolvedTxns find_unresolved_txns(const ShardState& state, base::WallTime now,
   found.has_unresolved = locks.has_locks() || !locks.txn_records().empty();
   if (state.meta.extent.frozen() ||
       (locks.has_locks() && !state.meta.extent.bounds().has_value())) {
-    return found;  // the neighbour takes all of it, or it is looked at again after the thaw
+    return found;  // the neighbour adopts the state, or it is checked again after a thaw
   }
   const std::int64_t overdue = now.as_milliseconds() - codec::kLockLeaseMs;
   for (const auto& row : locks.queues().all()) {
     for (const KeyLock& lock : row->value) {
       if (lock.heartbeat_ms > overdue ||
           (locks.shard_lock().has_value() && locks.shard_lock()->id == lock.id.view())) {
-        continue;  // the latter ends with the seal
+        continue;  // the shard lock's own keys are resolved with it
       }
       auto& kind = lock.is_prepared() ? found.prepared : found.expired_locks;
       const std::string who(lock.is_prepared() ? lock.name.view() : lock.id.view());

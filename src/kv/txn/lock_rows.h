@@ -1,8 +1,9 @@
-// The claims or the decisions of a shard, by key. A hash table: most rows live for a millisecond,
-// and the walks down a tree cost more than all else of them.
+// A hash table of a shard's lock queues or transaction records. Most rows live for a millisecond,
+// so tree lookups would dominate their cost.
 //
-// Its order depends on what came and went, so it is the same in every simulated run, but not on
-// every replica: what goes into a result of the log takes sorted(). Threads: none.
+// The iteration order depends on the history of insertions and removals. It is reproducible in the
+// simulator but differs between replicas, so anything that affects a result must use sorted().
+// Threads: none.
 #pragma once
 
 #include "base/bytes.h"
@@ -32,7 +33,7 @@ class LockRows {
     Value value = {};
     std::size_t bytes = 0;
     bool is_dirty = false;
-    bool is_stored = false;  // or will be, with the batch
+    bool is_stored = false;  // in the engine or in the batch
   };
 
   [[nodiscard]] bool empty() const { return rows_.empty(); }
@@ -45,7 +46,7 @@ class LockRows {
     return rows;
   }
 
-  // Null: there is none.
+  // Null if there is no such row.
   [[nodiscard]] Row* find(base::ByteView key) const {
     return empty() ? nullptr : find(key, base::hash64(key));
   }
@@ -66,7 +67,7 @@ class LockRows {
     return row;
   }
 
-  // The last row of all() takes its place.
+  // The last row of all() moves into the erased row's position.
   void erase(Row& row) {
     Row** link = &buckets_[bucket_of(row.hash_)];
     while (*link != &row) {
@@ -76,7 +77,7 @@ class LockRows {
     rows_.back()->place_ = row.place_;
     std::swap(rows_[row.place_], rows_.back());
     rows_.pop_back();
-    // Else one large transaction would leave its memory with the shard for ever.
+    // Shrink, or one large transaction would inflate the shard's memory permanently.
     if (buckets_.size() > kBucketsRetained && rows_.size() * kShrinkRatio < buckets_.size()) {
       rows_.shrink_to_fit();
       rehash_to(buckets_.size() / 4);
@@ -110,7 +111,7 @@ class LockRows {
   }
 
   std::vector<std::unique_ptr<Row>> rows_;
-  std::vector<Row*> buckets_;  // a power of two; none before the first row
+  std::vector<Row*> buckets_;  // a power of two; empty before the first row
 };
 
 }  // namespace ostraka::kv

@@ -1,4 +1,4 @@
-// The table of claims against a map.
+// Tests LockRows against a map.
 #include "kv/txn/lock_rows.h"
 
 #include "base/prng.h"
@@ -43,7 +43,7 @@ TEST(LockRows, HoldWhatAMapHoldsWhileTheyGrowAndShrink) {
       ASSERT_EQ(pairs_of(rows), Pairs(model.begin(), model.end())) << step;
     }
   }
-  EXPECT_LT(rows.all().capacity(), kKeys / 4);  // the memory has gone with the rows
+  EXPECT_LT(rows.all().capacity(), kKeys / 4);  // the memory was freed with the rows
 }
 
 }  // namespace

@@ -12,7 +12,7 @@
 namespace ostraka::kv {
 namespace {
 
-// What a claim or a decision is counted as, besides its texts.
+// The accounted size of a lock or transaction record, excluding its strings.
 constexpr std::size_t kLockBytes = 160;
 
 std::size_t lock_bytes(const LockQueue& queue) {
@@ -234,7 +234,7 @@ base::Status LockTable::read_rows(port::Engine& engine, model::ShardId from) {
     if (kind == static_cast<char>(MetaKind::locks)) {
       edit(key, [&](LockQueue& queue) {
         queue = read_queue(in);
-        // Versions of another log say nothing here: every walk waits for it.
+        // Versions from another log are not comparable, so use 0: every scan waits for the intent.
         queue.front().version = from == shard_ ? queue.front().version : 0;
       });
     } else if (kind == static_cast<char>(MetaKind::decision)) {
@@ -247,7 +247,7 @@ base::Status LockTable::read_rows(port::Engine& engine, model::ShardId from) {
       refusals.last_.resize(LockConflicts::kGroups);
       std::ranges::generate(refusals.last_, [&in] { return in.varint(); });
     } else {
-      continue;  // routers know the count of each shard by itself
+      continue;  // routers track each shard's count separately
     }
     if (!in.finished()) {
       return base::fail(base::ErrorCode::corruption, "record of a transaction");
@@ -259,7 +259,8 @@ base::Status LockTable::read_rows(port::Engine& engine, model::ShardId from) {
 void LockTable::hand_over(port::WriteBatch& batch, model::ShardId to,
                           const std::function<bool(base::ByteView)>& moves) {
   const auto give = [&]<typename Value>(LockRows<Value>& rows, const auto& goes) {
-    for (std::size_t left = rows.all().size(); left > 0; --left) {  // so that none is passed by
+    // Backwards, because erase() moves the last row.
+    for (std::size_t left = rows.all().size(); left > 0; --left) {
       if (auto& row = *rows.all()[left - 1]; goes(row)) {
         batch.put(port::Family::meta, lock_row<Value>(to, row.key), encode_lock_queue(row.value));
         erase(rows, row);
@@ -297,7 +298,7 @@ std::string LockTable::encode_lock_conflicts() const {
   return out;
 }
 
-// Removals first: a key may have been claimed again since.
+// Removals come first, because a key may have been locked again since.
 void LockTable::emit(port::WriteBatch& batch) {
   for (const std::string& row : std::exchange(removed_, {})) {
     batch.remove(port::Family::meta, row);

@@ -1,9 +1,9 @@
-// What transactions over shards have in one shard: for each key those that claim it, the oldest
-// first, with what the first has staged; and the decisions that were taken here.
+// The state of cross-shard transactions in one shard: a queue of locks per key, oldest first, whose
+// first lock may carry a write intent; the shard lock; and the transaction records.
 //
-// All of it is in memory, so that a shard without claims pays one comparison. The engine gets what
-// has changed when it gets the keys: a claim that comes and goes between two batches never reaches
-// it. Format: docs/formats/state.md. Threads: the shard's reactor.
+// Everything is in memory, so a shard without locks pays one comparison per command. Changes reach
+// the engine with the write buffer's batch, so a lock that is acquired and released between two
+// batches is never written. Format: docs/formats/state.md. Threads: the shard's reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -26,7 +26,7 @@
 
 namespace ostraka::kv {
 
-// The identifier of a transaction: one byte too long for a string without an allocation.
+// A transaction ID, stored inline because it is one byte too long for the small-string buffer.
 class LockOwnerId {
  public:
   LockOwnerId() = default;
@@ -42,15 +42,16 @@ class LockOwnerId {
 struct KeyLock {
   LockOwnerId id;
   bool is_non_blocking = false;
-  std::int64_t since = 0;         // its rank in the queue: the lower, the older
-  std::int64_t heartbeat_ms = 0;  // log time from which its lease counts
-  // From here on: of one that is staged. It ends only by the decision.
-  base::Buffer name = {};                // codec::TxnMeta; the keys of a stage share it
-  std::uint64_t version = 0;             // of the entry that staged it
-  std::string writes = {};               // a command; empty when the key was only read
-  std::uint64_t result_value_bytes = 0;  // of the value that they leave, which may be far more
-  codec::Timestamp timestamp = 0;        // of the stage: that of the transaction is not earlier
-  std::string keys = {};  // of a witness: all that the transaction has, for its record
+  std::int64_t since = 0;         // rank in the queue; lower is older
+  std::int64_t heartbeat_ms = 0;  // log time at which the lease was last renewed
+  // The fields below are set once the lock is prepared. Only the transaction's outcome releases it
+  // then.
+  base::Buffer name = {};                // codec::TxnMeta, shared by the keys of one prepare step
+  std::uint64_t version = 0;             // of the entry that prepared it
+  std::string writes = {};               // the write intent, as a command; empty if only read
+  std::uint64_t result_value_bytes = 0;  // size of the resulting value; may exceed `writes`
+  codec::Timestamp timestamp = 0;        // of the prepare; the commit is not earlier
+  std::string keys = {};  // on a participant key: all keys, for the transaction record
 
   [[nodiscard]] bool is_prepared() const { return !name.empty(); }
 };
@@ -65,20 +66,21 @@ struct TxnRecord {
   std::string name;
   bool is_committed = false;
   std::int64_t taken_ms = 0;
-  std::string keys = {};           // where it has staged something (codec::append_qualified_key)
-  codec::Timestamp timestamp = 0;  // of a commit
+  std::string keys = {};           // the prepared keys (codec::append_qualified_key)
+  codec::Timestamp timestamp = 0;  // the commit timestamp
 };
 
-// How many plain commands were turned away, and at which count it last happened to a key. By it a
-// command knows whether an earlier one of its connection may be among them. Keys share counts.
+// Counts the plain commands refused for lock conflicts, and stores the count at each key group's
+// last refusal. A pipelined command uses this to detect that an earlier command of its connection
+// may have been refused.
 class LockConflicts {
  public:
   [[nodiscard]] std::uint64_t count() const { return count_; }
   [[nodiscard]] std::uint64_t last_of(base::ByteView key) const;
-  // One more; returns its count.
+  // Counts one refusal and returns the new count.
   std::uint64_t add();
   void note(base::ByteView key, std::uint64_t count);
-  // Of a command whose keys are not known.
+  // For a command whose keys are unknown.
   void note_all(std::uint64_t count);
 
  private:
@@ -86,7 +88,7 @@ class LockConflicts {
   static constexpr std::size_t kGroups = 256;
 
   std::uint64_t count_ = 0;
-  std::vector<std::uint64_t> last_;  // kGroups of them, or none before the first refusal
+  std::vector<std::uint64_t> last_;  // kGroups entries; empty before the first refusal
   bool is_dirty_ = false;
 };
 
@@ -95,49 +97,49 @@ class LockTable {
   explicit LockTable(model::ShardId shard) : shard_(shard) {}
 
   [[nodiscard]] bool has_locks() const { return !queues_.empty() || shard_lock_.has_value(); }
-  // Null: nobody claims it.
+  // Null if the key has no locks.
   [[nodiscard]] const LockQueue* find(base::ByteView key) const;
   [[nodiscard]] bool is_prepared(base::ByteView key) const;
-  // Lets `change` do what it likes with the queue of the key, which may be empty before and after.
+  // Calls `change` on the key's queue, which may be empty before and after.
   template <typename Change>
   void edit(base::ByteView key, const Change& change) {
     auto& row = queues_.find_or_add(key);
     change(row.value);
     after_change(row);
   }
-  // Out of its queue; none: it is not there.
+  // Removes and returns the transaction's lock on the key, if any.
   std::optional<KeyLock> take(base::ByteView key, base::ByteView id);
   // By key.
   [[nodiscard]] const LockRows<LockQueue>& queues() const { return queues_; }
 
-  // The claim of all keys.
+  // The exclusive lock on the entire shard.
   [[nodiscard]] const std::optional<KeyLock>& shard_lock() const { return shard_lock_; }
-  // Rare enough to go into the batch at once.
+  // Writes to the batch immediately, because shard locks are rare.
   void set_shard_lock(port::WriteBatch& batch, std::optional<KeyLock> shard_lock);
 
   [[nodiscard]] const TxnRecord* find_txn_record(base::ByteView id) const;
   void decide(base::ByteView id, TxnRecord decision);
   void forget(base::ByteView id);
-  // By identifier; that of a witness has the key behind it.
+  // By transaction ID. For a parallel commit, the participant key follows the ID.
   [[nodiscard]] const LockRows<TxnRecord>& txn_records() const { return txn_records_; }
 
-  // The same on every replica.
+  // The accounted size, which is equal on all replicas.
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
-  // Whether there is anything that was not there at the last call.
+  // Whether anything was added since the last call.
   [[nodiscard]] bool take_changed() { return std::exchange(has_changes_, false); }
 
   // Errors: io_error, corruption, format_unknown.
   [[nodiscard]] base::Status load(port::Engine& engine);
-  // Takes what a frozen neighbour has in the engine. Errors: as load().
+  // Loads the state of a frozen neighbour from the engine, for a merge. Errors: as load().
   [[nodiscard]] base::Status adopt(port::Engine& engine, model::ShardId from);
-  // Claims of the keys that `moves`, and decisions anchored at them, are the other shard's: in the
-  // batch at once, and gone from here with the next emit().
+  // For a split: gives shard `to` the locks and transaction records of the keys that `moves`
+  // selects. They are added to the batch at once, and deleted here by the next emit().
   void hand_over(port::WriteBatch& batch, model::ShardId to,
                  const std::function<bool(base::ByteView)>& moves);
-  // All of them, and nothing changes here.
+  // Copies everything to shard `to` and leaves this table unchanged.
   void copy_to(port::WriteBatch& batch, model::ShardId to) const;
   void emit(port::WriteBatch& batch);
-  // Everything, as the engine gets it, for the hash of the state.
+  // Visits all rows in their stored form, for the state hash.
   void visit_rows(const std::function<void(base::ByteView key, base::ByteView value)>& visit) const;
 
   LockConflicts refusals;
@@ -155,7 +157,7 @@ class LockTable {
   LockRows<LockQueue> queues_;
   LockRows<TxnRecord> txn_records_;
   std::optional<KeyLock> shard_lock_;
-  std::vector<std::string> removed_;  // rows that the engine has
+  std::vector<std::string> removed_;  // stored rows to delete
   std::size_t bytes_ = 0;
   bool is_dirty_ = false;
   bool has_changes_ = false;

@@ -1,4 +1,4 @@
-// The steps that change claims and decisions.
+// The transaction steps that change locks, write intents and transaction records.
 #include "kv/txn/participant.h"
 
 #include "base/assert.h"
@@ -21,7 +21,7 @@ using codec::OpCode;
 
 namespace {
 
-// That a stage may ask for: all of it is still shorter than the time in which it has to commit.
+// The most that a prepare step may add to its lease. The total stays below the commit deadline.
 constexpr std::int64_t kExtraLeaseMaxMs = 8000;
 
 bool has_one_key(const codec::Operation& operation) {
@@ -43,12 +43,13 @@ bool names_lock(const codec::Operation& operation) {
   return operation.value.size() == codec::kTransactionIdBytes;
 }
 
-// 0 stands for an abort, whatever a clock says.
+// Never returns 0, which means "aborted" in replies.
 codec::Timestamp as_told(codec::Timestamp timestamp) {
   return std::max(timestamp, codec::kUnorderedTimestamp);
 }
 
-// Witnesses may come to lie in one shard, and part again: each has a record of its own.
+// Each participant key has its own record, because merges and splits can bring two of them into one
+// shard and separate them again.
 std::string record_of(base::ByteView id, base::ByteView primary_key, bool is_participant_record) {
   return std::string(id).append(is_participant_record ? primary_key : base::ByteView());
 }
@@ -57,7 +58,8 @@ std::string record_of(const codec::TxnMeta& name) {
   return record_of(name.id, name.primary_key.key, !name.participant_keys.empty());
 }
 
-// Else nobody could learn whether this part is staged, or when the record of it may go.
+// Without its participant key, nobody could learn whether this part is prepared or when its record
+// can be deleted.
 bool has_own_participant_key(const codec::TxnMeta& name, const codec::PrepareStep& step,
                              TxnParticipant::Command operations) {
   return !step.all_keys.empty() &&
@@ -67,7 +69,7 @@ bool has_own_participant_key(const codec::TxnMeta& name, const codec::PrepareSte
          });
 }
 
-// The record of an abort is all that keeps a commit out that is still on its way.
+// An abort record stays until the deadline, because nothing else stops a commit still in flight.
 bool may_go(const TxnRecord* decision, std::int64_t now_ms) {
   if (decision == nullptr || decision->is_committed) {
     return true;
@@ -84,7 +86,7 @@ bool is_well_formed(TxnParticipant::Command command, bool is_keyspace_shard) {
              (code == OpCode::check_status || code == OpCode::shard_lock || names_lock(each));
     });
   };
-  // Keys of whole keyspaces are never claimed: their shard always decides.
+  // Keys of unsharded keyspaces are never locked: if the meta shard takes part, it decides.
   switch (first.code) {
     case OpCode::lock:
     case OpCode::resolve:
@@ -149,8 +151,8 @@ base::Status TxnParticipant::execute_with_locks(Command command, model::LogIndex
   return {};
 }
 
-// All queues are in one order, so no circle of transactions can wait for each other. What is staged
-// stays in front: it waits for nobody.
+// All queues use the same order, so transactions cannot deadlock. A prepared lock stays at the
+// front, and waits for no other lock.
 void TxnParticipant::lock(const codec::LockStep& step, Writer& out) {
   const auto rank = [](const KeyLock& each) {
     return std::tuple(!each.is_prepared(), each.since, each.id.view());
@@ -215,7 +217,8 @@ base::Status TxnParticipant::prepare(Command command, model::LogIndex version, W
     return {};
   }
   const bool has_participant_key = !name->participant_keys.empty();
-  // Nothing would ever end it; or somebody may have been told that it will never be staged.
+  // Without its shard lock, nothing would ever resolve the intent. In a parallel commit,
+  // check_status may already have reported the transaction as aborted.
   if ((name->locks_shards && !state_.locks.shard_lock().has_value()) ||
       (has_participant_key && (is_settled(*name) || now_ms() > name->expiry_ms))) {
     write_too_late(out);
@@ -239,7 +242,8 @@ base::Status TxnParticipant::prepare(Command command, model::LogIndex version, W
   for (DryRunWrites::Key& prepared : tried.keys) {
     const base::ByteView key = prepared.key;
     codec::CommandBuilder& writes = prepared.writes;
-    // Its expiry would be a write that the transaction has not seen: reads have to wait, too.
+    // The expiry of a key that was only read would be a write that the transaction has not seen. A
+    // no-op intent makes reads wait too.
     OSTRAKA_ASSIGN(const bool expires,
                    writes.operation_count() == 0 ? operations_.may_expire(keyspace, key) : false);
     if (expires) {
@@ -264,7 +268,7 @@ base::Status TxnParticipant::prepare(Command command, model::LogIndex version, W
         queue.front() = std::move(own);
       }
     });
-    note_changed(key);  // who waits for an element has to meet the claim, should it stay
+    note_changed(key);  // a blocked client must run into the lock, in case it stays
   }
   return {};
 }
@@ -287,8 +291,8 @@ std::vector<TxnParticipant::DryRunWrites::Key> TxnParticipant::keys_of(Command o
   return keys;
 }
 
-// Answers as the operations will when they are done: nobody else changes the keys until then, and
-// each keeps the time at which it was tried.
+// Computes the results that the operations will have when resolved: the locks keep the keys
+// unchanged until then, and each write keeps the log time of its dry run.
 base::Result<TxnParticipant::DryRunWrites> TxnParticipant::dry_run(Command operations) {
   DryRunWrites tried;
   tried.keys = keys_of(operations);
@@ -309,14 +313,14 @@ base::Result<TxnParticipant::DryRunWrites> TxnParticipant::dry_run(Command opera
       out.ok();
       continue;
     }
-    std::size_t more_bytes = 0;  // modulo: a value may shrink
+    std::size_t more_bytes = 0;  // wraps around if the value shrinks
     if (overlay.has_value()) {
       const Overlay::Scope turn(*overlay, time);
       const std::size_t before = state_.buffer.pending.entry_bytes();
       OSTRAKA_TRY(operations_.perform_all({&operation, 1}, kDryRunVersion, one));
       more_bytes = state_.buffer.pending.entry_bytes() - before;
     } else if (operation.code == OpCode::remove_expired) {
-      one.integer(0);  // nobody asks: it only clears the way for the others
+      one.integer(0);  // the result is unused; it only precedes other writes
     } else {
       codec::is_read_set_check(operation.code) ? one.nil() : one.ok();
     }
@@ -333,7 +337,7 @@ base::Result<TxnParticipant::DryRunWrites> TxnParticipant::dry_run(Command opera
     if (codec::is_read(operation.code) || codec::is_read_set_check(operation.code)) {
       continue;
     }
-    // Not kept: what has failed for want of room in this entry might succeed in another.
+    // A failed write is not stored: it may have hit this entry's size limit and succeed in another.
     if (codec::sole_failure(result).has_value()) {
       tried.has_failed_write = true;
       continue;
@@ -352,7 +356,7 @@ base::Result<TxnParticipant::DryRunWrites> TxnParticipant::dry_run(Command opera
 base::Status TxnParticipant::perform_timed(Command operations, model::LogIndex version,
                                            Writer& out) {
   const base::WallTime present = state_.meta.applied.log_time;
-  // They have as much room as when they were tried. What all claims may make is bounded.
+  // The writes get a fresh size limit, as in their dry run. kLockBytesMax bounds the total.
   const std::size_t made_before = state_.buffer.pending.entry_bytes();
   state_.buffer.pending.begin_entry();
   base::Status status;
@@ -400,7 +404,8 @@ std::optional<codec::Timestamp> TxnParticipant::take_timestamp(const codec::Comm
   return std::max(latest, codec::kUnorderedTimestamp);
 }
 
-// One that has no moment was staged before the past was kept here: no reader may see it in part.
+// A transaction without a timestamp was prepared before this shard retained history. The history is
+// reset so that no reader sees the transaction partially.
 void TxnParticipant::write_at(codec::Timestamp timestamp) {
   if (timestamp <= codec::kUnorderedTimestamp) {
     state_.mvcc.reset_history();
@@ -410,7 +415,7 @@ void TxnParticipant::write_at(codec::Timestamp timestamp) {
   }
 }
 
-// The decision, and this shard's part of the transaction, in one.
+// Records the decision and executes this shard's part of the transaction in one step.
 base::Status TxnParticipant::commit(Command command, model::LogIndex version, Writer& out) {
   const auto step = codec::CommitStep::decode(command.front());
   const Command operations = command.subspan(1);
@@ -429,7 +434,7 @@ base::Status TxnParticipant::commit(Command command, model::LogIndex version, Wr
     return {};
   }
   if (state_.buffer.pending.entry_bytes() > kEntryBytesMax / 2) {
-    out.failure(Failure::too_many_locks);  // for this entry
+    out.failure(Failure::too_many_locks);  // this entry has too little room left
     return {};
   }
   if (step.results_were_seen) {
@@ -473,8 +478,8 @@ bool TxnParticipant::is_settled(const codec::TxnMeta& name) const {
          !planted(base::PlantedBug::kv_decided_twice);
 }
 
-// What is neither decided nor a staged witness is aborted. Behind its deadline that needs no
-// record.
+// A transaction that is neither decided nor prepared on this participant key is aborted. After its
+// deadline, the abort needs no record.
 void TxnParticipant::check_status(const codec::CheckStatusStep& step, Writer& out) {
   const auto name = codec::decode_txn_meta(step.name);
   if (!name.has_value() || name->primary_key.key != step.key) {
@@ -509,7 +514,7 @@ base::Status TxnParticipant::resolve(const codec::ResolveStep& step, model::LogI
   if (!own.has_value() || !step.resolution.commits) {
     return {};
   }
-  if (!own->keys.empty()) {  // else those that are still staged would take it for aborted
+  if (!own->keys.empty()) {  // or unresolved participants would conclude an abort
     state_.locks.decide(record_of(own->id.view(), step.key, true),
                         {.name = std::string(own->name.view()),
                          .is_committed = true,
@@ -522,10 +527,10 @@ base::Status TxnParticipant::resolve(const codec::ResolveStep& step, model::LogI
   if (!operations.has_value() || !std::ranges::all_of(*operations, has_one_key)) {
     return base::fail(base::ErrorCode::corruption, "what a transaction has staged");
   }
-  std::string results;  // they were told when it was staged
+  std::string results;  // already returned by the prepare step
   Writer dropped(results);
   write_at(
-      step.resolution.timestamp);  // also of a key that was only read: its next write comes later
+      step.resolution.timestamp);  // also for a key that was only read: later writes must follow
   base::Status status = perform_timed(*operations, version, dropped);
   state_.write_at(state_.mvcc.now());
   return status;
@@ -556,7 +561,7 @@ std::optional<KeyLock> TxnParticipant::drop_lock(base::ByteView key, base::ByteV
 
 void TxnParticipant::note_changed(base::ByteView key) {
   if (!state_.awaited.has_any() || !state_.meta.extent.bounds().has_value()) {
-    return;  // without bounds only a damaged state has claims
+    return;  // without bounds, only a corrupt state has locks
   }
   std::string stored;
   versioned::append_prefix(stored, state_.prefix(state_.meta.extent.bounds()->keyspace));

@@ -1,8 +1,31 @@
-// Commands as the log gives them, in a shard where transactions may claim keys: the steps of those
-// transactions, and plain commands, which are turned away from what is claimed.
+// The participant of cross-shard transactions. It executes the transaction steps in a shard's log,
+// and passes other commands to PlainCommands when they may conflict with locks.
 //
-// docs/design/0017-transactions.md. A Status error means that the engine failed. Threads: the
-// shard's reactor.
+// - lock: queues the transaction on a key, oldest first. Queues provide fairness, not safety.
+// - prepare: runs the read-set checks and a dry run, returns the results and stores write intents.
+// - commit (two-phase commit): executes the operations of the primary key's shard and writes the
+//   transaction record in the same entry. This is the commit point. A parallel commit has no such
+//   step: it is committed once every participant has prepared.
+// - resolve: applies or discards a write intent.
+// - check_status: reports the outcome, and aborts a transaction that is neither decided nor
+//   prepared on this participant key.
+// - forget: deletes a transaction record that is no longer needed.
+//
+// Invariants: only resolve releases a write intent, and until then no other command writes the key
+// or reads a value that the intent would change. An intent is applied at the log time of its dry
+// run, so it has the result that the client was given. A transaction has one outcome: of two
+// competing steps, the first in this shard's log wins.
+//
+// Failures:
+// - A conflict or a failed read-set check refuses the step without effect.
+// - The coordinator dies: its leases run out, and the leader finishes the transaction through
+//   check_status and resolve (find_unresolved_txns.h).
+// - A commit or a parallel prepare arrives after an abort: the abort record refuses it with
+//   too_late. After the transaction's deadline it is refused anyway, so the record can be deleted.
+// - Restart, failover, split or merge: locks and records are replicated and follow their keys.
+//
+// Design: docs/design/0017. A Status error means that the engine failed. Threads: the shard's
+// reactor.
 #pragma once
 
 #include "base/result.h"
@@ -25,9 +48,9 @@
 
 namespace ostraka::kv {
 
-// What all claims and decisions of a shard may take; one transaction alone may take more.
+// The limit on a shard's locks and transaction records. A single transaction may exceed it.
 inline constexpr std::size_t kLockBytesMax = std::size_t{128} << 20;
-// Of one key.
+// Locks per key.
 inline constexpr std::size_t kLockQueueMax = 10'000;
 
 class TxnParticipant {
@@ -69,7 +92,7 @@ class TxnParticipant {
       codec::CommandBuilder writes = {};
       std::size_t result_value_bytes = 0;
     };
-    std::vector<Key> keys;  // in their order
+    std::vector<Key> keys;  // sorted
     std::string results;
     bool has_failed_write = false;
   };
@@ -81,35 +104,37 @@ class TxnParticipant {
   [[nodiscard]] base::Status execute_with_locks(Command command, model::LogIndex version,
                                                 Writer& out);
 
-  // steps_seal.cc
+  // Defined in participant_shard_lock.cc.
   [[nodiscard]] base::Status shard_lock(Command command, model::LogIndex version, Writer& out);
   [[nodiscard]] base::Status end_shard_lock(const codec::UnlockShardStep& step, base::ByteView id,
                                             model::LogIndex version);
 
-  // steps.cc
+  // Defined in participant.cc.
   void lock(const codec::LockStep& step, Writer& out);
   [[nodiscard]] base::Status prepare(Command command, model::LogIndex version, Writer& out);
   [[nodiscard]] static std::vector<DryRunWrites::Key> keys_of(Command operations);
   [[nodiscard]] base::Result<DryRunWrites> dry_run(Command operations);
   [[nodiscard]] base::Status commit(Command command, model::LogIndex version, Writer& out);
   [[nodiscard]] base::Status resolve(const codec::ResolveStep& step, model::LogIndex version);
-  // The moment of a commit. None: its shards' clocks are too far apart for one, and it needs one.
+  // Chooses the commit timestamp. None if a timestamp is required but the shards' clocks differ too
+  // much.
   [[nodiscard]] std::optional<codec::Timestamp> take_timestamp(const codec::CommitStep& step);
-  // Writes from here on are of a transaction that has committed at this moment.
+  // Subsequent writes belong to a transaction that committed at this timestamp.
   void write_at(codec::Timestamp timestamp);
   [[nodiscard]] codec::PrepareTimestamp prepare_timestamp() const;
   void write_too_late(Writer& out) const;
   [[nodiscard]] bool is_settled(const codec::TxnMeta& name) const;
   void check_status(const codec::CheckStatusStep& step, Writer& out);
   void forget(const codec::ForgetStep& step);
-  // False, with the answer in `out`: a key is another one's, or a guard does not hold.
+  // Returns false and writes the failure if another transaction holds a key or a read-set check
+  // fails.
   [[nodiscard]] base::Result<bool> admits(Command operations, base::ByteView id, Writer& out);
-  // Each at the time that stands in front of it; guards have been judged.
+  // Executes each operation at the log time of the preceding at_time. Read-set checks have passed.
   [[nodiscard]] base::Status perform_timed(Command operations, model::LogIndex version,
                                            Writer& out);
   [[nodiscard]] bool is_lock_expired(base::ByteView key, base::ByteView id) const;
   std::optional<KeyLock> drop_lock(base::ByteView key, base::ByteView id);
-  // Tells those who wait for it.
+  // Wakes the waiters on the key.
   void note_changed(base::ByteView key);
   [[nodiscard]] std::int64_t now_ms() const {
     return state_.meta.applied.log_time.as_milliseconds();

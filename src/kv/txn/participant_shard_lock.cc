@@ -1,4 +1,5 @@
-// Seals: a transaction that has a whole shard to itself.
+// Shard locks: a transaction's exclusive lock on an entire shard, as used by FLUSHDB and by scans
+// in transactions.
 #include "base/assert.h"
 #include "kv/txn/participant.h"
 
@@ -8,8 +9,8 @@
 
 namespace ostraka::kv {
 
-// What is staged goes on to its end, and nothing of others is: only then is it clear what the
-// transaction comes behind.
+// Existing write intents are still resolved, but no other transaction may prepare. The lock
+// holder's position in the serial order is known only once the shard is drained.
 base::Status TxnParticipant::shard_lock(Command command, model::LogIndex version, Writer& out) {
   const auto step = codec::LockShardStep::decode(command.front());
   const auto name = codec::decode_txn_meta(step.name);

@@ -1,5 +1,5 @@
-// The steps of transactions over shards in one shard: what each answers, what plain commands meet,
-// and that restarts, splits and merges carry all of it.
+// Tests the transaction steps in one shard: their results, their conflicts with plain commands, and
+// that their state survives restarts, splits and merges.
 #include "codec/command/result_value.h"
 #include "codec/txn/transaction.h"
 #include "kv/dry_run.h"
@@ -130,7 +130,7 @@ TEST_F(StepsTest, WhatIsPreparedIsAnsweredAtOnceAndDoneWhenResolved) {
               is_locked());
   EXPECT_EQ(get("free"), "nil");
 
-  EXPECT_EQ(shard->run(resolve(two, "k")), "ok");  // not its claim
+  EXPECT_EQ(shard->run(resolve(two, "k")), "ok");  // not its lock
   EXPECT_THAT(get("k"), is_locked());
   shard->run(resolve(one, "k"));
   shard->run(resolve(one, "k"));
@@ -152,7 +152,7 @@ TEST_F(StepsTest, AKeyThatWasOnlyReadIsReadByAllAndWrittenByNobody) {
   EXPECT_THAT(shard->run(on(OpCode::set, "k", "1")), is_locked());
 }
 
-// Else somebody could see it gone, and then what the transaction writes as it was before.
+// Otherwise a client could see the key expired and then read values from before the transaction.
 TEST_F(StepsTest, AKeyThatWasOnlyReadIsNotSeenToExpire) {
   shard->run(expiring("lease", "mine", 100));
   shard->run({prepare(one), on(OpCode::get, "lease")});
@@ -199,7 +199,8 @@ TEST_F(StepsTest, ReadsThatMayBeOldPassWhatIsPrepared) {
   EXPECT_EQ(text_of(results), "nil");
 }
 
-// Else a counter would be made anew, without a deadline, and not be what its client was told.
+// Otherwise an expired counter would be recreated without a TTL and differ from the client's
+// result.
 TEST_F(StepsTest, WritesAreDoneAtTheTimeWhenTheyWerePrepared) {
   shard->run({expiring("k", "5", 100), expiring("other", "1", 100)});
   EXPECT_EQ(shard->run({prepare(one), on(OpCode::increment, "k", {}, 1), on(OpCode::persist, "k")}),
@@ -264,7 +265,7 @@ TEST_F(StepsTest, TheOlderGoesFirstButPassesNothingThatIsPrepared) {
   EXPECT_EQ(turn(two, "k") + turn(three, "k"), "10");
 }
 
-// Else a hot key that had met one transaction would take one write a round for ever.
+// Otherwise a hot key that once met a transaction would accept only one write per round forever.
 TEST_F(StepsTest, LocksOfPlainCommandsLetAllPlainCommandsPass) {
   EXPECT_EQ(shard->run(lock(one, "k", 1, codec::kLockNonBlocking)), "1");
   EXPECT_EQ(shard->run(lock(two, "k", 2, codec::kLockNonBlocking)), "1");
@@ -392,7 +393,7 @@ TEST_F(StepsTest, StepsOutOfTheirPlacesDoNothing) {
   EXPECT_EQ(origin_position.run(op(OpCode::lock, "k", one.id)), "!bad_arguments");
 }
 
-// The two parts of a transaction that is staged everywhere at the same time.
+// The two participants of a parallel commit.
 class ParticipantKeyTest : public StepsTest {
  protected:
   std::string prepare_part(const Who& part, base::ByteView key) {
@@ -506,7 +507,7 @@ TEST_F(StepsTest, AReplayGivesTheSameLocks) {
   EXPECT_EQ(get("k"), "\"12\"");
 }
 
-// A restart reads them in another order than that in which they came.
+// A restart loads the locks in a different order from their arrival.
 TEST_F(StepsTest, TheOrderOfLocksInMemoryShowsInNoResultAndNoHash) {
   shard->run({prepare(two), on(OpCode::set, "z", "1")});
   shard->run({prepare(one), on(OpCode::set, "a", "1")});
@@ -548,7 +549,8 @@ TEST_F(StepsTest, AShardLockRejectsAllLetsWhatIsPreparedEndAndKeepsTheBounds) {
   EXPECT_EQ(get("k"), "nil");
 }
 
-// Whoever ends the seal knows nothing but its name, as the leader does when a node has died.
+// The unlock step carries only the lock's name, as when the leader recovers a dead coordinator's
+// transaction.
 TEST_F(StepsTest, WhatIsPreparedUnderAShardLockEndsWithItBehindTheFlush) {
   const Who owner('o', "", true);
   shard->run({on(OpCode::set, "k", "old"), on(OpCode::set, "other", "old")});

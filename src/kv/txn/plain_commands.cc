@@ -21,7 +21,7 @@ bool can_dry_run(const codec::Operation& operation) {
          code != OpCode::script_done;
 }
 
-// True also of a claim that is gone: whoever made it must not wait for ever.
+// Also true if the lock no longer exists, so that its owner does not wait forever.
 bool PlainCommands::is_lock_granted(base::ByteView key, base::ByteView id) const {
   const LockQueue* const queue = state_.locks.find(key);
   if (queue == nullptr) {
@@ -40,24 +40,24 @@ codec::LockConflict PlainCommands::lock_conflict_for(std::optional<base::ByteVie
           .key = std::string(key.value_or(base::ByteView()))};
 }
 
-// A read has to wait for writes that are staged: they may be committed, and seen elsewhere. A write
-// waits for whoever has the key to itself.
+// A read waits for write intents, which may be committed and already visible in other shards. A
+// write waits for any exclusive lock on the key.
 std::optional<base::ByteView> PlainCommands::conflicting_key(const Operation& operation,
                                                              const Reading& reading) const {
   const OpCode code = operation.code;
-  // A key at random need not be the latest news.
+  // random_key may return a slightly stale answer.
   if (!state_.locks.has_locks() || codec::has_no_key(code) || code == OpCode::random_key ||
       code == OpCode::script_done || code == OpCode::is_lock_granted || is_mvcc_operation(code)) {
     return std::nullopt;
   }
   if (code == OpCode::set_fence || code == OpCode::export_chunks) {
-    return std::nullopt;  // what is staged is marked when it is done
+    return std::nullopt;  // a write intent gets its dirty mark when it is applied
   }
   if (state_.locks.shard_lock().has_value() && state_.locks.shard_lock()->id != reading.id) {
     return base::ByteView();
   }
   if (code == OpCode::remove_expired) {
-    return std::nullopt;  // it passes by what is staged
+    return std::nullopt;  // remove_expired skips keys with write intents
   }
   const bool reads = codec::is_read(code);
   std::optional<base::ByteView> found;
@@ -115,14 +115,15 @@ void PlainCommands::record_lock_conflict(Command command, std::uint64_t count) {
   }
 }
 
-// Its leader has met a claim, or a key of another shard. Nobody knows which keys it would have had.
+// On the leader, the script met a lock or a key of another shard. Its full key set is unknown.
 bool PlainCommands::reject_script(const Operation& done, Writer& out) {
   if ((done.flags &
        (codec::kScriptLockConflict | codec::kScriptFollows | codec::kScriptCrossShard)) == 0) {
     return false;
   }
   LockConflicts& refusals = state_.locks.refusals;
-  // One that only follows adds no refusal, or two pipelines would turn each other away for ever.
+  // A script that only follows a refusal adds none, or two pipelines would refuse each other
+  // forever.
   const bool follows = (done.flags & codec::kScriptFollows) != 0;
   refusals.note_all(follows ? refusals.count() : refusals.add());
   if ((done.flags & codec::kScriptCrossShard) != 0) {
@@ -153,7 +154,7 @@ base::Status PlainCommands::execute(Command command, model::LogIndex version, Wr
                                : by_any_key ? state_.locks.refusals.count()
                                             : last_conflict(command);
     if (last > known) {
-      record_lock_conflict(command, last);  // for what follows this one by another of its keys
+      record_lock_conflict(command, last);  // refuses successors that share another of its keys
       codec::write_lock_conflict(lock_conflict_for(std::nullopt), out);
       return {};
     }
@@ -170,7 +171,7 @@ base::Status PlainCommands::execute(Command command, model::LogIndex version, Wr
 
 base::Status PlainCommands::read(const Operation& operation, Reading& reading, Writer& out) {
   if (operation.code == OpCode::follows) {
-    return {};  // outside the log its router keeps the order
+    return {};  // outside the log, the router preserves the order
   }
   if (operation.code == OpCode::scan_horizon) {
     reading.horizon = static_cast<std::uint64_t>(operation.number);

@@ -25,14 +25,14 @@ class PlainCommands {
   using Writer = codec::ResultWriter;
   using Command = std::span<const Operation>;
 
-  // Of one read command.
+  // The context of one read command.
   struct Reading {
     bool checks_intents = true;
-    bool is_in_log = false;  // every replica has to name the same key in the way
-    // A walk does not wait for what was staged later.
+    bool is_in_log = false;  // every replica must report the same conflicting key
+    // A scan does not wait for write intents with a later version.
     std::uint64_t horizon = std::numeric_limits<std::uint64_t>::max();
-    base::ByteView id = {};  // of a transaction, whose own seal is not in its way
-    std::optional<codec::LockConflict> refusal = {};  // of all of the command
+    base::ByteView id = {};  // the reading transaction, which its own shard lock admits
+    std::optional<codec::LockConflict> refusal = {};  // refuses the entire command
   };
 
   PlainCommands(ShardState& state, Operations& operations)
@@ -59,7 +59,7 @@ class PlainCommands {
   Operations& operations_;
 };
 
-// Whether a transaction may have it done later, or look at what it would do.
+// Whether a transaction may defer the operation as a write intent, or preview its result.
 [[nodiscard]] bool can_dry_run(const codec::Operation& operation);
 
 }  // namespace ostraka::kv

@@ -20,7 +20,7 @@ std::string number_of_24_bits(base::Reader& in) {
   return std::to_string(static_cast<std::int32_t>(bits << 8U) >> 8);
 }
 
-// The first bits say whether it is text or a number, and how long.
+// The leading bits give the item's type (string or integer) and length.
 std::string listpack_item(base::Reader& in) {
   const unsigned first = in.u8();
   if (first < 0x80) {
@@ -125,8 +125,8 @@ std::size_t zipmap_length(base::Reader& in) {
 
 bool read_listpack(base::ByteView pack, const OnPackedItem& on_item) {
   base::Reader in(pack);
-  in.u32();  // its size
-  in.u16();  // and count
+  in.u32();  // total size
+  in.u16();  // item count
   while (has_more(in)) {
     const std::size_t before = in.remaining();
     std::string item = listpack_item(in);
@@ -143,11 +143,11 @@ bool read_listpack(base::ByteView pack, const OnPackedItem& on_item) {
 bool read_ziplist(base::ByteView pack, const OnPackedItem& on_item) {
   constexpr std::uint8_t kLongSize = 0xfe;
   base::Reader in(pack);
-  in.u32();  // its size
-  in.u32();  // where the last item is
-  in.u16();  // their count
+  in.u32();  // total size
+  in.u32();  // offset of the last item
+  in.u16();  // item count
   while (has_more(in)) {
-    if (in.u8() == kLongSize) {  // of the item in front
+    if (in.u8() == kLongSize) {  // size of the previous item
       in.u32();
     }
     std::string item = ziplist_item(in);
@@ -244,7 +244,7 @@ void ListpackWriter::end_item(std::size_t begin) {
 }
 
 std::string ListpackWriter::finish() const {
-  constexpr std::uint32_t kCountMax = 0xffff;  // and more: who wants it has to count
+  constexpr std::uint32_t kCountMax = 0xffff;  // means "this many or more"; readers must count
   std::string pack;
   base::Writer out(pack);
   out.u32(static_cast<std::uint32_t>(items_.size() + 7));

@@ -1,5 +1,5 @@
-// Small collections in one string: listpacks, the ziplists of Redis before 7 and the zipmaps of
-// Redis before 2.6.
+// Redis' compact encodings of small collections: listpacks, ziplists (before Redis 7) and zipmaps
+// (before 2.6).
 //
 // Threads: pure functions; a ListpackWriter belongs to one thread.
 #pragma once
@@ -16,12 +16,12 @@ namespace ostraka::rdb {
 
 using OnPackedItem = std::function<void(std::string item)>;
 
-// False: damaged.
+// Each returns false if the input is corrupt.
 [[nodiscard]] bool read_listpack(base::ByteView pack, const OnPackedItem& on_item);
 [[nodiscard]] bool read_ziplist(base::ByteView pack, const OnPackedItem& on_item);
 [[nodiscard]] bool read_zipmap(base::ByteView pack, const OnPackedItem& on_item);
 
-// Nothing: the listpack is the same in both encodings, or is damaged.
+// None if the listpack is the same in both encodings, or is corrupt.
 [[nodiscard]] std::optional<std::string> recode_listpack(base::ByteView pack, BackLength wanted);
 
 class ListpackWriter {
@@ -32,7 +32,7 @@ class ListpackWriter {
   [[nodiscard]] std::string finish() const;
 
  private:
-  // Behind each item stands its size, for those who come from the other end.
+  // Appends the item's back length, which allows reverse traversal.
   void end_item(std::size_t begin);
 
   std::string items_;

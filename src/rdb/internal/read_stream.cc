@@ -14,11 +14,11 @@ namespace {
 
 using codec::StreamId;
 
-// Of entries in a listpack.
+// Flags of a stream entry in a listpack.
 constexpr std::int64_t kRemoved = 1;
 constexpr std::int64_t kFieldsOfFirst = 2;
 
-// The items of a listpack one after the other. After the first failure everything is empty.
+// Reads the items of a listpack in order. After the first failure, all results are empty.
 class Items {
  public:
   explicit Items(std::span<std::string> items) : left_(items) {}
@@ -37,7 +37,7 @@ class Items {
     ok_ = ok_ && number.has_value();
     return number.value_or(0);
   }
-  // Of things that each take `each` items.
+  // Reads the count of a list whose elements take `each` items.
   [[nodiscard]] std::size_t count(std::size_t each) {
     const std::int64_t count = number();
     ok_ = ok_ && count >= 0 && static_cast<std::uint64_t>(count) <= left_.size() / each;
@@ -51,8 +51,8 @@ class Items {
   bool ok_ = true;
 };
 
-// Entries in the order of their ids, which are told as distances from the first. Most have its
-// fields.
+// Entries are sorted, and their IDs are stored as deltas from the first. Most share the first
+// entry's field names.
 bool read_node(StreamId first, base::ByteView pack, Visitor& visitor) {
   std::vector<std::string> all;
   if (!read_listpack(pack, [&all](std::string item) { all.push_back(std::move(item)); })) {
@@ -63,7 +63,7 @@ bool read_node(StreamId first, base::ByteView pack, Visitor& visitor) {
   const std::size_t entries = live + items.count(1);
   std::vector<std::string> fields(items.count(1));
   std::ranges::generate(fields, [&items] { return items.text(); });
-  static_cast<void>(items.number());  // the end of the head
+  static_cast<void>(items.number());  // end of the master entry
   for (std::size_t i = 0; i < entries && items.ok(); ++i) {
     const std::int64_t flags = items.number();
     StreamEntry entry;
@@ -75,7 +75,7 @@ bool read_node(StreamId first, base::ByteView pack, Visitor& visitor) {
       entry.fields.push_back(has_fields ? items.text() : fields[field]);
       entry.fields.push_back(items.text());
     }
-    static_cast<void>(items.number());  // how many items it had
+    static_cast<void>(items.number());  // the entry's item count
     if (items.ok() && (flags & kRemoved) == 0) {
       visitor.on_entry(std::move(entry));
     }
@@ -106,8 +106,8 @@ void read_owned(base::Reader& in, std::uint64_t count, std::size_t consumer, Str
   }
 }
 
-// Here every pending entry has a consumer: those without get the one that XPENDING of Redis shows,
-// whose name is empty.
+// Ostraka requires a consumer for every pending entry. Released entries get the consumer with an
+// empty name, as Redis' XPENDING shows them.
 void read_released(base::Reader& in, StreamGroup& group) {
   const std::uint64_t count = read_length(in);
   if (count == 0) {
@@ -121,10 +121,10 @@ void read_released(base::Reader& in, StreamGroup& group) {
   read_owned(in, count, nameless, group);
 }
 
-// What XADD IDMP remembers of each producer: no command here asks for it.
+// Skips the producer state of XADD IDMP, which no supported command uses.
 void skip_producers(base::Reader& in, const std::function<std::string()>& string) {
-  static_cast<void>(read_length(in));  // for how long
-  static_cast<void>(read_length(in));  // and how many
+  static_cast<void>(read_length(in));  // retention time
+  static_cast<void>(read_length(in));  // maximum size
   for (std::uint64_t producers = read_length(in); producers > 0 && in.ok(); --producers) {
     string();
     for (std::uint64_t sent = read_length(in); sent > 0 && in.ok(); --sent) {
@@ -132,8 +132,8 @@ void skip_producers(base::Reader& in, const std::function<std::string()>& string
       static_cast<void>(read_id(in));
     }
   }
-  static_cast<void>(read_length(in));  // how many were added
-  static_cast<void>(read_length(in));  // and came twice
+  static_cast<void>(read_length(in));  // IDs added
+  static_cast<void>(read_length(in));  // duplicates seen
 }
 
 StreamGroup read_group(StreamForm form, base::Reader& in,
@@ -151,7 +151,7 @@ StreamGroup read_group(StreamForm form, base::Reader& in,
   for (std::uint64_t left = read_length(in); left > 0 && in.ok(); --left) {
     Consumer consumer{.name = string(), .seen_ms = in.i64()};
     if (form >= StreamForm::active) {
-      in.i64();  // when it last got something
+      in.i64();  // active time
     }
     read_owned(in, read_length(in), group.consumers.size(), group);
     group.consumers.push_back(std::move(consumer));
@@ -177,10 +177,10 @@ bool read_stream(StreamForm form, base::Reader& in, const std::function<std::str
     }
   }
   StreamState state;
-  state.added = read_length(in);  // how many there are
+  state.added = read_length(in);  // the stream's length
   state.last = read_id(in);
   if (form >= StreamForm::counting) {
-    static_cast<void>(read_id(in));  // the first one
+    static_cast<void>(read_id(in));  // the first ID
     state.removed = read_id(in);
     state.added = read_length(in);
   }

@@ -1,4 +1,4 @@
-// Takes a stream apart that begins behind the byte of its form.
+// Decodes an RDB stream value, starting after its type byte.
 //
 // Threads: pure functions.
 #pragma once
@@ -12,8 +12,8 @@
 
 namespace ostraka::rdb {
 
-// What became of streams: counts of entries came with Redis 7.0, more of consumers with 7.2, what
-// producers have sent with 8.6, pending entries that their consumer has released with 8.8.
+// The stream encodings. Redis 7.0 added entry counts, 7.2 the consumers' active time, 8.6
+// idempotent producers, and 8.8 pending entries released by their consumer.
 enum class StreamForm : std::uint8_t {
   first = 15,
   counting = 19,
@@ -22,7 +22,7 @@ enum class StreamForm : std::uint8_t {
   releasing = 27
 };
 
-// `string` takes the next one from `in`. False: damaged.
+// `string` reads the next string from `in`. Returns false if the value is corrupt.
 [[nodiscard]] bool read_stream(StreamForm form, base::Reader& in,
                                const std::function<std::string()>& string, Visitor& visitor);
 

@@ -24,7 +24,7 @@ std::uint64_t word_at(base::ByteView bytes, std::uint64_t at) {
 
 std::uint64_t ones_in(unsigned byte) { return static_cast<std::uint64_t>(std::popcount(byte)); }
 
-// The lowest `width` bits, as the number that they stand for.
+// Interprets the lowest `width` bits as a signed or unsigned number.
 std::int64_t number_of(const codec::BitField& field, std::uint64_t bits) {
   OSTRAKA_ASSERT(field.width >= 1 && field.width <= 64, "the decoder checks the width");
   const unsigned unused = 64U - field.width;
@@ -71,7 +71,7 @@ std::uint64_t count_ones(base::ByteView bytes, BitRange range) {
 }
 
 std::optional<std::uint64_t> find_bit(base::ByteView bytes, BitRange range, bool one) {
-  // Zeros are looked for as ones of the opposite.
+  // Searching for a zero is searching for a one in the complement.
   const unsigned flip = one ? 0 : kAllOfByte;
   const std::uint64_t nothing = one ? 0 : ~std::uint64_t{0};
   unsigned mask = kAllOfByte >> range.first % kByteBits;
@@ -112,7 +112,7 @@ std::optional<std::int64_t> number_after(const codec::BitField& field, std::int6
   const std::int64_t lowest = field.is_signed ? -highest - 1 : 0;
   std::int64_t wanted = field.value;
   const bool exceeds = adds && __builtin_add_overflow(number, field.value, &wanted);
-  // A negative number that is set without a sign is one beyond all others.
+  // A negative number stored in an unsigned field counts as above the maximum.
   const bool is_huge = !adds && !field.is_signed && wanted < 0;
   const bool is_above = exceeds ? field.value > 0 : is_huge || wanted > highest;
   const bool is_below = exceeds ? field.value < 0 : wanted < lowest;

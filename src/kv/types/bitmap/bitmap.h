@@ -1,4 +1,4 @@
-// Bits of byte strings: bit 0 is the highest one of the first byte.
+// Bit operations on byte strings. Bit 0 is the most significant bit of the first byte.
 //
 // Threads: pure functions.
 #pragma once
@@ -20,20 +20,20 @@ struct BitRange {
   [[nodiscard]] bool is_empty() const { return first >= end; }
 };
 
-// Behind the end of the string there are zeros.
+// Bits past the end of the string are zero.
 [[nodiscard]] bool bit_at(base::ByteView bytes, std::uint64_t offset);
 // Requires that the string has the bit.
 void write_bit(std::string& bytes, std::uint64_t offset, bool one);
 
 [[nodiscard]] std::uint64_t count_ones(base::ByteView bytes, BitRange range);
-// The first bit of the range that is `one`.
+// The first bit in the range that equals `one`.
 [[nodiscard]] std::optional<std::uint64_t> find_bit(base::ByteView bytes, BitRange range, bool one);
 
 // The number that a field holds.
 [[nodiscard]] std::int64_t read_field(base::ByteView bytes, const codec::BitField& field);
 // Requires that the string has all of its bits.
 void write_field(std::string& bytes, const codec::BitField& field, std::int64_t number);
-// What a field becomes that holds `number`; nothing: it would overflow, and stays as it is.
+// The new value of a field that holds `number`; none if it would overflow and must stay unchanged.
 [[nodiscard]] std::optional<std::int64_t> number_after(const codec::BitField& field,
                                                        std::int64_t number);
 

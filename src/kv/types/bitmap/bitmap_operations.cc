@@ -10,7 +10,7 @@
 #include <optional>
 #include <utility>
 
-// Reads and writes are told apart from each other only.
+// The switches list only the op codes that they must distinguish.
 #pragma GCC diagnostic ignored "-Wswitch-enum"
 
 namespace ostraka::kv {
@@ -23,7 +23,7 @@ namespace {
 
 constexpr std::uint64_t kByteBits = 8;
 
-// Both ends are inclusive, negative ones count from the end, and what lies outside is cut.
+// Both ends are inclusive, negative indexes count from the end, and the range is clamped.
 BitRange range_of(const codec::Operation& operation, std::size_t bytes) {
   const std::int64_t unit =
       has_flag(operation, codec::kBitsByBit) ? std::int64_t{1} : std::int64_t{kByteBits};
@@ -48,7 +48,7 @@ std::int64_t count(const codec::Operation& operation, base::ByteView bytes) {
              : static_cast<std::int64_t>(count_ones(bytes, range_of(operation, bytes.size())));
 }
 
-// An absent key is zeros without end.
+// An absent key is an infinite run of zeros.
 std::int64_t find(const codec::Operation& operation, bool present, base::ByteView bytes) {
   const bool one = has_flag(operation, codec::kBitOne);
   if (!present) {
@@ -63,7 +63,7 @@ std::int64_t find(const codec::Operation& operation, bool present, base::ByteVie
   return goes_on ? static_cast<std::int64_t>(range.end) : -1;
 }
 
-// The integers of all fields, as they are.
+// Writes the current values of all fields.
 bool read_fields(base::ByteView fields, base::ByteView bytes, codec::ResultWriter& out,
                  std::uint32_t& count) {
   codec::BitFieldReader reader(fields);
@@ -76,7 +76,7 @@ bool read_fields(base::ByteView fields, base::ByteView bytes, codec::ResultWrite
   return reader.is_good();
 }
 
-// How long a string has to be for all fields that are written; false: they are no list of fields.
+// Computes the string length that the written fields need. Returns false if the list is malformed.
 bool measure(base::ByteView fields, std::uint64_t& bytes) {
   codec::BitFieldReader reader(fields);
   for (BitField field; reader.next(field);) {

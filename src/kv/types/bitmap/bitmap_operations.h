@@ -1,7 +1,6 @@
-// What operations on the bits of strings do and answer (codec/command/operation.h, from get_bit and
-// set_bit on).
+// Bitmap operations: GETBIT, SETBIT, BITCOUNT, BITPOS, BITOP and BITFIELD.
 //
-// Errors are as in operations.h. Threads: the shard's reactor.
+// Errors are as in Operations. Threads: the shard's reactor.
 #pragma once
 
 #include "base/result.h"
@@ -21,7 +20,7 @@ class BitOperations {
   explicit BitOperations(LiveKeys& keys) : keys_(keys) {}
 
   [[nodiscard]] static bool has(codec::OpCode code);
-  // In the entry at `index`, or a read.
+  // Executes a read, or a write of the entry at `index`.
   [[nodiscard]] base::Status perform(const codec::Operation& operation, model::LogIndex index,
                                      codec::ResultWriter& out);
 
@@ -33,8 +32,9 @@ class BitOperations {
   [[nodiscard]] base::Status set(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status combine(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status write_fields(const Operation& operation, Writer& out);
-  // A string of at least so many bytes to write into; null, with the answer written: the key has
-  // another type, or it would become too long. `grown`: it is to be written in any case.
+  // Returns a slot whose string has at least `bytes` bytes. Returns null and writes the failure if
+  // the key has another type or would become too long. `grown`: the string must be written even if
+  // no bit changes.
   [[nodiscard]] base::Result<Slot*> edit(const Operation& operation, std::uint64_t bytes,
                                          bool& grown, Writer& out);
   void written(Slot& slot) { keys_.written(slot, index_, slot.expiry_ms); }

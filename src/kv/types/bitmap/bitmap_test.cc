@@ -1,4 +1,4 @@
-// Bits of strings: against bits that are looked at one by one, and as Redis 7.0 counts them.
+// Tests bitmap operations against a bit-by-bit model and the semantics of Redis 7.0.
 #include "codec/types/bitmap.h"
 
 #include "base/prng.h"
@@ -207,7 +207,7 @@ TEST_F(Bits, OverflowIsAsTheFieldSays) {
                     add(true, Overflow::saturate, kMax), add(true, Overflow::wrap, 1),
                     add(true, Overflow::fail, -1)}),
             "[-8, 7, 7, -8, nil]");
-  BitField set = add(false, Overflow::saturate, -1);  // beyond every number without a sign
+  BitField set = add(false, Overflow::saturate, -1);  // above every unsigned number
   set.change = Change::set;
   EXPECT_EQ(fields({set, {.width = 4}}), "[8, 15]");
 }

@@ -17,7 +17,7 @@ bool is_counted(Part part) { return part == Part::members || part == Part::items
 
 bool is_hash_ordered(Part part) { return part == Part::members || part == Part::beside; }
 
-// Zero says "from the beginning" where a place is asked for.
+// Never 0, which means "from the beginning" in a cursor.
 std::uint64_t place_of(base::ByteView name) {
   return std::max<std::uint64_t>(base::hash64(name), 1);
 }
@@ -86,7 +86,7 @@ base::Result<Collection::Found> Collection::open(model::KeyspaceId keyspace, bas
   }
   OSTRAKA_ASSIGN(const Found found, take(live.value));
   if (!spread_) {
-    own_.assign(live.value);  // the next key that is looked at may take its place
+    own_.assign(live.value);  // the next lookup may invalidate the view
   }
   return found;
 }
@@ -249,7 +249,7 @@ base::Result<bool> Collection::add(Part part, base::ByteView key, base::ByteView
   }
   changed_ = true;
   ++size_;
-  keys_.state().buffer.elements.put(row_, value, true);  // as find() made it
+  keys_.state().buffer.elements.put(row_, value, true);  // find() has set row_
   return true;
 }
 

@@ -1,14 +1,14 @@
-// An ordered map under a key: what hashes, sets, sorted sets, lists and streams are made of.
+// An ordered map under one key: the storage layer of hashes, sets, sorted sets, lists and streams.
 //
-// A small one lies in the key's record (packed.h). A larger one is *spread*: the record keeps its
-// length and its identity, and each element is a row of its own (elements.h), so that an element
-// costs what it is worth however many there are. That happens by itself, once, and stays so until
-// the key is removed. Removing, replacing or expiring a key touches its record only: rows whose
-// identity no record has are garbage, which every replica collects when it likes
-// (element_garbage.h). docs/design/0012-collections.md.
+// A small collection is packed into the key's record (packed.h). A larger one is row-encoded, or
+// "spread": the record keeps the size and an identity, and each element is a separate row
+// (elements.h), so an element's cost does not depend on the collection's size. The conversion is
+// automatic and one-way. Deleting, replacing or expiring a key changes only its record; rows that
+// no record refers to are garbage, which each replica collects on its own schedule
+// (element_garbage.h). Design: docs/design/0012.
 //
-// Threads: the shard's reactor. One that is edited ends with commit(); two of the same key must not
-// be edited at once.
+// Threads: the shard's reactor. An edit ends with commit(). Two objects must not edit the same key
+// at the same time.
 #pragma once
 
 #include "base/bytes.h"
@@ -30,25 +30,24 @@
 
 namespace ostraka::kv {
 
-// Which elements. Parts lie one behind the other; those of `members` and `items` are what the
-// collection's size counts.
+// The sections of a collection, stored in this order. Only `members` and `items` count towards its
+// size.
 enum class Part : std::uint8_t {
-  owner = 0,    // of this layer: the key that a spread collection was renamed to
-  members = 1,  // found by name; their order, that of hashes, means nothing and spreads them evenly
-  items = 2,    // in the order of their keys
-  order = 3,    // the same, not counted: another order of the members
-  counts = 4,   // not counted: how many elements lie between some of them, for ranks
-  others = 5,   // not counted: what else a type keeps
-  beside = 6,   // not counted: more about some members, by their names and in their order
+  owner = 0,    // internal: the key that a row-encoded collection was renamed to
+  members = 1,  // looked up by name; ordered by hash, which distributes them evenly
+  items = 2,    // ordered by key
+  order = 3,    // ordered by key: a secondary index of the members
+  counts = 4,   // element counts of key ranges, for ranks
+  others = 5,   // other data of the type
+  beside = 6,   // extra data for some members, ordered like `members`
 };
 
-// The record of a spread collection.
+// The record of a row-encoded collection.
 struct CollectionHeader {
   base::ByteView attributes;
   std::uint64_t size = 0;
-  versioned::Version serial;  // the collection's identity
-  base::ByteView
-      origin_position;  // the position that its rows carry: that of the key under which it grew
+  versioned::Version serial;       // the collection's identity
+  base::ByteView origin_position;  // in its row keys: the key's position at conversion
 };
 // Errors: corruption, format_unknown.
 [[nodiscard]] base::Result<CollectionHeader> decode_collection_header(base::ByteView record);
@@ -60,7 +59,7 @@ void encode_collection_header(const CollectionHeader& root, std::string& record)
   const std::size_t length_at = is_row_encoded(record) ? 1 : packed::kHeaderBytes;
   return record.size() > length_at && record[length_at] != 0;
 }
-// What the rows of a collection begin with. `stored_key` is any key of its generation, as stored.
+// Appends the prefix of the collection's rows. `stored_key` is any stored key of its generation.
 void append_rows_of(std::string& out, base::ByteView stored_key, const CollectionHeader& root);
 
 class Collection {
@@ -72,40 +71,41 @@ class Collection {
   Collection& operator=(const Collection&) = delete;
   ~Collection() = default;
 
-  // To read. Errors here and below: io_error, corruption.
+  // Opens for reading. Errors here and below: io_error, corruption.
   [[nodiscard]] base::Result<Found> open(model::KeyspaceId keyspace, base::ByteView key);
-  // To change. What is absent begins with the first put().
+  // Opens for writing. An absent collection is created by the first put().
   [[nodiscard]] base::Result<Found> edit(model::KeyspaceId keyspace, base::ByteView key);
-  // To write anew, whatever the key holds; its deadline goes with it.
+  // Opens for overwriting, whatever the key holds. Drops the key's expiry.
   [[nodiscard]] base::Status replace(model::KeyspaceId keyspace, base::ByteView key);
-  // Between edit() and the first change: all elements go, the deadline stays.
+  // Removes all elements but keeps the expiry. Call between edit() and the first change.
   void clear();
-  // Ends a change. Without elements the key is gone, unless it is a stream.
+  // Ends an edit. An empty collection is deleted, unless it is a stream.
   void commit(model::LogIndex index);
 
   [[nodiscard]] codec::DataType type() const { return type_; }
   // Whether commit() has something to write.
   [[nodiscard]] bool is_changed() const { return changed_; }
   [[nodiscard]] std::uint64_t size() const;
-  // Whether its elements are rows of their own.
   [[nodiscard]] bool is_row_encoded() const { return spread_; }
-  // Few bytes that a type keeps in the record itself; empty at first.
+  // A few type-specific bytes in the record itself; initially empty.
   [[nodiscard]] base::ByteView attributes() const;
   void set_attributes(base::ByteView attributes);
-  // Whether open() or edit() found any.
+  // Whether open() or edit() found attributes.
   [[nodiscard]] bool had_attributes() const { return had_attributes_; }
 
   // The value is valid until the next call.
   [[nodiscard]] base::Result<std::optional<base::ByteView>> find(Part part, base::ByteView key);
-  // Whether it is new. Of parts that are not counted nothing is read, and the answer means nothing.
+  // Returns whether the element is new. For uncounted parts, nothing is read and the result is
+  // meaningless.
   [[nodiscard]] base::Result<bool> put(Part part, base::ByteView key, base::ByteView value);
-  // The same of a counted part, for who has just looked: nothing is read.
+  // As put(), without the read, for a counted part when the caller knows whether the element is
+  // new.
   void put_known(Part part, base::ByteView key, base::ByteView value, bool is_new);
-  // The same of a counted part, only if it is new; else nothing changes.
+  // As put() for a counted part, but leaves an existing element unchanged.
   [[nodiscard]] base::Result<bool> add(Part part, base::ByteView key, base::ByteView value);
-  // Whether it was there; as put().
+  // Returns whether the element existed; as in put(), meaningless for uncounted parts.
   [[nodiscard]] base::Result<bool> remove(Part part, base::ByteView key);
-  // Of a counted part, one that is there: its value, which may be large, is not read.
+  // Removes an existing element of a counted part without reading its possibly large value.
   void remove_known(Part part, base::ByteView key);
 
  private:
@@ -117,41 +117,42 @@ class Collection {
   void begin();
   bool put_packed(Part part, base::ByteView key, base::ByteView value);
   void spread();
-  // The key of an element's row, in row_.
+  // Builds the key of an element's row in row_.
   void make_row(Part part, base::ByteView key);
 
   LiveKeys& keys_;
   codec::DataType type_;
   Slot* edited_ = nullptr;
-  // Of a packed collection that is edited: it is changed where it lies. Else null.
+  // The slot of a packed collection that is edited in place; otherwise null.
   Slot* slot_ = nullptr;
-  std::string own_;  // packed, else
+  std::string own_;  // the packed body if slot_ is null
   bool spread_ = false;
   bool changed_ = false;
   bool had_attributes_ = false;
-  bool is_replaced_ = false;  // what the key held before is not what is written
+  bool is_replaced_ = false;  // the key's old value is being replaced
   std::int64_t expiry_ms_ = 0;
-  // Of a spread one:
+  // Row-encoded collections only:
   std::uint64_t size_ = 0;
   versioned::Version serial_;
   std::string attributes_;
   std::string origin_position_;
-  std::string rows_;  // what its rows begin with
+  std::string rows_;  // prefix of the row keys
 
   std::string key_;  // scratch
   std::string row_;
   std::string value_;
 };
 
-// Elements of one part, in order, in either direction. Writing to the collection ends the walk.
+// Iterates over one part in either direction. Writing to the collection invalidates the iterator.
 class ElementIterator {
  public:
   enum class Direction : bool { forward, reverse };
 
-  // Of [lower, upper); an empty upper is the end. Of `members` only all of them, or with scan_from.
+  // Covers [lower, upper); an empty upper means the end. `members` supports only the full range;
+  // see members_from().
   ElementIterator(const Collection& collection, Part part, Direction direction = Direction::forward,
                   base::ByteView lower = {}, base::ByteView upper = {});
-  // Members from a place on; of a packed collection all of them.
+  // The members from hash `place` on. A packed collection yields all members.
   [[nodiscard]] static ElementIterator members_from(const Collection& collection,
                                                     std::uint64_t place, Part part = Part::members);
 
@@ -160,14 +161,14 @@ class ElementIterator {
   // Valid until next().
   [[nodiscard]] base::ByteView key() const;
   [[nodiscard]] base::ByteView value() const;
-  // Where a member stands: never 0, rising, seldom that of another one. 0 in a packed collection.
+  // The member's hash: nonzero, ascending and rarely shared. 0 in a packed collection.
   [[nodiscard]] std::uint64_t place() const;
   [[nodiscard]] base::Status status() const;
 
  private:
-  std::vector<Element> packed_;        // those to come, the next one last
-  std::unique_ptr<RowIterator> rows_;  // null: it is packed
-  std::size_t skipped_ = 0;            // bytes of a row in front of the key
+  std::vector<Element> packed_;        // remaining elements; the next is at the back
+  std::unique_ptr<RowIterator> rows_;  // null if packed
+  std::size_t skipped_ = 0;            // length of the row prefix before the element's key
 };
 
 }  // namespace ostraka::kv

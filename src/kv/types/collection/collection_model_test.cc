@@ -1,5 +1,5 @@
-// Random operations on hashes, sets, sorted sets and strings under few names against a model that
-// is a map, and that neither restarts nor batches nor collected garbage change anything.
+// Tests random operations on hashes, sets, sorted sets and strings against a map. Restarts,
+// batching and garbage collection must not change any result.
 #include "base/prng.h"
 #include "codec/command/result_value.h"
 #include "codec/types/collection.h"
@@ -140,7 +140,7 @@ class DryRun {
     }
   }
 
-  // When nothing is left, no row is either.
+  // After all keys are removed, no rows remain.
   void end() {
     run(op(OpCode::remove, kKeys[1]), model_.remove(std::string(kKeys[1])));
     run(op(OpCode::flush_keyspace), "ok");

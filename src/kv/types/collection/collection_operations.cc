@@ -11,7 +11,7 @@
 #include <iterator>
 #include <utility>
 
-// Some operations are to be told apart from all others.
+// The switches list only the op codes that need special handling.
 #pragma GCC diagnostic ignored "-Wswitch-enum"
 
 namespace ostraka::kv {
@@ -29,7 +29,7 @@ using Found = Collection::Found;
 
 constexpr std::int64_t kScannedMax = 10'000;
 
-// What Redis keeps in a compact form.
+// The limits of Redis' compact encodings.
 constexpr std::uint64_t kListpackElements = 128;
 constexpr std::size_t kListpackBytes = 64;
 constexpr std::uint64_t kIntsetElements = 512;
@@ -49,8 +49,8 @@ void write_element(const codec::Operation& operation, base::ByteView name, base:
   }
 }
 
-// Whether an operation means something for the type that it names: a string, or a type whose
-// elements have other writers, would be damaged.
+// Whether the operation is valid for the type that it names. It would corrupt a string, or a type
+// whose elements another class maintains.
 bool fits_type(const codec::Operation& operation) {
   const DataType type = type_in(operation.flags);
   switch (operation.code) {
@@ -148,7 +148,7 @@ base::Status CollectionOperations::type_of(const Operation& operation, Writer& o
   return {};
 }
 
-// Of elements with rows of their own some stand for all.
+// Extrapolates from a sample if the collection is row-encoded.
 base::Status CollectionOperations::memory_of(const Operation& operation, Writer& out) {
   LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
@@ -174,7 +174,7 @@ base::Status CollectionOperations::memory_of(const Operation& operation, Writer&
       seen_bytes += iter->key().size() + iter->value().size();
     }
     OSTRAKA_TRY(iter->status());
-    // Members of sorted sets have a second row, by which they are in order.
+    // Each member of a sorted set has a second row in the score index.
     const std::uint64_t rows = live.type == static_cast<std::uint8_t>(DataType::sorted_set) ? 2 : 1;
     bytes += seen == 0 ? 0 : seen_bytes * root.size / seen * rows;
   }
@@ -182,7 +182,7 @@ base::Status CollectionOperations::memory_of(const Operation& operation, Writer&
   return {};
 }
 
-// From the elements alone, so it does not depend on how the collection came to be.
+// Computed from the elements alone, so the result does not depend on the collection's history.
 base::Status CollectionOperations::encoding_of(const Operation& operation, Writer& out) {
   LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
@@ -305,7 +305,7 @@ base::Status CollectionOperations::all(const Operation& operation, Writer& out) 
   return {};
 }
 
-// A page ends between two places, so that the next one begins behind all of this one.
+// A page ends only between two distinct hashes, so the next cursor is past all members returned.
 base::Status CollectionOperations::scan(const Operation& operation, Writer& out) {
   LiveMembers collection(keys_, type_in(operation.flags));
   OSTRAKA_ASSIGN(const Found found, collection.open(operation.keyspace, operation.key));
@@ -396,7 +396,7 @@ base::Status CollectionOperations::put(const Operation& operation, Writer& out) 
     if (is_hash && !items.next(value)) {
       break;
     }
-    // What a set has already does not change it.
+    // Adding an existing member does not change a set.
     const bool only_new = !is_hash || has_flag(operation, codec::kElementAbsent);
     OSTRAKA_ASSIGN(const bool is_new,
                    only_new ? collection.add(name, value) : collection.put(name, value, deadline));

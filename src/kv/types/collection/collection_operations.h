@@ -1,8 +1,8 @@
-// What operations on hashes and sets do and answer, and what all types of collections share:
-// element_* work for every type whose elements have names.
+// Operations on hashes and sets, and those common to all collections: the element_* op codes work
+// for every type with named members.
 //
-// Another type is a class like this one over Collection, and its rows in Operations::perform().
-// Errors are as in operations.h. Threads: the shard's reactor.
+// To add a type, write a similar class over Collection and dispatch to it in Operations::perform().
+// Errors are as in Operations. Threads: the shard's reactor.
 #pragma once
 
 #include "base/result.h"
@@ -22,7 +22,7 @@
 
 namespace ostraka::kv {
 
-// Names are parts of keys of the engine.
+// Limited because names become part of engine keys.
 inline constexpr std::size_t kElementNameMax = std::size_t{64} << 10;
 
 // False if the key has another type; the error reply is then written.
@@ -36,11 +36,10 @@ class CollectionOperations {
  public:
   explicit CollectionOperations(LiveKeys& keys) : keys_(keys) {}
 
-  // An operation on a collection (codec/command/operation.h, from type_of on) in the entry at
-  // `index`, or a read.
+  // Executes a collection operation: a read, or a write of the entry at `index`.
   [[nodiscard]] base::Status perform(const codec::Operation& operation, model::LogIndex index,
                                      codec::ResultWriter& out);
-  // Of check_element.
+  // Evaluates the read-set check check_element.
   [[nodiscard]] base::Result<bool> holds(const codec::Operation& guard);
 
  private:
@@ -71,9 +70,9 @@ class CollectionOperations {
   std::string items_;
 };
 
-// Draws members by a random number: of the same collection the same ones. `count` different ones,
-// or all of them when it has no more; with `repeats` each draw is made anew. Appends name and value
-// of each. False: more would have to be looked at than one operation may. Errors: as Collection.
+// sample_members() appends `count` distinct random members, or all members if there are fewer. With
+// `repeats`, the draws are independent. The result depends only on the collection and the seed.
+// Returns false if it would examine more elements than one operation may. Errors: as Collection.
 struct SampledMember {
   std::string name;
   std::string value;

@@ -1,5 +1,5 @@
-// Hashes and sets as operations give them: small and large, with what concerns every key, and what
-// stays behind in the engine.
+// Tests of hashes and sets: packed and row-encoded, with generic key operations, and the rows that
+// remain in the engine.
 #include "codec/types/collection.h"
 
 #include "codec/command/result_value.h"
@@ -77,7 +77,7 @@ class Collections : public ::testing::Test {
     }
     return count;
   }
-  // Long enough for a look through everything, too, which comes after a pause.
+  // Runs long enough to include a full sweep, which follows a pause.
   void collect() {
     for (int i = 0; i < 2000; ++i) {
       static_cast<void>(replica.machine().collect_garbage(100));
@@ -179,7 +179,7 @@ TEST_F(Collections, ABlindWriteAndARestartLeaveNothingForEver) {
   set(OpCode::element_put, "t", numbers(1, kLarge));
   world.checkpoint();
   collect();
-  replica.run(op(OpCode::set, "s", "x"));  // the slot of the key is gone: what it held is not known
+  replica.run(op(OpCode::set, "s", "x"));  // a blind write: the old value is unknown
   collect();
   EXPECT_EQ(rows(), std::size_t{kLarge});
   replica.run(op(OpCode::remove, "t"));
@@ -191,7 +191,7 @@ TEST_F(Collections, ABlindWriteAndARestartLeaveNothingForEver) {
   EXPECT_EQ(rows(), 0U);
 }
 
-// No gateway sends them; the log would carry them all the same.
+// No gateway sends these operations, but the log could still contain them.
 TEST_F(Collections, WhatFitsNoTypeDoesNothing) {
   replica.run(op(OpCode::set, "s", "text"));
   const std::string refused = "!bad_arguments";
@@ -207,7 +207,7 @@ TEST_F(Collections, WhatFitsNoTypeDoesNothing) {
   EXPECT_EQ(replica.read(op(OpCode::exists, "h")), "0");
 }
 
-// Keys that are made anew in the entry that removed them do not see what was there.
+// A key that is recreated in the entry that removed it does not see the old elements.
 TEST_F(Collections, ANewOneHasNothingOfTheOldOne) {
   const std::string many = list(numbers(1, kLarge));
   const std::string others = list(numbers(kLarge, 2 * kLarge));
@@ -229,7 +229,7 @@ TEST_F(Collections, RenamingMovesNoElement) {
   collect();
   EXPECT_EQ(rows(), kLarge + 1U + 200U);
   EXPECT_EQ(set(OpCode::element_get, "u", {"1000"}, codec::kElementPresence), "[1]");
-  EXPECT_EQ(rename("u", "s"), "ok");  // home again, over what is there
+  EXPECT_EQ(rename("u", "s"), "ok");  // back to the original key, overwriting it
   collect();
   EXPECT_EQ(rows(), std::size_t{kLarge});
   EXPECT_EQ(set(OpCode::element_count, "s"), std::to_string(kLarge));

@@ -12,24 +12,25 @@
 namespace ostraka::kv {
 namespace {
 
-// Looked at in one step: a seek and two reads each.
+// Each collection costs a seek and two reads.
 constexpr std::size_t kCollectionsPerStep = 32;
-// Rows that are removed one by one. One removal of a range costs later reads more than these do.
+// Up to this many rows get point deletions; a range deletion slows later reads more.
 constexpr std::size_t kSingleRemovals = 256;
-// Calls between two sweeps: about a minute of a leader, and at most one step in so many.
+// The pause between sweeps, in calls: at least about a minute on a leader, and proportional to the
+// number of steps in the last sweep.
 constexpr std::uint64_t kPauseMin = 600;
 constexpr std::uint64_t kPausesPerStep = 16;
 
 constexpr char kPartsEnd = '\xff';
-// In the place of a part: the moment by which the collection had no key any more.
+// A pseudo-part whose row holds a timestamp by which the collection was orphaned.
 constexpr char kOrphanedBy = '\xfe';
 
-// Former rows, of whole keyspaces.
+// True for old versions, which follow the elements in an unsharded keyspace.
 bool is_after_elements(base::ByteView row) {
   return row.size() > versioned::kKeyPrefixBytes && row[versioned::kKeyPrefixBytes] > kElementRow;
 }
 
-// What the rows of this one's collection begin with, and the position in it.
+// Returns the prefix of the row's collection, and decodes the position in it.
 base::Result<base::ByteView> rows_of(base::ByteView row, std::string& position) {
   base::ByteView rest = row.substr(std::min(row.size(), versioned::kKeyPrefixBytes + 1));
   if (!versioned::take_terminated(rest, position) || rest.size() < versioned::kVersionBytes) {
@@ -45,7 +46,7 @@ void ElementGarbageCollector::reset() {
   pause_ = 0;
 }
 
-// Most shards have no large collection, and then nobody has to look again.
+// Most shards have no row-encoded collection and need no further sweeps.
 base::Result<bool> ElementGarbageCollector::has_rows() const {
   for (auto& [lower, upper] : state_.meta.extent.element_ranges()) {
     const auto it = state_.engine.iterate(
@@ -168,7 +169,8 @@ base::Result<bool> ElementGarbageCollector::has_owner(base::ByteView rows) {
   return root.serial == serial && root.origin_position == position_;
 }
 
-// A former record may name it, until the past begins behind the moment at which that was noticed.
+// An old version may refer to the collection until the retention window starts after the timestamp
+// at which the orphan was noticed.
 base::Status ElementGarbageCollector::dispose(base::ByteView rows, port::WriteBatch& batch) {
   const MvccState& mvcc = state_.mvcc;
   if (!mvcc.is_retained()) {

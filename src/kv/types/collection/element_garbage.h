@@ -1,9 +1,9 @@
-// Removes the rows of collections that no key has any more, in small steps.
+// Incrementally deletes the rows of collections that no key refers to.
 //
-// Rows are outside the state unless a record names them, so each replica does this when it likes.
-// What apply knew to be left behind comes first. Blind writes overwrite keys unseen: what they
-// leave is found by looking through all collections, one seek each, with pauses in proportion to
-// what the last look took. Threads: the shard's reactor.
+// Such rows are not part of the replicated state, so each replica collects them on its own
+// schedule. Orphans that apply has noticed come first. Blind writes create orphans unnoticed; a
+// sweep finds those with one seek per collection, and pauses in proportion to the length of the
+// previous sweep. Threads: the shard's reactor.
 #pragma once
 
 #include "base/result.h"
@@ -21,18 +21,17 @@ class ElementGarbageCollector {
   explicit ElementGarbageCollector(ShardState& state) : state_(state) {}
 
   void reset();
-  // Whether there is something to do now; asked once for each step that could be taken.
-  // Errors: as collect().
+  // Whether there is work now. Each call counts as one step of a pause. Errors: as collect().
   [[nodiscard]] base::Result<bool> is_due();
-  // One step; the removals go into `batch`. Requires that the engine is not being written to beside
-  // the reactor: row and record would be of different states. True when there is more. Errors:
+  // Runs one step and adds its deletions to `batch`. Requires that no write is in flight, or a row
+  // and its record could come from different states. Returns true if more work remains. Errors:
   // io_error, corruption.
   [[nodiscard]] base::Result<bool> collect(port::WriteBatch& batch);
 
  private:
   [[nodiscard]] base::Result<bool> has_rows() const;
   [[nodiscard]] bool has_known() const;
-  // All three take what the rows of one collection begin with.
+  // All three take the row prefix of one collection.
   [[nodiscard]] base::Result<bool> has_owner(base::ByteView rows);
   [[nodiscard]] base::Status dispose(base::ByteView rows, port::WriteBatch& batch);
   [[nodiscard]] base::Status remove(base::ByteView rows, port::WriteBatch& batch);
@@ -41,10 +40,10 @@ class ElementGarbageCollector {
 
   ShardState& state_;
   bool sweeping_ = false;
-  std::string from_;  // the row where the sweep goes on
+  std::string from_;  // the row at which the sweep resumes
   bool found_any_ = false;
   std::uint64_t steps_ = 0;  // of this sweep
-  std::uint64_t pause_ = 0;  // steps until the next one may begin
+  std::uint64_t pause_ = 0;  // steps until the next sweep may begin
   std::string record_;
   std::string position_;
 };

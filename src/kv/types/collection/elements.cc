@@ -7,10 +7,10 @@
 namespace ostraka::kv {
 namespace {
 
-// What a waiting row takes besides key and value: a node of the map.
+// The overhead of a buffered row: one map node.
 constexpr std::size_t kNodeBytes = 128;
 
-// None: the layer has not written it.
+// None if the layer has no write for the row.
 std::optional<bool> find_in(const RowWrites& writes, base::ByteView row, std::string& value) {
   const auto found = writes.find(row);
   if (found == writes.end()) {
@@ -114,7 +114,7 @@ void Elements::remove(base::ByteView row) {
   if (dry_run_ == nullptr) {
     cache_.written(row, std::nullopt);
   }
-  // What nothing below has needs no mark.
+  // A row that no lower layer has needs no tombstone.
   const auto found = top().lower_bound(row);
   if (found != top().end() && found->first == row && !found->second.may_exist_below &&
       scans_in_layers_ == 0) {
@@ -125,8 +125,8 @@ void Elements::remove(base::ByteView row) {
   change(found, row, {}).present = false;
 }
 
-// In a shard that was emptied it lies among removed rows, and the engine goes through those beside
-// a walk until it meets something newer.
+// In a flushed shard, the new collection lies among deleted rows. At the end of a scan, the engine
+// would skip those rows until it meets a newer key; these two tombstones stop it.
 void Elements::fence(const std::string& rows) {
   if (old_versions_.is_on()) [[unlikely]] {
     old_versions_.note_new_collection(rows);

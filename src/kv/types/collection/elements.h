@@ -1,9 +1,10 @@
-// The elements of large collections, each a row of the family `history`, with what apply has
-// written and the engine has not yet taken on top.
+// The storage of row-encoded collections: one row per element in the family `history`, with
+// buffered writes on top.
 //
-// A row's key begins with the collection that it belongs to (collection.h), so that a collection is
-// one range. Writes wait as those of keys do: `pending` over `leaving` over the engine, in order,
-// so that a walk may begin anywhere. The cache lies over all three. Threads: the shard's reactor.
+// A row's key begins with its collection's prefix (collection.h), so a collection is one range.
+// Writes are layered like those of keys: `pending` over `leaving` over the engine. The layers are
+// sorted, so a scan can start anywhere. The row cache sits above all three. Threads: the shard's
+// reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -31,40 +32,39 @@ class Elements final : private RowSource {
            base::Budget* budget)
       : engine_(engine), old_versions_(old_versions), cache_(*this, cache_bytes, budget) {}
 
-  // To be cleared when the engine gets rows of living collections from anybody else.
+  // Must be cleared when rows of live collections reach the engine by another path.
   [[nodiscard]] RowCache& cache() { return cache_; }
 
-  // False when there is none. Errors: io_error, corruption.
+  // Returns false if the row does not exist. Errors: io_error, corruption.
   [[nodiscard]] base::Result<bool> get(base::ByteView row, std::string& value) const;
-  enum class CacheFill : bool { no, yes };  // in the cache
-  // Writing ends it.
+  enum class CacheFill : bool { no, yes };  // whether a scan fills the row cache
+  // A write invalidates the iterator.
   [[nodiscard]] std::unique_ptr<RowIterator> iter(RowRange range,
                                                   CacheFill cache_fill = CacheFill::yes) const;
   // `is_new`: the caller knows that there is no such row.
   void put(base::ByteView row, base::ByteView value, bool is_new = false);
   void remove(base::ByteView row);
-  // For a new collection, by what its rows begin with.
+  // Writes tombstones at both ends of a new collection's row range, given by its prefix.
   void fence(const std::string& rows);
-  // Told of every row that is put or removed; nearly always there is nobody.
+  // Called for every row that is put or removed. Usually empty.
   std::function<void(base::ByteView row)> on_write;
 
-  // Memory of what waits and is not leaving.
+  // Memory of the buffered writes that are not in flight.
   [[nodiscard]] std::size_t bytes() const { return pending_bytes_; }
-  // Nothing waits.
+  // No writes are buffered.
   [[nodiscard]] bool is_idle() const { return pending_.empty() && leaving_.empty(); }
-  // Everything that waits and is not in the batch yet, in order.
+  // Adds the buffered writes that are not yet in the batch, in key order.
   void emit(port::WriteBatch& batch);
-  // What waits is on its way to the engine, until finish_write().
+  // Marks the buffered writes as in flight until finish_write().
   void leave();
   void finish_write() { leaving_.clear(); }
-  // The engine has what waited.
+  // Call when the engine has the pending writes.
   void clear_pending();
-  // Forgets what waits. With `is_engine_cleared` nothing in the engine counts, until the same is
-  // said with false.
+  // clear() drops the buffered writes. While `is_cleared` is set, the engine's rows are ignored.
   void clear();
   void set_engine_cleared(bool is_cleared) { is_engine_cleared_ = is_cleared; }
 
-  // Writes of a trial. From begin_dry_run() to end_dry_run() they lie over all others.
+  // The writes of a dry run. They form the top layer from begin_dry_run() to end_dry_run().
   class DryRunWrites;
   void begin_dry_run(DryRunWrites& tried);
   void end_dry_run(DryRunWrites& tried);
@@ -73,9 +73,9 @@ class Elements final : private RowSource {
   [[nodiscard]] std::unique_ptr<RowIterator> scan_applied(const RowRange& range) const override;
   [[nodiscard]] base::Result<bool> get_applied(base::ByteView row,
                                                std::string& value) const override;
-  // Where writes go now.
+  // The layer that takes writes.
   [[nodiscard]] RowWrites& top() { return dry_run_ != nullptr ? *dry_run_ : pending_; }
-  // `found`: the first of top() that is not in front of the row.
+  // `found` is top().lower_bound(row).
   RowWrite& change(RowWrites::iterator found, base::ByteView row, base::ByteView value);
   void save_old_version(base::ByteView row, bool is_new);
 
@@ -85,7 +85,7 @@ class Elements final : private RowSource {
   RowWrites pending_;
   RowWrites leaving_;
   mutable std::size_t scans_in_layers_ = 0;
-  RowWrites* dry_run_ = nullptr;  // not applied, and no business of the cache
+  RowWrites* dry_run_ = nullptr;  // not applied, and bypasses the cache
   std::size_t pending_bytes_ = 0;
   bool is_engine_cleared_ = false;
 };
@@ -97,9 +97,8 @@ class Elements::DryRunWrites {
   std::size_t bytes_ = 0;
 };
 
-// Collections that no key has any more, by what their rows begin with: to be collected when the
-// engine has the entry that left them behind. What is forgotten here, or was never known, is found
-// by looking through all rows.
+// The row prefixes of collections that no key refers to. Each is collected once the engine has the
+// entry that orphaned it. A sweep over all collections finds the orphans that are missing here.
 class Orphans {
  public:
   struct Orphan {
@@ -114,22 +113,21 @@ class Orphans {
       request_sweep(orphaned_at);
     }
   }
-  // A key is overwritten unseen.
+  // Call when a blind write may have orphaned a collection.
   void request_sweep(model::LogIndex index) {
     if (has_rows_) {
       needs_sweep_ = true;
       sweep_requested_at_ = index;
     }
   }
-  // A collection is spread.
+  // Call when a collection becomes row-encoded.
   void note_rows() {
     has_rows_ = true;
     has_new_rows_ = true;
   }
   [[nodiscard]] std::deque<Orphan>& known() { return known_; }
-  // Whether a look through all rows is due.
   [[nodiscard]] bool needs_sweep() const { return needs_sweep_; }
-  // It sees what the engine has, which is everything up to `stored`.
+  // The sweep sees the engine's state, which includes the entries up to `stored`.
   void begin_orphan_scan(model::LogIndex stored) {
     needs_sweep_ = sweep_requested_at_ > stored;
     has_new_rows_ = false;
@@ -142,7 +140,7 @@ class Orphans {
     std::swap(needs_sweep_, other.needs_sweep_);
     std::swap(sweep_requested_at_, other.sweep_requested_at_);
   }
-  // Nothing is known of what the engine holds.
+  // Assumes nothing about the engine's content.
   void reset() {
     known_.clear();
     has_rows_ = true;
@@ -155,7 +153,7 @@ class Orphans {
 
   std::deque<Orphan> known_;
   bool has_rows_ = true;
-  bool has_new_rows_ = false;  // since the last look began
+  bool has_new_rows_ = false;  // since the last sweep began
   bool needs_sweep_ = true;
   model::LogIndex sweep_requested_at_;
 };

@@ -12,7 +12,8 @@ void LiveMembers::load_expiries(base::Result<Found>& found) {
     return;
   }
   expiries_.emplace(stored_, *summary);
-  // Not by expired(): a read would wait for the log because of fields that it does not ask for.
+  // Does not use expired(), which would make a read wait for the log because of fields that it does
+  // not access.
   has_expired_fields_ = summary->first_ms <= state_.log_time_of_read().as_milliseconds();
 }
 
@@ -23,7 +24,7 @@ base::Result<bool> LiveMembers::is_over(base::ByteView name) {
 
 base::Result<std::uint64_t> LiveMembers::count_live() const {
   const std::int64_t now = state_.meta.applied.log_time.as_milliseconds();
-  if (state_.is_reading()) {  // it has to hear of a field that is counted and over by its clock
+  if (state_.is_reading()) {  // a read must notice a counted field that has expired by its clock
     OSTRAKA_ASSIGN(const std::int64_t next, expiries_->first_after(now));
     static_cast<void>(state_.expired(next));
   }
@@ -72,8 +73,8 @@ base::Status LiveMembers::remove_expired(std::uint64_t count) {
   return {};
 }
 
-// Who gives deadlines removes more fields than will expire by them: so a hash does not grow for
-// ever when it is written faster than the leader's steps clear it.
+// A command that sets expiries removes up to twice as many expired fields. A hash therefore cannot
+// grow without bound when writers outpace the leader's removals.
 base::Status LiveMembers::finish_expiries() {
   OSTRAKA_TRY(remove_expired(2 * given_));
   return expiries_->finish();

@@ -1,8 +1,8 @@
-// The members of a collection as operations see them: expired fields of a hash are out of sight, as
-// expired keys are (live_keys.h), until an entry removes them.
+// The view of a collection's members that operations use. Expired hash fields are hidden until an
+// entry removes them, like expired keys (state/live_keys.h).
 //
-// Every operation on the fields of a hash passes here. Without deadlines, and for other types, each
-// call is that of Collection behind one comparison. Errors and threads: as Collection.
+// Every operation on hash fields uses this class. Without field expiries, and for other types, each
+// call adds one comparison to Collection's. Errors and threads: as Collection.
 #pragma once
 
 #include "base/bytes.h"
@@ -20,7 +20,7 @@ class LiveMembers {
  public:
   using Found = Collection::Found;
   using Value = std::optional<base::ByteView>;
-  // What becomes of the deadline of a field that is written.
+  // What happens to the expiry of a field that is written.
   enum class ExpiryUpdate : bool { dropped, kept };
 
   LiveMembers(LiveKeys& keys, codec::DataType type) : state_(keys.state()), stored_(keys, type) {}
@@ -43,22 +43,22 @@ class LiveMembers {
     return {};
   }
 
-  // With the expired ones.
+  // Includes expired fields.
   [[nodiscard]] const Collection& stored() const { return stored_; }
   [[nodiscard]] bool has_expiries() const { return expiries_.has_value(); }
-  // Not behind a change.
+  // Not valid after a change.
   [[nodiscard]] base::Result<std::uint64_t> size() const {
     return has_expired_fields_ ? count_live() : stored_.size();
   }
   [[nodiscard]] base::Result<bool> has_expired(base::ByteView name) {
     return has_expired_fields_ ? is_over(name) : false;
   }
-  // 0: it has none.
+  // 0 if the field has no expiry.
   [[nodiscard]] base::Result<std::int64_t> expiry_of(base::ByteView name) {
     return has_expiries() ? expiries_->find(name) : 0;
   }
 
-  // As those of Collection.
+  // These behave as in Collection.
   [[nodiscard]] base::Result<Value> find(base::ByteView name) {
     OSTRAKA_ASSIGN(const bool expired, has_expired(name));
     return expired ? Value() : stored_.find(Part::members, name);
@@ -81,11 +81,11 @@ class LiveMembers {
     return stored_.remove(Part::members, name);
   }
 
-  // Of a field that find() finds, and whose expiry_of() is `old_ms`. 0 is none; one that has
-  // passed removes the field.
+  // Requires a field that find() returns and whose expiry_of() is `old_ms`. 0 means no expiry; a
+  // time in the past removes the field.
   [[nodiscard]] base::Status set_expiry(base::ByteView name, std::int64_t old_ms,
                                         std::int64_t new_ms);
-  // Up to so many, the earliest first.
+  // Removes up to `count` expired fields, earliest first.
   [[nodiscard]] base::Status remove_expired(std::uint64_t count);
 
  private:
@@ -96,9 +96,9 @@ class LiveMembers {
       load_expiries(found);
     }
   }
-  // Puts an error into `found`.
+  // Stores any error in `found`.
   void load_expiries(base::Result<Found>& found);
-  // Before a field is written: one that has expired goes first.
+  // Call before writing a field. Removes the field first if it has expired.
   [[nodiscard]] base::Status prepare(base::ByteView name, ExpiryUpdate deadline) {
     const bool matters = deadline == ExpiryUpdate::kept ? has_expired_fields_ : has_expiries();
     return matters ? update_expiry(name, deadline) : base::Status();
@@ -111,12 +111,13 @@ class LiveMembers {
   ShardState& state_;
   Collection stored_;
   std::optional<FieldExpiryIndex> expiries_;
-  bool has_expired_fields_ = false;  // a deadline has passed, if only by the clock of a read
-  std::uint64_t given_ = 0;          // deadlines, to fields that had none
+  bool has_expired_fields_ = false;  // possibly only by a read's clock
+  std::uint64_t given_ = 0;          // fields that got their first expiry
 };
 
-// Members from a place on, expired ones too: whoever examines them counts them, so that work is
-// bounded. Their deadlines are walked beside them, which costs far less than a search for each.
+// Iterates over the members from a hash on. Expired members are included, so that callers can count
+// them against their work limit. Expiries are iterated in parallel, which is much cheaper than a
+// lookup per member.
 class MemberIterator : private ElementIterator {
  public:
   enum class ExpiryMode : bool { hide_expired, report_expiry };
@@ -135,7 +136,7 @@ class MemberIterator : private ElementIterator {
     }
   }
   [[nodiscard]] bool has_expired() const { return state_.expired(expiry_ms_); }
-  // With Deadlines::report_expiry; 0: it has none.
+  // With ExpiryMode::report_expiry; 0 if the member has no expiry.
   [[nodiscard]] std::int64_t expiry_ms() const { return expiry_ms_; }
   [[nodiscard]] base::Status status() const;
 
@@ -143,7 +144,7 @@ class MemberIterator : private ElementIterator {
   void take_expiry();
 
   const ShardState& state_;
-  std::optional<ElementIterator> beside_;  // on the deadline of a later member
+  std::optional<ElementIterator> beside_;  // positioned on a later member's expiry
   std::int64_t expiry_ms_ = 0;
   base::Status damage_;
 };

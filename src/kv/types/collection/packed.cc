@@ -17,9 +17,9 @@ void add_to_count(std::string& body, std::size_t at, int change) {
 }
 
 struct Place {
-  std::size_t begin = 0;  // of the element, or where it belongs
+  std::size_t begin = 0;  // the element's offset, or its insertion point
   std::size_t end = 0;
-  std::optional<base::ByteView> value;  // when it is there
+  std::optional<base::ByteView> value;  // set if the element exists
 };
 
 Place locate(base::ByteView body, base::ByteView key) {
@@ -40,10 +40,10 @@ Place locate(base::ByteView body, base::ByteView key) {
 }  // namespace
 
 void begin(std::string& body) {
-  body.assign(kHeaderBytes + 1, '\0');  // and no attributes
+  body.assign(kHeaderBytes + 1, '\0');  // including an empty attribute string
 }
 
-// Only what later reads rely on: they end where the bytes end, whatever those are.
+// Checks only what later reads rely on. They never read past the end, whatever the bytes are.
 base::Status check(base::ByteView body) {
   base::Reader in(body);
   const std::uint8_t form = in.u8();

@@ -1,8 +1,8 @@
-// The elements of a small collection, one behind the other in one record, in order of their keys.
+// The packed encoding of a small collection: all elements in one record, sorted by key.
 //
-// Behind a header of three bytes (form, elements, members among them) and the type's attributes
-// come the elements: key and value, each with its length. A change is a change of the string in
-// place. Format: docs/formats/state.md. Threads: none.
+// A three-byte header (form, number of elements, number of members) and the type's attributes
+// precede the elements, each a length-prefixed key and value. Changes edit the string in place.
+// Format: docs/formats/state.md. Threads: none.
 #pragma once
 
 #include "base/bytes.h"
@@ -16,8 +16,8 @@
 
 namespace ostraka::kv {
 
-// Beyond either a collection is spread (collection.h). What these are is part of the replicated
-// semantics: an entry has to leave the same records everywhere.
+// Above either limit, a collection becomes row-encoded (collection.h). The limits are part of the
+// replicated semantics: an entry must produce the same records on every replica.
 inline constexpr std::size_t kPackedElementsMax = 128;
 inline constexpr std::size_t kPackedBytesMax = 4096;
 
@@ -33,19 +33,19 @@ namespace packed {
 
 inline constexpr std::size_t kHeaderBytes = 3;
 
-// A collection without elements.
+// Initializes an empty collection.
 void begin(std::string& body);
 // Errors: corruption, format_unknown.
 [[nodiscard]] base::Status check(base::ByteView body);
 
-// All of these require a body that check() has accepted, or that began here.
+// The functions below require a body that check() has accepted or begin() has created.
 [[nodiscard]] std::size_t members(base::ByteView body);
 [[nodiscard]] base::ByteView attributes(base::ByteView body);
 void set_attributes(std::string& body, base::ByteView attributes);
 [[nodiscard]] std::optional<base::ByteView> find(base::ByteView body, base::ByteView key);
 // True when the key is new.
 bool put(std::string& body, base::ByteView key, base::ByteView value, bool is_member);
-// Whether it was there.
+// Returns whether the key existed.
 bool remove(std::string& body, base::ByteView key, bool is_member);
 // In order.
 void list(base::ByteView body, std::vector<Element>& out);

@@ -1,3 +1,4 @@
+// Implements sample_members(): deterministic random sampling of a collection's members.
 #include "base/prng.h"
 #include "kv/apply/operations.h"
 #include "kv/types/collection/collection_operations.h"
@@ -8,18 +9,18 @@
 namespace ostraka::kv {
 namespace {
 
-// Larger ones are not walked through for a few of their members.
+// A larger collection is not scanned in full to sample a few members.
 constexpr std::uint64_t kScannedShare = 16;
 constexpr std::uint64_t kListedMax = 4096;
-// Members behind a random place of which one is drawn: the gaps between places differ, and with
-// them the chances of the members right behind.
+// One member is drawn from this many after a random hash. The gaps between hashes vary, so always
+// taking the first member would be biased.
 constexpr std::size_t kNeighbours = 16;
 
 void add(const MemberIterator& iter, std::vector<SampledMember>& out) {
   out.push_back({.name = std::string(iter.key()), .value = std::string(iter.value())});
 }
 
-// Every choice of `count` out of the `left` members is equally likely.
+// Selection sampling: every subset of `count` out of the `left` members is equally likely.
 base::Status select_members(LiveMembers& members, std::uint64_t left, std::uint64_t count,
                             base::Prng& prng, std::vector<SampledMember>& out) {
   MemberIterator iter(members);
@@ -66,7 +67,7 @@ base::Result<bool> sample_members(LiveMembers& members, std::uint64_t count, boo
   }
   const std::uint64_t stored = members.stored().size();
   const bool lists = repeats && size <= kListedMax;
-  // Expired fields are passed on the way to the others.
+  // Expired fields must be skipped, which counts as work.
   const std::uint64_t passed = (stored - size) / size * (lists ? size : count * kNeighbours);
   if (count > kElementsMax || (repeats ? passed : std::min(passed, stored)) > kElementsMax) {
     return false;

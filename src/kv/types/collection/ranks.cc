@@ -14,7 +14,7 @@ namespace {
 
 constexpr unsigned kBitsPerLevel = 5;
 constexpr unsigned kLevelsMax = 12;
-// Not the hash that a member is placed by.
+// Independent of the hash that orders the members.
 constexpr std::uint64_t kSeed = 0x7a6e'6b73;
 
 bool is_separator(unsigned level, base::ByteView key) {
@@ -27,7 +27,7 @@ std::string row(unsigned level, base::ByteView key) {
   return out;
 }
 
-// Right behind `key`.
+// The smallest key greater than `key`.
 std::string behind(std::string key) {
   key.push_back('\0');
   return key;
@@ -175,8 +175,8 @@ base::Status Ranks::merge_at_level(unsigned level, base::ByteView key) {
   return set(level, *left);
 }
 
-// A stretch that is parted asks the level below, which must still have the separators of this one:
-// so those that are gone go last.
+// Splitting a range consults the level below, which must still have this level's separators.
+// Removed separators are therefore processed last.
 base::Status Ranks::count_changes() {
   const bool has_additions =
       std::ranges::any_of(changes_, [](const Change& change) { return change.elements > 0; });
@@ -211,7 +211,7 @@ base::Result<std::uint64_t> Ranks::rank_of(base::ByteView key) const {
   for (; level > 0; --level) {
     ElementIterator iter(collection_, Part::counts, ElementIterator::Direction::forward,
                          row(level, from), behind(row(level, key)));
-    std::uint64_t passed = 0;  // if there is another separator that is not behind the key
+    std::uint64_t passed = 0;  // added only if another separator at or before the key follows
     for (; iter.valid(); iter.next()) {
       rank += passed;
       passed = count_in(iter.value());

@@ -1,12 +1,13 @@
-// Which element is the n-th, and how many are in front of one, in logarithmic time.
+// Order statistics for one ordered part of a row-encoded collection: the rank of a key and the key
+// at a rank, in logarithmic time.
 //
-// Over one ordered part of a spread collection. Elements choose themselves as separators: one
-// belongs to level i when the hash of its key ends with 5·i zero bits. The part `counts` has a row
-// for each separator of each level, and one for the beginning, that says how many elements there
-// are up to the next one. What rows there are follows from the elements and from the largest size
-// that there was, so nothing is balanced. docs/design/0012-collections.md.
+// The structure is a deterministic skip list with counts. An element is a separator of level i if
+// the hash of its key ends in 5·i zero bits. For each level, the part `counts` has one row per
+// separator and one for the beginning, holding the number of elements up to the next separator. The
+// rows depend only on the elements and the largest size so far, so there is no rebalancing. Design:
+// docs/design/0012.
 //
-// A packed collection has no such rows: it is gone through. Threads: as Collection.
+// A packed collection has no such rows and is scanned instead. Threads: as Collection.
 #pragma once
 
 #include "base/bytes.h"
@@ -23,20 +24,20 @@ namespace ostraka::kv {
 
 class Ranks {
  public:
-  // `part` is Part::items or Part::order; one part of a collection can have ranks.
+  // `part` is Part::items or Part::order. Only one part of a collection can have ranks.
   Ranks(Collection& collection, Part part) : collection_(collection), part_(part) {}
 
-  // With each put() of a new element, and each remove() of one that was there.
+  // Call for each put() of a new element and each remove() of an existing element.
   void added(std::string key) { note(std::move(key), 1); }
   void removed(std::string key) { note(std::move(key), -1); }
-  // Behind the last of them, before anybody asks: neighbours share the work. Errors here and below:
-  // io_error, corruption.
+  // Call after the last change and before any query. Batching lets adjacent changes share work.
+  // Errors here and below: io_error, corruption.
   [[nodiscard]] base::Status count_changes();
-  // Makes the levels that are missing for the size, from the elements.
+  // Builds the levels that the current size requires, from `level` up.
   [[nodiscard]] base::Status build_from(unsigned level);
-  // How many elements have a smaller key; `key` need not be one.
+  // The number of elements with a smaller key; `key` need not exist.
   [[nodiscard]] base::Result<std::uint64_t> rank_of(base::ByteView key) const;
-  // The key with so many in front of it; none behind the last one.
+  // The key with this rank; none if the rank is out of range.
   [[nodiscard]] base::Result<std::optional<std::string>> key_at(std::uint64_t rank) const;
 
  private:
@@ -46,32 +47,32 @@ class Ranks {
   };
   struct Change {
     std::string key;
-    int elements = 0;  // more than before
+    int elements = 0;  // change in the number of elements
   };
 
   void note(std::string key, int elements);
-  // One for each key that is new or gone, the last key first.
+  // Reduces the changes to one per added or removed key, in descending key order.
   void order_changes();
-  // Between the separators that there were before. False: the level does not exist.
+  // Updates the counts of the existing separators. Returns false if the level does not exist.
   [[nodiscard]] base::Result<bool> add_to_counts(unsigned level);
   [[nodiscard]] base::Status split_at_level(unsigned level, base::ByteView key);
   [[nodiscard]] base::Status merge_at_level(unsigned level, base::ByteView key);
-  // The last separator of the level that is not behind `key`, or, `strictly`, before it. None: the
-  // level does not exist.
+  // The level's last separator at or before `key`, or `strictly` before it. None if the level does
+  // not exist.
   [[nodiscard]] base::Result<std::optional<Separator>> before(unsigned level, base::ByteView key,
                                                               bool strictly) const;
-  // Elements with from <= key < to. Both are separators of the level; at level 0 they may be any.
+  // Counts the elements in [from, to). Both must be separators of the level, except at level 0.
   [[nodiscard]] base::Result<std::uint64_t> count(unsigned level, base::ByteView from,
                                                   base::ByteView to) const;
   [[nodiscard]] base::Status set(unsigned level, const Separator& separator);
-  // Makes a level from the one below it.
+  // Builds a level from the level below.
   [[nodiscard]] base::Status build(unsigned level);
-  // The highest one; 0: there are the elements only.
+  // The highest level; 0 if there are no count rows.
   [[nodiscard]] base::Result<unsigned> top() const;
 
   Collection& collection_;
   Part part_;
-  std::vector<Change> changes_;  // that the counts do not know
+  std::vector<Change> changes_;  // not yet reflected in the counts
 };
 
 }  // namespace ostraka::kv

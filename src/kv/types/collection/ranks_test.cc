@@ -1,4 +1,4 @@
-// Ranks of a large ordered collection against a sorted set, while elements come and go.
+// Tests the ranks of a large collection against std::set while elements are added and removed.
 #include "kv/types/collection/ranks.h"
 
 #include "base/prng.h"
@@ -39,7 +39,7 @@ class RanksTest : public ::testing::Test {
     }
   }
   void count() { ASSERT_TRUE(ranks.count_changes().has_value()); }
-  // The rows of the counts, as they are.
+  // The stored count rows.
   std::map<std::string, std::string> counts() {
     std::map<std::string, std::string> rows;
     for (ElementIterator iter(list, Part::counts); iter.valid(); iter.next()) {
@@ -83,8 +83,8 @@ TEST_F(RanksTest, AreThoseOfASortedSet) {
   }
 }
 
-// Rows are part of the state that replicas compare. Among the changes are neighbours that are
-// separators, and keys that come and go before anything is counted.
+// Count rows are replicated state. The changes include adjacent separators, and keys that are added
+// and removed before the counts are updated.
 TEST_F(RanksTest, ChangesThatAreCountedTogetherLeaveTheRowsThatTheElementsGive) {
   base::Prng prng(4);
   for (std::uint64_t i = 0; i < 4000; i += 2) {
@@ -106,7 +106,7 @@ TEST_F(RanksTest, ChangesThatAreCountedTogetherLeaveTheRowsThatTheElementsGive) 
   }
 }
 
-// A walk over a few dozen rows a level, not over all elements.
+// A query scans a few dozen rows per level, not all elements.
 TEST_F(RanksTest, LevelsAreMadeOfFewRows) {
   for (std::uint64_t i = 0; i < 5000; ++i) {
     put(name(i));

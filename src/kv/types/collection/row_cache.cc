@@ -7,18 +7,18 @@
 namespace ostraka::kv {
 namespace {
 
-// Read at once: some twenty rows, which cost the engine as much again as to find the first.
+// The size of one load: about twenty rows, which cost the engine as much as the initial seek.
 constexpr std::size_t kLoadedBytes = 1024;
-// Of larger rows a few, in up to so many bytes.
+// If rows are larger, a load still takes a few of them, up to the byte limit.
 constexpr std::size_t kLoadedRowsMin = 8;
 constexpr std::size_t kLoadedBytesMax = std::size_t{16} << 10;
-// A larger value stays where it is: to fetch it costs little beside its bytes.
+// A larger value is not cached: the lookup is cheap compared with copying its bytes.
 constexpr std::size_t kValueBytesMax = 4096;
-// Neighbours that fit into it become one; a page of twice as much becomes two.
+// Adjacent pages that fit in this size are joined; a page of twice this size is split.
 constexpr std::size_t kPageBytes = 2048;
-// Nodes of the map and of the page.
+// The overhead of the map node and the page.
 constexpr std::size_t kCachedRangeBytes = 224;
-// A longer walk goes on without pages: it would push out what short ones come back to.
+// A longer scan bypasses the cache, or it would evict the pages that short scans reuse.
 constexpr std::size_t kLoadsPerScan = 8;
 constexpr std::size_t kEvictionScanMax = 1024;
 
@@ -93,13 +93,13 @@ class RowCache::Scan final : public RowIterator {
   }
 
   RowCache& cache_;
-  RowRange rest_;  // behind the page
+  RowRange rest_;  // the range after the current page
   std::size_t loads_ = 0;
   std::shared_ptr<const RowPage> page_;
-  std::size_t begin_ = 0;  // what is left of it
+  std::size_t begin_ = 0;  // the unvisited rows of the page
   std::size_t end_ = 0;
   std::string out_of_line_value_;
-  std::unique_ptr<RowIterator> source_;  // where it goes on without pages
+  std::unique_ptr<RowIterator> source_;  // set once the scan bypasses the cache
   base::Status status_;
 };
 
@@ -138,7 +138,7 @@ bool RowCache::written(base::ByteView row, std::optional<base::ByteView> value) 
   if (place == cached_ranges_.end()) {
     return false;
   }
-  // A walk stands on it, and `row` or `value` may be what that has given.
+  // Copy on write: an iterator uses the page, and `row` or `value` may point into it.
   if (place->second.page.use_count() > 1) {
     place->second.page = std::make_shared<RowPage>(*place->second.page);
   }
@@ -154,7 +154,7 @@ bool RowCache::written(base::ByteView row, std::optional<base::ByteView> value) 
   if (page.bytes() > 2 * kPageBytes && page.size() > 1) {
     halve(place);
   } else if (!value.has_value()) {
-    join_neighbours(place);  // else the front of a queue would be a long row of empty pages
+    join_neighbours(place);  // or the head of a queue would accumulate empty pages
   }
   shrink_to_budget();
   return !was_there;
@@ -208,7 +208,7 @@ bool RowCache::join_next(Place place) {
   if (first.bytes() + second.bytes() > kPageBytes) {
     return false;
   }
-  auto both = std::make_shared<RowPage>(first);  // a walk may stand on either
+  auto both = std::make_shared<RowPage>(first);  // an iterator may be using either page
   both->append(second, 0, second.size());
   place->second.page = std::move(both);
   place->second.upper = std::move(next->second.upper);

@@ -1,11 +1,11 @@
-// Stretches of rows that were walked lately: which rows there are, and so which there are not.
+// A cache of recently scanned row ranges. Each range is complete, so it also proves absence.
 //
-// A removed row leaves a mark among the writes that wait, and in the engine until its files are
-// merged; each walk steps over all of them again. Scores that change, a set whose members come and
-// go, a queue with one item that stays: each has thousands in the way of every command. Here they
-// are stepped over once, and a search is one in memory.
+// A deleted row leaves a tombstone in the write buffer, and in the engine until compaction, and
+// every scan must skip those tombstones again. Changing scores, a set with high turnover or a queue
+// with one stuck item put thousands of them in the way of every command. With the cache they are
+// skipped once, and lookups stay in memory.
 //
-// It is told each write when it is applied: results never depend on what is in it. Threads: the
+// Every applied write updates the cache, so results never depend on its content. Threads: the
 // shard's reactor.
 #pragma once
 
@@ -25,7 +25,7 @@
 
 namespace ostraka::kv {
 
-// The rows as they are without the cache.
+// The uncached rows.
 class RowSource {
  public:
   RowSource() = default;
@@ -41,17 +41,17 @@ class RowCache {
  public:
   enum class Known : std::uint8_t { nothing, absent, present };
 
-  // `budget`: of the node's caches; null: the bound alone counts.
+  // `budget` is shared by the node's caches; if null, only `bytes_max` applies.
   RowCache(const RowSource& source, std::size_t bytes_max, base::Budget* budget)
       : source_(source), bytes_max_(bytes_max), budget_(budget) {}
 
-  // Several may be under way.
+  // Several iterators may be open at once.
   [[nodiscard]] std::unique_ptr<RowIterator> iter(RowRange range);
-  // `value` is filled when it is present.
+  // Fills `value` if the row is present.
   [[nodiscard]] Known find(base::ByteView row, std::string& value);
-  // No value: the row is removed. True when it was known to be absent before.
+  // No value means that the row is removed. Returns true if the row was known to be absent before.
   bool written(base::ByteView row, std::optional<base::ByteView> value);
-  // Down to its bound, and to what other caches leave; a little each time.
+  // Shrinks a little towards the size limit and the share that other caches leave.
   void shrink_to_budget();
   void clear();
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
@@ -60,17 +60,18 @@ class RowCache {
   class Scan;
   struct KeyRange {
     std::string upper;
-    std::shared_ptr<RowPage> page;  // a walk keeps its own, whatever becomes of the stretch
+    std::shared_ptr<RowPage> page;  // shared with iterators, so it survives eviction
     std::size_t counted_bytes = 0;
-    bool used = false;  // since the hand came by
+    bool used = false;  // since the clock hand last passed
   };
-  using CachedRanges = std::map<std::string, KeyRange, std::less<>>;  // by where they begin
+  using CachedRanges = std::map<std::string, KeyRange, std::less<>>;  // by lower bound
   using Place = CachedRanges::iterator;
 
   [[nodiscard]] Place holding(base::ByteView row);
-  // The one that has what lies right in front of `upper`.
+  // The cached range that covers the keys just below `upper`.
   [[nodiscard]] Place reaching(base::ByteView upper);
-  // One at the beginning of [lower, upper), or at its end. Requires that none is there.
+  // Loads a page at the beginning of the range, or at its end in reverse. Requires that it is not
+  // cached.
   [[nodiscard]] base::Result<Place> load(RowRange range);
   [[nodiscard]] bool has_room();
   [[nodiscard]] std::size_t limit() const;
@@ -83,10 +84,10 @@ class RowCache {
   const RowSource& source_;
   std::size_t bytes_max_;
   base::Budget* budget_;
-  // Not before it is needed: a cache of records that is alone may have all of the budget.
+  // Created on first use, so that a record cache on its own can use the entire budget.
   std::optional<base::BudgetShare> share_;
   CachedRanges cached_ranges_;
-  std::string clock_hand_;  // where the search for an unused one goes on
+  std::string clock_hand_;  // where the search for an eviction victim resumes
   std::size_t bytes_ = 0;
 };
 

@@ -1,4 +1,4 @@
-// Rows that wait, rows that are kept and the engine, against one map.
+// Tests buffered rows, the row cache and the engine against one map.
 #include "base/prng.h"
 #include "kv/test_world.h"
 #include "kv/types/collection/elements.h"
@@ -85,7 +85,8 @@ TEST(RowCache, ChangesNoResultWhateverItsSize) {
       }
       wanted.resize(std::min(wanted.size(), most));
       auto begun = kept.iter(lower, upper, forward);
-      KeptRows::take(kept.iter(prng.below(kRows), kRows, true), 20);  // may take its page away
+      // May evict the first iterator's page.
+      KeptRows::take(kept.iter(prng.below(kRows), kRows, true), 20);
       ASSERT_TRUE(KeptRows::take(std::move(begun), most) == wanted) << bytes;
     };
     for (int round = 0; round < 150 && !HasFailure(); ++round) {

@@ -50,7 +50,7 @@ class LayeredRows final : public RowIterator {
   [[nodiscard]] base::Status status() const override { return below_->status(); }
 
  private:
-  // Of equal rows that of the layer counts.
+  // For equal keys, the layer's row wins.
   void choose() {
     on_ = nullptr;
     // After a read error, continuing with this layer would skip the remaining rows below.
@@ -71,16 +71,16 @@ class LayeredRows final : public RowIterator {
       forward_ ? ++begin_ : --end_;
     }
   }
-  // Removed rows are passed over.
+  // Skips deleted rows.
   void settle() {
     for (choose(); on_ != nullptr && !on_->second.present; choose()) {
       pass();
     }
   }
 
-  RowWrites::const_iterator begin_;  // what is left of the layer
+  RowWrites::const_iterator begin_;  // the unvisited part of the layer
   RowWrites::const_iterator end_;
-  const RowWrites::value_type* on_ = nullptr;  // null: it stands on a row from below
+  const RowWrites::value_type* on_ = nullptr;  // null: the current row comes from below
   bool forward_;
   std::unique_ptr<RowIterator> below_;
   std::size_t& scans_;

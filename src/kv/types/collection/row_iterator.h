@@ -1,5 +1,5 @@
-// Walks over rows in order, in either direction: those of the engine, and a layer of writes over
-// another walk. Threads: the shard's reactor.
+// Row iterators for either direction: one over the engine, and one that merges a layer of buffered
+// writes with another iterator. Threads: the shard's reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -33,7 +33,7 @@ class RowIterator {
   // Valid until step().
   [[nodiscard]] virtual base::ByteView key() const = 0;
   [[nodiscard]] virtual base::ByteView value() const = 0;
-  // What ended the walk. Errors: io_error, corruption.
+  // The error that ended the iteration: io_error, corruption.
   [[nodiscard]] virtual base::Status status() const = 0;
 };
 
@@ -41,13 +41,13 @@ struct RowWrite {
   std::string value;
   bool present = false;
   bool emitted = false;
-  bool may_exist_below = true;  // in a layer or the engine, or in a batch for it
+  bool may_exist_below = true;  // in a lower layer, the engine or a batch
 };
 using RowWrites = std::map<std::string, RowWrite, std::less<>>;
 
 [[nodiscard]] std::unique_ptr<RowIterator> scan_engine(port::Engine& engine, port::Family family,
                                                        const RowRange& range);
-// `walks` counts those that stand in a layer; nothing may be erased from it meanwhile.
+// `scans` counts the open layer iterators. Nothing may be erased from a layer while it is nonzero.
 [[nodiscard]] std::unique_ptr<RowIterator> scan_layer(const RowWrites& writes,
                                                       const RowRange& range,
                                                       std::unique_ptr<RowIterator> below,

@@ -1,4 +1,4 @@
-// Some rows in order, in one piece of memory. Threads: none.
+// A page of the row cache: sorted rows in one contiguous buffer. Threads: none.
 #pragma once
 
 #include "base/bytes.h"
@@ -15,7 +15,7 @@ namespace ostraka::kv {
 class RowPage {
  public:
   [[nodiscard]] std::size_t size() const { return places_.size(); }
-  // Of keys and values.
+  // The total size of keys and values.
   [[nodiscard]] std::size_t bytes() const { return data_.size(); }
   [[nodiscard]] std::size_t memory() const {
     return data_.capacity() + places_.capacity() * sizeof(Place);
@@ -24,9 +24,9 @@ class RowPage {
   [[nodiscard]] base::ByteView value(std::size_t i) const {
     return base::ByteView(data_).substr(places_[i].value, offset(i + 1) - places_[i].value);
   }
-  // Whether its value is not here.
+  // Whether the value is omitted from the page.
   [[nodiscard]] bool is_out_of_line(std::size_t i) const { return places_[i].is_out_of_line; }
-  // How many have a smaller key.
+  // The number of rows with a smaller key.
   [[nodiscard]] std::size_t count_before(base::ByteView row) const {
     const auto key_of = [this](Place place) { return key_at(place); };
     return static_cast<std::size_t>(std::ranges::lower_bound(places_, row, {}, key_of) -
@@ -36,7 +36,7 @@ class RowPage {
     return i < size() && key(i) == row;
   }
 
-  // No value: it is apart.
+  // No value means that the value is out of line.
   void insert(std::size_t i, base::ByteView row, std::optional<base::ByteView> value) {
     const std::uint32_t at = offset(i);
     data_.insert(at, row);
@@ -58,7 +58,7 @@ class RowPage {
     places_.erase(places_.begin() + static_cast<std::ptrdiff_t>(i));
     shift(i, 0 - length);
   }
-  // Rows [begin, end) of another page, which belong behind these.
+  // Appends rows [begin, end) of another page. They must sort after this page's rows.
   void append(const RowPage& other, std::size_t begin, std::size_t end) {
     data_.reserve(data_.size() + other.offset(end) - other.offset(begin));
     for (; begin < end; ++begin) {
@@ -80,7 +80,7 @@ class RowPage {
   [[nodiscard]] std::uint32_t offset(std::size_t i) const {
     return i < size() ? places_[i].key : static_cast<std::uint32_t>(data_.size());
   }
-  // `by` wraps around, so it moves either way.
+  // `by` wraps around, so it can shift in either direction.
   void shift(std::size_t from, std::size_t by) {
     for (; by != 0 && from < size(); ++from) {
       places_[from].key += static_cast<std::uint32_t>(by);

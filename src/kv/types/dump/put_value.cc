@@ -1,4 +1,5 @@
-// A whole value in place of what a key holds, built as the commands of its type would build it.
+// put_value: replaces a key's content with a serialized value, built as the type's own commands
+// would build it.
 #include "codec/types/score.h"
 #include "kv/apply/operations.h"
 #include "kv/types/collection/live_members.h"
@@ -14,7 +15,7 @@
 namespace ostraka::kv {
 namespace {
 
-// Of a key that is absent.
+// Requires that the key is absent.
 class CollectionBuilder {
  public:
   CollectionBuilder(LiveKeys& keys, const codec::Operation& operation, model::LogIndex index,
@@ -134,7 +135,8 @@ base::Status put_value(LiveKeys& keys, const codec::Operation& operation, model:
   if (!whole.has_value()) {
     return {};
   }
-  // Before all deadlines: so it does the same at any time, and a transaction need not try it.
+  // Runs at log time zero, so the result does not depend on the time and a transaction needs no dry
+  // run.
   base::WallTime& log_time = keys.state().meta.applied.log_time;
   const base::WallTime present = std::exchange(log_time, base::WallTime());
   base::Status status;

@@ -12,7 +12,7 @@ namespace ostraka::kv {
 namespace {
 
 constexpr std::uint8_t kSerializedValueFormat = 1;
-// In front of each part of a list, and behind the last one.
+// Markers before each list item and after the last item.
 constexpr std::uint8_t kPartFollows = 1;
 constexpr std::uint8_t kListEnds = 0;
 

@@ -1,7 +1,8 @@
-// All that a key holds, as it travels between shards: what value_of gives and put_value takes.
+// The serialized form of a key's entire value, which value_of returns and put_value accepts. It
+// moves values between shards.
 //
-// It says what the elements are, not how they are stored, so that no bytes make a collection that
-// contradicts itself. Format: docs/formats/command.md. Threads: pure functions.
+// It lists logical elements, not stored rows, so no input can create an inconsistent collection.
+// Format: docs/formats/command.md. Threads: pure functions.
 #pragma once
 
 #include "base/bytes.h"
@@ -16,15 +17,15 @@
 
 namespace ostraka::kv {
 
-// More than the longest argument, and less than one entry of the log may have.
+// Above the longest argument and below the size limit of a log entry.
 inline constexpr std::size_t kSerializedValueBytesMax = std::size_t{96} << 20;
 
-// Views point into what was decoded.
+// The views point into the encoded input.
 struct SerializedValue {
   struct Element {
-    base::ByteView name = {};    // of an entry of a stream: its id
-    base::ByteView value = {};   // of a member of a sorted set: its score
-    std::int64_t expiry_ms = 0;  // of a field
+    base::ByteView name = {};    // for a stream entry: its ID
+    base::ByteView value = {};   // for a sorted set member: its score
+    std::int64_t expiry_ms = 0;  // for a hash field
   };
   struct Pending {
     codec::StreamId id;
@@ -51,16 +52,16 @@ struct SerializedValue {
   codec::DataType type = codec::DataType::string;
   std::int64_t expiry_ms = 0;
   std::vector<Element> elements;  // a string has one
-  // Of a stream:
+  // Streams only:
   StreamMeta stream_meta;
   std::vector<Group> groups;
 };
 
-// None: it is no value that a key could hold, or beyond the bounds.
+// None if the input is not a valid value or exceeds the limits.
 [[nodiscard]] std::optional<SerializedValue> decode_serialized_value(base::ByteView encoded);
 
-// Takes the parts in the order of SerializedValue, each without the list in it; a list is ended
-// when it has all its parts.
+// Add the parts in the order of SerializedValue. add() ignores a part's nested list: add its items
+// next, then call end_list().
 class SerializedValueWriter {
  public:
   SerializedValueWriter(codec::DataType type, std::int64_t expiry_ms);
@@ -72,7 +73,7 @@ class SerializedValueWriter {
   void add(const SerializedValue::Pending& pending);
   void end_list();
 
-  // Nobody would decode it: there is no point in going on.
+  // The decoder would reject the value, so the caller can stop.
   [[nodiscard]] bool is_too_large() const;
   [[nodiscard]] base::ByteView encoded() const { return encoded_; }
 

@@ -1,4 +1,4 @@
-// What value_of gives, put_value makes again; and it takes nothing that a key could not hold.
+// Tests that put_value restores the output of value_of, and rejects invalid values.
 #include "kv/types/dump/serialized_value.h"
 
 #include "codec/command/result_value.h"
@@ -45,7 +45,7 @@ std::string made_of(DataType type, const std::vector<SerializedValue::Element>& 
   return std::string(writer.encoded());
 }
 
-// With so many elements: in the key's record, and in rows.
+// The parameter is the number of elements, which selects the packed or row encoding.
 class WholeValues : public ::testing::TestWithParam<int> {
  protected:
   static Operation on(base::ByteView key, Operation operation) {
@@ -61,7 +61,7 @@ class WholeValues : public ::testing::TestWithParam<int> {
     EXPECT_TRUE(codec::ResultReader(results).take(value));
     return std::string(value.bytes);
   }
-  // Over a large collection of another kind.
+  // Overwrites a row-encoded collection of another type.
   void carry() {
     const std::vector<std::string> old(300, "old");
     replica_.run(op(OpCode::list_push, "to", list_of_texts(old)));
@@ -75,7 +75,7 @@ class WholeValues : public ::testing::TestWithParam<int> {
     EXPECT_FALSE(expected.starts_with('!')) << expected;
     EXPECT_EQ(replica_.run(on("to", operation)), expected) << static_cast<int>(operation.code);
   }
-  // Names; with `values`, each with one behind it.
+  // Names, each followed by a value if `values` is set.
   static std::string names(bool values) {
     std::vector<std::string> texts;
     for (int i = 0; i < GetParam(); ++i) {

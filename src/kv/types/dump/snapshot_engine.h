@@ -1,7 +1,7 @@
-// An engine as it was when this was made, so that the code that reads a shard can read its past.
-// Nothing may be written through it.
+// A read-only engine over an engine snapshot taken at construction, so that the ordinary read code
+// can read a fixed state.
 //
-// Threads: the engine's reactor. Goes before the engine.
+// Threads: the engine's reactor. Must not outlive the engine.
 #pragma once
 
 #include "kv/mvcc/read_only_engine.h"

@@ -1,5 +1,5 @@
-// A stream in Redis' file format. Its entries lie in pieces there, whose number comes first and
-// depends on their sizes: so they are gone through twice.
+// Writes a stream in RDB format. RDB groups the entries into nodes and stores the node count first.
+// That count depends on the entries' sizes, so the entries are scanned twice.
 #include "kv/types/dump/value_dump.h"
 #include "kv/types/stream/stream.h"
 #include "kv/types/stream/stream_group.h"
@@ -38,7 +38,7 @@ class StreamDump final : public ValueDump {
     next_ = phase;
   }
 
-  // Goes behind an entry; whether its piece ends with it.
+  // Advances past one entry, and returns whether the entry ends its node.
   bool pass_entry() {
     passed_ = entries_->value().size();
     entries_->next();
@@ -148,7 +148,7 @@ class StreamDump final : public ValueDump {
 
   Stream stream_;
   Phase next_ = nullptr;
-  std::uint64_t left_ = 0;  // of what the present walk has to find
+  std::uint64_t left_ = 0;  // items that the current scan must still find
   std::size_t passed_ = 0;
   std::optional<ElementIterator> entries_;
   std::uint64_t pieces_ = 0;

@@ -1,6 +1,7 @@
-// One collection in Redis' file format, element by element. It must not change meanwhile.
+// Writes one collection in RDB format, element by element. The collection must not change
+// meanwhile.
 //
-// Errors: io_error; corruption, also when it has not as many elements as were announced.
+// Errors: io_error; corruption, also if the number of elements differs from the announced size.
 // Threads: as Collection.
 #pragma once
 
@@ -20,7 +21,7 @@ class ValueDump {
  public:
   struct Step {
     bool is_last = false;
-    std::size_t bytes_passed = 0;  // read, and not written
+    std::size_t bytes_passed = 0;  // read but not written
   };
 
   ValueDump() = default;
@@ -28,13 +29,13 @@ class ValueDump {
   ValueDump& operator=(const ValueDump&) = delete;
   virtual ~ValueDump() = default;
 
-  // Of a key that is there. Both append; the value begins with its form.
+  // Requires that the key exists. Both functions append to `out`, starting with the RDB type byte.
   [[nodiscard]] virtual base::Status open(model::KeyspaceId keyspace, base::ByteView key,
                                           std::string& out) = 0;
   [[nodiscard]] virtual base::Result<Step> write_next(std::string& out) = 0;
 
  protected:
-  // At the end of a walk.
+  // Verifies that a scan succeeded and found all announced elements.
   [[nodiscard]] static base::Status check_end(const base::Status& scanned, std::uint64_t left);
 };
 

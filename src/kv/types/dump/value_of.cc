@@ -1,4 +1,4 @@
-// What a key holds, element by element.
+// value_of: serializes a key's entire value.
 #include "kv/apply/operations.h"
 #include "kv/types/collection/live_members.h"
 #include "kv/types/dump/serialized_value.h"
@@ -83,7 +83,7 @@ base::Status export_stream(LiveKeys& keys, const codec::Operation& operation,
   return groups.status();
 }
 
-// By its record alone. Expired fields count, since a walk has to pass them.
+// Decides from the record alone. Expired fields count, because a scan must skip them.
 base::Result<bool> is_beyond_bounds(const LiveRecord& live) {
   if (live.type == 0 || !is_row_encoded(live.value)) {
     return live.value.size() > kSerializedValueBytesMax;

@@ -1,4 +1,5 @@
-// Operations on all that a key holds, of whatever type: by them values go from shard to shard.
+// Operations that read or replace a key's entire value, of any type. They move values between
+// shards.
 //
 // Errors: io_error, corruption. Threads: the shard's reactor.
 #pragma once

@@ -10,13 +10,13 @@
 namespace ostraka::kv {
 namespace {
 
-// A row of counts is about 2 to the power of so many milliseconds; the widest first.
+// A count row covers 2^bits milliseconds; widest span first.
 constexpr unsigned kSpanBits[] = {16, 8, 0};
 constexpr std::size_t kTimeBytes = 8;
 constexpr std::size_t kNamePrefixBytes = 16;
 constexpr std::size_t kTakenBytesMax = std::size_t{1} << 20;
 
-// In Part::order; the name follows.
+// The key prefix in Part::order; the field name follows.
 std::string time_key(std::int64_t ms, std::uint64_t name_hash = 0) {
   std::string key;
   append_u64(key, static_cast<std::uint64_t>(ms));
@@ -28,7 +28,7 @@ std::string time_key(std::int64_t ms, base::ByteView name) {
   return time_key(ms, base::hash64(name)).append(name);
 }
 
-// In Part::counts: of the span in which `ms` lies.
+// The key in Part::counts for the span that contains `ms`.
 std::string span_key(unsigned bits, std::int64_t ms) {
   std::string key(1, static_cast<char>(bits));
   append_u64(key, static_cast<std::uint64_t>(ms) >> bits);
@@ -58,8 +58,8 @@ base::Result<std::int64_t> FieldExpiryIndex::at(const ElementIterator& beside) {
   return leading_expiry(beside.value());
 }
 
-// Whole spans of each width, from where the wider ones ended. No walk begins in front of the first
-// deadline: it would pass over every row that was ever removed there.
+// Sums complete spans of each width, starting where the wider spans ended. No scan starts before
+// the first expiry, because it would skip the tombstones of all rows ever removed there.
 base::Result<std::uint64_t> FieldExpiryIndex::count_until(std::int64_t ms) const {
   constexpr auto kForward = ElementIterator::Direction::forward;
   const std::int64_t end = std::min(ms, summary_.last_ms) + 1;
@@ -92,7 +92,8 @@ base::Result<std::int64_t> FieldExpiryIndex::first_after(std::int64_t ms) const 
              : 0;
 }
 
-// Counts have one row for a deadline, however many fields had it and are removed.
+// Prefers the counts, which have one row per expiry time however many fields with that time were
+// removed.
 base::Result<std::int64_t> FieldExpiryIndex::outermost(ElementIterator::Direction direction,
                                                        std::int64_t from_ms,
                                                        std::int64_t to_ms) const {
@@ -161,7 +162,7 @@ void FieldExpiryIndex::note_count(std::int64_t ms, std::int64_t more) {
 }
 
 base::Status FieldExpiryIndex::write_counts() {
-  if (!has_counts_ && hash_.is_row_encoded()) {  // by this very change
+  if (!has_counts_ && hash_.is_row_encoded()) {  // this change made the hash row-encoded
     has_counts_ = true;
     ElementIterator iter(hash_, Part::order);
     for (; iter.valid(); iter.next()) {
@@ -195,8 +196,8 @@ base::Status FieldExpiryIndex::finish() {
     if (std::exchange(summary_.first_ms, first) != first) {
       summary_.removed_below = 0;
     }
-    // Only when the key ends with it: the way back from a deadline that is taken away and given
-    // again leads over all that the field has had.
+    // Recompute last_ms only if it determines the key's expiry. After an expiry is removed and set
+    // again, the reverse scan passes the tombstones of all the field's earlier expiries.
     if (summary_.count == hash_.size()) {
       OSTRAKA_ASSIGN(summary_.last_ms,
                      outermost(ElementIterator::Direction::reverse, first, summary_.last_ms));

@@ -1,10 +1,10 @@
-// The deadlines of the fields of one hash: by name, in their order, and counted by time, so that
-// nobody has to go through the expired ones to know how many they are.
+// The field expiries of one hash, indexed by name and by time. Counts per time span give the number
+// of expired fields without scanning them.
 //
-// They lie in parts of the hash that are not counted, and so go wherever it goes. This class knows
-// neither the fields nor the time. docs/design/0012-collections.md; format: docs/formats/state.md.
-// Deadlines are ms since 1970 up to codec::kFieldExpiryMax; 0 is none. Errors: io_error,
-// corruption. Threads: as Collection.
+// The index is stored in uncounted parts of the hash, so it moves with the hash. This class knows
+// neither the field values nor the current time. Design: docs/design/0012; format:
+// docs/formats/state.md. Expiries are Unix milliseconds up to codec::kFieldExpiryMax; 0 means none.
+// Errors: io_error, corruption. Threads: as Collection.
 #pragma once
 
 #include "base/bytes.h"
@@ -21,29 +21,29 @@ namespace ostraka::kv {
 
 class FieldExpiryIndex {
  public:
-  // `summary` is what the attributes of `hash` say.
+  // `summary` is decoded from the attributes of `hash`.
   FieldExpiryIndex(Collection& hash, const FieldExpirySummary& summary)
       : hash_(hash), summary_(summary), has_counts_(hash.is_row_encoded()) {}
 
   [[nodiscard]] base::Result<std::int64_t> find(base::ByteView name);
-  // The one on which a walk over Part::beside stands.
+  // The expiry at the current row of an iterator over Part::beside.
   [[nodiscard]] static base::Result<std::int64_t> at(const ElementIterator& beside);
-  // These two not between a change and finish(). How many are not later than `ms`; the first one
-  // that is.
+  // The number of expiries at or before `ms`, and the first expiry after `ms`. Neither may be
+  // called between a change and finish().
   [[nodiscard]] base::Result<std::uint64_t> count_until(std::int64_t ms) const;
   [[nodiscard]] base::Result<std::int64_t> first_after(std::int64_t ms) const;
 
-  // `old_ms` is what find() gives.
+  // `old_ms` is the result of find().
   [[nodiscard]] base::Status change(base::ByteView name, std::int64_t old_ms, std::int64_t new_ms);
-  // Removes the earliest ones that are not later than `ms`, up to `count` and about a mebibyte of
-  // names, and says whose they were. No field may get such a deadline afterwards.
+  // Removes the earliest expiries at or before `ms`, up to `count` and about 1 MiB of names, and
+  // returns the names. No field may get such an expiry afterwards.
   [[nodiscard]] base::Result<std::vector<std::string>> take_until(std::int64_t ms,
                                                                   std::uint64_t count);
-  // Behind the last change of the hash, of whatever kind: writes counts and attributes.
+  // Call after the last change of any kind to the hash. Writes the counts and the attributes.
   [[nodiscard]] base::Status finish();
 
  private:
-  // The first or the last deadline of [from_ms, to_ms].
+  // The first or last expiry in [from_ms, to_ms].
   [[nodiscard]] base::Result<std::int64_t> outermost(ElementIterator::Direction direction,
                                                      std::int64_t from_ms,
                                                      std::int64_t to_ms) const;
@@ -52,8 +52,8 @@ class FieldExpiryIndex {
 
   Collection& hash_;
   FieldExpirySummary summary_;
-  bool has_counts_;  // a small hash has none: it is gone through
-  // What is to be added to rows of counts: the fields of one command mostly share them.
+  bool has_counts_;  // a packed hash has no counts and is scanned instead
+  // Pending increments of count rows. The fields of one command usually share those rows.
   std::map<std::string, std::int64_t> uncounted_;
 };
 

@@ -1,5 +1,5 @@
-// Random operations on hashes whose fields expire, against a model that forgets a field at its
-// millisecond; and that restarts, batches and the leader's removals change no answer.
+// Tests random operations on hashes with field expiries against a model that drops each field
+// exactly on time. Restarts, batching and the leader's removals must not change any result.
 #include "base/prng.h"
 #include "codec/command/result_value.h"
 #include "codec/types/collection.h"
@@ -49,7 +49,7 @@ class FieldTrial {
     compare(key);
   }
 
-  // When time has taken all fields, nothing is left in the engine.
+  // After all fields have expired, nothing remains in the engine.
   void end() {
     shaken_.apply_rest();
     EXPECT_EQ(steady_.hash(), shaken_.hash());
@@ -218,7 +218,8 @@ class FieldTrial {
     }
   }
 
-  // Mostly to a deadline or just in front of it. Who watches the key sees whether a field went.
+  // Usually advances to an expiry or just before it. A watcher of the key must see whether a field
+  // expired.
   void pass_time(const std::string& key) {
     const auto& fields = hashes_[key].fields;
     const std::size_t before = fields.size();
@@ -252,7 +253,7 @@ class FieldTrial {
     }
   }
 
-  // The strings of an answer, in no order.
+  // The strings of a reply, unordered.
   static std::multiset<std::string> strings(Replica& replica, const Operation& read) {
     std::string results;
     EXPECT_TRUE(replica.machine().read(command({read}), results).has_value());
@@ -284,7 +285,7 @@ class FieldTrial {
     iter.number2 = prng_.between(1000, 2000);
     EXPECT_EQ(strings(replica, iter), all);
     iter.code = OpCode::element_random;
-    iter.number = 2;  // in a large hash by walks that begin anywhere
+    iter.number = 2;  // in a large hash, by scans from random positions
     const auto drawn = strings(replica, iter);
     EXPECT_EQ(drawn.size(), std::min<std::size_t>(all.size(), 2));
     EXPECT_TRUE(std::ranges::includes(all, drawn));
@@ -305,7 +306,8 @@ class FieldTrial {
   }
 
   base::Prng prng_;
-  // Hashes that stay small, that are spread some time, and at once; times in spans of each width.
+  // Hashes that stay packed, become row-encoded later, or do so at once; times in spans of each
+  // width.
   std::uint64_t names_ = std::array<std::uint64_t, 3>{4, 70, 200}[prng_.below(3)];
   std::int64_t span_ = std::array{16, 2000, 400'000}[prng_.below(3)];
   World steady_world_;

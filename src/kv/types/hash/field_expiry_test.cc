@@ -1,5 +1,5 @@
-// Fields of hashes that expire: reads on an idle shard, how their space comes back, and that their
-// deadlines go where the keys go. What operations answer: field_expiry_model_test.cc.
+// Tests of hash field expiry: reads on an idle shard, space reclamation, and that expiries move
+// with their keys. field_expiry_model_test.cc tests the results of the operations.
 #include "codec/types/field_expiry.h"
 
 #include "codec/types/collection.h"
@@ -51,7 +51,7 @@ class FieldExpiry : public ::testing::Test, public ReadClock {
     operation.expiry_ms = for_ms;
     ASSERT_EQ(replica.run(operation), "1");
   }
-  // One step of a leader, of up to 100 fields. False: there was nothing to do.
+  // One expiry step of the leader, for up to 100 fields. Returns false if nothing was due.
   static bool step(Replica& leader) {
     while (leader.machine().collect_garbage(100)) {
     }
@@ -67,7 +67,7 @@ class FieldExpiry : public ::testing::Test, public ReadClock {
     }
     return count;
   }
-  // When the clock is so far ahead of the log.
+  // Reads with a clock that is `ms` ahead of the log time.
   std::string read_later(std::int64_t ms, const Operation& operation) {
     ahead_ms = ms;
     std::string results;

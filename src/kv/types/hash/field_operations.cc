@@ -12,7 +12,7 @@
 namespace ostraka::kv {
 namespace {
 
-// What the operation gives to its fields; 0: none. So 1 stands for all times up to it.
+// The expiry that the operation sets; 0 means none, so earlier times are clamped to 1.
 std::int64_t requested_field_expiry(const codec::Operation& operation, const ShardState& state) {
   constexpr std::int64_t kMax = codec::kFieldExpiryMax;
   if ((operation.flags & codec::kFieldSetsExpiry) == 0) {
@@ -24,7 +24,7 @@ std::int64_t requested_field_expiry(const codec::Operation& operation, const Sha
   return std::clamp<std::int64_t>(from + std::clamp(operation.expiry_ms, -kMax, kMax), 1, kMax);
 }
 
-// What field_expire does with a field that is there.
+// The status that field_expire returns for an existing field.
 std::int64_t field_expire_status(const codec::Operation& operation, std::int64_t old_ms,
                                  std::int64_t new_ms, const ShardState& state) {
   if (new_ms == 0) {
@@ -36,7 +36,7 @@ std::int64_t field_expire_status(const codec::Operation& operation, std::int64_t
   return state.expired(new_ms) ? codec::kFieldIsRemoved : codec::kFieldIsChanged;
 }
 
-// Whether the values of the fields with these names are few enough bytes for an answer.
+// Whether the values of the named fields fit in one reply.
 base::Result<bool> fits_in_reply(LiveMembers& hash, base::ByteView list) {
   std::size_t bytes = 0;
   codec::ListReader names(list);
@@ -96,7 +96,7 @@ base::Status FieldOperations::field_expire(const Operation& operation, model::Lo
     return {};
   }
   const bool returns_values = (operation.flags & codec::kFieldValues) != 0;
-  if (returns_values) {  // first, since what fails has no effect
+  if (returns_values) {  // checked first, because a failed operation must have no effect
     OSTRAKA_ASSIGN(const bool fit, fits_in_reply(hash, operation.value));
     if (!fit) {
       out.failure(codec::Failure::too_many_elements);
@@ -165,7 +165,7 @@ base::Status FieldOperations::remove_expired_fields(const Operation& operation,
   return hash.commit(index);
 }
 
-// Between two writes fields only go, so their number tells the states apart.
+// Between two writes, fields can only expire, so their number identifies the state.
 base::Result<std::uint64_t> FieldOperations::version_of_hash(const Operation& operation,
                                                              std::uint64_t written) {
   constexpr std::uint64_t kAboveAllIndices = std::uint64_t{1} << 62;

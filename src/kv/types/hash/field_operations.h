@@ -25,10 +25,11 @@ class FieldOperations {
                                           Writer& out);
   [[nodiscard]] base::Status field_put(const Operation& operation, model::LogIndex index,
                                        Writer& out);
-  // Of remove_expired, when the key stays.
+  // The part of remove_expired for a hash that still has live fields.
   [[nodiscard]] base::Status remove_expired_fields(const Operation& operation,
                                                    model::LogIndex index);
-  // For WATCH and guards: that of its last write, and another one with each field that has expired.
+  // The version for WATCH and read-set checks. It changes with each write and each field that
+  // expires.
   [[nodiscard]] base::Result<std::uint64_t> version_of_hash(const Operation& operation,
                                                             std::uint64_t written);
 

@@ -17,7 +17,8 @@ constexpr unsigned kOutOfDate = 0x80;
 
 constexpr std::size_t kSparseBytesMax = 3000;
 constexpr unsigned kSparseRankMax = 32;
-// Runs: 00llllll and 01llllll llllllll of zeros, 1rrrrrll of one rank; lengths and ranks less one.
+// Runs: 00llllll and 01llllll llllllll for zeros, 1rrrrrll for one rank. Lengths and ranks are
+// stored minus one.
 constexpr unsigned kRanked = 0x80;
 constexpr unsigned kLong = 0x40;
 constexpr std::size_t kZerosMax = 64;
@@ -30,7 +31,7 @@ unsigned byte_at(base::ByteView bytes, std::size_t at) {
   return static_cast<unsigned char>(bytes[at]);
 }
 
-// Where a register lies in the bytes behind the header, lowest bits first.
+// The location of a register in a dense value, least significant bits first.
 struct Place {
   explicit Place(std::size_t index)
       : byte(kHeaderBytes + index * kRankBits / 8),
@@ -61,7 +62,7 @@ void set_dense_rank(std::string& value, std::size_t index, unsigned rank) {
   }
 }
 
-// False when the runs are not those of all registers.
+// Returns false unless the runs cover exactly all registers.
 bool add_runs(base::ByteView runs, HllRegisters& ranks) {
   std::size_t first = 0;
   for (std::size_t i = 0; i < runs.size(); ++i) {
@@ -103,7 +104,7 @@ void append_run(std::size_t length, unsigned rank, std::string& value) {
   }
 }
 
-// False when it has to be dense.
+// Returns false if the value must be dense.
 bool append_runs(const HllRegisters& ranks, std::string& value) {
   for (auto first = ranks.begin(); first != ranks.end();) {
     const auto end = std::find_if(first, ranks.end(), [&](auto rank) { return rank != *first; });

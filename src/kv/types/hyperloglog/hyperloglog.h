@@ -1,9 +1,8 @@
-// The value of a HyperLogLog: a string, byte for byte as Redis 7.0 reads and writes it. Of 16 bytes
-// in front the last eight are an estimate that Redis keeps; here it is always out of date.
+// The HyperLogLog encoding: a string that is byte-compatible with Redis 7.0. The last eight bytes
+// of the 16-byte header are Redis' cached cardinality, which is always marked stale here.
 //
-// Either dense, with six bits for each register, or sparse, as runs of equal ones. A sparse one
-// becomes dense for good when it would have more than 3,000 bytes, or a rank above 32.
-// Threads: pure functions.
+// A value is either dense (six bits per register) or sparse (run-length encoded). A sparse value
+// becomes dense permanently above 3,000 bytes or with a rank above 32. Threads: pure functions.
 #pragma once
 
 #include "base/bytes.h"
@@ -21,15 +20,15 @@ using HllRegisters = std::array<std::uint8_t, codec::kHllRegisters>;
 
 inline constexpr std::size_t kHllBytesMax = 16 + codec::kHllRegisters * 6 / 8;
 
-// Judged by the first bytes and the length.
+// Checks only the header and the length.
 [[nodiscard]] bool is_hyperloglog(base::ByteView value);
-// All below require that.
+// The functions below require is_hyperloglog().
 [[nodiscard]] bool is_dense(base::ByteView value);
-// Raises ranks to those of the value. False: it is damaged.
+// Raises each of `ranks` to the value's register. Returns false if the value is corrupt.
 [[nodiscard]] bool merge_hll_registers(base::ByteView value, HllRegisters& ranks);
-// Writes them in place of those that the value has; an empty string becomes a value.
+// Replaces the value's registers. An empty string is initialized first.
 void write_hll_registers(const HllRegisters& ranks, bool dense, std::string& value);
-// Whether any register was raised; nothing: the value is damaged, and as it was.
+// Returns whether any register was raised; none if the value is corrupt, which leaves it unchanged.
 [[nodiscard]] std::optional<bool> apply_hll_updates(std::string& value, base::ByteView marks);
 
 }  // namespace ostraka::kv

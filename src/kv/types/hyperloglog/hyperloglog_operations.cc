@@ -15,7 +15,7 @@ using codec::OpCode;
 
 namespace {
 
-// Why a key is no HyperLogLog; nothing: it is one.
+// The failure for a key that is not a HyperLogLog; none if the key is valid.
 std::optional<Failure> rejection_of(std::uint8_t type, base::ByteView value) {
   if (type != 0) {
     return Failure::wrong_type;

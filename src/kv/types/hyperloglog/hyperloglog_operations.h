@@ -1,8 +1,7 @@
-// What operations on HyperLogLogs do and answer (codec/command/operation.h, hll_histogram,
-// hll_add and hll_merge). Estimates are made of the ranks by gateways: they need more
-// than sums of fractions.
+// HyperLogLog operations: hll_add, hll_merge and hll_histogram. The gateway computes the estimate
+// from the histogram, because it needs more than the deterministic arithmetic allowed in apply.
 //
-// Errors are as in operations.h. Threads: the shard's reactor.
+// Errors are as in Operations. Threads: the shard's reactor.
 #pragma once
 
 #include "base/result.h"
@@ -19,7 +18,7 @@ class HyperLogLogOperations {
   explicit HyperLogLogOperations(LiveKeys& keys) : keys_(keys) {}
 
   [[nodiscard]] static bool has(codec::OpCode code);
-  // In the entry at `index`, or a read.
+  // Executes a read, or a write of the entry at `index`.
   [[nodiscard]] base::Status perform(const codec::Operation& operation, model::LogIndex index,
                                      codec::ResultWriter& out);
 
@@ -30,7 +29,8 @@ class HyperLogLogOperations {
   [[nodiscard]] base::Status rank_histogram(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status raise(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status merge(const Operation& operation, Writer& out);
-  // The highest ranks of all keys of the operation. False: the answer is written.
+  // Computes the maximum of each register over the operation's keys. Returns false after writing a
+  // failure.
   [[nodiscard]] base::Result<bool> unite(const Operation& operation, HllRegisters& ranks,
                                          bool& dense, Writer& out);
 

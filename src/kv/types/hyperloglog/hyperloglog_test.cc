@@ -1,4 +1,5 @@
-// HyperLogLogs: the bytes that Redis 7.0 writes, in both forms, and against plain registers.
+// Tests HyperLogLog values against Redis 7.0's bytes, sparse and dense, and against plain
+// registers.
 #include "codec/types/hyperloglog.h"
 
 #include "base/prng.h"
@@ -21,7 +22,7 @@ using codec::HllUpdate;
 
 constexpr std::size_t kDenseBytes = 12304;
 
-// Up to the estimate, which is out of date.
+// The header, with the cached cardinality marked stale.
 std::string header(char form) {
   return "HYLL" + std::string(1, form) + std::string(10, '\0') + '\x80';
 }
@@ -47,7 +48,7 @@ class HyperLogLogs : public ::testing::Test {
     const std::string quoted = replica.read(op(OpCode::get, key));
     return quoted.substr(1, quoted.size() - 2);
   }
-  // As hll_histogram tells them.
+  // In the format of hll_histogram.
   static std::string counts(const std::map<int, int>& registers_by_rank) {
     int rest = static_cast<int>(codec::kHllRegisters);
     std::vector<int> all(codec::kHllRanks);

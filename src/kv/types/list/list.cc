@@ -51,7 +51,7 @@ ElementIterator List::iter(base::ByteView place, Direction direction) const {
   return {items_, Part::items, direction, {}, std::string(place) + '\0'};
 }
 
-// The ends are named, so that the walk does not pass over what was removed beyond them.
+// Bounded by both ends, so that the scan does not skip the tombstones beyond them.
 ElementIterator List::iter(Direction direction) const {
   return {items_, Part::items, direction, places::at(first_), places::at(end_)};
 }

@@ -1,8 +1,8 @@
-// A list over a collection: its items lie in the order of their places (places.h).
+// A Redis list on top of Collection, with its items ordered by position (list_positions.h).
 //
-// Both ends are known, so what happens there costs the same whatever the length. As long as nothing
-// was removed from the middle or inserted there, the place of an item follows from its index, too;
-// else it is looked for from the nearer end. Threads: as Collection.
+// Both ends are stored, so operations there take constant time. An index maps directly to a
+// position unless items were inserted or removed in the middle; then the list is scanned from the
+// nearer end. Threads: as Collection.
 #pragma once
 
 #include "base/bytes.h"
@@ -27,28 +27,29 @@ class List {
 
   explicit List(LiveKeys& keys) : items_(keys, codec::DataType::list) {}
 
-  // As those of Collection. Errors here and below: io_error, corruption.
+  // These behave as in Collection. Errors here and below: io_error, corruption.
   [[nodiscard]] base::Result<Found> open(model::KeyspaceId keyspace, base::ByteView key);
   [[nodiscard]] base::Result<Found> edit(model::KeyspaceId keyspace, base::ByteView key);
-  // Ends the change, and what is known of the list.
+  // Ends the edit. The object must be reopened before further use.
   [[nodiscard]] base::Status commit(model::LogIndex index);
 
   [[nodiscard]] std::uint64_t size() const { return items_.size(); }
-  // Requires index < size(). None: it would take too many steps to find it.
+  // Requires index < size(). None if the search would take too many steps.
   [[nodiscard]] base::Result<std::optional<std::string>> position_at(std::uint64_t index) const;
-  // Of an item that is there; valid until the next call.
+  // Requires that the item exists. Valid until the next call.
   [[nodiscard]] base::Result<base::ByteView> value_at(base::ByteView place);
-  // From an item on, in either direction; writing ends it.
+  // Iterates from an item in either direction. A write invalidates the iterator.
   [[nodiscard]] ElementIterator iter(base::ByteView place, Direction direction) const;
   [[nodiscard]] ElementIterator iter(Direction direction) const;
 
   [[nodiscard]] base::Status push(Side side, base::ByteView value);
   [[nodiscard]] base::Status set(base::ByteView place, base::ByteView value);
-  // Between two neighbours. False: there is no room, see renumber().
+  // Inserts between two adjacent items. Returns false if no position is free; the list must then be
+  // renumbered.
   [[nodiscard]] base::Result<bool> insert(base::ByteView before, base::ByteView behind,
                                           base::ByteView value);
   [[nodiscard]] base::Status remove(const std::vector<std::string>& places);
-  // Makes it a list of these items; its deadline stays.
+  // Replaces all items and keeps the key's expiry.
   [[nodiscard]] base::Status assign(const std::vector<std::string>& values);
   // The key counts as written even if nothing changes.
   void touch() { ends_changed_ = true; }
@@ -56,13 +57,13 @@ class List {
  private:
   [[nodiscard]] base::Result<Found> read_ends(Found found);
   [[nodiscard]] bool is_dense() const { return inserted_ == 0 && end_ - first_ == size(); }
-  // Finds both ends after items were removed that were not known to be the outermost ones.
+  // Finds both ends again after a removal that may have included the first or last item.
   [[nodiscard]] base::Status settle();
 
   Collection items_;
   std::uint64_t first_ = places::kMiddle;  // number of the first item
-  std::uint64_t end_ = places::kMiddle;    // behind that of the last one
-  std::uint64_t inserted_ = 0;             // items whose place has several numbers
+  std::uint64_t end_ = places::kMiddle;    // number of the last item, plus one
+  std::uint64_t inserted_ = 0;             // items whose position has several numbers
   bool ends_changed_ = false;
 };
 

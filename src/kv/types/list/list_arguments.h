@@ -1,4 +1,4 @@
-// What operations on lists have in common: sides, indexes and numbers as Redis gives them.
+// Argument helpers for list operations: sides, indexes and counts with Redis' semantics.
 //
 // Threads: pure functions.
 #pragma once
@@ -20,7 +20,7 @@ namespace ostraka::kv {
   return has_flag(operation, flag) ? List::Side::left : List::Side::right;
 }
 
-// Whether there is a list; else the answer is written: that of a key of another type, or `absent`.
+// Returns whether the list exists. Otherwise writes wrong_type for another type, or calls `absent`.
 template <typename Absent>
 [[nodiscard]] bool is_there(List::Found found, codec::ResultWriter& out, Absent&& absent) {
   if (found == List::Found::other_type) {
@@ -36,7 +36,7 @@ struct Span {
   std::uint64_t count = 0;
 };
 
-// Both ends inclusive; what lies outside is cut.
+// Both ends are inclusive, and the range is clamped to the list.
 [[nodiscard]] inline Span span_of(const codec::Operation& operation, std::uint64_t size) {
   const auto length = static_cast<std::int64_t>(size);
   const auto from_front = [length](std::int64_t index) {
@@ -57,7 +57,7 @@ struct Span {
              : std::nullopt;
 }
 
-// Of a number that says a direction by its sign, as LREM and LPOS have it.
+// For a count whose sign gives the direction, as in LREM and LPOS.
 [[nodiscard]] inline std::uint64_t magnitude(std::int64_t number) {
   const auto bits = static_cast<std::uint64_t>(number);
   return number < 0 ? 0 - bits : bits;

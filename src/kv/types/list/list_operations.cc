@@ -18,7 +18,7 @@ using Direction = List::Direction;
 
 namespace {
 
-// The places of the outermost items of one end.
+// The positions of the `count` items at one end.
 base::Result<std::vector<std::string>> outermost(const List& list, Direction direction,
                                                  std::uint64_t count) {
   std::vector<std::string> places;
@@ -30,7 +30,7 @@ base::Result<std::vector<std::string>> outermost(const List& list, Direction dir
   return places;
 }
 
-// Values from `place` on. None: more than one operation may look at.
+// The values from `place` on. None if they exceed the limits of one operation.
 base::Result<std::optional<std::vector<std::string>>> values_from(const List& list,
                                                                   base::ByteView place,
                                                                   std::uint64_t count) {
@@ -157,7 +157,7 @@ base::Result<std::optional<std::uint32_t>> ListOperations::take(List& list, Side
   }
   Writer items(items_);
   std::vector<std::string> places;
-  if (count == 1) {  // without a walk, where the place is known
+  if (count == 1) {  // the position is known, so no scan is needed
     OSTRAKA_ASSIGN(auto place, list.position_at(side == Side::left ? 0 : list.size() - 1));
     OSTRAKA_ASSERT(place.has_value(), "an end of the list is reached in zero steps");
     OSTRAKA_ASSIGN(const base::ByteView value, list.value_at(*place));
@@ -260,8 +260,8 @@ base::Status ListOperations::move(const Operation& operation, Writer& out) {
   return {};
 }
 
-// What stays is written anew when it is less than what goes: so LTRIM of a long list to a few items
-// takes no longer than they do.
+// If fewer items stay than go, the list is rewritten. Trimming a long list to a few items therefore
+// costs only those items.
 base::Status ListOperations::trim(const Operation& operation, Writer& out) {
   List list(keys_);
   OSTRAKA_ASSIGN(const Found found, list.edit(operation.keyspace, operation.key));

@@ -1,6 +1,6 @@
-// What operations on lists do and answer (codec/command/operation.h, from list_range on).
+// List operations: LPUSH, LPOP, LRANGE, LMOVE and the other list commands.
 //
-// Errors are as in operations.h. Threads: the shard's reactor.
+// Errors are as in Operations. Threads: the shard's reactor.
 #pragma once
 
 #include "base/result.h"
@@ -21,7 +21,7 @@ class ListOperations {
  public:
   explicit ListOperations(LiveKeys& keys) : keys_(keys) {}
 
-  // In the entry at `index`, or a read.
+  // Executes a read, or a write of the entry at `index`.
   [[nodiscard]] base::Status perform(const codec::Operation& operation, model::LogIndex index,
                                      codec::ResultWriter& out);
 
@@ -43,11 +43,12 @@ class ListOperations {
   [[nodiscard]] base::Status remove(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status insert(const Operation& operation, Writer& out);
 
-  // Pops up to `count` items, written to items_ from that end on. None: more than one operation may
-  // look at, and nothing was done.
+  // Pops up to `count` items into items_, outermost first. Returns none and changes nothing if that
+  // exceeds the limits of one operation.
   [[nodiscard]] base::Result<std::optional<std::uint32_t>> take(List& list, Side side,
                                                                 std::uint64_t count);
-  // Inserts where no place is left between the neighbours. False: as above.
+  // Inserts where no position is free between the neighbours. Returns false if that exceeds the
+  // limits.
   [[nodiscard]] static base::Result<bool> insert_renumbering(List& list, base::ByteView behind,
                                                              base::ByteView value);
 

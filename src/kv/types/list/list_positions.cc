@@ -9,8 +9,8 @@
 namespace ostraka::kv::places {
 namespace {
 
-// Steps leave room on both sides: for more on the side that steps go to, and for what is inserted
-// between two that came so.
+// A step leaves room on both sides: for further steps in the same direction, and for inserts
+// between two stepped positions.
 constexpr std::uint64_t kStepMax = std::uint64_t{1} << 20;
 
 std::uint64_t last_number(base::ByteView place) {
@@ -22,8 +22,8 @@ std::string with_last(base::ByteView place, std::uint64_t number) {
   return out + at(number);
 }
 
-// How far the last number of `place` is from that of `other`, if they differ there first; else from
-// `limit`, which is where numbers end.
+// The distance from the last number of `place` to the corresponding number of `other` if they share
+// the preceding numbers; otherwise to `limit`, the end of the number range.
 std::uint64_t distance(base::ByteView place, base::ByteView other, std::uint64_t limit) {
   const base::ByteView shared = place.substr(0, place.size() - kNumberBytes);
   const std::uint64_t number = last_number(place);

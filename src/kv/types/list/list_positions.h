@@ -1,7 +1,7 @@
-// Where items of a list stand: keys whose bytewise order is that of the items.
+// List positions: element keys whose bytewise order is the order of the items.
 //
-// A place is one number, or several where something was inserted between two others. What is pushed
-// gets the next number at its end. Threads: pure functions.
+// A position is one number, or several if the item was inserted between two others. A pushed item
+// gets the next number at its end of the list. Threads: pure functions.
 #pragma once
 
 #include "base/bytes.h"
@@ -14,18 +14,18 @@
 namespace ostraka::kv::places {
 
 inline constexpr std::size_t kNumberBytes = 8;
-// Longer ones are not given: they are parts of keys of the engine.
+// Limited because positions become part of engine keys.
 inline constexpr std::size_t kListPositionBytesMax = 32 * kNumberBytes;
-// The first item of a list: both ends have the same room.
+// The number of a list's first item, which leaves equal room at both ends.
 inline constexpr std::uint64_t kMiddle = std::uint64_t{1} << 63;
 
 [[nodiscard]] std::string at(std::uint64_t number);
-// The first number of a place.
+// The first number of a position.
 [[nodiscard]] std::uint64_t number_of(base::ByteView place);
 [[nodiscard]] inline bool is_inserted(base::ByteView place) { return place.size() > kNumberBytes; }
-// A place between two neighbours, of which `a` is the first. However often something is inserted in
-// front of, or behind, the same item, places stay short; they grow by a number with some twenty
-// insertions that each go between the last two. None: it would be too long.
+// A position between the adjacent positions `a` < `b`; none if it would be too long. Repeated
+// inserts before or after the same item keep positions short. Repeated inserts between the two
+// newest items add one number about every twenty inserts.
 [[nodiscard]] std::optional<std::string> between(base::ByteView a, base::ByteView b);
 
 }  // namespace ostraka::kv::places

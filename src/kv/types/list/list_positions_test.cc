@@ -1,3 +1,4 @@
+// Tests the order and the length of list positions.
 #include "kv/types/list/list_positions.h"
 
 #include "base/prng.h"
@@ -24,7 +25,7 @@ TEST(Places, AHoleIsUsedAgain) {
   EXPECT_TRUE(is_inserted(*between(at(5), at(6))));
 }
 
-// In front of the same item, and behind it.
+// Repeated inserts before and after the same item.
 TEST(Places, StayShortWhereInsertionsFollowEachOther) {
   std::string before = at(5);
   std::string behind = at(6);

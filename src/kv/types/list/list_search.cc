@@ -68,7 +68,7 @@ base::Status ListOperations::insert(const Operation& operation, Writer& out) {
     return {};
   }
   const bool in_front = has_flag(operation, codec::kListLeft);
-  std::string before;  // the neighbours of the new item; empty: there is none
+  std::string before;  // the new item's neighbours; empty if there is none
   std::string behind;
   std::uint64_t looks = 0;
   ElementIterator iter = list.iter(Direction::forward);

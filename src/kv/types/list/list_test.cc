@@ -1,4 +1,4 @@
-// Lists as operations give them, small and large, against a vector.
+// Tests list operations, packed and row-encoded, against a vector.
 #include "base/prng.h"
 #include "codec/types/collection.h"
 #include "kv/test_world.h"
@@ -132,7 +132,7 @@ TEST_F(Lists, AnExpiryStaysWhileThereAreItems) {
   EXPECT_EQ(replica.read(op(OpCode::exists, "l")), "0");
 }
 
-// So often between the last two that places would grow without end.
+// Inserts between the two newest items until the positions would exceed their length limit.
 TEST_F(Lists, InsertionsAlwaysFindRoom) {
   Items model = {"a", "z"};
   push("l", model);
@@ -145,7 +145,7 @@ TEST_F(Lists, InsertionsAlwaysFindRoom) {
   EXPECT_EQ(range("l"), text(model));
 }
 
-// A vector that does what Redis' commands say.
+// A vector with the semantics of Redis' list commands.
 class ListModel : public Lists {
  protected:
   std::int64_t index() {

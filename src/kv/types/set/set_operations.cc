@@ -16,7 +16,7 @@ using codec::Failure;
 namespace {
 
 using Found = Collection::Found;
-// Null: there is no such set.
+// A null entry is an absent set.
 using Sets = std::vector<std::unique_ptr<Collection>>;
 
 struct Wanted {
@@ -24,7 +24,7 @@ struct Wanted {
   std::size_t members_max = 0;
 };
 
-// Goes through the members of `from`, and takes those that all the others have, or none of them.
+// Selects the members of `from` that are in all other sets (intersection) or in none (difference).
 base::Result<bool> filter(const Sets& sets, const Collection& from, const Wanted& wanted,
                           std::vector<std::string>& members) {
   const bool in_others = (wanted.flags & codec::kCombineDifference) == 0;
@@ -71,7 +71,7 @@ base::Result<bool> unite(const Sets& sets, const Wanted& wanted,
   return true;
 }
 
-// The set that an intersection goes through: the smallest. Null: one is empty.
+// The smallest set, which an intersection scans. Null if a set is absent.
 const Collection* smallest(const Sets& sets) {
   const auto by_size = [](const auto& set) { return set == nullptr ? 0 : set->size(); };
   return std::ranges::min_element(sets, {}, by_size)->get();

@@ -125,7 +125,7 @@ base::Result<std::uint64_t> Stream::count_below(StreamId id, std::uint64_t enoug
 
 base::Status Stream::remove_oldest(std::uint64_t count) {
   std::vector<StreamId> oldest;
-  StreamId first;  // of those that stay
+  StreamId first;  // the first remaining entry
   ElementIterator iter = this->iter({}, codec::kStreamIdMax);
   for (; iter.valid() && oldest.size() < count; iter.next()) {
     oldest.push_back(codec::decode_stream_id(iter.key()));

@@ -1,8 +1,7 @@
-// A stream over a collection: entries in the order of their ids, and what the stream knows of all
-// that it ever had.
+// A Redis stream on top of Collection: entries ordered by ID, and the stream's metadata.
 //
-// An entry's value is the list of its fields and values. Both ends are known, so neither appending
-// nor trimming passes over what was removed. Errors, threads and what ends a change: as Collection.
+// An entry's value is the list of its fields and values. Both ends are stored, so neither appending
+// nor trimming has to skip tombstones. Errors, threads and commit(): as Collection.
 #pragma once
 
 #include "base/bytes.h"
@@ -19,13 +18,13 @@ namespace ostraka::kv {
 
 // Kept in the record's attributes.
 struct StreamHead {
-  codec::StreamId last;         // the next entry's is above it
-  codec::StreamId first;        // of the first entry; 0-0: there is none
-  codec::StreamId max_removed;  // the highest one that stream_remove has removed
-  std::uint64_t added = 0;      // entries, ever
+  codec::StreamId last;         // the next entry's ID must be greater
+  codec::StreamId first;        // ID of the first entry; 0-0 if empty
+  codec::StreamId max_removed;  // the highest ID deleted by stream_remove
+  std::uint64_t added = 0;      // entries ever added
   std::uint64_t groups = 0;
-  std::uint64_t last_group = 0;       // the highest number that a group got
-  std::uint64_t orphaned_groups = 0;  // groups that are gone and have rows yet
+  std::uint64_t last_group = 0;       // the highest group number assigned
+  std::uint64_t orphaned_groups = 0;  // destroyed groups that still have rows
 };
 
 class Stream {
@@ -37,7 +36,7 @@ class Stream {
 
   [[nodiscard]] base::Result<Found> open(model::KeyspaceId keyspace, base::ByteView key);
   [[nodiscard]] base::Result<Found> edit(model::KeyspaceId keyspace, base::ByteView key);
-  // A stream without entries stays.
+  // An empty stream is not deleted.
   [[nodiscard]] base::Status commit(model::LogIndex index);
 
   [[nodiscard]] const StreamHead& head() const { return head_; }
@@ -45,34 +44,34 @@ class Stream {
     head_changed_ = true;
     return head_;
   }
-  // For what lies beside the entries: groups.
+  // For the rows of consumer groups.
   [[nodiscard]] Collection& collection() { return collection_; }
   [[nodiscard]] const Collection& collection() const { return collection_; }
   [[nodiscard]] std::uint64_t size() const { return is_cleared_ ? 0 : collection_.size(); }
 
   // The fields; valid until the next call.
   [[nodiscard]] base::Result<std::optional<base::ByteView>> find(codec::StreamId id);
-  // Entries of [first, last], from either side; writing ends it.
+  // Iterates over [first, last] in either direction. A write invalidates the iterator.
   [[nodiscard]] ElementIterator iter(codec::StreamId first, codec::StreamId last,
                                      Direction direction = Direction::forward) const;
 
   // Requires an id above head().last.
   [[nodiscard]] base::Status append(codec::StreamId id, base::ByteView fields);
-  // Whether it was there.
+  // Returns whether the entry existed.
   [[nodiscard]] base::Result<bool> remove(codec::StreamId id);
-  // How many entries are below the id; at most `enough` are counted.
+  // Counts the entries below `id`, stopping at `enough`.
   [[nodiscard]] base::Result<std::uint64_t> count_below(codec::StreamId id,
                                                         std::uint64_t enough) const;
-  // Requires that there are so many.
+  // Requires at least `count` entries.
   [[nodiscard]] base::Status remove_oldest(std::uint64_t count);
 
  private:
   [[nodiscard]] base::Result<Found> read_head(Found found);
-  // After the first entry was removed.
+  // Call after the first entry was removed.
   [[nodiscard]] base::Status find_first();
 
   Collection collection_;
-  bool is_cleared_ = false;  // opened, and not there
+  bool is_cleared_ = false;  // opened, but absent
   StreamHead head_;
   bool head_changed_ = false;
   bool lost_first_ = false;

@@ -84,7 +84,8 @@ base::Status StreamContext::commit(Stream& stream) const {
   return stream.commit(index);
 }
 
-// In an entry the same on every replica; a read's is later than what it sees.
+// In an entry this is the log time, equal on all replicas. In a read it may be later than the
+// applied state.
 std::int64_t StreamContext::now_ms() const {
   return keys.state().log_time_of_read().as_milliseconds();
 }

@@ -33,18 +33,18 @@ struct StreamContext {
                                                const codec::Operation& operation,
                                                codec::ResultWriter& out);
 
-// Entries, or ids, as an answer has them.
+// Builds a reply list of entries or IDs.
 class EntryList {
  public:
   void add(codec::StreamId id, base::ByteView fields);
   void add_id(codec::StreamId id);
-  // An entry that is pending and was removed.
+  // Adds a pending entry that was deleted from the stream.
   void add_removed(codec::StreamId id);
-  // A command gives no more; the first one always fits.
+  // Whether the reply has reached its size limit. The first entry always fits.
   [[nodiscard]] bool is_full() const;
   [[nodiscard]] std::uint32_t count() const { return count_; }
   void write(codec::ResultWriter& out) const;
-  // One behind the other.
+  // The encoded items, without the array header.
   [[nodiscard]] const std::string& items() const { return encoded_; }
 
  private:
@@ -55,13 +55,13 @@ class EntryList {
 [[nodiscard]] inline bool has_option(const codec::Operation& operation, std::uint32_t flag) {
   return (operation.flags & flag) != 0;
 }
-// Of no_such_key and no_such_group.
+// The detail text of the failures no_such_key and no_such_group.
 [[nodiscard]] std::string missing_group(base::ByteView key, base::ByteView group);
 [[nodiscard]] bool are_stream_ids(base::ByteView bytes);
 
-// How many entries there ever were up to this one, if that can be told; else kEntriesReadUnknown.
+// The number of entries ever added up to `id`, or kEntriesReadUnknown.
 [[nodiscard]] std::int64_t entries_up_to(const Stream& stream, codec::StreamId id);
-// Whether entries behind an id may have been removed one by one: then counting on is wrong.
+// Whether XDEL may have removed entries after `id`, which makes a running read count unreliable.
 [[nodiscard]] bool has_gap_after(const Stream& stream, codec::StreamId id);
 
 }  // namespace ostraka::kv

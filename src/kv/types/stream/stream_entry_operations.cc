@@ -16,14 +16,14 @@ using codec::StreamId;
 
 namespace {
 
-// What Redis keeps in one piece, and removes as a whole where the length matters nearly.
+// The size of a Redis stream node. Approximate trimming removes only entire nodes.
 constexpr std::uint64_t kEntriesPerNode = 100;
 
 bool are_fields(base::ByteView list) {
   return !list.empty() && codec::is_list(list) && codec::count_items(list) % 2 == 0;
 }
 
-// The id that a new entry was given; none: it is made.
+// The explicit ID of a new entry; none if the ID is generated.
 std::optional<StreamId> given_id(const codec::Operation& operation) {
   const std::size_t trimming =
       has_option(operation, codec::kStreamTrimId) ? codec::kStreamIdBytes : 0;
@@ -38,7 +38,7 @@ bool are_ids_of_add(const codec::Operation& operation) {
   return size == trimming || size == trimming + codec::kStreamIdBytes;
 }
 
-// Nothing: there is none above the last one.
+// None if there is no valid ID above `last`.
 std::optional<StreamId> id_of_new(const codec::Operation& operation, StreamId last,
                                   std::int64_t now_ms) {
   const std::optional<StreamId> given = given_id(operation);
@@ -55,7 +55,7 @@ std::optional<StreamId> id_of_new(const codec::Operation& operation, StreamId la
   return last.number == codec::kStreamNumberMax ? std::nullopt : codec::next_id(last);
 }
 
-// How many of the oldest entries go: a million at most at a time.
+// The number of oldest entries to trim; at most a million per operation.
 base::Result<std::uint64_t> excess_of(const Stream& stream, const codec::Operation& operation) {
   std::uint64_t count = 0;
   if (has_option(operation, codec::kStreamTrimLength)) {
@@ -236,7 +236,7 @@ base::Status StreamEntryOperations::range(const Operation& operation, Writer& ou
   return {};
 }
 
-// A command with a mistake that Redis finds after it has looked at the key.
+// Reports an error in the arguments that Redis detects only after looking up the key.
 base::Status StreamEntryOperations::refuse(const Operation& operation, Writer& out) {
   Stream stream(context_.keys);
   OSTRAKA_ASSIGN(const Found found, stream.open(operation.keyspace, operation.key));

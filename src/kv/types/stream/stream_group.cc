@@ -11,21 +11,21 @@ namespace {
 
 using codec::StreamId;
 
-// How a row's key begins. What follows are numbers, big-endian, then a name or an id.
+// The first byte of a row's key. Big-endian numbers follow, then a name or an ID.
 enum class Row : char {
   group = 'g',            // name
-  name = 'n',             // group, name of a consumer -> its number
+  name = 'n',             // group, consumer name -> consumer number
   consumer = 'c',         // group, consumer
   pending = 'p',          // group, id
   owned = 'o',            // group, consumer, id
-  orphaned_groups = 'x',  // group that is gone -> where its rows go on
+  orphaned_groups = 'x',  // destroyed group -> resume key of its sweep
 };
-// Of a group by its number, in the order in which they are removed.
+// The rows keyed by a group's number, in the order of their deletion.
 constexpr Row kRowsOfGroup[] = {Row::consumer, Row::name, Row::owned, Row::pending};
 
-// Rows of groups that are gone which one operation removes.
+// Rows of destroyed groups that one operation deletes.
 constexpr std::size_t kSweptRows = 256;
-// Acknowledged entries that a walk may have to pass.
+// The most acknowledged entries that a scan may have to skip.
 constexpr std::uint64_t kPassedMax = 1'000;
 
 void append_number(std::string& key, std::uint64_t number) {
@@ -72,7 +72,7 @@ std::string owned_key(std::uint64_t group, std::uint64_t consumer, StreamId id) 
   return key;
 }
 
-// Behind all keys that begin so. Requires a last byte below 255, or a number in front of the end.
+// The exclusive upper bound of the keys with this prefix. Requires a byte below 255 in the prefix.
 std::string behind(std::string prefix) {
   while (prefix.back() == '\xff') {
     prefix.pop_back();
@@ -192,7 +192,7 @@ base::Status StreamGroup::remove() {
   return {};
 }
 
-// A walk begins where the last one ended, not among what it has removed.
+// Each sweep resumes where the last one ended, so it does not skip its own tombstones.
 base::Status StreamGroup::sweep(Stream& stream) {
   Collection& rows = stream.collection();
   std::string row;

@@ -1,10 +1,10 @@
-// A group of consumers that share the entries of a stream: what it has read, who is in it, and
-// which entries somebody has got and not yet acknowledged.
+// A stream's consumer group: its read position, its consumers, and the pending entries that were
+// delivered but not acknowledged.
 //
-// Everything is a row of its own beside the entries, so an entry that is handed out or acknowledged
-// costs the same however many are pending: docs/formats/state.md. One object at a time for a group,
-// within a change of its stream; save() before the stream's commit(). Errors and threads: as
-// Collection.
+// Each of these is a separate row of the stream, so the cost of a delivery or acknowledgement does
+// not depend on the number of pending entries. Format: docs/formats/state.md. Use one object per
+// group at a time, within an edit of the stream, and call save() before the stream's commit().
+// Errors and threads: as Collection.
 #pragma once
 
 #include "base/bytes.h"
@@ -22,11 +22,11 @@ namespace ostraka::kv {
 
 inline constexpr std::int64_t kEntriesReadUnknown = -1;
 
-// An entry that a consumer has.
+// An entry that was delivered to a consumer and not acknowledged.
 struct PendingEntry {
   std::uint64_t consumer = 0;
   std::int64_t delivered_ms = 0;
-  std::uint64_t times = 0;  // that it was delivered
+  std::uint64_t times = 0;  // delivery count
 };
 
 struct GroupConsumer {
@@ -38,16 +38,17 @@ struct GroupConsumer {
 class StreamGroup {
  public:
   struct Head {
-    std::uint64_t number = 0;                 // within the stream; never used again
-    codec::StreamId last;                     // behind it is what nobody has got
-    std::int64_t read = kEntriesReadUnknown;  // how many entries there ever were up to `last`
+    std::uint64_t number = 0;                 // unique within the stream; never reused
+    codec::StreamId last;                     // the last delivered ID
+    std::int64_t read = kEntriesReadUnknown;  // entries ever added up to `last`
     std::uint64_t pending = 0;
     std::uint64_t consumers = 0;
-    std::uint64_t last_consumer = 0;  // the highest number that one got
-    // Pending entries lie between these; so a walk does not pass over all that were acknowledged.
+    std::uint64_t last_consumer = 0;  // the highest consumer number assigned
+    // Bounds on the pending IDs, so that a scan does not skip the tombstones of all acknowledged
+    // entries.
     codec::StreamId oldest;
     codec::StreamId newest;
-    std::uint64_t acknowledged = 0;  // since `oldest` was looked for
+    std::uint64_t acknowledged = 0;  // since `oldest` was last updated
   };
 
   StreamGroup(Stream& stream, base::ByteView name) : stream_(stream), name_(name) {}
@@ -55,19 +56,19 @@ class StreamGroup {
   StreamGroup& operator=(const StreamGroup&) = delete;
   ~StreamGroup() = default;
 
-  // False: there is none.
+  // Returns false if the group does not exist.
   [[nodiscard]] base::Result<bool> load();
-  // Requires that there is none.
+  // Requires that the group does not exist.
   void create();
-  // Its rows go little by little, with later changes of the stream: see sweep().
+  // Later edits of the stream delete the group's rows incrementally: see sweep().
   [[nodiscard]] base::Status remove();
   // Writes what has changed.
   [[nodiscard]] base::Status save();
-  // Removes some rows of groups that are gone.
+  // Deletes some rows of destroyed groups.
   [[nodiscard]] static base::Status sweep(Stream& stream);
-  // Names of all groups, in order; it ends with one more than kElementsMax.
+  // The sorted names of all groups, truncated to kElementsMax + 1.
   [[nodiscard]] static base::Result<std::vector<std::string>> names(const Stream& stream);
-  // The same however many there are: name_at() of each row. Writing ends it.
+  // As names(), without a limit: use name_at() on each row. A write invalidates the iterator.
   [[nodiscard]] static ElementIterator scan_groups(const Stream& stream);
   [[nodiscard]] static base::ByteView name_at(const ElementIterator& groups) {
     return groups.key().substr(1);
@@ -81,32 +82,33 @@ class StreamGroup {
   }
 
   [[nodiscard]] base::Result<std::optional<std::uint64_t>> find_consumer(base::ByteView name);
-  // Of a number that find_consumer() or an entry has given.
+  // Requires a number from find_consumer() or from a pending entry.
   [[nodiscard]] base::Result<const GroupConsumer*> consumer(std::uint64_t number);
-  // The same as it is stored, and without keeping it.
+  // As consumer(), but reads the stored row and does not cache it.
   [[nodiscard]] base::Result<GroupConsumer> read_consumer(std::uint64_t number);
-  // Numbers of all, in the order of their names; it ends with one more than kElementsMax.
+  // The numbers of all consumers in name order, truncated to kElementsMax + 1.
   [[nodiscard]] base::Result<std::vector<std::uint64_t>> consumers() const;
-  // The same however many there are: number_at() of each row. Writing ends it.
+  // As consumers(), without a limit: use number_at() on each row. A write invalidates the iterator.
   [[nodiscard]] ElementIterator scan_consumers() const;
   [[nodiscard]] static std::uint64_t number_at(const ElementIterator& consumers) {
     return base::Reader(consumers.value()).varint();
   }
-  // The one of this name, new if need be, seen now.
+  // Finds or creates the consumer and updates its seen time.
   [[nodiscard]] base::Result<std::uint64_t> touch_consumer(base::ByteView name,
                                                            std::int64_t now_ms);
-  // With all that it has. False: that is more than one operation may remove.
+  // Also removes its pending entries. Returns false if they exceed the limit of one operation.
   [[nodiscard]] base::Result<bool> remove_consumer(std::uint64_t number);
 
   [[nodiscard]] base::Result<std::optional<PendingEntry>> find_pending(codec::StreamId id);
-  // `old` is what find_pending() gives.
+  // `old` is the result of find_pending().
   [[nodiscard]] base::Status assign(codec::StreamId id, const std::optional<PendingEntry>& old,
                                     const PendingEntry& entry);
   [[nodiscard]] base::Status release(codec::StreamId id, const PendingEntry& entry);
-  // Ids from `first` on: of one consumer, or all. Writing ends it.
+  // Iterates over the pending IDs from `first` on, of one consumer or of all. A write invalidates
+  // it.
   class Scan;
   [[nodiscard]] Scan iter(codec::StreamId first, std::optional<std::uint64_t> consumer) const;
-  // Requires that there is one.
+  // Requires a pending entry.
   [[nodiscard]] base::Result<codec::StreamId> last_pending() const;
 
  private:
@@ -123,7 +125,7 @@ class StreamGroup {
   std::string name_;
   Head head_;
   bool changed_ = false;
-  std::map<std::uint64_t, Loaded> consumers_;  // those that were spoken of
+  std::map<std::uint64_t, Loaded> consumers_;  // the consumers accessed so far
 };
 
 class StreamGroup::Scan {
@@ -136,7 +138,7 @@ class StreamGroup::Scan {
     const base::ByteView key = iter_.key();
     return codec::decode_stream_id(key.substr(key.size() - codec::kStreamIdBytes));
   }
-  // Of a walk through those of all consumers. Errors: corruption.
+  // Only for a scan over all consumers. Errors: corruption.
   [[nodiscard]] base::Result<PendingEntry> entry() const;
   [[nodiscard]] base::Status status() const { return iter_.status(); }
 

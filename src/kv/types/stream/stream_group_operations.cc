@@ -10,7 +10,7 @@ using codec::StreamId;
 
 namespace {
 
-// None in the operation: the last one of the stream.
+// Defaults to the stream's last ID.
 StreamId id_of_group(const codec::Operation& operation, const Stream& stream) {
   return operation.value.size() == codec::kStreamIdBytes ? codec::decode_stream_id(operation.value)
                                                          : stream.head().last;

@@ -38,7 +38,7 @@ void write_count(std::int64_t count, ResultWriter& out) {
   count == kEntriesReadUnknown ? out.nil() : out.integer(count);
 }
 
-// Entries that the group has yet to read; nil when that can't be told.
+// The number of entries that the group has not read; nil if unknown.
 void write_lag(const Stream& stream, const StreamGroup::Head& group, ResultWriter& out) {
   const auto added = static_cast<std::int64_t>(stream.head().added);
   const bool is_counted = group.read != kEntriesReadUnknown && !has_gap_after(stream, group.last);
@@ -65,7 +65,7 @@ base::Result<EntryList> entries_of(const Stream& stream, Stream::Direction direc
   return entries;
 }
 
-// Alone, or nil.
+// Writes the first or last entry, or nil.
 base::Status write_outermost(const Stream& stream, Stream::Direction direction, ResultWriter& out) {
   OSTRAKA_ASSIGN(const EntryList entries, entries_of(stream, direction, 1));
   if (entries.count() == 0) {
@@ -76,12 +76,12 @@ base::Status write_outermost(const Stream& stream, Stream::Direction direction, 
   return {};
 }
 
-// A list whose length is known when it is complete.
+// A reply list whose length is known only when it is complete.
 struct Items {
   std::string encoded;
   ResultWriter out{encoded};
   std::uint32_t count = 0;
-  bool is_truncated = false;  // something in it is longer than an answer may be
+  bool is_truncated = false;  // a nested list exceeded the reply limit
 
   [[nodiscard]] bool is_full() const {
     return is_truncated || encoded.size() > kResultBytesMax || count > kElementsMax;
@@ -96,7 +96,7 @@ struct Items {
   }
 };
 
-// Of one consumer, or of all with their names.
+// Writes the pending entries of one consumer, or of all consumers with their names.
 base::Status write_pending(StreamGroup& group, std::optional<std::uint64_t> consumer,
                            std::uint64_t enough, Items& items) {
   ResultWriter& out = items.out;
@@ -125,7 +125,7 @@ base::Status write_pending(StreamGroup& group, std::optional<std::uint64_t> cons
   return {};
 }
 
-// [name, seen, number of pending entries, those]
+// [name, seen time, number of pending entries, pending entries]
 base::Status write_consumers(StreamGroup& group, std::uint64_t enough, Items& items) {
   OSTRAKA_ASSIGN(const std::vector<std::uint64_t> numbers, group.consumers());
   for (const std::uint64_t number : numbers) {
@@ -143,7 +143,7 @@ base::Status write_consumers(StreamGroup& group, std::uint64_t enough, Items& it
   return {};
 }
 
-// [name, last id, entries read, lag, number of pending entries, those, consumers]
+// [name, last ID, entries read, lag, number of pending entries, pending entries, consumers]
 base::Status write_groups(Stream& stream, std::uint64_t enough, Items& items) {
   OSTRAKA_ASSIGN(const std::vector<std::string> names, StreamGroup::names(stream));
   for (const std::string& name : names) {

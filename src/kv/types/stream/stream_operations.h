@@ -1,7 +1,7 @@
-// What operations on streams do and answer (codec/command/operation.h, from stream_range on).
+// Dispatches stream operations to the classes in this folder.
 //
-// An entry gets its id, and what is pending its time, from the log time: so every replica has the
-// same. Errors are as in operations.h. Threads: the shard's reactor.
+// Entry IDs and delivery times come from the log time, so they are equal on all replicas. Errors
+// are as in Operations. Threads: the shard's reactor.
 #pragma once
 
 #include "base/result.h"
@@ -16,7 +16,7 @@ class StreamOperations {
  public:
   explicit StreamOperations(LiveKeys& keys) : keys_(keys) {}
 
-  // In the entry at `index`, or a read.
+  // Executes a read, or a write of the entry at `index`.
   [[nodiscard]] base::Status perform(const codec::Operation& operation, model::LogIndex index,
                                      codec::ResultWriter& out);
 

@@ -15,14 +15,14 @@ using codec::StreamId;
 
 namespace {
 
-// Entries that stream_claim_idle looks at for each that it may give.
+// stream_claim_idle examines this many entries for each entry that it may return.
 constexpr std::uint64_t kAttemptsPerEntry = 10;
 
 bool is_idle(const PendingEntry& entry, std::int64_t for_ms, std::int64_t now_ms) {
   return for_ms <= 0 || now_ms - entry.delivered_ms >= for_ms;
 }
 
-// When what is claimed counts as delivered: never later than now.
+// The delivery time of claimed entries; never later than now.
 std::int64_t delivery_time(const codec::Operation& operation, std::int64_t now_ms) {
   std::int64_t time = now_ms;
   if (has_option(operation, codec::kClaimTime)) {
@@ -34,7 +34,7 @@ std::int64_t delivery_time(const codec::Operation& operation, std::int64_t now_m
   return time < 0 || time > now_ms ? now_ms : time;
 }
 
-// Group, consumer, and what may follow.
+// The decoded arguments of a claim.
 struct Claim {
   base::ByteView group;
   base::ByteView consumer;
@@ -120,7 +120,7 @@ base::Status StreamPendingOperations::pending(const Operation& operation, Writer
   return {};
 }
 
-// How many there are, the first and the last one, and who has how many.
+// Writes the count, the first and last ID, and the count per consumer.
 base::Status StreamPendingOperations::pending_summary(StreamGroup& group, Writer& out) {
   if (group.head().pending == 0) {
     out.array(4);

@@ -30,7 +30,8 @@ namespace {
 
 using Found = Stream::Found;
 
-// Of one stream at a time: each is several writes, and other commands wait. Whoever reads goes on.
+// Entries delivered per stream and operation. Each costs several writes while other commands wait;
+// the reader gets the rest with its next read.
 constexpr std::uint64_t kDeliveredMax = 10'000;
 
 StreamStart kind_of(base::ByteView mark) { return static_cast<StreamStart>(mark.front()); }
@@ -57,7 +58,7 @@ std::uint64_t enough_of(const codec::Operation& operation) {
                                : static_cast<std::uint64_t>(operation.number);
 }
 
-// Entries behind `id`; without a look at them when there are none for certain.
+// The entries after `id`. Opens no iterator if there are certainly none.
 std::optional<ElementIterator> entries_after(const Stream& stream, StreamId id) {
   const auto first = codec::next_id(id);
   if (stream.size() == 0 || stream.head().last <= id || !first.has_value()) {
@@ -101,7 +102,7 @@ std::optional<Reading> decode_reading(const codec::Operation& operation, bool of
   return is_good ? std::optional(std::move(reading)) : std::nullopt;
 }
 
-// Whether a stream may be read; else the answer is written.
+// Returns whether the stream may be read; otherwise writes the failure.
 template <typename Reading>
 base::Result<bool> admits(const Reading& reading, const typename Reading::Place& place, Found found,
                           StreamGroup& group, codec::ResultWriter& out) {
@@ -196,7 +197,7 @@ base::Status StreamReads::peek(const Operation& operation, Writer& out) {
                                                      codec::encode_stream_id(stream.head().last))
                           : place.mark);
     if (of_group && kind_of(place.mark) == StreamStart::behind) {
-      finds = true;  // what the consumer has, even if that is nothing
+      finds = true;  // the consumer's pending entries, even if there are none
     } else if (!is_newest) {
       const StreamId id = of_group ? group.head().last : id_in(place.mark);
       OSTRAKA_ASSIGN(const std::uint64_t count, count_after(stream, id, 1));
@@ -209,8 +210,8 @@ base::Status StreamReads::peek(const Operation& operation, Writer& out) {
   return {};
 }
 
-// One entry is for all who read by themselves, and for one consumer of a group. Without its group a
-// consumer waits in vain; others may wait for a stream that is not there yet.
+// A new entry serves all plain readers, but only one consumer per group. A consumer stops waiting
+// if its group is gone; plain readers may wait for a stream that does not exist yet.
 base::Status StreamReads::awaited(const Operation& operation, Writer& out) {
   const base::ByteView mark = operation.value;
   if (!is_mark(mark)) {
@@ -236,7 +237,7 @@ base::Status StreamReads::awaited(const Operation& operation, Writer& out) {
   return {};
 }
 
-// Nothing is handed out before it is certain that no stream is in the way.
+// Validates all streams before delivering from any of them.
 base::Status StreamReads::read_group(const Operation& operation, Writer& out) {
   const auto reading = decode_reading<Reading>(operation, true);
   if (!reading.has_value()) {
@@ -316,7 +317,7 @@ base::Result<bool> StreamReads::deliver_new(const Reading& reading, StreamGroup&
     head.last = id;
     if (!has_option(*reading.operation, codec::kStreamNoAck) &&
         !planted(base::PlantedBug::kv_given_not_pending)) {
-      // Somebody has it already when the group was set back.
+      // The entry may already be pending if the group's ID was set back.
       OSTRAKA_ASSIGN(const auto old, group.find_pending(id));
       OSTRAKA_TRY(group.assign(
           id, old, {.consumer = consumer, .delivered_ms = context_.now_ms(), .times = 1}));

@@ -26,7 +26,7 @@ class StreamReads {
   using Found = Stream::Found;
   struct Reading;
 
-  // What a consumer gets from one stream. False: nothing, and nothing changes.
+  // Delivers one stream's entries to a consumer. Returns false, without changes, if there are none.
   [[nodiscard]] base::Result<bool> deliver(const Reading& reading, base::ByteView mark,
                                            StreamGroup& group, Stream& stream, EntryList& entries);
   [[nodiscard]] base::Result<bool> deliver_new(const Reading& reading, StreamGroup& group,

@@ -1,5 +1,5 @@
-// Streams as operations give them: ids, groups, what is pending; small and large ones, and that
-// neither restarts nor batches nor collected garbage change anything.
+// Tests of stream operations: IDs, groups and pending entries, packed and row-encoded. Restarts,
+// batching and garbage collection must not change any result.
 #include "codec/types/stream.h"
 
 #include "base/prng.h"
@@ -136,7 +136,7 @@ TEST_F(Streams, AConsumerHasWhatItGotUntilItAcknowledges) {
   EXPECT_EQ(summary(), "[0, nil, nil, nil]");
 }
 
-// The rows of a large group go with the changes that follow, and do not come back with a new one.
+// Later edits delete a large group's rows, and a new group does not inherit them.
 TEST_F(Streams, AGroupIsGoneAtOnceHoweverMuchIsPending) {
   for (std::uint64_t i = 1; i <= 700; ++i) {
     add("s", id(i));
@@ -262,7 +262,7 @@ class Commands {
   std::string value_;
 };
 
-// Whatever a stream's form is. A long name lets one of the two be large from the beginning on.
+// A long name makes one of the two streams row-encoded from the start.
 TEST(StreamModel, SmallAndLargeRestartedOrNotTheAnswersAreTheSame) {
   for (std::uint64_t seed = 1; seed <= 8 && !::testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
@@ -297,7 +297,7 @@ TEST(StreamModel, SmallAndLargeRestartedOrNotTheAnswersAreTheSame) {
         answers.push_back(steady.run(drawn));
         EXPECT_EQ(shaken.run(drawn), answers.back());
       }
-      // Answers may have the name of the key, in front.
+      // A reply may begin with the key's name.
       const std::size_t name = answers[0].starts_with("[\"small") ? 8 : 0;
       EXPECT_EQ(answers[0].substr(name), answers[1].substr(name)) << static_cast<int>(drawn.code);
       if (prng.chance(1, 40)) {

@@ -1,5 +1,5 @@
-// Integers as INCR reads and writes them: decimal, 64 bits signed, exactly one spelling for each
-// (no sign +, no leading zero or blank, no -0). No locale.
+// Integers as INCR parses and formats them: signed 64-bit decimals in canonical form (no plus sign,
+// leading zeros, blanks or -0). Independent of the locale.
 #pragma once
 
 #include "base/bytes.h"
@@ -15,7 +15,7 @@ namespace ostraka::kv {
 // Replaces the content of `out`.
 void write_integer(std::int64_t value, std::string& out);
 
-// Nothing when the sum does not fit.
+// None on overflow.
 [[nodiscard]] std::optional<std::int64_t> checked_add(std::int64_t a, std::int64_t b);
 
 }  // namespace ostraka::kv

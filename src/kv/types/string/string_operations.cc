@@ -15,7 +15,7 @@ using codec::OpCode;
 
 namespace {
 
-// An operation on strings met a key of another type.
+// Writes wrong_type and returns true if the key holds another type.
 bool rejects_type(bool live, const Slot& slot, codec::ResultWriter& out) {
   const bool refuses = live && slot.type != 0;
   if (refuses) {
@@ -39,7 +39,7 @@ base::Status StringOperations::look_up(const Operation& operation, Writer& out) 
   return {};
 }
 
-// Indexes are inclusive, negative ones count from the end; what lies outside is cut.
+// Indexes are inclusive, negative indexes count from the end, and the range is clamped.
 base::Status StringOperations::get_range(const Operation& operation, Writer& out) {
   LiveRecord live;
   OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));

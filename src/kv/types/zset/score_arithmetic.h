@@ -1,8 +1,8 @@
-// Arithmetic with scores in apply, where every replica must come to the same bits.
+// Deterministic score arithmetic for apply: every replica must compute the same bits.
 //
-// IEEE 754 says what the sum and the product of two numbers are, to the last bit, whatever computes
-// them; so nothing else is used here: no library function, no text, no excess precision, and no
-// product that is joined with a sum and rounded once. Threads: pure functions.
+// IEEE 754 defines the sum and the product of two doubles exactly, so only those are used: no
+// library functions, text conversion, excess precision or fused multiply-add. Threads: pure
+// functions.
 #pragma once
 
 #include <cfloat>
@@ -15,7 +15,7 @@ static_assert(std::numeric_limits<double>::is_iec559 && FLT_EVAL_METHOD == 0,
 
 [[nodiscard]] inline bool is_nan(double score) { return score != score; }
 
-// Through memory, since a compiler may join operations that follow each other.
+// `volatile` keeps the compiler from fusing consecutive operations.
 [[nodiscard]] inline double add_scores(double a, double b) {
   const volatile double sum = a + b;
   return sum;

@@ -14,8 +14,8 @@ using codec::Operation;
 using Direction = ElementIterator::Direction;
 
 constexpr std::uint64_t kAll = std::numeric_limits<std::uint64_t>::max();
-// To keep count of one change costs about what counting so many members costs. Which levels there
-// are depends on it, and so does the state's hash: part of the format.
+// Updating the ranks for one change costs about as much as recounting this many members. The ratio
+// determines which levels exist and thus the state hash, so it is part of the format.
 constexpr std::uint64_t kRebuildCostRatio = 128;
 constexpr std::uint64_t kFewChanges = 16;
 
@@ -111,8 +111,8 @@ KeyRange SortedSet::by_index(std::int64_t first, std::int64_t last) const {
   return key_range;
 }
 
-// Redis promises nothing when scores differ, but finds the names if they rise with them, and all
-// members between - and +. Programs rely on both.
+// Redis guarantees nothing if the scores differ. But it finds the names if they ascend with the
+// scores, and it finds all members between - and +. Applications rely on both.
 base::Result<std::string> SortedSet::lower_bound_of_name(base::ByteView name) const {
   std::string place;
   for (std::uint64_t first = 0, end = size(); first < end;) {
@@ -163,7 +163,7 @@ base::Result<KeyRange> SortedSet::between(const Operation& range) const {
   return key_range;
 }
 
-// By ranks, so the time does not depend on how many there are.
+// Uses ranks, so the cost does not depend on the number of skipped members.
 base::Status SortedSet::skip_members(std::uint64_t members, KeyRange& key_range) const {
   if (members == 0 || key_range.count == 0) {
     return {};

@@ -1,8 +1,7 @@
-// A sorted set: members with their scores by name, and once more in the order of scores, which has
-// ranks.
+// A sorted set on top of Collection. Each member is stored twice: by name with its score, and in a
+// score-ordered index with ranks.
 //
-// Errors, threads and what ends a change: as Collection. Scores: codec/types/score.h; none is a
-// NaN.
+// Errors, threads and commit(): as Collection. Scores (codec/types/score.h) are never NaN.
 #pragma once
 
 #include "base/bytes.h"
@@ -25,7 +24,7 @@ struct ScoredMember {
   double score = 0;
 };
 
-// A part of the order, [lower, upper), and how many of it from the side where it is read.
+// The range [lower, upper) of the score index, and how many members to read from its starting side.
 struct KeyRange {
   std::string lower;
   std::string upper;  // empty: the end
@@ -42,20 +41,21 @@ class SortedSet {
   [[nodiscard]] std::uint64_t size() const { return collection_.size(); }
 
   [[nodiscard]] base::Result<std::optional<double>> score_of(base::ByteView name);
-  // Both between begin_changes() and end_changes(), with the score that the member has.
+  // Call both between begin_changes() and end_changes(), with the member's current score.
   [[nodiscard]] base::Status put(base::ByteView name, std::optional<double> old, double score);
   [[nodiscard]] base::Status remove(base::ByteView name, double score);
-  // Around up to so many changes: counts all members once, where that is less than keeping count.
+  // Enclose up to `changes` changes. The ranks are rebuilt once if that is cheaper than updating
+  // them.
   void begin_changes(std::uint64_t changes);
   [[nodiscard]] base::Status end_changes();
 
-  // How many are in front of a member.
+  // The number of members before this member.
   [[nodiscard]] base::Result<std::uint64_t> rank_of(base::ByteView name, double score) const;
-  // What an operation with a range is about. Requires that there are members.
+  // Resolves the range of an operation. Requires a non-empty set.
   [[nodiscard]] base::Result<KeyRange> find(const codec::Operation& range) const;
-  // How many members lie between the bounds of a range that is not by index.
+  // Counts the members in a range by score or by name.
   [[nodiscard]] base::Result<std::uint64_t> count(const codec::Operation& range) const;
-  // Appends members of the stretch until they have more than `bytes_max`.
+  // Appends the members of the range until their size exceeds `bytes_max`.
   [[nodiscard]] base::Status read(const KeyRange& key_range, std::size_t bytes_max,
                                   std::vector<ScoredMember>& out) const;
 
@@ -63,15 +63,15 @@ class SortedSet {
   // Before each change.
   [[nodiscard]] base::Status invalidate_ranks();
   [[nodiscard]] KeyRange by_index(std::int64_t first, std::int64_t last) const;
-  // Where in the order the names that are not below this one begin, by bisection.
+  // Binary search for the first index key whose name is not less than `name`.
   [[nodiscard]] base::Result<std::string> lower_bound_of_name(base::ByteView name) const;
-  // All between the bounds.
+  // All members between the bounds.
   [[nodiscard]] base::Result<KeyRange> between(const codec::Operation& range) const;
   [[nodiscard]] base::Status skip_members(std::uint64_t members, KeyRange& key_range) const;
 
   Collection collection_;
   Ranks ranks_;
-  // Of large changes: ranks are made anew when they are done.
+  // Set for a large change: end_changes() rebuilds the ranks.
   bool rebuilds_ranks_ = false;
   bool are_ranks_invalid_ = false;
 };

@@ -21,8 +21,8 @@ using codec::Operation;
 using Found = Collection::Found;
 
 struct Input {
-  std::unique_ptr<Collection> members;  // null: there is no such key
-  std::size_t place = 0;                // in the command
+  std::unique_ptr<Collection> members;  // null if the key is absent
+  std::size_t place = 0;                // argument position in the command
   bool has_scores = false;
   double weight = 1;
 
@@ -65,7 +65,7 @@ class Combination {
     }
     const bool subtracts = has(codec::kCombineDifference);
     if (!subtracts) {
-      // The order in which scores are added is part of the result.
+      // The order of the additions affects the resulting scores.
       std::ranges::sort(inputs_, {},
                         [](const Input& input) { return std::pair(input.size(), input.place); });
     }
@@ -141,7 +141,7 @@ class Combination {
     return Outcome::done;
   }
 
-  // Members of the first one that all others have, or none of them.
+  // Selects the members of the first input that are in all other inputs, or in none.
   base::Result<Outcome> filter(bool in_others, std::vector<ScoredMember>& members) {
     const Input& first = inputs_.front();
     if (first.members == nullptr) {
@@ -187,7 +187,7 @@ class Combination {
   std::vector<Input> inputs_;
 };
 
-// False, with the answer written, when there is nothing to go on with.
+// Returns false and writes the failure unless the outcome is `done`.
 bool is_ok(Outcome outcome, codec::ResultWriter& out) {
   switch (outcome) {
     case Outcome::done:

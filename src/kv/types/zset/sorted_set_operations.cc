@@ -25,7 +25,7 @@ bool has_bounds(const codec::Operation& operation) {
   return has_flag(operation, codec::kSortedByScore | codec::kSortedByName);
 }
 
-// Scores and members in turn.
+// Whether the list alternates between valid scores and names.
 bool are_pairs(base::ByteView list) {
   codec::ListReader items(list);
   base::ByteView score;
@@ -48,8 +48,8 @@ std::uint64_t count_of(base::ByteView list) {
   return count;
 }
 
-// Where names do not rise with the scores, any may lie between the places of the two bounds.
-// ZREMRANGEBYLEX would remove members that nobody has named.
+// If names do not ascend with scores, any name may lie between the two bounds. Without this filter,
+// ZREMRANGEBYLEX would remove members outside the requested range.
 void drop_other_names(base::ByteView range, std::vector<ScoredMember>& members) {
   codec::ListReader bounds(range);
   base::ByteView lower;
@@ -60,7 +60,7 @@ void drop_other_names(base::ByteView range, std::vector<ScoredMember>& members) 
   });
 }
 
-// What a member's score becomes; nothing: it stays as it is.
+// The member's new score; none if the flags leave it unchanged.
 std::optional<double> judge(std::uint32_t flags, std::optional<double> old, double score) {
   if (!old.has_value()) {
     return (flags & codec::kScoreIfPresent) == 0 ? std::optional(score) : std::nullopt;
@@ -113,7 +113,7 @@ base::Status SortedSetOperations::perform(const Operation& operation, model::Log
   };
   index_ = index;
   const auto* const row = std::ranges::find(kRows, operation.code, &Row::code);
-  if (row == std::end(kRows)) {  // members without a score, or drawn ones
+  if (row == std::end(kRows)) {  // an insert without scores, or a random pop
     out.failure(Failure::bad_arguments);
     return {};
   }
@@ -125,7 +125,7 @@ base::Result<bool> SortedSetOperations::read(const SortedSet& set, const Operati
   OSTRAKA_ASSIGN(KeyRange key_range, set.find(operation));
   key_range.count = std::min(key_range.count, kElementsMax + 1);
   OSTRAKA_TRY(set.read(key_range, kResultBytesMax, members));
-  // Ended by their bytes: there are more.
+  // If the read stopped at the byte limit, members are missing.
   std::size_t bytes = 0;
   for (const ScoredMember& member : members) {
     bytes += sizeof(ScoredMember) + codec::kScoreBytes + member.name.size();
@@ -220,7 +220,7 @@ base::Status SortedSetOperations::put(const Operation& operation, Writer& out) {
     double score = codec::decode_score(bytes);
     if (increments && old.has_value()) {
       score = add_scores(score, *old);
-      // Only opposite infinities give this, so nothing is done yet: there is one member.
+      // Only opposite infinities give NaN. An increment has one member, so nothing has changed yet.
       if (is_nan(score) && !has_flag(operation, codec::kScoreIfAbsent)) {
         out.failure(Failure::overflow);
         return {};
@@ -274,7 +274,7 @@ base::Status SortedSetOperations::remove_members(const Operation& operation, Wri
 
 base::Status SortedSetOperations::remove(const Operation& operation, SortedSet& set,
                                          const std::vector<ScoredMember>& members) {
-  if (members.size() == set.size()) {  // the key alone: its rows are garbage
+  if (members.size() == set.size()) {  // delete only the key; its rows become garbage
     return replace(operation.keyspace, operation.key, {});
   }
   set.begin_changes(members.size());

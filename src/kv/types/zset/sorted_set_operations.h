@@ -1,7 +1,7 @@
-// What operations on sorted sets do and answer, beside those that all types with members share
-// (collection_operations.h).
+// Sorted set operations, except those common to all types with members
+// (types/collection/collection_operations.h).
 //
-// Errors are as in operations.h. Threads: the shard's reactor.
+// Errors are as in Operations. Threads: the shard's reactor.
 #pragma once
 
 #include "base/result.h"
@@ -21,7 +21,7 @@ class SortedSetOperations {
  public:
   explicit SortedSetOperations(LiveKeys& keys) : keys_(keys) {}
 
-  // Whether an operation is one of these: sorted_*, and changes by element_* of a sorted set.
+  // True for the sorted_* op codes, and for element_* writes to a sorted set.
   [[nodiscard]] static bool has(const codec::Operation& operation);
   [[nodiscard]] base::Status perform(const codec::Operation& operation, model::LogIndex index,
                                      codec::ResultWriter& out);
@@ -37,12 +37,12 @@ class SortedSetOperations {
   [[nodiscard]] base::Status remove_range(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status take(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status store_range(const Operation& operation, Writer& out);
-  // sorted_combine.cc
+  // Defined in sorted_set_combine.cc.
   [[nodiscard]] base::Status combine(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status store_combined(const Operation& operation, Writer& out);
 
-  // Members that the operation's range names. False, with the answer written, when they are too
-  // many.
+  // Reads the members in the operation's range. Returns false and writes the failure if there are
+  // too many.
   [[nodiscard]] base::Result<bool> read(const SortedSet& set, const Operation& operation,
                                         std::vector<ScoredMember>& members, Writer& out);
   [[nodiscard]] base::Status remove(const Operation& operation, SortedSet& set,
@@ -54,7 +54,7 @@ class SortedSetOperations {
   model::LogIndex index_;
 };
 
-// With names, with scores, as the flags say.
+// Writes names, scores or both, according to `flags`.
 void write_scored(std::uint32_t flags, const std::vector<ScoredMember>& members,
                   codec::ResultWriter& out);
 

@@ -1,4 +1,4 @@
-// Sorted sets as operations give them: against a model, small and large, with ranks, ranges and
+// Tests sorted set operations against a model: packed and row-encoded, with ranks, ranges and
 // combinations.
 #include "base/prng.h"
 #include "codec/command/result_value.h"
