@@ -15,7 +15,8 @@
 namespace ostraka::backup {
 namespace {
 
-// Moments that are fixed for one point: keyspaces may come and go meanwhile.
+// Attempts to choose a snapshot timestamp for one restore point. An attempt fails if a keyspace is
+// created or dropped meanwhile, or if the old versions are no longer retained.
 constexpr int kTimestampAttemptsMax = 5;
 constexpr std::int64_t kRenewalsInLease = 10;
 constexpr codec::Timestamp kFullRetention = 1;
@@ -24,7 +25,7 @@ bool is_timestamp_lost(const base::Error& error) {
   return error.code == base::ErrorCode::past_is_gone || error.code == base::ErrorCode::not_found;
 }
 
-// The others lie behind them.
+// The parts that support snapshots. Leaderless parts are sorted after them.
 std::span<const Part> with_timestamps(std::span<const Part> parts) {
   return {parts.begin(), std::ranges::find_if(parts, is_leaderless, &Part::keyspace)};
 }
@@ -102,7 +103,8 @@ class BackupRun {
     if (point_.cluster != cluster_ || point_.base_timestamp != wanted.base_timestamp) {
       return lost("with a different base or cluster");
     }
-    // History may reach further, but nobody expects a backup of last week from today's command.
+    // Retention may allow resuming later, but a command run today must not produce last week's
+    // backup.
     if (watcher_.now_ms() - point_.unfinished->saved_ms > options_.lease_ms) {
       return lost("too long ago");
     }
@@ -112,7 +114,7 @@ class BackupRun {
     return fill();
   }
 
-  // The home shard, and the keyspaces that clients use; 0: now.
+  // The meta shard and the keyspaces that serve clients at `timestamp` (0: now).
   base::Result<std::vector<Part>> parts_at(codec::Timestamp timestamp,
                                            std::uint64_t meta_shard_history_ms) {
     std::vector<Part> parts(1);
@@ -140,7 +142,7 @@ class BackupRun {
     std::vector<RetentionHold> holds;
     holds.reserve(listed.size());
     for (const Part& part : with_timestamps(listed)) {
-      // Without a policy there may be a past as well, of other readers; nobody has asked for it.
+      // Without a history policy, old versions exist only for other readers and are not backed up.
       holds.push_back({part.keyspace.id, part.keyspace.history_ms == 0 ? 0 : from});
     }
     OSTRAKA_ASSIGN(const auto fixed, source_.choose_timestamps(holds));
@@ -165,7 +167,7 @@ class BackupRun {
     return fill();
   }
 
-  // Of the parts that are left.
+  // Renews the retention lease of the parts that are not finished yet.
   base::Status renew() {
     const auto left = with_timestamps(std::span(point_.parts).subspan(point_.unfinished->part));
     renewed_ms_ = watcher_.now_ms();
@@ -199,7 +201,7 @@ class BackupRun {
     return numbers;
   }
 
-  // What was written behind the place. Gives the highest number that stays.
+  // Removes files written after the last checkpoint. Returns the highest remaining file number.
   base::Result<std::uint32_t> remove_unlisted() {
     const std::set<std::uint32_t> numbers = listed_files();
     std::set<std::string> listed;
@@ -240,7 +242,7 @@ class BackupRun {
       kinds.emplace_back(writing, static_cast<codec::RowKind>(kind));
     }
     do {
-      // By time, too: it goes on only within a lease of the last time.
+      // Also checkpoint by time, because a backup can resume only within a lease of its checkpoint.
       if (unsaved_bytes_ >= options_.file_bytes ||
           watcher_.now_ms() - place.saved_ms > options_.lease_ms / 2) {
         for (KindWriter& kind : kinds) {
@@ -265,7 +267,7 @@ class BackupRun {
     return {};
   }
 
-  // Gives the rows of the answer.
+  // Records the absent members in `part` and returns the rows of the response.
   static std::optional<codec::MvccRows> note_absent(base::ByteView answer, Part& part) {
     const std::optional<codec::MergedKeyRows> gathered = codec::read_merged_key_rows(answer);
     if (!gathered.has_value()) {
@@ -296,7 +298,7 @@ class BackupRun {
     return {};
   }
 
-  // The names of the files are durable before anything names them.
+  // Syncs the directory first, so that a manifest never lists a file that is not durable.
   base::Status save() {
     unsaved_bytes_ = 0;
     OSTRAKA_TRY(files_.sync_directory(point_path(point_.number)));
@@ -313,7 +315,7 @@ class BackupRun {
   const CreateOptions& options_;
   Folder folder_;
   std::string cluster_;
-  std::vector<Manifest> chain_;  // that the point stands on
+  std::vector<Manifest> chain_;  // the restore points that the new point builds on
   Manifest point_;
   std::int64_t renewed_ms_ = 0;
   std::uint64_t unsaved_bytes_ = 0;

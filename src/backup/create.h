@@ -1,6 +1,22 @@
-// Adds a point to a folder, or goes on with the one that was begun.
+// Online backup: adds a restore point to a backup directory, or resumes an interrupted one.
 //
-// Threads: one; blocking. The caller has the lock of the folder.
+// The backup chooses one snapshot timestamp for all shards, takes a retention lease on the MVCC
+// versions at that timestamp, and reads the rows page by page. An incremental backup compares them
+// with the previous restore point and stores the differences. Leaderless keyspaces have no
+// snapshots; they are read last, from all members. See docs/design/0019.
+//
+// Invariant: a restore point that has a manifest is complete and never changes. The manifest is
+// written last, after every file that it lists is durable.
+//
+// Failures:
+// - The tool stops or the source fails: the `unfinished` file is the last checkpoint. A run within
+//   the lease time resumes there at the same timestamp; a later run starts the point again.
+// - The snapshot is no longer retained, or a keyspace is created or dropped at the start: the point
+//   starts again with a new timestamp, a bounded number of times.
+// - A shard splits, moves or changes its leader: no effect, because a page is addressed by key.
+// - The lease is not released: it expires.
+//
+// Threads: one; blocking. The caller holds the lock of the directory.
 #pragma once
 
 #include "backup/manifest.h"
@@ -13,14 +29,14 @@
 
 namespace ostraka::backup {
 
-// What a keyspace keeps from a moment on stays for the lease; 0: from now on.
+// Retains a keyspace's versions from timestamp `from` (0: now) for the duration of the lease.
 struct RetentionHold {
   model::KeyspaceId keyspace;
   codec::Timestamp from = 0;
 };
 
-// The cluster, as OSTRAKA.BACKUP shows it. It bridges outages as far as it wants to; past_is_gone
-// and not_found say that this moment cannot be had any more.
+// The cluster, as seen through OSTRAKA.BACKUP. An implementation may retry during outages. The
+// errors past_is_gone and not_found mean that the snapshot is no longer available.
 class Source {
  public:
   Source() = default;
@@ -29,27 +45,27 @@ class Source {
   virtual ~Source() = default;
 
   [[nodiscard]] virtual base::Result<std::string> identity() = 0;
-  // For how long databases 0 to 15 keep former values.
+  // The MVCC retention period of the meta shard (databases 0 to 15).
   [[nodiscard]] virtual base::Result<std::uint64_t> meta_shard_history_ms() = 0;
-  // As of a moment; 0: now.
+  // The keyspaces as of a timestamp; 0 means now.
   [[nodiscard]] virtual base::Result<std::vector<model::KeyspaceRecord>> keyspaces(
       codec::Timestamp timestamp) = 0;
-  // One for each keyspace. They are held for some seconds only.
+  // Returns an entry for each keyspace. The versions are retained for a few seconds only.
   [[nodiscard]] virtual base::Result<std::vector<codec::SnapshotTimestamp>> choose_timestamps(
       std::span<const RetentionHold> holds) = 0;
-  // The lease of the point with this moment begins, or does so anew.
+  // Starts or renews the retention lease of the restore point with this timestamp.
   [[nodiscard]] virtual base::Result<std::vector<codec::SnapshotTimestamp>> renew(
       codec::Timestamp timestamp, std::span<const RetentionHold> holds) = 0;
-  // It ends; should that fail, by itself.
+  // Ends the lease. If that fails, the lease expires.
   virtual void release_holds(codec::Timestamp timestamp, std::span<const RetentionHold> holds) = 0;
-  // The next ones of the part, as codec::read_mvcc_rows() takes them.
+  // The next page of the part's rows, in the format of codec::read_mvcc_rows().
   [[nodiscard]] virtual base::Result<std::string> rows(const Part& part, codec::Timestamp timestamp,
                                                        const Place& place) = 0;
-  // The same of a leaderless one, as codec::read_merged_key_rows() takes them.
+  // The next page of a leaderless part, in the format of codec::read_merged_key_rows().
   [[nodiscard]] virtual base::Result<std::string> gather(const Part& part, const Place& place) = 0;
 };
 
-// Whoever waits for the backup.
+// Receives progress reports and controls the pace of a backup.
 class ProgressListener {
  public:
   ProgressListener() = default;
@@ -58,23 +74,23 @@ class ProgressListener {
   virtual ~ProgressListener() = default;
 
   [[nodiscard]] virtual std::int64_t now_ms() = 0;
-  // What was decided, for people.
+  // A status line for the user.
   virtual void report(const std::string& line) = 0;
-  // Behind each answer, with its bytes. May take its time: that is the pace.
+  // Called after each page, with its size. May sleep to limit the rate.
   virtual void on_rows(const Manifest& point, std::size_t bytes) = 0;
-  // In front of another attempt.
+  // Called before a retry.
   virtual void pause() = 0;
 };
 
 struct CreateOptions {
-  bool is_full = false;  // stands on no other point
-  // Before compression. As much is read from the cluster between two places where it can go on.
+  bool is_full = false;  // a full backup instead of an incremental backup
+  // Uncompressed size of a file, and the amount read from the cluster between two checkpoints.
   std::uint64_t file_bytes = std::uint64_t{64} << 20;
-  std::int64_t lease_ms = 600'000;  // that of the source
+  std::int64_t lease_ms = 600'000;  // must equal the lease that the source requests
 };
 
-// Errors: identity_mismatch (the folder is another cluster's), corruption (of what the point would
-// stand on), those of the source and of the files.
+// Errors: identity_mismatch (the directory belongs to another cluster), corruption (of the chain
+// that the new point builds on), and errors of the source and the file system.
 [[nodiscard]] base::Result<Manifest> create(port::FileSystem& files, Source& source,
                                             ProgressListener& watcher,
                                             const CreateOptions& options);

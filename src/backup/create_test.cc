@@ -1,4 +1,4 @@
-// Points are made of a cluster that is a few maps, on a simulated disk, and read back.
+// Backs up a fake in-memory cluster to a simulated disk and reads the restore points back.
 #include "backup/create.h"
 
 #include "backup/directory.h"
@@ -142,7 +142,7 @@ class Points : public ::testing::Test {
     return fmt::format("{}{:03}", kind == 0 ? 'd' : static_cast<char>('a' + kind),
                        prng_.next() % 600);
   }
-  // Former rows are others each time.
+  // Changes `count` rows of each inherited kind, and replaces all old versions.
   void change(int count, std::size_t value_bytes = 20) {
     for (auto& [keyspace, kinds] : cluster_.now.rows) {
       for (std::size_t kind = 0; kind < kRowKinds; ++kind) {
@@ -284,7 +284,7 @@ TEST_F(Points, ABreakAtAnyAnswerCostsOnlyTheLastFile) {
     const int with_break = std::exchange(cluster_.answers, 0);
     cluster_.breaks_at = 0;
     ASSERT_TRUE(make().has_value());
-    EXPECT_LE(with_break, cluster_.answers + 7) << at;  // no more answers fill a file
+    EXPECT_LE(with_break, cluster_.answers + 7) << at;  // at most one file is read again
   }
 }
 
@@ -292,7 +292,7 @@ TEST_F(Points, ASlowOneGoesOnBehindABreakThoughItHasFilledNoFile) {
   change(200);
   options_.file_bytes = 1U << 20U;
   cluster_.pace_ms = options_.lease_ms / 5;
-  cluster_.breaks_at = 13;  // two leases on, in the second part
+  cluster_.breaks_at = 13;  // after two lease periods, in the second part
   ASSERT_FALSE(make().has_value());
   const codec::Timestamp timestamp = cluster_.timestamp;
   EXPECT_EQ(make().value().timestamp, timestamp);

@@ -16,7 +16,7 @@ namespace {
 constexpr std::uint64_t kManifestBytesMax = std::uint64_t{1} << 30;
 constexpr std::size_t kVerifiedAtOnce = std::size_t{1} << 20;
 
-// 0: it is no point.
+// The number of the restore point with this directory name, or 0.
 std::uint32_t point_named(std::string_view name) {
   std::uint32_t number = 0;
   if (name.starts_with(kPointPrefix)) {
@@ -48,7 +48,8 @@ base::Result<Manifest> read_manifest(port::FileSystem& files, std::uint32_t poin
   return manifest;
 }
 
-// Rows are written only while `unfinished` is there, which goes when the manifest is.
+// Row files are written only while `unfinished` exists, and it is removed after the manifest is
+// written. So row files without either file mean a finished point that lost its manifest.
 base::Result<bool> was_finished(port::FileSystem& files, std::uint32_t point) {
   OSTRAKA_ASSIGN(const auto names, files.list(point_path(point)));
   const auto has = [&](const std::string& path) {
@@ -59,7 +60,7 @@ base::Result<bool> was_finished(port::FileSystem& files, std::uint32_t point) {
          (!has(unfinished_path(point)) && std::ranges::any_of(names, is_of_rows));
 }
 
-// Empty: nothing is wrong.
+// Returns a description of the mismatch, or an empty string.
 base::Result<std::string> compare_file(port::FileSystem& files, const std::string& path,
                                        const RowsFile& expected,
                                        const std::function<void(std::uint64_t)>& on_read) {

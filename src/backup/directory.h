@@ -1,6 +1,6 @@
-// The points in a folder of backups, and whether they are whole.
+// Lists and verifies the restore points in a backup directory.
 //
-// Finished points never change, so reading needs no lock. Threads: one.
+// Finished restore points never change, so reading needs no lock. Threads: one.
 #pragma once
 
 #include "backup/manifest.h"
@@ -15,30 +15,31 @@
 
 namespace ostraka::backup {
 
-// Points that stand on each other, with the one that has everything. Bounds the memory of whoever
-// reads them, and what one damaged file costs.
+// The maximum length of a chain, including its full backup. Bounds the memory of a reader and the
+// number of restore points that one damaged file can affect.
 inline constexpr std::size_t kChainMax = 100;
 
 struct Folder {
   std::map<std::uint32_t, Manifest> points = {};
-  // Finished, but without a manifest that can be read: what is wrong.
+  // Finished points without a readable manifest, each with a description of the problem.
   std::map<std::uint32_t, std::string> damaged = {};
-  // Behind all of these: one that was begun. Its manifest is missing when none can be read.
+  // The unfinished point after all finished points. `unfinished` is empty if its checkpoint cannot
+  // be read.
   std::optional<std::uint32_t> begun = {};
   std::optional<Manifest> unfinished = {};
 
-  // The highest number of a finished point, whole or not; 0: there is none.
+  // The highest number of a finished point, damaged or not; 0 if there is none.
   [[nodiscard]] std::uint32_t latest() const;
-  // The point and those that it stands on, the latest first. Errors: not_found; corruption, with
-  // what is missing.
+  // The point and the points that it builds on, newest first. Errors: not_found; corruption, which
+  // names the missing point.
   [[nodiscard]] base::Result<std::vector<Manifest>> chain(std::uint32_t point) const;
 };
 
-// Reads the manifests. Errors: those of listing.
+// Reads the manifests. Fails only if a directory cannot be listed.
 [[nodiscard]] base::Result<Folder> read_folder(port::FileSystem& files);
 
-// Reads all of the point's own files; a line for each that is not as it was written. `on_read`
-// gets the bytes, piece by piece.
+// Reads all files of the point (not of its chain) and returns a line for each damaged file.
+// `on_read` reports the progress in bytes.
 [[nodiscard]] std::vector<std::string> verify_files(
     port::FileSystem& files, const Manifest& point,
     const std::function<void(std::uint64_t)>& on_read);

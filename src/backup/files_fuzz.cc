@@ -1,5 +1,5 @@
-// Arbitrary bytes as a manifest, as a block, as its rows and as gathered ones. Checksums are made
-// right first, or nothing behind them would be reached.
+// Fuzzes the decoders of manifests, blocks, rows and leaderless rows. Checksums are corrected
+// first; otherwise no input would get past them.
 #include "backup/format/block.h"
 #include "backup/manifest.h"
 #include "backup/restore_plan.h"

@@ -97,7 +97,7 @@ bool is_consistent(const Manifest& manifest) {
          (!manifest.unfinished.has_value() || manifest.unfinished->part < manifest.parts.size());
 }
 
-// Behind the version of the record.
+// The keyspace id follows the version of the record.
 std::uint64_t id_in_record(base::ByteView encoded) {
   base::Reader in(encoded);
   in.u8();

@@ -1,4 +1,5 @@
-// What one point of a backup consists of. Format: docs/formats/backup.md.
+// The manifest of a restore point: its timestamp, base, parts and files. Format:
+// docs/formats/backup.md.
 //
 // Threads: values and pure functions.
 #pragma once
@@ -17,23 +18,24 @@
 
 namespace ostraka::backup {
 
-// Stands for the whole home shard: databases 0 to 15, the directory, functions and scripts.
+// The part for the entire meta shard: databases 0 to 15, the directory, functions and scripts.
 inline constexpr model::KeyspaceId kMetaShardPart{1};
 inline constexpr std::uint32_t kMetaShardDatabases = 16;
 inline constexpr std::size_t kRowKinds =
     static_cast<std::size_t>(codec::RowKind::old_keyspaces) + 1;
 
-// Rows of these kinds are stored where they differ from the point before; the others each time.
+// Rows of these kinds are stored as a delta to the previous point; other kinds are stored in full.
 [[nodiscard]] constexpr bool is_inherited(codec::RowKind kind) {
   return kind == codec::RowKind::record || kind == codec::RowKind::element;
 }
 
-// It has no moments: its rows are gathered from all members as they are, behind those of shards.
+// A leaderless keyspace has no snapshots. Its current rows are read from all members, after the
+// sharded parts.
 [[nodiscard]] inline bool is_leaderless(const model::KeyspaceRecord& keyspace) {
   return keyspace.replication.kind == model::ReplicationKind::leaderless;
 }
 
-// Whether clients use this keyspace, and not its database in the home shard.
+// Whether clients are served from this keyspace rather than from its database in the meta shard.
 [[nodiscard]] inline bool is_serving_keys(const model::KeyspaceRecord& keyspace) {
   return keyspace.phase != model::MigrationPhase::filling &&
          keyspace.phase != model::MigrationPhase::taking_over;
@@ -49,23 +51,23 @@ struct RowsFile {
   friend bool operator==(const RowsFile&, const RowsFile&) = default;
 };
 
-// A keyspace, or the home shard.
+// The backup of one keyspace, or of the meta shard.
 struct Part {
-  model::KeyspaceRecord keyspace = {};  // of the home shard: `id` and `history_ms`
-  codec::Timestamp since = 0;           // from here to the moment of the point it can be restored
-  std::uint64_t rows = 0;               // that the cluster gave
-  std::vector<RowsFile> files = {};     // those of one kind in the order of their keys
-  // Of a leaderless one: members without which some of it was read; sorted.
+  model::KeyspaceRecord keyspace = {};  // for the meta shard, only `id` and `history_ms`
+  codec::Timestamp since = 0;           // restorable from here to the point's timestamp
+  std::uint64_t rows = 0;               // rows received from the cluster
+  std::vector<RowsFile> files = {};     // the files of each kind are in key order
+  // Leaderless keyspaces only: the members that were absent for some of the reads, sorted.
   std::vector<std::string> absent = {};
   friend bool operator==(const Part&, const Part&) = default;
 };
 
-// Where a point that is not finished goes on.
+// The checkpoint at which an unfinished restore point resumes.
 struct Place {
   std::size_t part = 0;
   std::string position = {};
   std::string cursor = {};
-  std::array<std::string, kRowKinds> last_keys = {};  // of that part; empty: none came yet
+  std::array<std::string, kRowKinds> last_keys = {};  // in that part, by kind; empty: no row yet
   std::int64_t saved_ms = 0;                          // by the clock of the tool
   friend bool operator==(const Place&, const Place&) = default;
 };
@@ -74,30 +76,30 @@ struct Manifest {
   std::string cluster = {};
   std::uint32_t number = 0;
   codec::Timestamp timestamp = 0;
-  // Of the point that this one has the differences from; 0: it has everything.
+  // The number of the point that this incremental backup builds on; 0 for a full backup.
   std::uint32_t base = 0;
   codec::Timestamp base_timestamp = 0;
-  std::vector<Part> parts = {};  // the home shard first
+  std::vector<Part> parts = {};  // the meta shard first
   std::optional<Place> unfinished = {};
   friend bool operator==(const Manifest&, const Manifest&) = default;
 
-  // Null: there is none.
+  // Returns null if the point has no such part.
   [[nodiscard]] const Part* find(model::KeyspaceId keyspace) const;
-  // Of its own files of rows.
+  // Total size of this point's row files.
   [[nodiscard]] std::uint64_t bytes() const;
 };
 
-// "2026-03-01T14:30:05.250Z": the millisecond in which it lies.
+// For example "2026-03-01T14:30:05.250Z"; truncated to milliseconds.
 [[nodiscard]] std::string format_timestamp(codec::Timestamp timestamp);
 // "databases 0 to 15", or "keyspace 'orders' (database 17)".
 [[nodiscard]] std::string name_of(const model::KeyspaceRecord& keyspace);
-// "keyspace 'carts' (database 23) was read without n3: …". Requires somebody who was absent.
+// "keyspace 'carts' (database 23) was read without n3: …". Requires an absent member.
 [[nodiscard]] std::string partial_read_warning(const Part& part);
 
 [[nodiscard]] std::string encode(const Manifest& manifest);
 // Errors: corruption, format_unknown.
 [[nodiscard]] base::Result<Manifest> decode_manifest(base::ByteView encoded);
-// A record of the directory, of a keyspace or of a shard, without its key. Errors: malformed,
+// Decodes the value of a keyspace record or shard record of the directory. Errors: malformed,
 // format_unknown.
 [[nodiscard]] base::Result<model::KeyspaceRecord> decode_keyspace(base::ByteView encoded);
 [[nodiscard]] base::Result<model::ShardRecord> decode_shard(base::ByteView encoded);

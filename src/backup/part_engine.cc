@@ -13,7 +13,7 @@ namespace {
 // Several blocks of each run of the longest chain.
 constexpr std::size_t kPartCacheBytes = std::size_t{128} << 20;
 
-// Who reads a shard asks for one, and leaves it empty.
+// The code that reads a shard creates a write batch, but never writes to it.
 class NoBatch final : public port::WriteBatch {
  public:
   void put(port::Family, base::ByteView, base::ByteView) override { never(); }

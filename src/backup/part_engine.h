@@ -1,7 +1,7 @@
-// The rows that a point has of one part, as the engine that they came from: what kv::Dump::of_rows
-// reads. Straight from the files, in bounded memory.
+// Presents one part of a restore point as a read-only storage engine, for kv::Dump::of_rows. Reads
+// directly from the backup files, in bounded memory.
 //
-// Threads: one. Errors of reading: corruption, with the name of the file.
+// Threads: one. Read errors: corruption, with the name of the file.
 #pragma once
 
 #include "backup/manifest.h"
@@ -13,8 +13,8 @@
 
 namespace ostraka::backup {
 
-// Of the first point of the chain (folder.h). `files` outlives it. Nothing may be written through
-// it.
+// Opens the part at the first point of the chain (directory.h). `files` must outlive the engine,
+// which must not be written to.
 [[nodiscard]] std::unique_ptr<port::Engine> open_part(port::FileSystem& files,
                                                       std::span<const Manifest> chain,
                                                       model::KeyspaceId keyspace);

@@ -13,11 +13,11 @@
 namespace ostraka::backup {
 namespace {
 
-// More come by themselves where the data needs them.
+// Automatic splits add more shards where the data needs them.
 constexpr std::size_t kSplitPointsMax = 255;
 constexpr std::size_t kSplitPointBytesMax = 128;
 
-// Cuts travel as JSON, and any place near the old one is as good.
+// Split points are sent as JSON, and any key near the original split point works as well.
 std::string plain_split_point(base::ByteView lower) {
   lower = lower.substr(0, kSplitPointBytesMax);
   const auto odd = std::ranges::find_if(lower, [](char c) { return c < ' ' || c > '~'; });
@@ -75,7 +75,7 @@ base::Result<ByDatabase> choose_databases(ByDatabase all, const RestoreRequest& 
   return chosen;
 }
 
-// Empty: it can be had.
+// Returns why the database cannot be restored, or an empty string.
 std::string missing_error(const RestoredDatabase& restored, const Manifest& point,
                           const RestoreRequest& restore_request) {
   const Part* const part = point.find(restored.keyspace ? restored.keyspace->id : kMetaShardPart);
@@ -84,7 +84,7 @@ std::string missing_error(const RestoredDatabase& restored, const Manifest& poin
         "\n  {}: dropped before the next restore point, so only earlier points contain it",
         name_of(*restored.keyspace));
   }
-  // Not even the time of the point: it has later writes as well.
+  // Rejected even for the point's own timestamp, because the part also contains later writes.
   if (!model::descriptor_of(part->keyspace.replication).has_timestamps &&
       restore_request.at_ms.has_value()) {
     return fmt::format(
@@ -113,7 +113,7 @@ base::Result<std::uint32_t> choose_point(const Folder& folder,
   if (restore_request.point != 0 || !restore_request.at_ms.has_value()) {
     return restore_request.point != 0 ? restore_request.point : folder.latest();
   }
-  // No window reaches back beyond the point before.
+  // A point's restore window never starts before the previous point, so the first match is right.
   for (const auto& [number, point] : folder.points) {
     if (point.timestamp / codec::kTimestampsPerMs >= *restore_request.at_ms) {
       return number;

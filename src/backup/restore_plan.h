@@ -1,6 +1,7 @@
-// What a restore takes from where: pure decisions.
+// Plans a restore: chooses the restore point and the source of each database. With a time in the
+// request, this is a point-in-time restore.
 //
-// Threads: pure functions. Errors: invalid_argument and not_found, with what can be had instead.
+// Threads: pure functions. Errors: invalid_argument and not_found; the text says what is available.
 #pragma once
 
 #include "backup/directory.h"
@@ -14,30 +15,31 @@
 namespace ostraka::backup {
 
 struct RestoreRequest {
-  std::uint32_t point = 0;                    // 0: the latest, or the one that has `at_ms`
-  std::optional<std::int64_t> at_ms = {};     // none: the moment of the point
-  std::vector<std::string> keyspaces = {};    // these
-  std::vector<std::uint32_t> databases = {};  // and these; with neither: all
+  std::uint32_t point = 0;                  // 0: the latest point, or the point that covers `at_ms`
+  std::optional<std::int64_t> at_ms = {};   // none: the timestamp of the point
+  std::vector<std::string> keyspaces = {};  // selected by name
+  std::vector<std::uint32_t> databases = {};  // selected by number; both empty: all
 
   [[nodiscard]] bool is_for_all() const { return keyspaces.empty() && databases.empty(); }
 };
 
 struct RestoredDatabase {
   std::uint32_t database = 0;
-  std::optional<model::KeyspaceRecord> keyspace = {};  // none: it lies in the home shard
-  // Of a range: where it was cut, as far as that can be said in plain letters.
+  std::optional<model::KeyspaceRecord> keyspace = {};  // none: the database is in the meta shard
+  // For a range-sharded keyspace: its split points, approximated by printable text.
   std::vector<std::string> split_points = {};
-  std::size_t shards = 0;  // that it had
+  std::size_t shards = 0;  // at the time of the backup
 };
 
 [[nodiscard]] base::Result<std::uint32_t> choose_point(const Folder& folder,
                                                        const RestoreRequest& restore_request);
 [[nodiscard]] codec::Timestamp timestamp_of(const Manifest& point,
                                             const RestoreRequest& restore_request);
-// As of when the home shard is read: at that moment, if it reaches back so far.
+// The timestamp at which the meta shard is read: the requested time, if its history covers that.
 [[nodiscard]] codec::Timestamp meta_shard_timestamp_of(const Manifest& point,
                                                        const RestoreRequest& restore_request);
-// `directory`: keyspaces and shards as of meta_shard_timestamp_of(). In the order of the databases.
+// `directory` has the keyspaces and shards as of meta_shard_timestamp_of(). The result is ordered
+// by database number.
 [[nodiscard]] base::Result<std::vector<RestoredDatabase>> plan_restore(
     const Manifest& point, const model::Directory& directory,
     const RestoreRequest& restore_request);

@@ -1,3 +1,4 @@
+// Choice of the restore point and of the databases to restore.
 #include "backup/restore_plan.h"
 
 #include <gmock/gmock.h>
@@ -51,7 +52,7 @@ TEST_F(Plans, ATimeBelongsToTheFirstPointThatIsNotEarlier) {
   EXPECT_THAT(choose_point(folder, {.at_ms = kNoonMs + 60'001}).error().context,
               HasSubstr("the latest restore point, which was taken at 2026-03-01T12:01:00.000Z"));
   folder.damaged[3] = "damaged";
-  EXPECT_EQ(choose_point(folder, {}), 3U);  // never an older one in silence
+  EXPECT_EQ(choose_point(folder, {}), 3U);  // no silent fallback to an older point
 }
 
 TEST_F(Plans, ATimeBehindThePointThatWasChosenIsRefused) {

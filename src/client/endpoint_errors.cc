@@ -15,7 +15,7 @@ PortKind kind_of(const EndpointFlag& flag) {
   return std::string_view(flag.kind) == "Redis" ? PortKind::redis : PortKind::http;
 }
 
-// Empty if the port speaks what was expected, or does not answer at all.
+// Returns an empty string if the port speaks the expected protocol or does not answer at all.
 std::string port_mismatch(const std::string& address, const EndpointFlag& flag, bool was_silent) {
   const PortProtocol found = probe_port(address);
   const bool wants_redis = kind_of(flag) == PortKind::redis;
@@ -67,7 +67,7 @@ std::string error_message_about(const std::string& address, const base::Error& e
         "another node",
         address, error.context);
   }
-  // A plain port takes a TLS handshake for the beginning of a request, and waits for the rest.
+  // A plaintext port treats a TLS handshake as the start of a request and waits for the rest.
   const bool is_silent = error.code == base::ErrorCode::deadline_exceeded;
   if (error.code == base::ErrorCode::malformed ||
       error.code == base::ErrorCode::connection_closed || (is_silent && flag.uses_tls)) {

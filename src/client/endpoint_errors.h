@@ -1,4 +1,4 @@
-// What the tools say about the address that they are given and about a server that does not answer.
+// Error messages of the tools for an invalid endpoint or a server that does not answer.
 #pragma once
 
 #include "base/result.h"
@@ -8,22 +8,22 @@
 
 namespace ostraka::client {
 
-// Connecting to a server takes no longer, nor does its first answer to a question that it need not
-// think about: a silent one is given up within five seconds.
+// Timeout for connecting, and for the first response to a trivial request. Together they detect an
+// unresponsive server within five seconds.
 inline constexpr base::Duration kResponseTimeout = base::Duration::milliseconds(2'200);
 
-// The flag --endpoint of one tool.
+// The --endpoint flag of one tool.
 struct EndpointFlag {
   const char* example;
-  const char* kind;  // which of a node's addresses: "HTTP" or "Redis"
+  const char* kind;  // the kind of port: "HTTP" or "Redis"
   bool uses_tls = false;
   const char* name = "--endpoint";
 };
 
-// False, with a line: not a list of addresses or URLs with one of this kind.
+// Prints an error and returns false unless `address` is a list with an endpoint of the flag's kind.
 [[nodiscard]] bool is_endpoint(const std::string& address, const EndpointFlag& flag);
-// One line about a call that got no answer, and the same printed. If the port may speak
-// another protocol, it is probed and the line says which.
+// Returns, or prints, a one-line error for a call that got no response. If the port may speak
+// another protocol, it is probed and the line names that protocol.
 [[nodiscard]] std::string error_message_about(const std::string& address, const base::Error& error,
                                               const EndpointFlag& flag);
 void print_error_about(const std::string& address, const base::Error& error,

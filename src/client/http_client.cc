@@ -51,7 +51,7 @@ base::Result<HttpAnswer> http_call(const std::string& endpoint, const HttpCall& 
     if (more.error().code == base::ErrorCode::deadline_exceeded) {
       return std::unexpected(std::move(more).error());
     }
-    // A Redis address ends the connection at the first header.
+    // A Redis port closes the connection at the first header.
     return base::fail(base::ErrorCode::malformed, "not an HTTP response");
   }
   return HttpAnswer{.status = status, .body = answer.substr(end + 4)};

@@ -19,7 +19,7 @@ struct HttpCall {
   std::string path;
   std::string body = {};
   std::string password = {};              // sent as a bearer token when not empty
-  const tls::Credentials* tls = nullptr;  // null: plain
+  const tls::Credentials* tls = nullptr;  // null: plaintext
 };
 
 // Errors: connection_refused, connection_closed, deadline_exceeded, malformed.

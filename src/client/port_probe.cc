@@ -12,7 +12,7 @@ namespace {
 
 const base::Duration kProbeLimit = base::Duration::milliseconds(500);
 
-// The first bytes of the answer; empty if there is none. Nothing: no connection.
+// The first bytes of the response; empty if there is none, nullopt if the connection failed.
 std::optional<std::string> first_answer(const std::string& address, std::string_view request) {
   auto socket = Socket::connect(address, kProbeLimit);
   if (!socket.has_value()) {

@@ -1,7 +1,7 @@
-// A small blocking Redis client: requests out, replies in order.
+// A small blocking Redis client with pipelining.
 //
 // Threads: one. Errors: connection_refused (nothing was sent), connection_closed and
-// deadline_exceeded (a request sent before may or may not be done), malformed.
+// deadline_exceeded (the outcome of requests already sent is unknown), malformed.
 #pragma once
 
 #include "base/result.h"
@@ -25,7 +25,7 @@ struct Reply {
   std::vector<Reply> items;
 
   [[nodiscard]] bool is_error() const { return kind == Kind::error; }
-  // What a server sends, unasked, before it closes a connection that it has no room for.
+  // Whether this is the error that a server at its connection limit sends before it disconnects.
   [[nodiscard]] bool is_connection_limit() const {
     return is_error() && text.starts_with("ERR max number of clients");
   }
@@ -41,13 +41,13 @@ class RedisClient {
                                                          const std::string& password,
                                                          base::Duration limit,
                                                          const tls::Credentials* tls = nullptr);
-  // An empty `user` is the default one. Errors: unauthenticated; busy at the connection limit.
+  // An empty `user` is the default user. Errors: unauthenticated; busy at the connection limit.
   [[nodiscard]] base::Status log_in(std::string_view user, std::string_view password);
-  // Of every later step.
+  // Sets the timeout of every later operation.
   void set_limit(base::Duration limit) const { socket_.set_limit(limit); }
   [[nodiscard]] base::Result<Reply> call(std::initializer_list<std::string_view> words);
   [[nodiscard]] base::Result<Reply> call(std::span<const std::string_view> words);
-  // Pipelining: several requests, then as many receive().
+  // For pipelining: send several requests, then call receive() once for each.
   [[nodiscard]] base::Status send(std::string_view requests);
   [[nodiscard]] base::Result<Reply> receive();
 
@@ -57,7 +57,7 @@ class RedisClient {
 
   Socket socket_;
   std::string in_;
-  std::size_t at_ = 0;  // consumed of in_
+  std::size_t at_ = 0;  // bytes of in_ already consumed
 };
 
 }  // namespace ostraka::client

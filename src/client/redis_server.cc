@@ -22,7 +22,7 @@ base::Result<RedisClient> RedisServer::connect(base::Duration limit) const {
 
 namespace {
 
-// As in every URL: what could end the password stands as its number.
+// Characters that could end the password are percent-encoded, as in any URL.
 std::string decode_percent(std::string_view text) {
   std::string out;
   for (std::size_t i = 0; i < text.size(); ++i) {

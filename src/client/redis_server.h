@@ -1,4 +1,4 @@
-// Where a Redis server is, ours or another, and how to get in.
+// The address and credentials of an Ostraka node or another Redis server.
 //
 // Threads: one.
 #pragma once
@@ -19,40 +19,40 @@ namespace ostraka::client {
 
 struct RedisServer {
   std::string address;
-  std::string user;  // empty: the default one
+  std::string user;  // empty: the default user
   std::string password;
-  std::shared_ptr<const tls::Credentials> tls;  // null: without
+  std::shared_ptr<const tls::Credentials> tls;  // null: plaintext
 
   // Errors: as RedisClient::connect().
   [[nodiscard]] base::Result<RedisClient> connect(base::Duration limit) const;
 };
 
-// redis://[[USER]:PASSWORD@]HOST:PORT, or rediss:// for TLS, which the caller adds. Errors:
-// invalid_argument.
+// Parses redis://[[USER]:PASSWORD@]HOST:PORT. For rediss://, the caller adds the TLS credentials.
+// Errors: invalid_argument.
 [[nodiscard]] base::Result<RedisServer> parse_redis_url(const std::string& url);
 [[nodiscard]] inline bool asks_for_tls(std::string_view url) {
   return url.starts_with("rediss://");
 }
 
-// Milliseconds since 1970, as Redis tells deadlines.
+// Milliseconds since 1970, the unit of Redis expiry times.
 [[nodiscard]] std::int64_t now_ms();
 
-// Of one word of a command, as our nodes take it.
+// The largest command argument that an Ostraka node accepts.
 inline constexpr std::size_t kArgumentBytesMax = std::size_t{64} << 20;
 inline constexpr std::string_view kArgumentTooLong = "longer than 64 MB";
 
-// An error reply for what passes by itself: the same request may be done later, or may have been.
+// Whether an error reply is transient. The request may succeed later, or may already have run.
 [[nodiscard]] bool is_retryable(std::string_view error);
-// One of a server that is too old for the command.
+// Whether an error reply means that the server is too old for the command.
 [[nodiscard]] bool is_unknown_command(std::string_view error);
 
-// Begins the refusal of an answer with too much in it.
+// Prefix of the error for a reply that would be too large.
 inline constexpr std::string_view kTooLarge = "ERR more elements than one command";
-// `ask` for a page of `count`, and for a tenth of it again where that is too much.
+// Requests a page of `count` items, and retries with a tenth of the count while it is too large.
 [[nodiscard]] base::Result<Reply> ask_page(
     std::uint64_t& count, const std::function<base::Result<Reply>(std::uint64_t count)>& ask);
 
-// An error reply as a result.
+// Sends a command and converts an error reply into an error result.
 [[nodiscard]] base::Result<Reply> ask(RedisClient& client,
                                       std::initializer_list<std::string_view> words);
 

@@ -1,4 +1,4 @@
-// A blocking TCP connection with a time limit on every step: all that the tools need.
+// A blocking TCP connection with a timeout on every operation, for the command-line tools.
 //
 // Threads: one. Closes on destruction.
 #pragma once
@@ -22,16 +22,16 @@ class Socket {
   Socket(const Socket&) = delete;
   Socket& operator=(const Socket&) = delete;
 
-  // With TLS when there are credentials for it; the server's certificate must be for the host.
-  // Errors: invalid_argument, connection_refused; with TLS those of tls::Session too.
+  // Uses TLS if credentials are given; the server's certificate must match the host. Errors:
+  // invalid_argument, connection_refused, and with TLS the errors of tls::Session.
   [[nodiscard]] static base::Result<Socket> connect(const std::string& address,
                                                     base::Duration limit,
                                                     const tls::Credentials* credentials = nullptr);
   // Errors: connection_closed, deadline_exceeded.
   [[nodiscard]] base::Status write(std::string_view bytes);
-  // Appends what is there, at least one byte. Errors: connection_closed, deadline_exceeded.
+  // Appends the available bytes, at least one. Errors: connection_closed, deadline_exceeded.
   [[nodiscard]] base::Status read_some(std::string& out);
-  // Of every later step.
+  // Sets the timeout of every later operation.
   void set_limit(base::Duration limit) const;
   [[nodiscard]] bool is_open() const { return fd_ >= 0; }
   void close();
@@ -43,7 +43,7 @@ class Socket {
   [[nodiscard]] base::Status receive(std::string& out) const;
 
   int fd_ = -1;
-  std::unique_ptr<tls::Session> session_;  // null: nothing is encrypted
+  std::unique_ptr<tls::Session> session_;  // null: plaintext
 };
 
 }  // namespace ostraka::client

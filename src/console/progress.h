@@ -1,5 +1,5 @@
-// How far long work has come, on standard error: one line that is written over on a terminal, else
-// a new one every ten seconds.
+// Progress display on standard error. On a terminal one line is overwritten; otherwise a new line
+// is printed every ten seconds.
 //
 // Threads: one.
 #pragma once
@@ -16,10 +16,10 @@ class Progress {
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
 
-  // True: the next line is due. So it costs nothing to ask often.
+  // Whether an update is due. Cheap, so callers can check it before they format a line.
   [[nodiscard]] bool is_due() const { return std::chrono::steady_clock::now() >= next_; }
   void show(const std::string& line);
-  // What was shown last gives way to other lines.
+  // Ends the progress line so that other output can follow.
   void end();
 
  private:

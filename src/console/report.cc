@@ -8,7 +8,7 @@ namespace ostraka::console {
 
 void print_error(std::string_view line) {
   std::fflush(stdout);
-  // Nothing is left to be done where not even this can be written.
+  // A failure to write to standard error cannot be reported anywhere.
   static_cast<void>(std::fputs(fmt::format("ostraka: {}\n", line).c_str(), stderr));
   std::fflush(stderr);
 }

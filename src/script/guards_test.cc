@@ -1,4 +1,4 @@
-// The guards in front of Lua and its libraries refuse or handle input that is out of range.
+// The guards around Lua and its libraries reject or handle input that is out of range.
 #include "base/digest/sha1.h"
 #include "script/lua_interpreter.h"
 

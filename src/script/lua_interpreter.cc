@@ -8,8 +8,8 @@
 namespace ostraka::script {
 namespace {
 
-// Machines that are kept when no script needs them. There are several only when scripts have paused
-// at the same time, as those over shards do for each command; a new one has to compile them again.
+// Idle machines that are kept for reuse, because a new machine must compile scripts again. Several
+// exist only if scripts were paused at the same time, as cross-shard scripts are for each command.
 constexpr std::size_t kIdleMax = 8;
 
 class LuaInterpreter final : public port::Interpreter {
@@ -62,7 +62,7 @@ class LuaRun final : public port::ScriptRun {
  public:
   LuaRun(LuaInterpreter& interpreter, std::unique_ptr<Machine> machine)
       : interpreter_(interpreter), machine_(std::move(machine)) {}
-  // A machine in the middle of a script is of no more use.
+  // A machine with an unfinished script cannot be reused.
   ~LuaRun() override {
     if (ended_) {
       interpreter_.give_back(std::move(machine_));

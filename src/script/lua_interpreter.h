@@ -1,8 +1,9 @@
-// Lua 5.1 as Redis 7.0 offers it to scripts: the same libraries and functions, the same texts of
-// errors, no way out of the sandbox and none to leave something behind.
+// A sandboxed Lua 5.1 interpreter with the libraries, functions and error texts of Redis 7.0. A
+// script cannot leave the sandbox or leave state behind for later scripts.
 //
-// Threads: one reactor. Bounds: Options; a script that computes for long pauses by itself
-// (port::ScriptRun::advance), counted in steps and not in time, so that simulations repeat.
+// Threads: one reactor. The limits are in Options. A long script is preempted
+// (port::ScriptRun::advance) after a number of steps, not by time, so that simulations are
+// deterministic.
 #pragma once
 
 #include "base/bytes.h"
@@ -16,18 +17,18 @@
 namespace ostraka::script {
 
 struct Options {
-  // What a script may hold, besides what is kept from earlier ones. Lower: scripts over large
-  // collections fail.
+  // Memory that one script may use beyond what earlier scripts left cached. Lower: scripts over
+  // large collections fail.
   std::size_t memory_bytes_max = std::size_t{64} << 20;
-  // An answer, encoded.
+  // The size of a script's encoded reply.
   std::size_t answer_bytes_max = std::size_t{64} << 20;
-  // Instructions of Lua between two pauses: about a millisecond. Higher: reads and heartbeats wait
-  // longer behind a script; lower: long scripts take more turns.
+  // Lua instructions between two pauses; about a millisecond. Higher: reads and heartbeats wait
+  // longer for a script. Lower: long scripts take more turns.
   std::uint32_t steps_per_turn = 100'000;
-  // Compiled scripts that are kept. Fewer: more are compiled again; more: more memory.
+  // Size of the compiled script cache. Lower: more recompilation. Higher: more memory.
   std::size_t compiled_max = 1000;
   std::size_t compiled_text_bytes_max = std::size_t{8} << 20;
-  // redis.log(): level 0 (debug) to 3 (warning) and one printable line. None: dropped.
+  // Receives redis.log(): a level from 0 (debug) to 3 (warning) and a printable line. May be unset.
   std::function<void(int level, base::ByteView line)> log = {};
 };
 

@@ -1,4 +1,4 @@
-// What scripts can do and what they cannot, with a host that echoes.
+// The Lua interpreter and its sandbox, with a host that echoes its arguments.
 #include "script/lua_interpreter.h"
 
 #include "base/digest/sha1.h"
@@ -11,7 +11,7 @@
 namespace ostraka::script {
 namespace {
 
-// ECHO word: the word; REPLY text: the text as a reply of its own; FAIL: an error.
+// "ECHO word" returns the word, "REPLY text" returns the text as a raw reply, and "FAIL" fails.
 class Echo final : public port::ScriptHost {
  public:
   void call(std::span<const base::ByteView> words, port::ReplyForm form,
@@ -50,7 +50,7 @@ class Scripts : public ::testing::Test {
     }
     return script->take_answer();
   }
-  // An error that was raised, with what Redis puts behind it.
+  // The reply for a raised error, with the suffix that Redis appends.
   std::string raised(const std::string& error, int line = 1) const {
     return "-" + error + " script: " + digest + ", on @user_script:" + std::to_string(line) +
            ".\r\n";
@@ -207,7 +207,7 @@ TEST_F(Scripts, PauseWhereverTheyAre) {
   EXPECT_GT(turns, 10);
   EXPECT_EQ(run("for i = 1, 1000 do redis.call('ECHO', 'x') end return 1"), ":1\r\n");
   EXPECT_GT(turns, 10);
-  // Few calls, each of which is much work.
+  // Few calls, each of which is expensive.
   EXPECT_EQ(run("local t = {} for i = 1, 200 do t[i] = 'x' end "
                 "for i = 1, 20 do redis.pcall('ECHO', unpack(t)) end return 1"),
             ":1\r\n");

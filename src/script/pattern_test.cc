@@ -1,4 +1,4 @@
-// Patterns against those of Lua's own library.
+// Compares the pattern matcher with Lua's own library.
 #include "script/internal/pattern.h"
 
 #include "base/prng.h"
@@ -21,7 +21,7 @@ class NoCommands final : public port::ScriptHost {
   bool knows(std::span<const base::ByteView> /*words*/) override { return false; }
 };
 
-// The same call with the functions of an ordinary state of Lua.
+// Runs the same call in a stock Lua state.
 class Reference {
  public:
   Reference() { luaL_openlibs(lua_); }
@@ -53,7 +53,7 @@ std::string random_text(base::Prng& prng, std::initializer_list<const char*> pie
   return text;
 }
 
-// Everything that a call gives, as one text; errors with their words.
+// Code that formats all results of a call, or its error message, as one text.
 std::string call_of(const std::string& function, const std::string& text,
                     const std::string& pattern, const std::string& more) {
   return "local function show(ok, ...) local t = {tostring(ok)} for i = 1, select('#', ...) do "

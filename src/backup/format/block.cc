@@ -10,7 +10,7 @@
 namespace ostraka::backup {
 namespace {
 
-// LZ4 makes no more of one byte.
+// The maximum expansion factor of LZ4.
 constexpr std::size_t kExpansionMax = 255;
 
 }  // namespace

@@ -1,4 +1,5 @@
-// Rows in rising order, compressed and checksummed together. Format: docs/formats/backup.md.
+// A block of a backup file: rows in ascending key order, compressed and checksummed together.
+// Format: docs/formats/backup.md.
 //
 // Threads: pure functions.
 #pragma once
@@ -17,27 +18,28 @@ namespace ostraka::backup {
 
 struct Row {
   base::ByteView key;
-  std::optional<base::ByteView> value;  // none: the row of an earlier point is gone
+  std::optional<base::ByteView> value;  // none: a tombstone for a row of an earlier point
 };
 
 // Has at least one row.
 struct Block {
   std::string bytes;
-  std::vector<Row> rows;  // point into them
+  std::vector<Row> rows;  // views into the block's bytes
 };
 
-// Room for the largest value, behind other rows.
+// Large enough for the largest value after other rows.
 inline constexpr std::size_t kBlockBytesMax = std::size_t{1} << 30;
 
-// Of the checksums in a file, so that it does not pass for one of another name or point.
+// The checksum seed of a file. It makes a renamed file, or a file of another point, fail its
+// checks.
 [[nodiscard]] constexpr std::uint64_t seed_of(codec::Timestamp timestamp, std::uint32_t file) {
   return static_cast<std::uint64_t>(timestamp) ^ (std::uint64_t{file} << 32U);
 }
 
 void append_row(std::string& rows, const Row& row);
-// Of what append_row() has made: at most kBlockBytesMax.
+// `rows` is the output of append_row(), at most kBlockBytesMax bytes.
 [[nodiscard]] std::string encode_block(base::ByteView rows, std::uint64_t seed);
-// Null: it is damaged.
+// Returns null if the block is damaged.
 [[nodiscard]] std::shared_ptr<const Block> decode_block(base::ByteView encoded, std::uint64_t seed);
 
 }  // namespace ostraka::backup

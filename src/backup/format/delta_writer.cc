@@ -50,7 +50,7 @@ base::Status KindWriter::write(const Row& row) {
                                          writing_.point.timestamp);
   }
   OSTRAKA_TRY(file_->add(row));
-  // Twice: mostly a file ends where the point can go on, and leaves no small one behind it.
+  // Twice the target size, so that files usually end at a checkpoint and leave no small remainder.
   return file_->bytes_added() >= 2 * writing_.file_bytes ? end_file() : base::Status();
 }
 

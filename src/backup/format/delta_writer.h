@@ -1,8 +1,8 @@
-// Stores the rows of one kind of one part: those that differ from the point before, and a mark for
-// each that is gone.
+// Writes the delta for one row kind of one part: the rows that differ from the previous restore
+// point, and a tombstone for each deleted row.
 //
-// Threads: one. Errors: those of the files; corruption, of the point before; malformed: rows that
-// do not rise.
+// Threads: one. Errors: file errors; corruption, if the previous point is damaged; malformed, if
+// the keys are not ascending.
 #pragma once
 
 #include "backup/format/merging_iterator.h"
@@ -17,31 +17,31 @@
 
 namespace ostraka::backup {
 
-// The point that is being written, and what all its kinds share.
+// The restore point that is being written, and the state that its KindWriters share.
 struct Writing {
   port::FileSystem& files;
-  Manifest& point;  // not finished; its place says which part is meant
+  Manifest& point;  // unfinished; its checkpoint identifies the current part
   std::span<const Manifest> chain;
   std::uint64_t file_bytes = 0;
   std::uint32_t last_file = 0;
-  // Asked often, also while nothing comes from the cluster.
+  // Renews the lease if due. Called often, also while no rows arrive from the cluster.
   std::function<base::Status()> keep_lease = {};
-  BlockCache blocks{files, 0};  // each is read once
+  BlockCache blocks{files, 0};  // no caching: each block is read once
 };
 
 class KindWriter {
  public:
-  // Goes on behind the last key of the place, and keeps that up to date.
+  // Resumes after the last key in the point's checkpoint, and keeps that key up to date.
   KindWriter(Writing& writing, codec::RowKind kind);
 
   [[nodiscard]] base::Status add(base::ByteView key, base::ByteView value);
-  // All that was added is in files that the part names.
+  // Afterwards every added row is in a file that the part lists.
   [[nodiscard]] base::Status end_file();
-  // No more come.
+  // Call after the last row.
   [[nodiscard]] base::Status finish();
 
  private:
-  // Of an empty key: all that are left.
+  // An empty key means all remaining rows of the previous point.
   [[nodiscard]] base::Status write_tombstones_below(base::ByteView key);
   [[nodiscard]] base::Status write(const Row& row);
 

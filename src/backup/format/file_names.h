@@ -1,4 +1,4 @@
-// What the files of a backup are called, from its folder.
+// Paths of backup files, relative to the backup directory.
 #pragma once
 
 #include <fmt/format.h>

@@ -62,7 +62,7 @@ void MergedRows::skip_tombstones() {
 }
 
 void MergedRows::seek(base::ByteView key) {
-  passed_ = std::max<base::ByteView>(key, lower_);  // it may lie in a block that is given up
+  passed_ = std::max<base::ByteView>(key, lower_);  // copy: `key` may point into an evicted block
   place(passed_);
   skip_tombstones();
 }
@@ -72,7 +72,7 @@ void MergedRows::next() {
   skip_tombstones();
 }
 
-// Rare, so each step looks into all runs anew.
+// Reverse steps are rare, so each step seeks in all runs again.
 void MergedRows::seek_below(std::string bound) {
   do {
     heap_.clear();

@@ -1,4 +1,4 @@
-// A walk over runs that lie on each other: of rows with one key that of the first run counts.
+// Merging iterator over sorted runs. If several runs have a key, the first run wins.
 //
 // Holds one block and one index of each run. Threads: one.
 #pragma once
@@ -15,7 +15,7 @@ namespace ostraka::backup {
 
 class MergedRows final : public port::EngineIterator {
  public:
-  // The runs and the cache outlive this. An empty `upper`: to the end.
+  // The runs and the cache must outlive the iterator. An empty `upper` means no upper bound.
   MergedRows(std::span<const Run> runs, BlockCache& blocks, std::string lower = {},
              std::string upper = {});
 
@@ -37,16 +37,16 @@ class MergedRows final : public port::EngineIterator {
       return order != 0 ? order > 0 : a > b;
     };
   }
-  // False: the walk has ended with it.
+  // Records an error. Returns false if the error has ended the iteration.
   bool take(base::Status status);
-  // Also on rows that are gone.
+  // Seeks without skipping tombstones.
   void place(base::ByteView key);
   void skip_key();
   void skip_tombstones();
   void seek_below(std::string bound);
 
   std::vector<RunCursor> cursors_;
-  std::vector<std::size_t> heap_;  // of the cursors that stand on a row
+  std::vector<std::size_t> heap_;  // indexes of the cursors that are on a row
   std::string lower_;
   std::string upper_;
   std::string passed_;

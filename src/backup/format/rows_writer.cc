@@ -5,7 +5,7 @@
 namespace ostraka::backup {
 namespace {
 
-// What has to be read for one row.
+// Target size of a block, which is the amount read to look up one row.
 constexpr std::size_t kBlockBytes = std::size_t{64} << 10;
 
 }  // namespace

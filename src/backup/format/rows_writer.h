@@ -1,6 +1,6 @@
-// Writes one file of rows: blocks, and behind them their index.
+// Writes one row file: the blocks, followed by their index.
 //
-// Threads: one. Errors: those of the file.
+// Threads: one. Errors: file errors.
 #pragma once
 
 #include "backup/format/block.h"
@@ -16,14 +16,14 @@ namespace ostraka::backup {
 
 class RowsWriter {
  public:
-  // Into an empty file. `named` has its number and kind.
+  // `file` must be empty. `named` supplies the file's number and row kind.
   RowsWriter(std::unique_ptr<port::File> file, RowsFile named, codec::Timestamp timestamp);
 
-  // In rising order.
+  // Keys must be ascending.
   [[nodiscard]] base::Status add(const Row& row);
   // Before compression.
   [[nodiscard]] std::uint64_t bytes_added() const { return bytes_added_; }
-  // Requires a row. The contents are durable then.
+  // Requires at least one row. Makes the contents durable.
   [[nodiscard]] base::Result<RowsFile> finish();
 
  private:

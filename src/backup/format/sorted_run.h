@@ -1,4 +1,4 @@
-// The rows of one kind that one point has of one part, and a place among them.
+// A sorted run (the rows of one kind and one part in one restore point) and a cursor over it.
 //
 // No file stays open. Threads: one. Errors: corruption, with the name of the file.
 #pragma once
@@ -24,12 +24,12 @@ struct Run {
   std::vector<RowsFile> files = {};
 };
 
-// The runs that make up the rows of this kind in the first of the points, each of which stands on
-// the next one. In that order; without empty ones.
+// The non-empty runs that make up the rows of this kind at the first point of `chain`, newest
+// first.
 [[nodiscard]] std::vector<Run> runs_of(std::span<const Manifest> chain, model::KeyspaceId keyspace,
                                        codec::RowKind kind);
 
-// Reads blocks, and keeps the latest ones up to a number of bytes.
+// Reads blocks and caches the most recent blocks up to a size limit.
 class BlockCache {
  public:
   BlockCache(port::FileSystem& files, std::size_t bytes_max)
@@ -52,13 +52,13 @@ class BlockCache {
 
 class RunCursor {
  public:
-  // Both outlive this. It stands behind the last row.
+  // `run` and `blocks` must outlive the cursor. The initial position is past the last row.
   RunCursor(const Run& run, BlockCache& blocks)
       : run_(&run), blocks_(&blocks), file_(run.files.size()) {}
 
-  // To the first row that is not below the key.
+  // Moves to the first row at or after the key.
   [[nodiscard]] base::Status seek(base::ByteView key);
-  // To the last row below the key; of an empty one: of all.
+  // Moves to the last row before the key, or to the last row if the key is empty.
   [[nodiscard]] base::Status seek_below(base::ByteView key);
   [[nodiscard]] base::Status next();
   [[nodiscard]] bool valid() const { return file_ < run_->files.size(); }

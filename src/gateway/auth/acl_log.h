@@ -1,4 +1,4 @@
-// What clients were refused for want of a right or of the password, for ACL LOG: the newest ones.
+// The most recent permission denials and failed logins, for ACL LOG.
 //
 // Threads: the server's reactor.
 #pragma once
@@ -19,21 +19,19 @@ struct AclLogEntry {
   std::string object;
   std::string user;
   std::string client;  // as CLIENT LIST describes it
-  base::Instant at;    // the last time
+  base::Instant at;    // the latest occurrence
   std::uint64_t count = 1;
 };
 
 class AclLog {
  public:
   static constexpr std::size_t kEntriesMax = 128;
-  static constexpr std::size_t kTextBytesMax = 128;  // of object and user: clients choose them
+  static constexpr std::size_t kTextBytesMax = 128;  // for object and user, which clients choose
 
-  // The same again within a minute counts in its entry.
+  // An identical denial within a minute increments the count of the existing entry.
   void add(AclLogEntry denial);
   void clear() { entries_.clear(); }
-  [[nodiscard]] const std::deque<AclLogEntry>& entries() const {
-    return entries_;
-  }  // the newest first
+  [[nodiscard]] const std::deque<AclLogEntry>& entries() const { return entries_; }  // newest first
 
  private:
   std::deque<AclLogEntry> entries_;

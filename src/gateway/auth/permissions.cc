@@ -47,7 +47,8 @@ bool has_restricted_access(const User& user, base::ByteView key, bool reads, boo
          (!reads && matches_any(user.write_only_keys, key));
 }
 
-// A pattern is not compared as one: it could match what the user's own patterns do not.
+// A subscription pattern must equal one of the user's patterns. Glob-matching it would allow
+// patterns that cover channels the user may not read.
 bool may_subscribe(const User& user, base::ByteView channel, bool is_pattern) {
   return user.has_all_channels ||
          (is_pattern ? std::ranges::find(user.channels, channel) != user.channels.end()

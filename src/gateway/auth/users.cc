@@ -30,7 +30,7 @@ bool is_hash(base::ByteView text) {
          });
 }
 
-// The commands that a name without its sign stands for; none: nothing is called so.
+// The commands that a rule names after its '+' or '-'; empty if the name is unknown.
 CommandSet commands_named(const CommandCatalog& catalog, std::string_view name) {
   return name == "@all" ? catalog.all() : catalog.named(name);
 }
@@ -77,7 +77,7 @@ std::string change_commands(const CommandCatalog& catalog, User& user, base::Byt
   user.has_all_commands = user.commands == catalog.all();
   std::erase_if(user.first_arguments,
                 [&named](const auto& allowed) { return named.test(allowed.first); });
-  // What was said earlier of the same commands counts no more.
+  // This rule supersedes earlier rules for the same commands.
   std::erase_if(user.command_rules, [&](const std::string& earlier) {
     const std::string_view other = std::string_view(earlier).substr(1);
     return name == "@all" || other == name ||
@@ -87,7 +87,7 @@ std::string change_commands(const CommandCatalog& catalog, User& user, base::Byt
   return {};
 }
 
-// "~a*" or "&a*", without its sign.
+// Adds the pattern of a rule such as "~a*" or "&a*", given without the prefix.
 std::string add_pattern(base::ByteView pattern, bool& has_all, std::vector<std::string>& patterns,
                         std::string_view all, std::string_view reset) {
   if (pattern == "*") {
@@ -107,7 +107,7 @@ std::string add_pattern(base::ByteView pattern, bool& has_all, std::vector<std::
   return {};
 }
 
-// Rights to one pattern add up: "%R~a %W~a" is "~a".
+// Permissions for the same pattern accumulate: "%R~a %W~a" is "~a".
 std::string add_key_pattern(User& user, base::ByteView pattern, bool reads, bool writes) {
   reads = std::erase(user.read_only_keys, pattern) != 0 || reads;
   writes = std::erase(user.write_only_keys, pattern) != 0 || writes;
@@ -158,7 +158,7 @@ std::string change_passwords(User& user, base::ByteView rule) {
              : "";
 }
 
-// Rules that are words. False: it is none of them.
+// Applies a keyword rule. Returns false if `word` is not a keyword.
 bool apply_keyword_rule(const CommandCatalog& catalog, User& user, std::string_view word) {
   if (word == "on" || word == "off") {
     user.is_on = word == "on";
@@ -204,13 +204,13 @@ std::shared_ptr<User> make_default(const CommandCatalog& catalog) {
 }
 
 // Connections of a restricted `nopass` user have given no password. They must not inherit the
-// rights of a definition that asks for one.
+// permissions of a definition that requires a password.
 bool would_gain_permissions_unauthenticated(const User& before, const User& after) {
   return before.is_on && before.no_password && !before.may_run_all() &&
          !(after.is_from_file && after.no_password && after.is_on);
 }
 
-// Why the line is wrong; empty: the user has been added.
+// Adds the user that one line of the file defines. Returns an error text, or an empty string.
 std::string read_line(const CommandCatalog& catalog, const std::vector<base::ByteView>& args,
                       Users::ByName& users) {
   if (lower(args[0]) != "user" || args.size() < 2) {
@@ -365,7 +365,7 @@ base::Status Users::load(base::ByteView text) {
   if (!read.contains(kDefaultUser)) {
     read.emplace(kDefaultUser, make_default(catalog_));
   }
-  for (auto& [name, user] : users_) {  // connections point to them
+  for (auto& [name, user] : users_) {  // updated in place: connections point to them
     const auto now = read.find(name);
     if (now == read.end() || would_gain_permissions_unauthenticated(*user, *now->second)) {
       *user = {.name = name, .is_removed = true};

@@ -18,7 +18,7 @@
 
 namespace ostraka::gateway::auth {
 
-// Whom a connection belongs to that has not said who it is.
+// The user of a connection that has not authenticated.
 inline constexpr std::string_view kDefaultUser = "default";
 
 struct User {
@@ -28,7 +28,7 @@ struct User {
   std::vector<std::string> passwords = {};  // SHA-256, in 64 hexadecimal digits each
   CommandSet commands = {};
   bool has_all_commands = false;                       // `commands` is the whole catalog
-  std::vector<std::string> command_rules = {"-@all"};  // what made `commands`
+  std::vector<std::string> command_rules = {"-@all"};  // the rules that produced `commands`
   // "+select|0": commands that are allowed only with this first argument, in lower case.
   std::vector<std::pair<CommandIndex, std::string>> first_arguments = {};
   bool has_all_keys = false;
@@ -38,8 +38,8 @@ struct User {
   std::vector<std::string> write_only_keys = {};
   bool has_all_channels = false;
   std::vector<std::string> channels = {};
-  bool is_from_file = false;  // else the default user, whose password is that of the node
-  bool is_removed = false;    // connections hold on to their user until they end
+  bool is_from_file = false;  // false: the default user, with the node's password
+  bool is_removed = false;    // connections keep their user until they close
 
   [[nodiscard]] bool may_run(CommandIndex command) const { return commands.test(command); }
   [[nodiscard]] bool may_run_all() const {
@@ -47,19 +47,20 @@ struct User {
   }
 };
 
-// One word of a line, as "+get" or "~cache:*". Why it is none, in Redis' words; empty: done.
+// Applies one ACL rule, such as "+get" or "~cache:*". Returns Redis' error text, or an empty
+// string.
 [[nodiscard]] std::string apply_rule(const CommandCatalog& catalog, User& user,
                                      base::ByteView rule);
 // The rules that name a command or category that this program lacks. They have no effect.
 [[nodiscard]] std::vector<std::string> unknown_rules_of(const CommandCatalog& catalog,
                                                         const User& user);
-// Commands, keys and channels, as apply_rule() takes them, separated by blanks.
+// The user's command, key and channel rules, separated by spaces, in the syntax of apply_rule().
 [[nodiscard]] std::string permissions_of(const User& user);
-// The words of a line or of rights.
+// Splits a line of the ACL file, or the output of permissions_of(), into rules.
 [[nodiscard]] std::vector<base::ByteView> permission_rules(base::ByteView text);
-// The whole line of a user.
+// The user's complete line in ACL file syntax.
 [[nodiscard]] std::string describe_user(const User& user);
-// As it stands behind '#'.
+// The hash as it appears after '#' in a rule.
 [[nodiscard]] std::string password_hash(base::ByteView password);
 // Keys as "~a ~b", channels as "&a &b".
 [[nodiscard]] std::string keys_of(const User& user);
@@ -70,16 +71,18 @@ class Users {
   static constexpr std::size_t kFileBytesMax = std::size_t{4} << 20;
   using ByName = std::map<std::string, std::shared_ptr<User>, std::less<>>;
 
-  // There is only the default user, who may do everything. `catalog` must outlive this object.
+  // Starts with only the default user, which has all permissions. `catalog` must outlive this
+  // object.
   explicit Users(const CommandCatalog& catalog);
-  // The text of a file, instead of what was. Error: invalid_argument, which names the line; then
-  // nothing has changed. Connections have the new rights of their user from their next command on,
-  // except that those of a restricted `nopass` user are closed when the user stops being `nopass`.
+  // Replaces all users with the contents of an ACL file. Error: invalid_argument, which names the
+  // line; nothing changes in that case. Connections get their user's new permissions with their
+  // next command, except that connections of a restricted `nopass` user are closed when the user
+  // stops being `nopass`.
   [[nodiscard]] base::Status load(base::ByteView text);
-  // Null: there is no such user.
+  // Returns null if there is no such user.
   [[nodiscard]] std::shared_ptr<const User> find(base::ByteView name) const;
   [[nodiscard]] const ByName& all() const { return users_; }
-  // Another number after each load().
+  // Changes with each load().
   [[nodiscard]] std::uint64_t version() const { return version_; }
 
  private:

@@ -74,7 +74,7 @@ void Server::stop() {
 void Server::accept(std::unique_ptr<port::Stream> stream) {
   if (connections_.size() >= options_.connections_max) {
     const auto oldest = std::ranges::min_element(connections_, {}, [](const auto& entry) {
-      // Those that wait for an answer last.
+      // Connections that wait for a response are evicted last.
       return std::pair(!entry.second->is_idle(), entry.second->last_active());
     });
     ++stats_.refused;
@@ -87,7 +87,7 @@ void Server::accept(std::unique_ptr<port::Stream> stream) {
   connection->start();
 }
 
-// Those on the stack hold a reference of their own.
+// The connection may be on the call stack, so it is destroyed in a later turn.
 void Server::remove(std::uint64_t id) {
   auto node = connections_.extract(id);
   if (!node.empty()) {
@@ -162,7 +162,7 @@ void add_standard_routes(Server& server, StandardRoutes routes) {
                                     .headers = {}});
                });
   if (!routes.status_json) {
-    return;  // the owner answers it otherwise, for example later than at once
+    return;  // the owner registers its own handler, for example an asynchronous one
   }
   server.route(
       "GET", "/status",

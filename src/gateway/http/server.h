@@ -1,12 +1,13 @@
-// A small HTTP server for people and machines that look after a node: health, readiness, metrics,
-// status, administration.
+// A small HTTP server for operators and monitoring: health, readiness, metrics, status and the
+// admin API.
 //
-// One request of a connection is handled at a time; pipelined ones wait, so that answers keep their
-// order. Handlers answer when they like: the Responder may outlive the call, the connection and the
-// server. Bounds: connections, head and body bytes, time for a request to arrive, time for an
-// answer to leave. When all connections are taken, the one that has been idle longest goes.
+// A connection handles one request at a time; pipelined requests wait, so responses keep their
+// order. Handlers may respond asynchronously: the Responder may outlive the call, the connection
+// and the server. The number of connections, header and body sizes, and the time to receive a
+// request or send a response are bounded. At the connection limit, the longest-idle connection is
+// closed.
 //
-// Threads: one reactor. `executor` and `network` outlive the server.
+// Threads: one reactor. `executor` and `network` must outlive the server.
 #pragma once
 
 #include "base/metrics_text.h"
@@ -27,12 +28,12 @@
 
 namespace ostraka::gateway::http {
 
-using Request = codec::HttpRequest;  // its views are valid during the handler's call only
+using Request = codec::HttpRequest;  // its views are valid only during the handler call
 using Response = codec::HttpResponse;
 
 class Connection;
 
-// The way back to the client of one request. Destroyed without an answer, it answers 500.
+// Sends the response to one request. If destroyed without responding, it sends 500.
 class Responder {
  public:
   explicit Responder(std::weak_ptr<Connection> connection) : connection_(std::move(connection)) {}
@@ -41,29 +42,29 @@ class Responder {
   Responder(const Responder&) = delete;
   Responder& operator=(const Responder&) = delete;
   ~Responder();
-  // At most once. When the client has gone, nothing happens.
+  // Call at most once. Does nothing if the client has disconnected.
   void respond(const Response& response);
 
  private:
-  std::weak_ptr<Connection> connection_;  // two owners: the server, and a response under way
+  std::weak_ptr<Connection> connection_;  // owned by the server
 };
 
 using Handler = std::move_only_function<void(const Request&, Responder)>;
 
 struct ServerOptions {
   codec::HttpLimits limits = {};
-  // Beyond, the one that was quiet for longest makes way. Higher: more descriptors and memory.
+  // At this limit the longest-idle connection is closed. Higher: more descriptors and memory.
   std::size_t connections_max = 1000;
-  // From the first byte to the last, then 408. Shorter: slow links fail; longer: half a request
-  // holds its memory for longer.
+  // From the first byte of a request to the last; then 408. Shorter: slow links fail. Longer: a
+  // partial request holds its memory for longer.
   base::Duration request_timeout = base::Duration::seconds(10);
-  // Between requests. Shorter: a client that asks rarely connects anew each time; longer: more
-  // connections lie idle.
+  // Between requests. Shorter: infrequent clients reconnect each time. Longer: more idle
+  // connections.
   base::Duration idle_timeout = base::Duration::seconds(60);
-  // While nothing of an answer leaves. Shorter: a reader that pauses is cut; longer: an answer that
-  // nobody reads holds its memory for longer.
+  // Time without progress in sending a response. Shorter: a reader that pauses is disconnected.
+  // Longer: an unread response holds its memory for longer.
   base::Duration write_timeout = base::Duration::seconds(30);
-  // Counts half-received requests and answers that nobody reads. Outlives the server; null: none.
+  // Budget for partial requests and unread responses. Must outlive the server; null: no budget.
   ClientMemory* memory = nullptr;
 };
 
@@ -80,18 +81,20 @@ class Server {
   Server& operator=(const Server&) = delete;
   ~Server();
 
-  // A path without a trailing slash, matched exactly; one that ends with "/" matches everything
-  // below it. HEAD is answered by the handler of GET. Requires that the pair is new.
+  // A path without a trailing slash is matched exactly; a path that ends with "/" matches
+  // everything below it. The GET handler also serves HEAD. The method and path must not be
+  // registered yet.
   void route(const std::string& method, const std::string& path, Handler handler);
 
   // Errors as port::Network::listen.
   [[nodiscard]] base::Status start(const std::string& address);
-  // Listens there as well, or only there, through another network: one with TLS. Returns where.
+  // Adds a listener on another network, such as a TLS network; start() is optional. Returns the
+  // bound address.
   [[nodiscard]] base::Result<std::string> listen(port::Network& network,
                                                  const std::string& address);
-  // HOST:PORT as bound first; empty before that.
+  // HOST:PORT of the first listener; empty if there is none.
   [[nodiscard]] std::string address() const;
-  // Closes everything; answers that come later are dropped.
+  // Closes all listeners and connections. Later responses are dropped.
   void stop();
   [[nodiscard]] const ServerStats& stats() const { return stats_; }
 
@@ -115,7 +118,7 @@ class Server {
 
 struct StandardRoutes {
   std::function<bool()> ready;  // router.ready(); null: never
-  // Everything but the server's own samples and ostraka_up.
+  // Adds all metrics except the server's own and ostraka_up.
   std::function<void(base::MetricsText&)> metrics;
   std::function<std::string()> status_json;  // null: GET /status is not routed
 };

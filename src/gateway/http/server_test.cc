@@ -1,3 +1,4 @@
+// The HTTP server on the simulated network: routing, pipelining, limits and timeouts.
 #include "gateway/http/server.h"
 
 #include "net/network.h"
@@ -16,7 +17,7 @@ namespace {
 
 using base::Duration;
 
-// A client that sends what it is told and keeps what comes.
+// A client that sends raw bytes and records what it receives.
 class Client final : public port::StreamHandler {
  public:
   explicit Client(std::unique_ptr<port::Stream> stream) : stream_(std::move(stream)) {
@@ -79,7 +80,7 @@ class HttpServerTest : public ::testing::Test {
   bool run_until(const std::function<bool()>& done) {
     return reactor.run_until(done, Duration::seconds(20));
   }
-  // One exchange on a connection of its own.
+  // Sends one request on a new connection.
   std::string ask(const std::string& request) {
     auto client = connect();
     client->send(request);
@@ -166,11 +167,11 @@ TEST_F(HttpServerTest, WrongRequestsGetAnAnswerAndTheDoor) {
   EXPECT_TRUE(ask("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 2000000\r\n\r\n")
                   .starts_with("HTTP/1.1 413 "));
   EXPECT_EQ(server->stats().refused, 4U);
-  // A redis client that knocks at the wrong door.
+  // A Redis client that connects to the wrong port.
   EXPECT_TRUE(ask("*1\r\n$4\r\nPING\r\n\r\n").starts_with("HTTP/1.1 400 "));
 }
 
-// One that never finishes its request, one that says nothing.
+// One client never finishes its request; another sends nothing.
 TEST_F(HttpServerTest, SlowClientsAreShownOut) {
   start({.request_timeout = Duration::milliseconds(100),
          .idle_timeout = Duration::milliseconds(200)});
@@ -192,7 +193,7 @@ TEST_F(HttpServerTest, AClientThatNeverReadsIsBoundedAndDisconnected) {
   }
   client->send(flood);
   ASSERT_TRUE(run_until([&] { return server->stats().refused == 1; }));
-  // 300 MB were asked for; only what sockets and the bound hold was made.
+  // The requests ask for 300 MB, but the server produced only what fits the socket and its limit.
   EXPECT_LT(server->stats().requests, 100U);
   EXPECT_EQ(server->stats().connections, 0U);
 }

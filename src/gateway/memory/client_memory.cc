@@ -7,9 +7,9 @@
 namespace ostraka::gateway {
 namespace {
 
-// How often those that hold memory are looked at while others wait for it.
+// Interval of the check for stalled connections while others wait for memory.
 constexpr base::Duration kCheckInterval = base::Duration::milliseconds(250);
-// Without progress for so long while others wait: cut.
+// A connection without progress for this long is evicted if others wait.
 constexpr base::Duration kTimeout = base::Duration::seconds(2);
 
 }  // namespace
@@ -31,7 +31,7 @@ bool MemoryShare::reserve(std::size_t bytes) {
   if (bytes <= std::max(bytes_, kUncountedBytes)) {
     return true;
   }
-  // Those that wait have asked earlier.
+  // Earlier requests that still wait come first.
   if (memory_.waiting_.empty() && memory_.has_room(*this, bytes)) {
     memory_.set(*this, bytes);
     return true;
@@ -53,7 +53,7 @@ ClientMemory::Status ClientMemory::status() const {
   return {.limit_bytes = limit_, .used_bytes = used_, .waiting = waiting_.size(), .cut = evicted_};
 }
 
-// A single connection may have all that its own limits allow, else it would wait for ever.
+// A connection that is alone may exceed the budget; otherwise it would wait forever.
 bool ClientMemory::has_room(const MemoryShare& share, std::size_t bytes) const {
   const std::size_t others = used_ - share.bytes_;
   return others == 0 || others + bytes <= limit_;
@@ -112,7 +112,7 @@ void ClientMemory::evict(MemoryShare& share) {
   share.consumer_.evict_for_memory();
 }
 
-// What is held already cannot be refused.
+// Memory that is already in use cannot be refused, so connections are evicted instead.
 void ClientMemory::make_room() {
   while (used_ > limit_ && shares_.size() > 1) {
     MemoryShare* share = longest_idle(false);
@@ -140,7 +140,7 @@ void ClientMemory::reclaim() {
   const base::Instant now = executor_.now();
   MemoryShare* const idle = longest_idle(false);
   if (idle == nullptr) {
-    // All that hold something wait for more: nobody would ever go on.
+    // Every connection that holds memory waits for more: break the deadlock.
     evict(*longest_idle(true));
   } else if (now - idle->consumer_.last_progress() >= kTimeout) {
     evict(*idle);

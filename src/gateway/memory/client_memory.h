@@ -1,6 +1,7 @@
-// A budget for the memory that clients of a node keep busy with what is half done: see README.md.
+// A node-wide budget for the memory that clients occupy with partial requests, unread replies and
+// queued transactions. See README.md.
 //
-// Threads: one reactor. `executor` and the budget outlive the shares.
+// Threads: one reactor. `executor` and the budget must outlive the shares.
 #pragma once
 
 #include "base/time.h"
@@ -23,19 +24,19 @@ class MemoryConsumer {
   MemoryConsumer(const MemoryConsumer&) = delete;
   MemoryConsumer& operator=(const MemoryConsumer&) = delete;
   virtual ~MemoryConsumer() = default;
-  // When its client last sent or took anything.
+  // When the client last sent or read any bytes.
   [[nodiscard]] virtual base::Instant last_progress() = 0;
-  // What reserve() refused is reserved now. Called in a turn of its own.
+  // A reservation that reserve() refused has been granted. Called in a separate turn.
   virtual void on_memory_reserved() = 0;
-  // Disconnects the client and frees what it holds, at once. May be called from within hold() of
-  // any share.
+  // Disconnects the client and frees its memory at once. May be called from within hold() of any
+  // share.
   virtual void evict_for_memory() = 0;
 };
 
-// What one connection holds; given back when it is destroyed.
+// The memory of one connection; released on destruction.
 class MemoryShare {
  public:
-  // Up to here nothing is counted.
+  // Usage up to this size is not counted.
   static constexpr std::size_t kUncountedBytes = 64U << 10;
 
   MemoryShare(ClientMemory& memory, MemoryConsumer& consumer);
@@ -43,17 +44,18 @@ class MemoryShare {
   MemoryShare(const MemoryShare&) = delete;
   MemoryShare& operator=(const MemoryShare&) = delete;
 
-  // The connection holds so much in all. Others, or itself, may be cut for it.
+  // Sets the connection's total usage. May evict this connection or others.
   void hold(std::size_t bytes) {
     const std::size_t counted = bytes > kUncountedBytes ? bytes : 0;
     if (counted != bytes_) {
       change(counted);
     }
   }
-  // The same if there is room. False: it waits until on_memory_reserved(), and keeps what it has.
+  // Like hold(), but only if there is room. If it returns false, the connection keeps its current
+  // memory and waits for on_memory_reserved().
   [[nodiscard]] bool reserve(std::size_t bytes);
   [[nodiscard]] bool waits() const { return wanted_ != 0; }
-  // Counted.
+  // The usage that counts against the budget.
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
  private:
@@ -64,7 +66,7 @@ class MemoryShare {
   MemoryConsumer& consumer_;
   std::uint64_t id_;
   std::size_t bytes_ = 0;
-  std::size_t wanted_ = 0;  // not 0: waits for so much in all
+  std::size_t wanted_ = 0;  // if nonzero, the total that the connection waits for
 };
 
 class ClientMemory {
@@ -72,8 +74,8 @@ class ClientMemory {
   struct Status {
     std::size_t limit_bytes = 0;
     std::size_t used_bytes = 0;
-    std::size_t waiting = 0;  // connections that are not read for want of memory
-    std::uint64_t cut = 0;    // connections cut for memory since the start
+    std::size_t waiting = 0;  // connections that are not being read for lack of memory
+    std::uint64_t cut = 0;    // connections evicted since the start
   };
 
   ClientMemory(port::Executor& executor, std::size_t limit_bytes);
@@ -96,7 +98,7 @@ class ClientMemory {
   void serve_waiting();
   void reclaim();
   void evict(MemoryShare& share);
-  // The one without progress for longest, of those that wait or of the others; null: none.
+  // The longest-idle share among those that wait (or do not wait) for memory; null if none.
   [[nodiscard]] MemoryShare* longest_idle(bool waits) const;
 
   port::Executor& executor_;
@@ -104,9 +106,9 @@ class ClientMemory {
   std::size_t used_ = 0;
   std::uint64_t evicted_ = 0;
   std::uint64_t last_id_ = 0;
-  Shares shares_;                       // that hold something
-  std::deque<MemoryShare*> waiting_;    // in the order of asking
-  std::unique_ptr<port::Timer> timer_;  // armed while somebody waits
+  Shares shares_;                       // the shares that hold memory
+  std::deque<MemoryShare*> waiting_;    // in order of request
+  std::unique_ptr<port::Timer> timer_;  // armed while any share waits
 };
 
 }  // namespace ostraka::gateway

@@ -1,3 +1,4 @@
+// The client memory budget: reservations, their order, and eviction.
 #include "gateway/memory/client_memory.h"
 
 #include "sim_ports/sim_executor.h"
@@ -54,7 +55,7 @@ class ClientMemoryTest : public ::testing::Test {
 TEST_F(ClientMemoryTest, SmallThingsAreNotCounted) {
   a.share->hold(MemoryShare::kUncountedBytes);
   EXPECT_EQ(memory.status().used_bytes, 0U);
-  b.share->hold(20 * kMega);  // one alone may have all that its own limits allow
+  b.share->hold(20 * kMega);  // a connection that is alone may exceed the budget
   EXPECT_TRUE(memory.is_full());
   EXPECT_TRUE(a.share->reserve(MemoryShare::kUncountedBytes));
   EXPECT_FALSE(b.was_disconnected);
@@ -67,7 +68,7 @@ TEST_F(ClientMemoryTest, WhoAsksForMoreThanThereIsWaitsForItsTurn) {
   EXPECT_FALSE(c.share->reserve(1 * kMega));  // would fit, but b asked first
   EXPECT_EQ(memory.status().waiting, 2U);
   a.share->hold(0);
-  EXPECT_EQ(b.served, 0);  // in a turn of its own
+  EXPECT_EQ(b.served, 0);  // granted in a separate turn
   run(Duration::milliseconds(1));
   EXPECT_EQ(b.served, 1);
   EXPECT_EQ(c.served, 1);

@@ -1,5 +1,5 @@
-// A client that sends arbitrary bytes to a whole front end with a real state machine behind it:
-// the server answers or cuts the connection, others are served on.
+// Sends arbitrary bytes to a complete front end backed by a real state machine. The server must
+// reply or disconnect, and keep serving other clients.
 #include "base/assert.h"
 #include "base/glob.h"
 #include "base/testing/one_of_test.h"
@@ -30,13 +30,13 @@ void raw(base::ByteView input) {
   client->send(std::string(input.substr(input.size() / 2)));
   world.settle();
   const std::unique_ptr<Client> other = world.connect();
-  // CLIENT PAUSE is there to let others wait.
+  // CLIENT PAUSE legitimately makes other clients wait.
   const bool may_wait = base::glob_matches("*pause*", input, base::LetterCase::ignored);
   OSTRAKA_ASSERT(may_wait || other->command("PING") == "+PONG\r\n", "others are served on");
 }
 
-// Commands of the table with arbitrary arguments: index, number of arguments, arguments. For a
-// whole database, for those that are cut into shards, and for an address that speaks Redis Cluster.
+// Commands from the table with arbitrary arguments; the input is index, argument count, arguments.
+// Covers an unsharded database, sharded databases and a Redis Cluster address.
 void commands(base::ByteView input) {
   std::optional<gateway::resp::testing::ScriptedView> view;  // outlives the servers
   World world;

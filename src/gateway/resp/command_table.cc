@@ -22,7 +22,7 @@ constexpr std::size_t kNameBytesMax = 32;
 
 constexpr char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
 
-// Places of the rows by the hash of their names; every request looks into it.
+// Size of the hash table from command names to rows, which every request uses.
 constexpr std::size_t kPlaces = 1024;
 constexpr std::uint16_t kNoRow = 0xffff;
 static_assert(kPlaces >= 2 * kCommandCount);
@@ -68,7 +68,7 @@ constexpr Bits kUnauthenticated = commands_with("no_auth");
 constexpr Bits kMovable = commands_with("movablekeys");
 constexpr Bits kBlocking = commands_with("blocking");
 
-// Groups of commands that came with collections, and their access categories.
+// Command groups that were introduced with collections, and their ACL categories.
 struct TypeGroup {
   std::string_view group;
   std::string_view category;
@@ -78,12 +78,12 @@ constexpr TypeGroup kTypeGroups[] = {
     {"list", "@list"}, {"bitmap", "@bitmap"}, {"hyperloglog", "@hyperloglog"},
     {"geo", "@geo"},   {"stream", "@stream"}, {"pubsub", "@pubsub"}};
 
-// Those of older groups.
+// Commands of older groups that also require the collections cluster version.
 constexpr std::string_view kOthersWithCollections[] = {
     "client|tracking", "dump",           "lcs",  "memory|usage", "move",
     "restore",         "restore-asking", "sort", "sort_ro",      "swapdb"};
 
-// As Redis lists them.
+// In the order in which Redis lists them.
 constexpr std::string_view kCategories[] = {
     "@keyspace",   "@read",        "@write",    "@set",         "@sortedset", "@list",
     "@hash",       "@string",      "@bitmap",   "@hyperloglog", "@geo",       "@stream",
@@ -138,7 +138,7 @@ bool is_in_category(const CommandSpec& spec, std::string_view category) {
   if (category == "@admin" || category == "@dangerous") {
     return has_flag(spec, "admin");
   }
-  // A container has no category of its group, and WAIT belongs to the connection.
+  // A container does not get its group's category, and WAIT belongs to @connection.
   if (is_container(spec) && spec.id != CommandId::command) {
     return false;
   }
@@ -263,8 +263,8 @@ std::vector<std::string_view> categories_of(const CommandSpec& spec) {
 
 namespace {
 
-// Behind a word that says how many there are, and that may stand behind the destination, a script,
-// or the timeout of a command that waits.
+// Keys that follow a `numkeys` argument. That argument may follow a destination key, a script or
+// the timeout of a blocking command.
 KeyPositions counted_keys(Arguments args, bool has_destination, bool has_leading_argument) {
   const std::size_t at = has_destination || has_leading_argument ? 2 : 1;
   const auto count = codec::parse_resp_integer(args[at]);
@@ -276,8 +276,8 @@ KeyPositions counted_keys(Arguments args, bool has_destination, bool has_leading
           .numkeys_after_first = has_destination};
 }
 
-// Behind the word STREAMS, each with an id, which stand behind all of them. The value of an option
-// may be that word too: a consumer, say.
+// The keys after the STREAMS keyword, followed by one id for each key. An option's value, such as a
+// consumer name, may also be "STREAMS".
 KeyPositions streams_read(Arguments args) {
   for (std::size_t i = 1; i + 2 < args.size(); ++i) {
     if (equals_ignoring_case(args[i], "streams")) {
@@ -292,7 +292,7 @@ KeyPositions streams_read(Arguments args) {
   return {};
 }
 
-// How many words follow an option that is not about keys.
+// The number of arguments that follow an option that names no key.
 std::size_t arguments_after(const CommandSpec& spec, base::ByteView option) {
   if (spec.id != CommandId::sort) {
     return 0;
@@ -303,7 +303,7 @@ std::size_t arguments_after(const CommandSpec& spec, base::ByteView option) {
   return equals_ignoring_case(option, "get") || equals_ignoring_case(option, "by") ? 1 : 0;
 }
 
-// Of SORT and GEORADIUS: the first key, and behind the last STORE where it is stored.
+// SORT and GEORADIUS: the first key, and the destination after the last STORE.
 KeyPositions stored_by_option(const CommandSpec& spec, Arguments args, std::size_t first_option) {
   std::size_t destination = 1;
   for (std::size_t i = first_option; i + 1 < args.size(); ++i) {
@@ -345,7 +345,7 @@ KeyPositions key_positions(const CommandSpec& spec, Arguments args) {
                                ? static_cast<std::size_t>(spec.last_key)
                                : arguments - static_cast<std::size_t>(-spec.last_key);
   if (last < static_cast<std::size_t>(spec.first_key)) {
-    return {};  // all of them may be left out
+    return {};  // the keys are optional and were omitted
   }
   return {.first = static_cast<std::size_t>(spec.first_key),
           .last = last,

@@ -1,4 +1,4 @@
-// The table of Redis commands (commands.def) and what follows from it.
+// The table of Redis commands (commands.def) and the properties derived from it.
 //
 // Constant data; threads: any.
 #pragma once
@@ -19,7 +19,7 @@ enum class CommandId : std::uint16_t {
 #undef C
 };
 
-// Where a command is decided; what each means stands in commands.def.
+// Where a command is executed; commands.def explains the values.
 enum class Scope : std::uint8_t { local, single, atomic_multi, fan_out };
 
 struct CommandSpec {
@@ -46,19 +46,19 @@ inline constexpr std::size_t kCommandCount = 0
 #undef C
     ;
 
-// Every row, in the order of the file; a container stands before its subcommands.
+// All rows in file order; a container precedes its subcommands.
 [[nodiscard]] std::span<const CommandSpec> all_commands();
 [[nodiscard]] const CommandSpec& spec_of(CommandId id);
-// By name, in any case of letters, null when unknown. Subcommands are named "container|name".
+// Case-insensitive lookup; null if unknown. Subcommands are named "container|name".
 [[nodiscard]] const CommandSpec* find_command(base::ByteView name);
 [[nodiscard]] const CommandSpec* find_subcommand(const CommandSpec& container, base::ByteView name);
-// What a request's words call, a subcommand too; null when there is no such command.
+// The command or subcommand that a request names; null if there is none.
 [[nodiscard]] const CommandSpec* resolve_command(Arguments args);
 [[nodiscard]] bool is_container(const CommandSpec& spec);
 [[nodiscard]] bool is_subcommand(const CommandSpec& spec);
 [[nodiscard]] std::span<const CommandSpec> subcommands_of(const CommandSpec& container);
 
-// Words separated by one space.
+// Whether a space-separated list contains the word.
 [[nodiscard]] constexpr bool has_word(std::string_view args, std::string_view word) {
   std::size_t at = 0;
   while (at < args.size()) {
@@ -76,30 +76,30 @@ inline constexpr std::size_t kCommandCount = 0
 // Constant time, for dispatch.
 [[nodiscard]] bool is_read(CommandId id);
 [[nodiscard]] bool is_write(CommandId id);
-[[nodiscard]] bool is_cheap(CommandId id);     // SET, and what Redis calls fast
+[[nodiscard]] bool is_cheap(CommandId id);     // SET and Redis' `fast` commands
 [[nodiscard]] bool runs_script(CommandId id);  // EVAL and the like
-// For the log; what a script does is known only when it has run.
+// Conservative: whether a script writes is known only after it has run.
 [[nodiscard]] inline bool may_write(CommandId id) { return is_write(id) || runs_script(id); }
 [[nodiscard]] bool is_allowed_unauthenticated(CommandId id);
-// On hashes, sets and other collections, and on channels: from model::kClusterVersionCollections
-// on.
+// True for commands on hashes, sets, other collections and channels, which require
+// model::kClusterVersionCollections.
 [[nodiscard]] bool requires_collections_version(CommandId id);
-// In databases that are cut into shards all keys of the command have to be in one: a write, or a
-// read that combines what they hold.
+// Whether all keys of the command must be in one shard of a sharded database: true for a write, and
+// for a read that combines the values of its keys.
 [[nodiscard]] bool needs_same_shard(CommandId id);
 [[nodiscard]] bool arity_matches(const CommandSpec& spec, std::size_t arguments);
 
-// Words of the flags column that are Redis flags, and the access categories ("@read") in the order
-// that Redis lists them.
+// The Redis flags in the flags column, and the ACL categories ("@read") in the order in which Redis
+// lists them.
 [[nodiscard]] std::vector<std::string_view> flags_of(const CommandSpec& spec);
 [[nodiscard]] std::span<const std::string_view> all_categories();
 [[nodiscard]] std::vector<std::string_view> categories_of(const CommandSpec& spec);
-// Positions of keys in a command whose arity matches; none where a count of keys is wrong.
+// The positions of the keys in a command whose arity matches; no keys if `numkeys` is invalid.
 struct KeyPositions {
   std::size_t first = 0;  // 0: no keys
   std::size_t last = 0;
   std::size_t step = 1;
-  bool numkeys_after_first = false;  // ZUNIONSTORE: the number of keys stands behind the first one
+  bool numkeys_after_first = false;  // ZUNIONSTORE: `numkeys` follows the first key
 
   [[nodiscard]] std::size_t next(std::size_t at) const {
     return at + step + (numkeys_after_first && at == first ? 1 : 0);

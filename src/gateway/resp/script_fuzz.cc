@@ -1,6 +1,5 @@
-// What other nodes and clients bring for scripts: requests, answers, headers, dumps of functions;
-// and files of users, whose rights go with them.
-// What is read can be written again.
+// Fuzzes the script inputs that come from clients and other nodes: requests, answers, headers,
+// function dumps and ACL files. Whatever decodes must encode again.
 #include "base/assert.h"
 #include "base/testing/one_of_test.h"
 #include "gateway/auth/users.h"
@@ -47,7 +46,7 @@ void library(base::ByteView input) {
   }
 }
 
-// The checksum keeps what is arbitrary out: so the input is also taken as the content.
+// The checksum rejects almost all random input, so the input is also used as the dump's content.
 void dump(base::ByteView input) {
   static_cast<void>(read_function_dump(input));
   const std::vector<std::string> codes = {std::string(input)};

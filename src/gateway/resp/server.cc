@@ -11,9 +11,9 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// How often time-outs are looked at.
+// Interval of the timeout checks.
 constexpr base::Duration kCheckInterval = base::Duration::seconds(1);
-// The same for connections that are to end.
+// Interval of the checks while draining.
 constexpr base::Duration kDrainInterval = base::Duration::milliseconds(5);
 
 }  // namespace
@@ -69,7 +69,7 @@ class Server::Impl final : public ConnectionOwner {
 
   void refresh_databases() {
     if (context_.options.cluster != nullptr) {
-      return;  // its keyspace is named, not numbered
+      return;  // a cluster address selects its keyspace by name, not by number
     }
     const DatabaseMigrations::MigrationEvent news =
         context_.moves.detect_changes(context_.router, context_.executor.now());
@@ -101,7 +101,7 @@ class Server::Impl final : public ConnectionOwner {
     listeners_.clear();
     context_.draining = true;
     context_.pause.end();
-    context_.pause.on_over();  // also of those who wait for a database
+    context_.pause.on_over();  // also wakes connections that wait for a database switchover
     on_drained_ = std::move(on_drained);
     drain_until_ = until;
     grace_until_ = context_.executor.now() + context_.options.drain_grace;
@@ -116,7 +116,7 @@ class Server::Impl final : public ConnectionOwner {
   }
 
   void on_ended(std::uint64_t id) override {
-    // It is on the stack: it goes in a turn of its own.
+    // The connection is on the call stack, so it is destroyed in a later turn.
     const auto found = connections_.find(id);
     if (found == connections_.end()) {
       return;
@@ -151,7 +151,7 @@ class Server::Impl final : public ConnectionOwner {
     }
   }
 
-  // Says why before it closes, as Redis does.
+  // Sends the reason before closing, as Redis does.
   void refuse(std::unique_ptr<port::Stream> stream) {
     class DiscardingHandler final : public port::StreamHandler {
      public:
@@ -164,7 +164,7 @@ class Server::Impl final : public ConnectionOwner {
     stream->close();
   }
 
-  // A connection that ends removes itself, and others may be cut for its memory.
+  // Tolerates removals: a connection may close itself, or evict others for memory.
   template <class Function>
   void each_connection(const Function& function) {
     for (auto it = connections_.begin(); it != connections_.end();) {
@@ -186,7 +186,7 @@ class Server::Impl final : public ConnectionOwner {
         connection.end_if_drained(grace_over);
       }
     });
-    // What was taken for clients that have gone is on its way back.
+    // Also waits until the elements popped for disconnected clients have been put back.
     if (connections_.empty() && (blocked_.empty() || give_up)) {
       timer_->disarm();
       context_.executor.post(std::move(on_drained_));
@@ -201,7 +201,7 @@ class Server::Impl final : public ConnectionOwner {
       return;
     }
     const base::Instant now = context_.executor.now();
-    // Not within CONFIG SET: its client would be told in the middle of a reply.
+    // Not done within CONFIG SET, whose client would get invalidations in the middle of a reply.
     if (std::exchange(context_.has_new_settings, false)) {
       context_.tracking.shrink_to(context_.options.tracked_keys_max);
     }

@@ -1,8 +1,9 @@
-// The Redis front end of a node: RESP2 and RESP3 on port::Network, operations on router::Router.
+// The Redis front end of a node: serves RESP2 and RESP3 on port::Network and executes commands
+// through router::Router.
 //
 // One Server per reactor; everything runs on that reactor's thread. The executor, network, router
-// and information outlive the server. Order: replies of a connection come in the order of its
-// requests, and each request sees the effects of the earlier ones. Bounds: Options.
+// and ServerInfo must outlive the server. A connection's replies are in request order, and each
+// request sees the effects of earlier requests. The limits are in options.h.
 #pragma once
 
 #include "base/result.h"
@@ -24,36 +25,37 @@ class Server {
  public:
   Server(port::Executor& executor, port::Network& network, router::Router& router, Options options,
          ServerInfo& info);
-  // Drops what is open. drain() first ends it cleanly.
+  // Drops open connections. Call drain() first for a graceful shutdown.
   ~Server();
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
   // Listens on HOST:PORT (port 0: any). Errors: those of Network::listen.
   [[nodiscard]] base::Status start(const std::string& address);
-  // Listens there as well, or only there, through another network: one with TLS. Returns where.
+  // Adds a listener on another network, such as a TLS network; start() is optional. Returns the
+  // bound address.
   [[nodiscard]] base::Result<std::string> listen(port::Network& network,
                                                  const std::string& address);
-  // Where it listens first; empty before that and after drain().
+  // The address of the first listener; empty before listening and after drain().
   [[nodiscard]] std::string address() const;
-  // Ends every connection, once, and calls back when the last has gone. No new connections are
-  // taken. Commands that were begun go on and are answered; what arrives from now on is answered
-  // with TRYAGAIN (not done), and then its connection is closed. A connection that says nothing is
-  // closed after Options::drain_grace. At `until`, what is still in flight is answered as UNKNOWN
-  // (writes) or TRYAGAIN (reads), and replies that nobody takes are dropped.
+  // Graceful shutdown; call at most once. Stops accepting connections, and calls back when the last
+  // connection has closed. Commands in flight finish and are answered. New commands get TRYAGAIN
+  // (not executed), and their connection is then closed. An idle connection is closed after
+  // Options::drain_grace. At `until`, commands still in flight get UNKNOWN (writes) or TRYAGAIN
+  // (reads), and unread replies are dropped.
   void drain(base::Instant until, port::Closure on_drained);
 
   // The node was removed from its cluster. Idle, blocked and subscribed connections are closed, and
   // from now on every command is answered with TRYAGAIN and the reason.
   void retire();
 
-  // Whenever the router may say something else of databases 0 to 15 than before.
+  // Call whenever the router's view of databases 0 to 15 may have changed.
   void refresh_databases();
-  // Of AUTH and HELLO from now on; who is authenticated stays so.
+  // Applies to later AUTH and HELLO commands. Authenticated clients stay authenticated.
   void change_password(std::string password);
 
   [[nodiscard]] const Statistics& statistics() const;
-  // The budget of what clients leave half done; other front ends of the node may share it.
+  // The client memory budget. Other front ends of the node may share it.
   [[nodiscard]] ClientMemory& memory();
 
  private:

@@ -1,5 +1,5 @@
-// What the gateway tells about the node it runs in (INFO, HELLO, WAIT): filled by the composition
-// root.
+// Information about the node that the gateway reports in INFO, HELLO and WAIT. The composition root
+// supplies it.
 //
 // Threads: called on the gateway's reactor; must not block.
 #pragma once
@@ -33,7 +33,7 @@ inline constexpr std::uint32_t kDatabases = 16;
   return model::KeyspaceId(database + 1);
 }
 
-// None: it is the node's own.
+// Returns nullopt if the keyspace is not one of databases 0 to 15 in the meta shard.
 [[nodiscard]] inline std::optional<std::uint32_t> database_of(model::KeyspaceId keyspace) {
   const std::uint32_t database = keyspace.value() - 1;
   return database < kDatabases ? std::optional(database) : std::nullopt;
@@ -52,21 +52,20 @@ struct ServerFacts {
   std::uint64_t memory_bytes = 0;
   std::uint64_t memory_peak_bytes = 0;
   std::uint64_t machine_memory_bytes = 0;
-  std::uint64_t expired_keys = 0;  // in all copies of this node, since the start
+  std::uint64_t expired_keys = 0;  // in all replicas on this node, since the start
   std::uint32_t nodes = 1;
-  // Replicas besides the leader that have every acknowledged write: the size of a majority less
-  // one.
+  // Replicas besides the leader that have every acknowledged write: the quorum size minus one.
   std::uint32_t acknowledging_replicas = 0;
   double cpu_user_seconds = 0;
   double cpu_system_seconds = 0;
-  double reactor_user_seconds = 0;  // of these
+  double reactor_user_seconds = 0;  // the reactor's share of the CPU time
   double reactor_system_seconds = 0;
 };
 
 struct DatabaseFacts {
   std::uint64_t keys = 0;
   std::uint64_t expiring = 0;
-  std::uint64_t mean_ttl_ms = 0;  // of the expiring ones
+  std::uint64_t mean_ttl_ms = 0;  // of the keys with a TTL
 };
 
 struct ScriptFacts {
@@ -74,24 +73,25 @@ struct ScriptFacts {
   std::uint64_t functions = 0;
   std::uint64_t libraries = 0;
 };
-// The keys of the home shard that are one of these each, in this order.
+// The key ranges of the meta shard that are counted for these figures, in the same order.
 [[nodiscard]] std::vector<kv::CountedKeys> keys_of_scripts();
 
-// For databases 0 to 15 with every write that was acknowledged before the first take().
+// Requests a dump of databases 0 to 15 that includes every write acknowledged before the first
+// take().
 class DumpRequest {
  public:
   DumpRequest() = default;
   DumpRequest(const DumpRequest&) = delete;
   DumpRequest& operator=(const DumpRequest&) = delete;
   virtual ~DumpRequest() = default;
-  // An error says why not yet: it may be asked again.
+  // An error explains why the dump is not ready; the call may be retried.
   [[nodiscard]] virtual base::Result<std::unique_ptr<kv::Dump>> take() = 0;
 };
 
-// Numbers that tell nothing but whether two are the same.
+// Opaque identifiers that can only be compared for equality.
 struct ProcessNames {
   std::uint64_t cluster = 0;
-  std::uint64_t process = 0;  // another one for each start of each node
+  std::uint64_t process = 0;  // different for each start of each node
 };
 
 // Remembers which shards one connection has written, for WAIT and OSTRAKA.LAST.
@@ -100,20 +100,20 @@ class WriteTracker {
   WriteTracker() = default;
   WriteTracker(const WriteTracker&) = delete;
   WriteTracker& operator=(const WriteTracker&) = delete;
-  // Calls nobody.
+  // Calls no pending callback.
   virtual ~WriteTracker() = default;
 
   // A command that may write is about to be submitted.
   virtual void note(base::ByteView command) = 0;
   // How many replicas besides the leader are known to have every acknowledged write.
   [[nodiscard]] virtual std::uint32_t known_replicas() = 0;
-  // Whether await_replicas() may find more.
+  // Whether await_replicas() may find more replicas.
   [[nodiscard]] virtual bool has_to_ask() = 0;
-  // Calls `done` in a later turn: when `wanted` replicas, or all there are, have every write, or at
-  // the deadline. Requires that the writes have ended and that no other wait is under way.
+  // Calls `done` in a later turn, when `wanted` replicas (or all replicas) have every write, or at
+  // the deadline. Requires that the writes have completed and that no other wait is in progress.
   virtual void await_replicas(std::int64_t wanted, base::Instant deadline,
                               std::move_only_function<void(std::uint32_t)> done) = 0;
-  // Of the last write, if it went to a chain: "all", "backups" or "primary".
+  // If the last write used chain replication, who acknowledged it: "all", "backups" or "primary".
   [[nodiscard]] virtual std::string_view quorum_of_last_chain_write() = 0;
 };
 
@@ -125,8 +125,8 @@ class ServerInfo {
   virtual ~ServerInfo() = default;
 
   [[nodiscard]] virtual ServerFacts facts() = 0;
-  // What the cluster understands; asked for each command that depends on it. None: it has not
-  // begun.
+  // The cluster version, checked for each command that depends on it. None: the cluster has not
+  // started yet.
   [[nodiscard]] virtual model::ClusterVersion cluster_version() {
     return model::kClusterVersionNewest;
   }
@@ -134,16 +134,16 @@ class ServerInfo {
   [[nodiscard]] virtual bool is_catching_up() { return false; }
   [[nodiscard]] virtual ProcessNames process_names() { return {}; }
   [[nodiscard]] virtual std::string_view consensus_engine() { return "raft"; }
-  // None: there is no such keyspace.
+  // Returns nullopt if there is no such keyspace.
   [[nodiscard]] virtual std::optional<model::Replication> replication_of(
       model::KeyspaceId /*keyspace*/) {
     return model::Replication();
   }
   // Null: ServerFacts::acknowledging_replicas holds for all writes.
   [[nodiscard]] virtual std::unique_ptr<WriteTracker> track_writes() { return nullptr; }
-  // Ends the scripts that run where this node leads; false: there is none.
+  // Kills the scripts that run on shards that this node leads. Returns false if there are none.
   virtual bool kill_scripts() { return false; }
-  // For INFO keyspace: of databases 0, 1, …, as far as that is known without walking now.
+  // For INFO keyspace: statistics of databases 0, 1, …, as far as they are known without a scan.
   [[nodiscard]] virtual std::vector<DatabaseFacts> databases() { return {}; }
   [[nodiscard]] virtual ScriptFacts scripts() { return {}; }
   [[nodiscard]] virtual base::Result<std::unique_ptr<DumpRequest>> ask_for_dump() {

@@ -1,5 +1,5 @@
-// Tokens come from cookies: any text is a token or an error, and any token comes back from its
-// text.
+// Session tokens come from untrusted cookies: any text must decode or fail cleanly, and any token
+// must survive a round trip.
 #include "base/assert.h"
 #include "gateway/resp/consistency/session_token.h"
 

@@ -1,8 +1,8 @@
 // Counters of the Redis gateway, for /metrics and INFO.
 //
-// Threads: written and read on the gateway's reactor. Latency: from the parsed request to the
-// finished reply, in nanoseconds; only of commands that have been called. Waiting for an element,
-// for the end of a pause or for a turn does not count.
+// Threads: written and read on the gateway's reactor. Latency is measured in nanoseconds from the
+// parsed request to the finished reply, for executed commands only. It excludes time spent blocked,
+// paused or postponed.
 #pragma once
 
 #include "base/histogram.h"
@@ -24,8 +24,8 @@ struct CommandStatistics {
   std::uint64_t rejected = 0;                   // refused before execution: arity, authentication …
   std::uint64_t failed = 0;                     // answered with an error
   std::unique_ptr<base::Histogram> latency_ns;  // null until the first call
-  // Without the time in which they waited: behind other commands (Statistics::counted_until), or
-  // for other nodes and disks (Options::turn_began).
+  // Excludes the time spent waiting for other commands (Statistics::counted_until), or for other
+  // nodes and disks (Options::turn_began).
   base::Duration own_time;
 };
 
@@ -33,22 +33,22 @@ struct Statistics {
   std::array<CommandStatistics, kCommandCount> commands;
   std::uint64_t unknown_commands = 0;
   std::uint64_t protocol_errors = 0;
-  std::uint64_t keyspace_hits = 0;  // by reads: internal/found_keys.h
+  std::uint64_t keyspace_hits = 0;  // see server/keyspace_hits.h
   std::uint64_t keyspace_misses = 0;
-  std::uint64_t error_replies = 0;  // those within the reply of EXEC included
-  // The same by their first word (ERR, WRONGPASS, …). Only this program's texts: bounded.
+  std::uint64_t error_replies = 0;  // includes errors within the reply of EXEC
+  // Error replies by prefix (ERR, WRONGPASS, …). Bounded, because all prefixes are built in.
   std::map<std::string, std::uint64_t, std::less<>> errors_by_prefix;
   std::uint64_t connections_accepted = 0;
   std::uint64_t connections_refused = 0;  // clients_max
-  std::uint64_t connections_dropped = 0;  // time-outs and output limits
+  std::uint64_t connections_dropped = 0;  // timeouts and output limits
   std::uint64_t connections_open = 0;
   std::uint64_t commands_in_flight = 0;
   std::uint64_t bytes_in = 0;
   std::uint64_t bytes_out = 0;
-  std::uint64_t reads = 0;  // in which those bytes came
+  std::uint64_t reads = 0;  // socket reads that delivered those bytes
   std::uint64_t writes = 0;
-  // When the last command ended. Each moment counts for one command only, the next to end: else a
-  // pipeline of thousands would count its whole time for each of them.
+  // When the last command ended. Each interval is charged only to the next command that ends;
+  // otherwise every command of a long pipeline would be charged the time of the whole pipeline.
   base::Instant counted_until;
 
   [[nodiscard]] CommandStatistics& of(CommandId id) {
@@ -57,11 +57,11 @@ struct Statistics {
   [[nodiscard]] const CommandStatistics& of(CommandId id) const {
     return commands[static_cast<std::size_t>(id)];
   }
-  // Takes note of an encoded reply when it is an error; true then.
+  // Counts an encoded reply if it is an error, and returns whether it is.
   bool count_error(std::string_view reply);
-  // Calls of every command.
+  // Total calls of all commands.
   [[nodiscard]] std::uint64_t calls() const;
-  // What counts since the start or the last CONFIG RESETSTAT; open connections stay.
+  // CONFIG RESETSTAT: resets the counters, but not the number of open connections.
   void reset();
 };
 

@@ -1,6 +1,6 @@
-// Values of Lua that were made of a text (functions, libraries), by the digest of the text.
+// Cache of compiled scripts and libraries, keyed by the digest of their text.
 //
-// Bounded; the oldest goes first. They live in the registry of one state of Lua.
+// Bounded; the oldest entry is evicted first. The values live in the registry of one Lua state.
 #pragma once
 
 #include "script/lua_interpreter.h"
@@ -18,9 +18,9 @@ class CompiledScriptCache {
  public:
   explicit CompiledScriptCache(const Options& options) : options_(options) {}
 
-  // Pushes the value; false: there is none, nothing was pushed.
+  // Pushes the cached value. If there is none, returns false and pushes nothing.
   [[nodiscard]] bool push(lua_State* lua, const std::string& digest) const;
-  // Keeps the value on the top, which stays there.
+  // Caches the value on top of the stack, without popping it.
   void keep(lua_State* lua, const std::string& digest, std::size_t text_bytes);
 
  private:

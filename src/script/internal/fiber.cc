@@ -21,8 +21,8 @@
 namespace ostraka::script {
 namespace {
 
-// Lua's own limits (200 nested calls of C functions, each with buffers of 8 KiB) fit in with room
-// for a command of the state machine. Only what is touched takes memory.
+// Enough for Lua's own limits (200 nested C calls, each with 8 KiB buffers) plus a state machine
+// command. Only pages that are touched take memory.
 constexpr std::size_t kStackBytes = std::size_t{8} << 20;
 constexpr std::size_t kGuardBytes = std::size_t{64} << 10;
 

@@ -1,9 +1,8 @@
-// A function on a stack of its own, which can be left in the middle and entered again. So a script
-// can pause wherever it is, also below functions of Lua's library that know nothing of it.
+// A fiber: a function with its own stack that can be suspended and resumed. It lets a script pause
+// anywhere, even inside Lua library functions that cannot yield.
 //
-// Threads: one; it may not be entered from another one than before. Destroyed while its function is
-// in the middle, its stack is gone without any destructor having run: leave() only where none is
-// due.
+// Threads: one; always enter from the same thread. Destroying a suspended fiber frees its stack
+// without running destructors, so call leave() only where no destructor is pending.
 #pragma once
 
 #include <ucontext.h>
@@ -15,15 +14,15 @@ namespace ostraka::script {
 class Fiber {
  public:
   using Function = void (*)(void* argument);
-  // `function` never returns; it begins with the first enter().
+  // `function` starts at the first enter() and must never return.
   Fiber(Function function, void* argument);
   ~Fiber();
   Fiber(const Fiber&) = delete;
   Fiber& operator=(const Fiber&) = delete;
 
-  // Until the function leaves.
+  // Runs the function until it calls leave().
   void enter();
-  // Called by the function: back to who entered.
+  // Called by the function to return to the caller of enter().
   void leave();
 
  private:
@@ -31,10 +30,10 @@ class Fiber {
 
   Function function_;
   void* argument_;
-  char* memory_;  // a page that nobody may touch, then the stack
+  char* memory_;  // a guard page, then the stack
   ucontext_t inside_ = {};
   ucontext_t outside_ = {};
-  // What the sanitizers want to know.
+  // State for the sanitizers' fiber annotations.
   [[maybe_unused]] void* fake_stack_ = nullptr;
   [[maybe_unused]] const void* outside_stack_ = nullptr;
   [[maybe_unused]] std::size_t outside_size_ = 0;

@@ -15,7 +15,7 @@ namespace ostraka::script {
 
 // Replaces Lua's unpack().
 int checked_unpack(lua_State* lua);
-// Stands in front of bit.tohex(), which is its first upvalue.
+// Wraps bit.tohex(), which is its first upvalue.
 int checked_tohex(lua_State* lua);
 
 }  // namespace ostraka::script

@@ -1,4 +1,4 @@
-// lua-cjson behind guards. The library allocates outside the script's memory limit and counts its
+// Guards around lua-cjson. The library allocates outside the script's memory limit and counts its
 // buffer in an int (CVE-2022-24834), so the size of the output is bounded before it runs.
 #include "script/internal/machine.h"
 #include "script/internal/sandbox.h"
@@ -86,7 +86,7 @@ bool fits(lua_State* lua, std::size_t& left, int depth) {
     return false;
   }
   if (!lua_istable(lua, -1) || depth == kDepthMax) {
-    return true;  // the library refuses what is deeper
+    return true;  // the library rejects deeper nesting
   }
   luaL_checkstack(lua, 3, "too many tables within tables");
   JsonShape shape;
@@ -135,7 +135,7 @@ int open_json(lua_State* lua) {
   guard(lua, "encode_max_depth", set_depth);
   guard(lua, "decode_max_depth", set_depth);
   lua_pushnil(lua);
-  lua_setfield(lua, -2, "new");  // another one would have no guards
+  lua_setfield(lua, -2, "new");  // a new instance would have no guards
   return 1;
 }
 

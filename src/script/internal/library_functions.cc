@@ -1,4 +1,4 @@
-// redis.register_function(), for the text of a library while it is loaded.
+// redis.register_function(), which a function library calls while it is loaded.
 #include "script/internal/machine.h"
 #include "script/internal/sandbox.h"
 
@@ -36,7 +36,7 @@ bool is_name(const std::string& name) {
   });
 }
 
-// The list on the top.
+// Reads the flag list on top of the stack.
 void read_flags(lua_State* lua, port::ScriptFunction& function) {
   if (!lua_istable(lua, -1)) {
     refuse(lua,
@@ -58,7 +58,7 @@ void read_flags(lua_State* lua, port::ScriptFunction& function) {
   }
 }
 
-// A table of named arguments at 1; leaves the callback on the top.
+// Reads the table of named arguments at index 1, and leaves the callback on top of the stack.
 void read_named(lua_State* lua, port::ScriptFunction& function) {
   lua_settop(lua, 1);
   lua_pushnil(lua);  // 2: the callback

@@ -15,16 +15,16 @@
 namespace ostraka::script {
 namespace {
 
-// Between two looks at the steps that are left.
+// Instructions between two checks of the step budget.
 constexpr int kStepsCounted = 1000;
 constexpr std::size_t kNoMemoryLimit = std::numeric_limits<std::size_t>::max();
-// Garbage beyond this, and beyond what was in use before, is not left to the next script.
+// If a script grows the heap by more than this, garbage is collected before the next script.
 constexpr std::size_t kGarbageKept = std::size_t{8} << 20;
-// That one script may write.
+// The number of log lines that one script may write.
 constexpr int kLogLinesMax = 100;
 constexpr const char* kScriptName = "@user_script";
 constexpr const char* kLibraryName = "@user_function";
-// What the text of a library may take when it is loaded: the node does nothing else meanwhile.
+// Turns that loading a library may take. The reactor is blocked meanwhile.
 constexpr int kInspectionTurnsMax = 50;
 constexpr std::size_t kSourceShownMax = 256;
 
@@ -39,7 +39,7 @@ int open_protected(lua_State* lua) {
   return 0;
 }
 
-// Compiles the text; pushes a function, or a message.
+// Compiles the text, and pushes a function or an error message.
 int load(lua_State* lua, base::ByteView text, const char* name) {
   if (is_bytecode(text)) {
     lua_pushfstring(lua, "%s:1: compiled code is not accepted", name + 1);
@@ -58,7 +58,7 @@ std::string compile_error(lua_State* lua, int status) {
          (text == nullptr ? std::string() : std::string(text, size));
 }
 
-// As Lua's tostring() does, without calling anything.
+// Like Lua's tostring(), but calls no metamethod.
 std::string text_of(lua_State* lua, int index) {
   switch (lua_type(lua, index)) {
     case LUA_TSTRING:
@@ -74,7 +74,7 @@ std::string text_of(lua_State* lua, int index) {
   }
 }
 
-// Of what an error was raised with.
+// The text of the value that an error was raised with.
 std::string error_text(lua_State* lua) {
   if (!lua_istable(lua, -1)) {
     return "ERR " + text_of(lua, -1);
@@ -222,7 +222,7 @@ void Machine::run(lua_State* lua) {
   }
   lua_settop(lua, 0);
   if (used_ > used_before + kGarbageKept) {
-    static_cast<void>(lua_cpcall(lua, collect, nullptr));  // it has no reason to fail
+    static_cast<void>(lua_cpcall(lua, collect, nullptr));  // not expected to fail
   }
 }
 
@@ -332,7 +332,7 @@ bool Machine::push_library(lua_State* lua, base::ByteView text, std::string& err
   return true;
 }
 
-// Called by Lua where an error was raised: the stack is still there.
+// The error handler. Lua calls it before unwinding, so the call stack is still available.
 int Machine::record_error_location(lua_State* lua) {
   lua_Debug at = {};
   ErrorLocation& place = of(lua).error_location_;

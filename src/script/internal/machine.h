@@ -1,6 +1,6 @@
-// A state of Lua that is kept warm, and the stack that its scripts run on. One script at a time.
+// A reusable Lua state and the fiber that its scripts run on. Runs one script at a time.
 //
-// Functions of ours that Lua calls throw its errors as exceptions: destructors run.
+// Lua errors are C++ exceptions, so destructors run in the C++ functions that Lua calls.
 #pragma once
 
 #include "port/interpreter.h"
@@ -23,13 +23,13 @@ class Machine {
   Machine(const Machine&) = delete;
   Machine& operator=(const Machine&) = delete;
 
-  // The machine that a function of ours is called by.
+  // The machine that owns this Lua state.
   [[nodiscard]] static Machine& of(lua_State* lua);
 
-  // Empty: the text can be compiled.
+  // Returns the compile error, or an empty string.
   [[nodiscard]] std::string check(base::ByteView text);
 
-  // Runs the text of a library. False: it does not end, and the machine is of no more use.
+  // Runs a library's code. Returns false if it does not finish; the machine is then unusable.
   [[nodiscard]] bool inspect(base::ByteView text, port::ScriptLibrary& library);
 
   void begin(const port::ScriptProgram& program, port::ScriptHost& host);
@@ -40,22 +40,22 @@ class Machine {
   // For the functions that scripts call.
   [[nodiscard]] port::ScriptHost& host() { return *host_; }
   [[nodiscard]] const Options& options() const { return options_; }
-  // Counts work; may pause the script. No destructor may be due in the caller.
+  // Charges steps to the script, which may pause it. The caller must have no pending destructor.
   void spend(std::uint32_t steps);
-  // Until the next advance(). The same holds.
+  // Pauses until the next advance(). The caller must have no pending destructor.
   void pause() { fiber_.leave(); }
 
   port::ReplyForm call_form = port::ReplyForm::resp2;  // redis.setresp()
   std::uint64_t random = 0x1234ABCD330E;               // of math.random()
   int log_lines_left = 0;                              // of redis.log()
-  // While the text of a library runs: what it has registered.
+  // While a library is loading: the functions that it has registered.
   std::vector<port::ScriptFunction>* registering = nullptr;
-  // Of redis.call(), kept for their memory.
+  // Buffers of redis.call(), reused to avoid allocations.
   std::string reply;
   std::vector<base::ByteView> words;
 
  private:
-  // Where the script stood when it failed.
+  // Where in the script an error was raised.
   struct ErrorLocation {
     std::string source;
     int line = -1;
@@ -70,10 +70,11 @@ class Machine {
 
   void run(lua_State* lua);
   void begin_run();
-  // Pushes the compiled script, or the function of a library. False: answered with the reason.
+  // Pushes the compiled script or library function. On failure, answers with the error and returns
+  // false.
   [[nodiscard]] bool push_compiled(lua_State* lua);
   [[nodiscard]] bool push_function(lua_State* lua);
-  // Pushes the functions by name. False: `error` says why not.
+  // Pushes a table of the library's functions by name. On failure, sets `error` and returns false.
   [[nodiscard]] bool push_library(lua_State* lua, base::ByteView text, std::string& error);
   void answer_failure(lua_State* lua, int status);
   void answer_error(const std::string& text);
@@ -84,16 +85,16 @@ class Machine {
   lua_State* lua_ = nullptr;
   const port::ScriptProgram* program_ = nullptr;
   port::ScriptHost* host_ = nullptr;
-  // inspect()
+  // State of inspect().
   base::ByteView inspected_;
-  port::ScriptLibrary* inspection_ = nullptr;  // null: a program runs
+  port::ScriptLibrary* inspection_ = nullptr;  // null while a script runs
   std::vector<port::ScriptFunction> registered_;
   std::string answer_;
   ErrorLocation error_location_;
   bool ended_ = true;
   std::int64_t steps_left_ = 0;
   CompiledScriptCache compiled_;
-  std::string digest_;  // here, since a library may pause while it is loaded
+  std::string digest_;  // a member, because loading a library may pause
   Fiber fiber_;
 };
 

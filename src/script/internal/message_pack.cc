@@ -1,6 +1,6 @@
-// The library cmsgpack: MessagePack as Redis' scripts write and read it.
+// The cmsgpack library: MessagePack for scripts, compatible with Redis.
 //
-// Source: the MessagePack specification. Choices that it leaves open are those of Redis: the
+// Source: the MessagePack specification. Where it leaves a choice, this code follows Redis: the
 // shortest form of a number, arrays for tables whose keys are 1 to n, nil below 16 levels.
 #include "base/bytes.h"
 #include "script/internal/machine.h"
@@ -24,7 +24,8 @@ class Packer {
 
   void pack(int index, int depth) {
     luaL_checkstack(lua_, 4, "too many tables within tables");
-    // A table may hold another one many times over.
+    // A table may reference another table many times, so the output can be much larger than the
+    // input.
     if (out_.size() > Machine::of(lua_).options().memory_bytes_max) {
       luaL_error(lua_, "the packed value is too large");
     }
@@ -55,7 +56,7 @@ class Packer {
     }
   }
 
-  // `code` is that of the shortest form with a size of its own.
+  // Writes a length header. `code16` is the type code for 16 bits; the code for 32 bits follows it.
   void size(std::size_t count, unsigned short_code, std::size_t short_max, unsigned code16) {
     if (count <= short_max) {
       byte(short_code | static_cast<unsigned>(count));
@@ -175,7 +176,7 @@ class Unpacker {
   }
 
  private:
-  // Deeper than anything that pack() writes; what others wrote must not exhaust the stack.
+  // Deeper than anything that pack() writes. Keeps foreign input from exhausting the stack.
   static constexpr int kNestingMax = 1000;
 
   std::uint64_t take(std::size_t size) {
@@ -262,8 +263,8 @@ class Unpacker {
   base::ByteView rest_;
 };
 
-// Up to `limit` values (0: all) from an offset. With `reports_offset` the first result says where
-// to go on, -1: at the end.
+// Unpacks up to `limit` values (0: all) from an offset. With `reports_offset`, the first result is
+// the next offset, or -1 at the end.
 int unpack_values(lua_State* lua, int limit, int offset, bool reports_offset) {
   std::size_t size = 0;
   const char* const text = luaL_checklstring(lua, 1, &size);

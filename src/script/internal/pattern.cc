@@ -9,12 +9,12 @@ namespace ostraka::script {
 namespace {
 
 constexpr std::uint32_t kStepsPerReport = 1000;
-// Items that may be undecided at a time. The stack has room for so many.
+// The maximum backtracking depth, chosen to fit the fiber's stack.
 constexpr int kDepthMax = 5000;
 
 int byte(char c) { return static_cast<unsigned char>(c); }
 
-// %a and its kind; another character stands for itself.
+// Character classes such as %a. Any other character matches itself.
 bool is_in_class(char c, char name) {
   bool found = false;
   switch (std::tolower(byte(name))) {
@@ -207,7 +207,7 @@ const char* Pattern::match_balanced(const char* at, const char* item) {
   return nullptr;
 }
 
-// %1
+// A back reference, such as %1.
 const char* Pattern::match_again(const char* at, char index) {
   const int number = index - '1';
   if (number < 0 || number >= captured_ ||

@@ -1,8 +1,7 @@
-// Patterns of Lua 5.1 (reference manual, 5.4.1), matched in steps that are counted: one that tries
-// very many ways lets the script pause, where the functions of Lua's library would hold up the
-// node.
+// Lua 5.1 pattern matching (reference manual, 5.4.1) with counted steps. A pattern that backtracks
+// heavily pauses the script, whereas Lua's own matcher would block the node.
 //
-// Threads: none. Errors of patterns are errors of Lua.
+// Threads: none. Pattern errors are raised as Lua errors.
 #pragma once
 
 #include "base/bytes.h"
@@ -17,16 +16,17 @@ namespace ostraka::script {
 
 class Pattern {
  public:
-  // Views end with a zero byte behind them, as strings of Lua do; the pattern ends at its first
-  // one. `on_steps` is told that many steps were made; nothing here needs a destructor meanwhile.
+  // Views must be followed by a zero byte, as Lua strings are; a pattern ends at its first zero
+  // byte. `on_steps` receives the number of steps taken, and no destructor is pending during that
+  // call.
   using OnSteps = void (*)(lua_State* lua, std::uint32_t steps);
   Pattern(lua_State* lua, base::ByteView subject, const char* pattern, OnSteps on_steps);
 
-  // Where a match that begins at `at` ends; null: there is none.
+  // Returns the end of a match that starts at `at`, or null if there is none.
   [[nodiscard]] const char* match(const char* at);
-  // Pushes the captures of the last match, or all of it when there are none; returns how many.
+  // Pushes the captures of the last match, or the whole match if there are none. Returns the count.
   int push_captures(const char* begin, const char* end, bool whole_if_none = true);
-  // Pushes one of them; 0 is the first one.
+  // Pushes one capture; the first has index 0.
   void push_capture(int index, const char* begin, const char* end);
 
  private:
@@ -34,13 +34,13 @@ class Pattern {
   static constexpr std::ptrdiff_t kPosition = -2;
   struct Capture {
     const char* begin;
-    std::ptrdiff_t size;  // or one of the above
+    std::ptrdiff_t size;  // or one of the constants above
   };
 
   void count();
   const char* match(const char* at, const char* item);
   const char* match_items(const char* at, const char* item);
-  // An item that starts with '%' and is no class. False: it is one.
+  // Matches a '%' item that is not a character class. Returns false for a character class.
   [[nodiscard]] bool match_special(const char*& at, const char*& item);
   [[nodiscard]] const char* match_balanced(const char* at, const char* item);
   [[nodiscard]] const char* match_again(const char* at, char index);

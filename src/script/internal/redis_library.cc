@@ -1,4 +1,4 @@
-// The table `redis` of scripts.
+// The `redis` table that scripts use.
 #include "base/digest/sha1.h"
 #include "script/internal/machine.h"
 #include "script/internal/sandbox.h"
@@ -13,13 +13,13 @@ namespace {
 
 constexpr int kLogLevelMax = 3;
 constexpr std::size_t kLogLineMax = 1024;
-// What a command costs beside the instructions around it, each of its words, and each of these
-// bytes of words and reply.
+// Step costs of a command: a fixed cost, a cost for each argument, and one step for this many bytes
+// of arguments and reply.
 constexpr std::uint32_t kStepsOfCall = 200;
 constexpr std::size_t kStepsPerArgument = 100;
 constexpr std::size_t kStepsSpentMax = std::size_t{1} << 30;
 constexpr std::size_t kBytesPerStep = 32;
-// Numbers among the words of one command that are printed in place; Lua prints the others.
+// The numeric arguments of one command that are printed into local buffers; Lua prints the rest.
 constexpr std::size_t kNumbersPrinted = 16;
 
 void push_refusal(lua_State* lua, const char* text) {
@@ -33,7 +33,7 @@ int raise(lua_State* lua, const char* text) {
   return lua_error(lua);
 }
 
-// Collects the words of a command from the stack, where they stay. False: an error was pushed.
+// Collects a command's arguments from the stack without popping them. False: an error was pushed.
 template <typename Numbers>
 bool collect_arguments(lua_State* lua, Numbers& numbers, std::vector<base::ByteView>& words) {
   words.clear();
@@ -88,9 +88,9 @@ bool call_command(lua_State* lua) {
     if (!machine.host().is_waiting()) {
       break;
     }
-    machine.pause();  // here, where nothing of the host is on the stack
+    machine.pause();  // safe here: no frame of the host is on the stack
   }
-  lua_settop(lua, 0);  // the words may have filled the stack
+  lua_settop(lua, 0);  // the arguments may have filled the stack
   const bool failed = machine.reply.starts_with('-');
   push_reply(lua, machine.reply, machine.call_form);
   const std::size_t size = machine.reply.size();
@@ -183,7 +183,7 @@ int redis_log(lua_State* lua) {
       line.append(line.empty() ? "" : " ").append(text == nullptr ? "" : text, size);
     }
     line.resize(std::min(line.size(), kLogLineMax));
-    // A script must not write lines that look like ours.
+    // A script must not be able to forge log lines.
     std::ranges::replace_if(
         line, [](char c) { return static_cast<unsigned char>(c) < ' ' || c == '\x7f'; }, '?');
     options.log(static_cast<int>(level), line);
@@ -191,7 +191,7 @@ int redis_log(lua_State* lua) {
   return 0;
 }
 
-// The effects of a script are always replicated, and only they.
+// Ostraka always replicates a script's effects, never the script.
 int redis_set_repl(lua_State* lua) {
   if (lua_gettop(lua) != 1) {
     return raise(lua, "redis.set_repl() requires one argument.");

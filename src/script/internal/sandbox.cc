@@ -14,17 +14,17 @@ extern "C" {
 namespace ostraka::script {
 namespace {
 
-// A protected table is an empty one, in front of the real one. Its metatable has the real one under
-// the address of this.
+// A protected table is an empty proxy for the real table. Its metatable holds the real table under
+// the address of this constant.
 const char kRealTable = 0;
 // Registry: the real table of globals.
 const char kGlobals = 0;
-// Registry: the globals of libraries, as they see them.
+// Registry: the globals that function libraries see.
 const char kLibraryGlobals = 0;
 
 constexpr const char* kReadOnly = "Attempt to modify a readonly table";
 
-// Pushes the real table behind a protected one; false: it is none, nothing was pushed.
+// Pushes the real table of a proxy. For any other value, returns false and pushes nothing.
 bool push_real(lua_State* lua, int index) {
   if (!lua_istable(lua, index) || lua_getmetatable(lua, index) == 0) {
     return false;
@@ -47,10 +47,10 @@ int refuse_unknown_global(lua_State* lua) {
                     name == nullptr ? "?" : name);
 }
 
-// Replaces the table on the top by one that shows it and cannot be changed.
+// Replaces the table on top of the stack with a read-only proxy.
 void protect(lua_State* lua) {
-  lua_newtable(lua);           // real, shown
-  lua_createtable(lua, 0, 4);  // real, shown, metatable
+  lua_newtable(lua);           // real, proxy
+  lua_createtable(lua, 0, 4);  // real, proxy, metatable
   lua_pushvalue(lua, -3);
   lua_setfield(lua, -2, "__index");
   lua_pushlightuserdata(lua, const_cast<char*>(&kRealTable));
@@ -59,13 +59,13 @@ void protect(lua_State* lua) {
   lua_pushcfunction(lua, refuse_assignment);
   lua_setfield(lua, -2, "__newindex");
   lua_pushboolean(lua, 0);
-  lua_setfield(lua, -2, "__metatable");  // getmetatable() shows nothing of it
+  lua_setfield(lua, -2, "__metatable");  // hides it from getmetatable()
   lua_setmetatable(lua, -2);
   lua_remove(lua, -2);
 }
 
-// The function that a guard stands in front of is its first upvalue. Functions of Lua's libraries
-// need no frame of their own.
+// Calls the function that a guard wraps, which is its first upvalue. Lua's library functions need
+// no frame of their own.
 int call_guarded(lua_State* lua) { return lua_tocfunction(lua, lua_upvalueindex(1))(lua); }
 
 int change_first(lua_State* lua) {
@@ -79,7 +79,7 @@ int read_first(lua_State* lua) {
   return call_guarded(lua);
 }
 
-// Puts a guard in front of fields of the table on the top.
+// Wraps the named fields of the table on top of the stack with a guard.
 void guard(lua_State* lua, lua_CFunction function, std::initializer_list<const char*> names) {
   for (const char* name : names) {
     lua_getfield(lua, -1, name);
@@ -88,7 +88,7 @@ void guard(lua_State* lua, lua_CFunction function, std::initializer_list<const c
   }
 }
 
-// pairs() of a protected table walks through the real one, but must not hand it out.
+// pairs() of a protected table iterates over the real table, but must not expose it.
 int pairs(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TTABLE);
   lua_pushvalue(lua, lua_upvalueindex(1));  // next, guarded
@@ -97,7 +97,7 @@ int pairs(lua_State* lua) {
   return 3;
 }
 
-// As Redis 7 has it: errors of redis.call() are tables, and arrive as their text.
+// pcall() as in Redis 7: an error table from redis.call() is returned as its text.
 int protected_call(lua_State* lua) {
   luaL_checkany(lua, 1);
   const int status = lua_pcall(lua, lua_gettop(lua) - 1, LUA_MULTRET, 0);
@@ -129,11 +129,11 @@ int load_string(lua_State* lua) {
   return load_text(lua, text, size, luaL_optstring(lua, 2, text));
 }
 
-// load(function): the pieces are put together first, so that one can see how they begin.
+// load(function): concatenates the chunks first, so that bytecode can be detected.
 int load_chunks(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TFUNCTION);
   const char* const name = luaL_optstring(lua, 2, "=(load)");
-  luaL_Buffer text;  // of Lua's own: the script may pause in here
+  luaL_Buffer text;  // has no destructor, which matters because the script may pause here
   luaL_buffinit(lua, &text);
   while (true) {
     lua_pushvalue(lua, 1);
@@ -153,7 +153,7 @@ int load_chunks(lua_State* lua) {
   return load_text(lua, whole, size, name);
 }
 
-// What a script asks for is done; what would outlast it is not.
+// Supports collecting and counting. Options that would affect later scripts are ignored.
 int collect_garbage(lua_State* lua) {
   static const char* const kOptions[] = {"collect", "count",    "step",       "stop",
                                          "restart", "setpause", "setstepmul", nullptr};
@@ -170,7 +170,7 @@ int collect_garbage(lua_State* lua) {
   return 1;
 }
 
-// The generator of drand48(), as Redis has it: 31 bits of it.
+// The drand48() generator as Redis uses it; returns 31 bits.
 std::uint32_t draw(std::uint64_t& state) {
   constexpr std::uint64_t kMask = (std::uint64_t{1} << 48U) - 1;
   state = (state * 0x5DEECE66D + 0xB) & kMask;
@@ -207,7 +207,7 @@ void open_library(lua_State* lua, const char* name, lua_CFunction open) {
   lua_call(lua, 1, 0);
 }
 
-// Copies a global of the state into the table on the top.
+// Copies the named globals into the table on top of the stack.
 void take_over(lua_State* lua, std::initializer_list<const char*> names) {
   for (const char* name : names) {
     lua_getglobal(lua, name);
@@ -215,7 +215,7 @@ void take_over(lua_State* lua, std::initializer_list<const char*> names) {
   }
 }
 
-// The same for a library, which is changed by `adapt` and then protected.
+// Copies a library likewise, after modifying it with `adapt` and protecting it.
 void take_library(lua_State* lua, const char* name, void (*adapt)(lua_State*)) {
   lua_getglobal(lua, name);
   adapt(lua);
@@ -249,7 +249,7 @@ void adapt_bit(lua_State* lua) { guard(lua, checked_tohex, {"tohex"}); }
 
 void leave_as_is(lua_State* /*lua*/) {}
 
-// The functions of the base library; the table of globals is on the top.
+// Copies the functions of the base library into the globals table on top of the stack.
 void take_functions(lua_State* lua) {
   take_over(lua, {"assert", "error", "gcinfo", "getmetatable", "ipairs", "next", "rawequal",
                   "rawget", "rawset", "select", "setmetatable", "tonumber", "tostring", "type",
@@ -266,13 +266,13 @@ void take_functions(lua_State* lua) {
   set_function(lua, "collectgarbage", collect_garbage);
 }
 
-// The table on the top becomes one that can be read only, and knows itself as _G.
+// Makes the table on top of the stack read-only, with _G referring to itself.
 void finish_globals(lua_State* lua) {
   lua_pushvalue(lua, -1);
   protect(lua);
   lua_pushvalue(lua, -1);
   lua_setfield(lua, -3, "_G");
-  lua_insert(lua, -2);  // shown, real
+  lua_insert(lua, -2);  // proxy, real
   lua_createtable(lua, 0, 1);
   lua_pushcfunction(lua, refuse_unknown_global);
   lua_setfield(lua, -2, "__index");
@@ -280,7 +280,8 @@ void finish_globals(lua_State* lua) {
   lua_pop(lua, 1);
 }
 
-// Those of libraries are the same but for `redis`. The table of globals is on the top, and stays.
+// Creates the globals for function libraries, which differ only in `redis`. The globals table is on
+// top of the stack and stays there.
 void open_library_globals(lua_State* lua) {
   lua_newtable(lua);
   for (lua_pushnil(lua); lua_next(lua, -3) != 0;) {

@@ -1,23 +1,22 @@
-// What scripts find as globals.
+// The Lua sandbox: the globals and libraries that scripts can use.
 #pragma once
 
 #include <lua.hpp>
 
 namespace ostraka::script {
 
-// Makes the globals of a new state, all of them read-only. `keys` and `arguments` of each run are
-// put in by set_global().
+// Creates the read-only globals of a new state. set_global() adds KEYS and ARGV for each run.
 void open_sandbox(lua_State* lua);
-// Gives the value on the top of the stack a name that scripts can read.
+// Makes the value on top of the stack a global that scripts can read.
 void set_global(lua_State* lua, const char* name);
 
-// Gives the function on the top the globals that libraries have: no KEYS and ARGV, and
+// Gives the function on top of the stack the globals of function libraries: no KEYS or ARGV, but
 // redis.register_function().
 void use_library_globals(lua_State* lua);
-// The table on the top, which is popped, gets the functions that are registered from now on.
+// Pops a table and makes it the target of later redis.register_function() calls.
 void set_registered(lua_State* lua);
 
-// Ours in place of those functions of the table on the top that match patterns (string_search.cc).
+// Replaces the pattern-matching functions in the table on top of the stack (string_search.cc).
 void replace_searches(lua_State* lua);
 
 // Libraries; each leaves its table on the stack.
@@ -29,7 +28,7 @@ int open_struct(lua_State* lua);        // struct_pack.cc
 
 // True for tables of the sandbox. Leaves the stack as it was.
 [[nodiscard]] bool is_protected(lua_State* lua, int index);
-// "Attempt to modify a readonly table", without a place in the script, as Redis' functions say it.
+// Raises "Attempt to modify a readonly table" without a script position, as Redis does.
 int refuse_change(lua_State* lua);
 
 }  // namespace ostraka::script

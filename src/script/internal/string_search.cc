@@ -1,4 +1,4 @@
-// string.find, match, gmatch and gsub, as Lua 5.1 has them, on patterns that can pause.
+// string.find, match, gmatch and gsub as in Lua 5.1, with a matcher that can pause (pattern.h).
 #include "script/internal/machine.h"
 #include "script/internal/pattern.h"
 #include "script/internal/sandbox.h"
@@ -18,7 +18,7 @@ base::ByteView text_at(lua_State* lua, int index) {
   return {text, size};
 }
 
-// Where a search begins: an index from 1, or from the end.
+// The start offset of a search, from a 1-based or negative index.
 std::size_t start_of(lua_State* lua, std::size_t size) {
   lua_Integer start = luaL_optinteger(lua, 3, 1);
   start += start < 0 ? static_cast<lua_Integer>(size) + 1 : 0;
@@ -63,7 +63,7 @@ int search(lua_State* lua, bool finds) {
 int string_find(lua_State* lua) { return search(lua, true); }
 int string_match(lua_State* lua) { return search(lua, false); }
 
-// Upvalues: text, pattern, where to go on.
+// Upvalues: text, pattern, next offset.
 int next_match(lua_State* lua) {
   std::size_t size = 0;
   const char* const text = lua_tolstring(lua, lua_upvalueindex(1), &size);
@@ -87,7 +87,7 @@ int string_gmatch(lua_State* lua) {
   return 1;
 }
 
-// What stands in place of a match: text with %0 to %9, a field of a table, or a function's result.
+// The replacement for a match: text with %0 to %9, a table field or a function's result.
 class Replacement {
  public:
   Replacement(lua_State* lua, Pattern& pattern) : lua_(lua), pattern_(pattern) {}

@@ -3,7 +3,7 @@
 // Lua 5.1 interns every string but hashes at most 32 of its bytes. Strings that differ only in the
 // other bytes share one hash chain, so reading n similar JSON documents takes n^2 comparisons. The
 // linker redirects Lua's interning function to string_table.cc (--wrap in cmake/external.cmake).
-// docs/design/0032-lua-runtime.md explains the choice.
+// docs/design/0032 explains the choice.
 #pragma once
 
 #include <lua.hpp>

@@ -1,8 +1,8 @@
-// The library struct: values as the bytes of C structures, and back.
+// The struct library: converts values to and from the bytes of C structures.
 //
-// Formats: < > = byte order · ![n] alignment · b B h H l L T i[n] I[n] integers · f d numbers ·
-// s text up to a zero byte · c[n] n characters (c0: as many as the number before says) · x a zero
-// byte · a blank is passed over.
+// Formats: < > = byte order · ![n] alignment · b B h H l L T i[n] I[n] integers · f d numbers · s
+// zero-terminated text · c[n] n characters (c0: the length is the previous number) · x a zero byte
+// · spaces are ignored.
 #include "base/bytes.h"
 #include "script/internal/sandbox.h"
 
@@ -25,10 +25,10 @@ class Format {
   struct Item {
     char code = 0;
     std::size_t size = 0;
-    std::size_t padding = 0;  // in front of it
+    std::size_t padding = 0;  // before the item
   };
 
-  // The next item for a place in the bytes; false: the format is over.
+  // Parses the next item at this byte offset. Returns false at the end of the format.
   bool next(std::size_t place, Item& item) {
     while (*at_ != '\0') {
       item = {.code = *at_++};
@@ -146,7 +146,7 @@ std::uint64_t bits_from(const char* bytes, std::size_t size, bool little) {
 }
 
 std::uint64_t integer_bits(double value) {
-  // Beyond what 64 bits hold, anything goes; it must only be defined.
+  // Beyond 64 bits any result is acceptable, but the conversion must not be undefined behaviour.
   if (value < 0) {
     return value >= -9223372036854775808.0
                ? static_cast<std::uint64_t>(static_cast<std::int64_t>(value))
@@ -159,7 +159,7 @@ void pack_text(lua_State* lua, luaL_Buffer& out, const Format::Item& item, int a
   std::size_t length = 0;
   const char* const text = luaL_checklstring(lua, argument, &length);
   const std::size_t wanted = item.code == 's' || item.size == 0 ? length : item.size;
-  // The next one is named, as Redis does.
+  // The error names the next argument, as in Redis.
   luaL_argcheck(lua, length >= wanted, argument + 1, "string too short");
   luaL_addlstring(&out, text, wanted);
   if (item.code == 's') {

@@ -11,7 +11,7 @@
 namespace ostraka::script {
 namespace {
 
-// Tables within tables of an answer.
+// The maximum nesting of tables in a script's result.
 constexpr int kAnswerDepthMax = 1000;
 
 void set_text(lua_State* lua, const char* field, base::ByteView text) {
@@ -24,7 +24,7 @@ void push_text(lua_State* lua, const char* field, base::ByteView text) {
   set_text(lua, field, text);
 }
 
-// Walks a reply that the gateway has written: it is complete and well-formed.
+// Parses a reply that the gateway has written, which is therefore complete and well-formed.
 class ReplyReader {
  public:
   ReplyReader(lua_State* lua, base::ByteView reply, port::ReplyForm form)
@@ -97,7 +97,7 @@ class ReplyReader {
       lua_pushboolean(lua_, 0);
       return;
     }
-    // The size of a table with holes depends on how it was made: as Redis makes it.
+    // The length of a table with holes depends on how it was built, so build it as Redis does.
     lua_createtable(lua_, may_have_holes_ ? 0 : static_cast<int>(count), 0);
     for (std::int64_t i = 1; i <= count; ++i) {
       push();
@@ -136,7 +136,7 @@ class ReplyReader {
   }
 
   void push_verbatim(std::int64_t size) {
-    const base::ByteView bytes = take_bytes(size);  // "txt:" in front
+    const base::ByteView bytes = take_bytes(size);  // starts with "txt:"
     lua_createtable(lua_, 0, 1);
     push_text(lua_, "format", bytes.substr(0, 3));
     set_text(lua_, "string", bytes.substr(4));
@@ -149,7 +149,7 @@ class ReplyReader {
 };
 
 std::int64_t integer_from(double value) {
-  // As the processors that Redis runs on convert what does not fit.
+  // Out-of-range values convert as they do on the CPUs that Redis runs on.
   constexpr double kLimit = 9223372036854775808.0;
   return value >= -kLimit && value < kLimit ? static_cast<std::int64_t>(value)
                                             : std::numeric_limits<std::int64_t>::min();
@@ -163,7 +163,8 @@ class AnswerWriter {
         reply_(out, form.client == port::ReplyForm::resp3 ? codec::RespProtocol::resp3
                                                           : codec::RespProtocol::resp2) {}
 
-  // Pops the value on the top. False: too large; it is all over then, also for the stack.
+  // Writes and pops the top value. If it is too large, returns false and leaves the stack
+  // unspecified.
   bool write(int depth = 0) {
     if (depth > kAnswerDepthMax || lua_checkstack(lua_, 6) == 0) {
       reply_.error("ERR reached lua stack limit");
@@ -211,7 +212,7 @@ class AnswerWriter {
     }
   }
 
-  // Pushes a field of the table on the top when it has the type; else nothing.
+  // Pushes a field of the table on top of the stack, but only if it has this type.
   bool push_field(const char* name, int type) {
     lua_pushstring(lua_, name);
     lua_rawget(lua_, -2);
@@ -222,7 +223,7 @@ class AnswerWriter {
     return false;
   }
 
-  // Tables with one of these fields stand for what Lua does not have.
+  // Tables with one of these fields represent RESP types that Lua lacks.
   bool write_table(int depth) {
     if (push_field("err", LUA_TSTRING)) {
       reply_.error(text_at(-1));
@@ -265,7 +266,7 @@ class AnswerWriter {
     }
   }
 
-  // Of the table on the top, which stays.
+  // Writes the table on top of the stack without popping it.
   bool write_verbatim() {
     if (!push_field("format", LUA_TSTRING)) {
       return false;
@@ -287,7 +288,7 @@ class AnswerWriter {
     return true;
   }
 
-  // Of the table on the top, which is popped: a map, or the set of its keys.
+  // Pops the table on top of the stack and writes it as a map, or as the set of its keys.
   bool write_keys(int depth, bool with_values) {
     std::size_t count = 0;
     for (lua_pushnil(lua_); lua_next(lua_, -2) != 0; lua_pop(lua_, 1)) {

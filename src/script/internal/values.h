@@ -1,4 +1,4 @@
-// Replies of the Redis protocol as values of Lua, and back.
+// Conversion between RESP replies and Lua values.
 #pragma once
 
 #include "base/bytes.h"
@@ -10,7 +10,7 @@
 
 namespace ostraka::script {
 
-// Pushes the value of one whole reply.
+// Pushes one complete reply as a Lua value.
 void push_reply(lua_State* lua, base::ByteView reply, port::ReplyForm form);
 // Pushes {err = text}; a text of one word gets the prefix ERR.
 void push_error(lua_State* lua, base::ByteView text);
@@ -20,11 +20,11 @@ struct AnswerForm {
   port::ReplyForm script;  // redis.setresp(): what false and true stand for
   std::size_t bytes_max;
 };
-// Appends the value on the top of the stack as a reply, and pops it. False: too large, and nothing
-// is promised of `out` and the stack.
+// Pops the top value and appends it as a reply. Returns false if it is too large; `out` and the
+// stack are then unspecified.
 [[nodiscard]] bool write_answer(lua_State* lua, const AnswerForm& form, std::string& out);
 
-// A number as redis.call() gives it to a command: 17 digits. `text` has room for 32 characters.
+// Formats a numeric argument of redis.call() with 17 digits. `text` has room for 32 characters.
 [[nodiscard]] base::ByteView print_number(double value, char* text);
 
 }  // namespace ostraka::script

@@ -8,8 +8,8 @@
 namespace ostraka::gateway::http {
 namespace {
 
-// Answers queued for a client that does not read them; no further request is taken beyond. Above
-// every stream's high-water mark, so that on_drained follows.
+// Limit on the responses queued for a client that does not read; beyond it no request is parsed. It
+// is above every stream's high-water mark, so that on_drained is sure to follow.
 constexpr std::size_t kAnswerBytesMax = 1U << 20;
 
 }  // namespace
@@ -30,7 +30,7 @@ void Connection::finish() {
   share_.reset();
 }
 
-// Others, or this connection, may be cut for what it holds.
+// May evict this connection or others to stay within the memory budget.
 void Connection::count_memory() {
   if (share_.has_value()) {
     share_->hold(parser_.body_bytes() + stream_->pending_bytes());
@@ -109,7 +109,7 @@ void Connection::respond(const Response& response) {
     return;
   }
   if (!backed_up_) {
-    stream_->resume_reading();  // presents pipelined requests again
+    stream_->resume_reading();  // delivers pipelined requests again
   }
   count_memory();
 }
@@ -156,7 +156,7 @@ bool Connection::check_time(base::Instant now) {
 
 void Connection::on_closed(const base::Error&) {
   if (handling_) {
-    keep_alive_ = false;  // it may only have stopped sending: it gets this answer
+    keep_alive_ = false;  // may be a half-close: still send this response
     return;
   }
   server_.remove(id_);

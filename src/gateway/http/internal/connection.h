@@ -1,6 +1,6 @@
 // One client connection of the HTTP server.
 //
-// The server owns it; a Responder under way holds a weak reference. finish() gives up the stream at
+// The server owns it; a pending Responder holds a weak reference. finish() releases the stream at
 // once.
 #pragma once
 
@@ -25,9 +25,9 @@ class Connection final : public port::StreamHandler,
   void start() { stream_->start(*this); }
   void finish();
   void respond(const Response& response);
-  // True when it has broken one of the time limits; a client that is only slow gets 408.
+  // Returns true if a timeout has expired. A client that sends its request too slowly gets 408.
   [[nodiscard]] bool check_time(base::Instant now);
-  // Not between taking a request and answering it.
+  // False from the start of a request's handler until its response.
   [[nodiscard]] bool is_idle() const { return !handling_; }
   [[nodiscard]] base::Instant last_active() const { return last_active_; }
 
@@ -36,7 +36,7 @@ class Connection final : public port::StreamHandler,
   void on_closed(const base::Error& reason) override;
 
   [[nodiscard]] base::Instant last_progress() override;
-  void on_memory_reserved() override {}  // it never asks, it only counts
+  void on_memory_reserved() override {}  // never reserves; only reports its usage
   void evict_for_memory() override;
 
  private:
@@ -50,12 +50,12 @@ class Connection final : public port::StreamHandler,
   codec::HttpRequestParser parser_;
   std::optional<MemoryShare> share_;  // none: not counted, or finished
   base::Instant last_active_;
-  base::Instant request_began_ = base::Instant::never();  // never: no part of one has come
+  base::Instant request_began_ = base::Instant::never();  // never: no partial request
   bool handling_ = false;
   bool keep_alive_ = true;
   bool head_only_ = false;
-  bool backed_up_ = false;  // answers are not read: no further request is taken
-  bool in_parse_ = false;   // on_bytes is on the stack: it goes on by itself
+  bool backed_up_ = false;  // responses are not being read, so no request is parsed
+  bool in_parse_ = false;   // on_bytes is on the stack and will continue parsing
 };
 
 }  // namespace ostraka::gateway::http

@@ -1,4 +1,4 @@
-// ACL: the users of this node's file, and what they were refused.
+// The ACL command: shows the users of this node's ACL file and the log of denials.
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/acl/authentication.h"
 #include "gateway/resp/acl/command_permissions.h"
@@ -20,7 +20,7 @@ constexpr std::int64_t kEntriesByDefault = 10;
 constexpr std::int64_t kPasswordBits = 256;
 constexpr std::int64_t kPasswordBitsMax = 4096;
 
-// As it is for those who ask: the default user may have the password of the node.
+// The user as ACL commands show it. The default user may have the node's password.
 auth::User shown(const ServerContext& server, const auth::User& user) {
   auth::User out = user;
   if (!user.is_from_file && !server.options.password.empty()) {
@@ -197,7 +197,7 @@ void answer_acl_whoami(LocalContext& context, Arguments /*words*/, RespWriter& r
   reply.bulk(user_name_of(context.client));
 }
 
-// A change by command would be known to one node only, and forgotten when that restarts.
+// A change made by a command would apply to one node only, and be lost when that node restarts.
 void refuse_acl_change(LocalContext& /*context*/, Arguments /*words*/, RespWriter& reply) {
   reply.error(
       "ERR users stand in the file of --aclfile: change it on every node, then send SIGHUP to "

@@ -1,4 +1,4 @@
-// Users with rights of their own: their file, what they may do, and the commands about them.
+// ACL users: the ACL file, permission checks and the ACL commands.
 #include "gateway/auth/users.h"
 #include "gateway/resp/acl/command_catalog.h"
 #include "gateway/resp/testing/test_world.h"
@@ -58,7 +58,7 @@ TEST(UsersFile, AWrongLineIsNamedAndChangesNothing) {
   EXPECT_EQ(error_of("user a %R~"), "");  // matches only the empty key
   EXPECT_NE(error_of("user a (+get ~b)").find("not supported"), std::string::npos);
   EXPECT_NE(error_of("user\u00a0a on").find("no-break space"), std::string::npos);
-  // A password is not repeated: the text goes to the log.
+  // The error goes to the log, so it must not contain the password.
   EXPECT_EQ(error_of("user a <secret").find("secret"), std::string::npos);
   auth::Users users(command_catalog());
   ASSERT_TRUE(users.load("user a on nopass").has_value());
@@ -157,7 +157,7 @@ TEST_F(UsersTest, WhoMayNotBeginATransactionDoesNothingOfItAndCanEndIt) {
   EXPECT_EQ(client->command("GET a"), "$-1\r\n");
 }
 
-// Keys are found as the command itself finds them, whatever its other words are.
+// The check finds keys the same way as the command does, whatever the other arguments are.
 TEST_F(UsersTest, MayOnlyReadOrOnlyWriteSomeKeys) {
   load("user app on >pw %R~r* %W~w* %R~x* %W~*y +@all");
   const auto client = login("app");

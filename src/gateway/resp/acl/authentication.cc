@@ -74,7 +74,7 @@ bool may_stay_connected(const ServerContext& server, ClientState& client) {
   }
   client.permissions_version = version;
   if (client.user->is_removed || client.user->has_all_channels) {
-    return !client.user->is_removed;  // there may be a million subscriptions
+    return !client.user->is_removed;  // avoids checking up to a million subscriptions
   }
   using codec::ChannelKind;
   return std::ranges::all_of(

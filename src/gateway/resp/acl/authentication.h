@@ -1,4 +1,4 @@
-// Who a client is, and what it is told when it may not do something.
+// Authentication of a connection, and the error replies for denied commands.
 #pragma once
 
 #include "base/bytes.h"
@@ -10,19 +10,21 @@
 
 namespace ostraka::gateway::resp {
 
-// As a connection begins, and after RESET.
+// Called for a new connection and after RESET.
 void become_default_user(const ServerContext& server, ClientState& client);
-// Whether the default user has a password, or may not log in.
+// Whether the default user has a password or is disabled.
 [[nodiscard]] bool default_user_logs_in(const ServerContext& server);
-// AUTH and HELLO (`command`). False: there is no such user, it is off, or that is not its password.
+// For AUTH and HELLO (`command`). Returns false if the user is unknown or disabled, or the password
+// is wrong.
 [[nodiscard]] bool log_in(ServerContext& server, ClientState& client, base::ByteView user,
                           base::ByteView password, std::string_view command);
 [[nodiscard]] std::string_view user_name_of(const ClientState& client);
 
-// The error for a command that the client's user may not run, which is noted; empty: it may.
+// If the client's user may not run the command, logs the denial and returns the error reply.
+// Otherwise returns an empty string.
 [[nodiscard]] std::string permission_error(ServerContext& server, const ClientState& client,
                                            const CommandSpec& spec, Arguments args);
-// False: its user has been removed, or may no longer listen to a channel that it listens to.
+// False if the client's user was removed, or has lost access to a subscribed channel.
 [[nodiscard]] bool may_stay_connected(const ServerContext& server, ClientState& client);
 
 }  // namespace ostraka::gateway::resp

@@ -11,7 +11,7 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// SORT … BY w_* GET o_*: keys made of what is sorted, which nobody knows before it runs.
+// SORT … BY w_* GET o_* derives keys from the sorted elements, so they are unknown in advance.
 base::ByteView pattern_of_sort(const CommandSpec& spec, Arguments args) {
   if (spec.id != CommandId::sort && spec.id != CommandId::sort_ro) {
     return {};

@@ -1,4 +1,4 @@
-// What a user may not do of a command.
+// Checks a command and its keys and channels against a user's permissions.
 #pragma once
 
 #include "base/bytes.h"
@@ -10,11 +10,11 @@
 
 namespace ostraka::gateway::resp {
 
-// The arity of the command matches.
+// Requires that the command's arity matches.
 [[nodiscard]] auth::MissingPermission missing_permission(const auth::User& user,
                                                          const CommandSpec& spec, Arguments args);
 
-// In Redis' words: to a client, to a script, and to ACL DRYRUN.
+// Redis' error texts for a client, for a script and for ACL DRYRUN.
 [[nodiscard]] std::string client_permission_error(const auth::MissingPermission& missing);
 [[nodiscard]] std::string script_permission_error(const auth::MissingPermission& missing);
 [[nodiscard]] std::string dry_run_permission_error(const auth::MissingPermission& missing);

@@ -1,5 +1,5 @@
-// OSTRAKA.BACKUP: the questions of `ostraka backup`, each an operation or two on the past of the
-// shards. The tool puts them together: docs/formats/backup.md.
+// OSTRAKA.BACKUP: the server side of `ostraka backup`. Each subcommand is one or two operations on
+// the shards' MVCC versions; the tool drives the backup. See docs/formats/backup.md.
 #include "codec/cluster/directory.h"
 #include "codec/command/result_value.h"
 #include "codec/leaderless/backup_rows.h"
@@ -16,8 +16,8 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// The identifier of a cluster follows from names and addresses, which a restored one may have
-// again.
+// A random identity. The cluster id derives from names and addresses, which a restored cluster may
+// reuse.
 constexpr base::ByteView kIdentityKey = "identity";
 constexpr std::size_t kIdentityBytes = 32;
 constexpr std::size_t kRestoringBytesMax = 1024;
@@ -36,17 +36,17 @@ std::string_view refusal_of_backup(const ServerContext& server, const ClientStat
     return version_error(
         server, "ERR no backups until every node runs this release and the cluster version is 3");
   }
-  // Else a keyspace that this node has not heard of yet would count as dropped.
+  // Otherwise a keyspace that this node does not know yet would be reported as dropped.
   return server.router.knows_databases() ? std::string_view() : text::kDatabaseEarly;
 }
 
-// Of those that are not negative.
+// Parses a non-negative integer.
 std::optional<std::int64_t> backup_number(base::ByteView word) {
   const std::optional<std::int64_t> number = codec::parse_resp_integer(word);
   return number.has_value() && *number >= 0 ? number : std::nullopt;
 }
 
-// The home shard, or a keyspace beside it.
+// Parses a part: the meta shard or a keyspace outside it.
 std::optional<model::KeyspaceId> backup_part(base::ByteView word) {
   const std::int64_t number = backup_number(word).value_or(0);
   const model::KeyspaceId id(static_cast<std::uint32_t>(number));
@@ -83,7 +83,7 @@ class BackupJob final : public Job {
   bool needs_latest() const override { return true; }
 
  private:
-  // False: no such question.
+  // Returns false if there is no such subcommand.
   bool ask(JobContext& context, base::ByteView question, Arguments arguments) {
     const auto is = [&](std::string_view name, std::size_t least, std::size_t most) {
       return equals_ignoring_case(question, name) && arguments.size() >= least &&
@@ -167,7 +167,7 @@ class BackupJob final : public Job {
     answer_ = &BackupJob::answer_keyspaces;
   }
 
-  // With an `owner` no moment is fixed, and a lease of nothing ends its hold.
+  // With an `owner`, this renews a lease instead of choosing a timestamp; a 0 ms lease releases it.
   bool request_timestamp(codec::CommandBuilder& call, std::uint32_t flags, base::ByteView owner,
                          Arguments arguments) {
     const std::int64_t lease_ms = backup_number(arguments[0]).value_or(-1);
@@ -221,7 +221,7 @@ class BackupJob final : public Job {
     return true;
   }
 
-  // Each of these: false when the results are something else, and nothing was written.
+  // Each answer_ function returns false, and writes nothing, if the results have another shape.
   bool answer_text(JobContext& context, base::ByteView results) {
     codec::ResultReader reader(results);
     codec::ResultValue last;
@@ -287,8 +287,8 @@ class BackupJob final : public Job {
   }
 
   bool (BackupJob::*answer_)(JobContext&, base::ByteView) = nullptr;
-  codec::Timestamp timestamp_ = 0;    // as of which keyspaces are listed; 0: now
-  std::vector<std::string> records_;  // of them
+  codec::Timestamp timestamp_ = 0;    // at which keyspaces are listed; 0: now
+  std::vector<std::string> records_;  // keyspace records
 };
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Who may ask OSTRAKA.BACKUP, and where. What it answers: tests/process/backup_test.py.
+// Which users and addresses may run OSTRAKA.BACKUP. tests/process/backup_test.py tests its replies.
 #include "gateway/resp/testing/test_world.h"
 
 #include <gmock/gmock.h>

@@ -7,7 +7,7 @@
 
 namespace ostraka::gateway::resp {
 
-// In the home shard, beyond every database, and never restored.
+// An internal keyspace of the meta shard. It belongs to no database and is never restored.
 inline constexpr model::KeyspaceId kBackupKeyspace{0xffff'0010U};
 inline constexpr base::ByteView kRestoringKey = "restoring";
 

@@ -1,9 +1,9 @@
-// REPLCONF and SYNC as `redis-cli --rdb` sends them: the file of databases 0 to 15 at one moment,
-// and no commands behind it.
+// REPLCONF and SYNC as `redis-cli --rdb` uses them: streams an RDB file with a snapshot of
+// databases 0 to 15. No replication stream follows.
 //
-// Its length is not known beforehand, so it ends with a random mark that was announced. Only a
-// whole file gets its checksum and that mark: after a failure the error is the last thing that is
-// sent.
+// The length is not known in advance, so the file ends with a random EOF mark that is announced
+// first. Only a complete file gets its checksum and the mark; after a failure, the error is the
+// last thing sent.
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/job.h"
 #include "gateway/resp/command/local.h"
@@ -19,7 +19,7 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// Each keeps the engine from dropping what was overwritten since it began.
+// Each dump holds an engine snapshot, which keeps overwritten data from being dropped.
 constexpr std::uint32_t kDumpsMax = 2;
 
 std::string_view refusal_of_sync(const ServerContext& server, const ClientState& client) {
@@ -43,7 +43,7 @@ std::string_view refusal_of_sync(const ServerContext& server, const ClientState&
   return {};
 }
 
-// A client that could guess it could store it as a value, and so end the file early.
+// A client that could guess the mark could store it as a value and so end the file early.
 std::string draw_mark(ServerContext& server) {
   constexpr std::size_t kMarkBytes = 40;
   const auto& generate_secret = server.options.generate_secret;
@@ -98,8 +98,8 @@ class SyncJob final : public Job {
     OSTRAKA_ASSIGN(const auto libraries, libraries_in(*dump_));
     mark_ = draw_mark(*server_);
     out_->append("$EOF:" + mark_ + "\r\n");
-    // redis-cli writes over an old file without emptying it. With this, half of a new one spoils
-    // the old checksum even if it has the same keys.
+    // redis-cli overwrites an old file without truncating it. This field makes a partial new file
+    // invalidate the old checksum even if the keys are the same.
     OSTRAKA_TRY(file_.add_note("ostraka-log-index", std::to_string(dump_->index().value())));
     for (const std::string& code : libraries) {
       OSTRAKA_TRY(file_.add_library(code));
@@ -119,13 +119,13 @@ class SyncJob final : public Job {
     return JobNext::more;
   }
 
-  ServerContext* server_ = nullptr;  // once this counts among its dumps
+  ServerContext* server_ = nullptr;  // set once this job counts in ServerContext::dumps
   std::unique_ptr<DumpRequest> request_;
   base::Instant deadline_;  // of the request
   std::unique_ptr<kv::Dump> dump_;
   std::uint32_t database_ = 0;
   std::string mark_;
-  std::string* out_ = nullptr;  // within resume()
+  std::string* out_ = nullptr;  // valid during resume()
   rdb::FileWriter file_{[this](base::ByteView bytes) {
     out_->append(bytes);
     return base::Status();

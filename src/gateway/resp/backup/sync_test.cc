@@ -44,7 +44,7 @@ class Sync : public ::testing::Test {
     return rest_of(*reader);
   }
 
-  // None: it is not a whole file between its marks.
+  // Returns nullopt unless a complete file lies between the EOF marks.
   static std::optional<Values> values_in(const std::string& sent) {
     if (!sent.starts_with("$EOF:") || !sent.ends_with(sent.substr(5, 40))) {
       return std::nullopt;

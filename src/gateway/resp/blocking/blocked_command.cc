@@ -19,7 +19,7 @@ using codec::ResultReader;
 using codec::ResultValue;
 using codec::ValueKind;
 
-// After a refusal: the leader is full, or there is none.
+// Backoff after a rejection because the leader is overloaded or missing.
 constexpr base::Duration kRest = base::Duration::milliseconds(50);
 
 codec::DataType type_for(CommandId id) {
@@ -29,7 +29,7 @@ codec::DataType type_for(CommandId id) {
   return spec_of(id).group == "sorted-set" ? codec::DataType::sorted_set : codec::DataType::list;
 }
 
-// The bytes of all values, arrays taken apart: a key, then what was taken of it.
+// Flattens the results into their strings: a key, then the elements popped from it.
 std::vector<base::ByteView> texts_in(base::ByteView results) {
   std::vector<base::ByteView> texts;
   ResultReader reader(results);
@@ -42,8 +42,8 @@ std::vector<base::ByteView> texts_in(base::ByteView results) {
   return texts;
 }
 
-// What puts back what `taken` has taken; false when it has nothing, has moved it where the command
-// wanted it, or has given it to a consumer, who finds it among what is pending.
+// Adds the operation that puts back what `taken` popped. Returns false if none is needed: nothing
+// was popped, the element was moved to its destination, or it is pending for a stream consumer.
 bool add_return(const Operation& taken, base::ByteView results, codec::CommandBuilder& builder) {
   const std::vector<base::ByteView> texts = texts_in(results);
   if (texts.size() < 2 || taken.code == OpCode::list_move || codec::is_on_streams(taken.code)) {
@@ -61,7 +61,7 @@ bool add_return(const Operation& taken, base::ByteView results, codec::CommandBu
   } else {
     back.code = OpCode::list_push;
     back.flags = taken.flags & codec::kListLeft;
-    for (std::size_t i = texts.size(); i > 1; --i) {  // the last one taken was the innermost
+    for (std::size_t i = texts.size(); i > 1; --i) {  // reverse order restores the original order
       codec::append_item(items, texts[i - 1]);
     }
   }
@@ -113,7 +113,7 @@ void BlockedCommand::wait() {
   all_.server_.router.wait(*this);
 }
 
-// Which of several shards calls first is chance, and the order of the keys must not be.
+// Shards wake the command in arbitrary order, but its keys must be tried in argument order.
 void BlockedCommand::on_wakeup(std::size_t key) {
   const std::vector<base::ByteView> args(args_.begin(), args_.end());
   checks_all_keys_ = link.is_cross_shard_wait && key > 0 && !reads_streams(id_) && !saw_wrong_type_;
@@ -125,7 +125,7 @@ void BlockedCommand::take(Arguments args) {
   Plan plan(builder);
   const bool encoded = encode_(make_encode_context(all_.server_, *client_state_, id_), args, plan);
   OSTRAKA_ASSERT(encoded, "the command was encoded before");
-  if (moves(id_)) {  // a refusal does not say which of the two keys has another type
+  if (moves(id_)) {  // a type error does not say which of the two keys has the wrong type
     builder.add({.code = OpCode::type_of,
                  .keyspace = wait_request.keyspace,
                  .key = wait_request.keys.front()});
@@ -135,7 +135,7 @@ void BlockedCommand::take(Arguments args) {
   submit(builder, State::taking);
 }
 
-// Without a deadline: what a command did whose outcome is unknown would be lost.
+// No deadline: if the call timed out with an unknown outcome, a popped element would be lost.
 void BlockedCommand::submit(codec::CommandBuilder& builder, State state) {
   state_ = state;
   read_only = builder.is_read_only();
@@ -173,7 +173,7 @@ void BlockedCommand::complete(const base::Result<base::ByteView>& results) {
   }
 }
 
-// Somebody else was faster, or the key has become one of another type while it waited.
+// Another client was faster, or the key changed its type during the wait.
 bool BlockedCommand::found_nothing(base::ByteView results) const {
   ResultReader reader(results);
   ResultValue value;
@@ -190,8 +190,8 @@ bool BlockedCommand::found_nothing(base::ByteView results) const {
   return !is_of_destination;
 }
 
-// A key that a transaction over shards writes calls whether it has elements or not. That must hide
-// neither the type of another key, nor its elements when there is no time for another turn.
+// A key written by a cross-shard transaction wakes the command even if it has no elements. That
+// must hide neither a type error of another key, nor its elements when no time is left to wait.
 void BlockedCommand::on_empty_wakeup() {
   const bool has_other_keys =
       wait_request.keys.size() > 1 && !checks_all_keys_ && !reads_streams(id_);
@@ -233,7 +233,7 @@ void BlockedCommand::on_refused(const base::Error& error) {
       end();
       return;
     }
-    all_.server_.router.leave(*this);  // meanwhile it may be another one's turn
+    all_.server_.router.leave(*this);  // lets other waiters proceed during the backoff
     state_ = State::backing_off;
     retry_at_ = all_.server_.executor.now() + kRest;
     arm();
@@ -321,7 +321,7 @@ void BlockedCommand::on_time() {
   arm();
 }
 
-// Its time is long over and the outcome is open. What it took, if anything, goes back.
+// The timeout is long past and the outcome is still unknown. Any popped element is put back later.
 void BlockedCommand::give_up() {
   BlockedClient& client = *std::exchange(client_, nullptr);
   client_state_ = nullptr;
@@ -353,7 +353,7 @@ BlockedCommand& BlockedCommands::begin(BlockedClient& client, const ClientState&
   return begun;
 }
 
-// Those that are being served notice it when they go on.
+// Commands that are being served detect the migration when they continue.
 void BlockedCommands::follow_databases() {
   for (const auto& [number, command] : all_) {
     if (command->state_ == BlockedCommand::State::waiting && command->has_database_migrated()) {
@@ -373,7 +373,7 @@ bool BlockedCommands::unblock(std::uint64_t client, Unblock how) {
   return true;
 }
 
-// It is on the stack: it goes in a turn of its own.
+// The command is on the call stack, so it is destroyed in a later turn.
 void BlockedCommands::remove(BlockedCommand& command) {
   const auto found = all_.find(command.number_);
   command.timer_->disarm();

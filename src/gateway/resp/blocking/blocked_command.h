@@ -1,11 +1,23 @@
-// Commands that wait until a key has something: BLPOP and its kind.
+// Blocking commands such as BLPOP, BLMOVE and XREAD BLOCK. See docs/design/0014.
 //
-// A blocked command is a waiter of the router. When it is its turn it takes the element by the
-// command that does so without waiting, in a session that is not its connection's: so what was
-// taken for a client that has gone is known, and goes back to where it was. Entries of streams stay
-// for others, so XREAD and XREADGROUP look first: what is there is read at once, of every stream;
-// if nothing is, they wait for what comes behind that moment. docs/design/0014-waiting.md. Threads:
-// the server's reactor.
+// A blocked command registers as a waiter with the router. Waiting is not replicated, and a wakeup
+// is only a hint: the command then pops with its non-blocking variant, which is an ordinary write.
+// The pop uses a session of the server, not of the connection, so its result is known even if the
+// client disconnects. Reading a stream removes nothing, so XREAD and XREADGROUP peek first: they
+// return the existing entries of all streams, or else wait for later entries.
+//
+// Invariant: while this node runs, an element popped for a client that disconnected before the
+// result arrived is put back where it was.
+//
+// Failures:
+// - Another client pops first: the command waits again and keeps its position in the queue.
+// - The pop is rejected (overload, no leader): it is retried after a backoff.
+// - The pop is still in flight long after the timeout: the client gets an unknown outcome, and any
+//   popped element is put back.
+// - The database migrates: the command waits in the new keyspace.
+// - This node dies between the commit of the pop and the reply: the element is lost.
+//
+// Threads: the server's reactor.
 #pragma once
 
 #include "base/result.h"
@@ -30,17 +42,17 @@
 
 namespace ostraka::gateway::resp {
 
-// Whom it answers. Told once, as the last thing.
+// Receives the outcome of a blocked command. Exactly one method is called, as the last action.
 class BlockedClient {
  public:
   BlockedClient() = default;
   BlockedClient(const BlockedClient&) = delete;
   BlockedClient& operator=(const BlockedClient&) = delete;
   virtual ~BlockedClient() = default;
-  // The results of one operation. `began`: when it was its turn.
+  // The results of one operation. `began` is the time of the wakeup.
   virtual void on_served(Render render, base::Instant began,
                          const base::Result<base::ByteView>& results) = 0;
-  // Nothing was taken. Empty: its time is over.
+  // Nothing was popped. An empty `error` means a timeout.
   virtual void on_unblocked(std::string_view error) = 0;
 };
 
@@ -48,7 +60,7 @@ enum class Unblock : std::uint8_t { as_timeout, as_error };
 
 class BlockedCommands;
 
-// Requires words that `encode` accepts.
+// Requires arguments that `encode` accepts.
 struct BlockingArguments {
   CommandId id;
   EncodeFunction encode;
@@ -60,13 +72,13 @@ class BlockedCommand final : public router::Waiter, public router::Call {
   BlockedCommand(BlockedCommands& all, BlockedClient& client, const ClientState& state,
                  const BlockingArguments& command);
 
-  // Every earlier command of its connection has its answer.
+  // Call when all earlier commands of the connection have been answered.
   void start();
-  // The client has gone. The command ends by itself, and may be destroyed from then on.
+  // The client has disconnected. The command finishes alone and may be destroyed at any time.
   void abandon();
   void unblock(Unblock how);
   [[nodiscard]] bool has_begun() const { return state_ != State::idle; }
-  // False: it has nothing, and nothing is on its way.
+  // False if nothing has been popped and no pop is in flight.
   [[nodiscard]] bool is_being_served() const {
     return state_ == State::taking || state_ == State::peeking;
   }
@@ -80,18 +92,18 @@ class BlockedCommand final : public router::Waiter, public router::Call {
  private:
   friend class BlockedCommands;
   enum class State : std::uint8_t {
-    idle,         // earlier commands come first
-    peeking,      // whether there is something to read of streams
-    waiting,      // for its turn
-    taking,       // the command that takes is on its way
-    backing_off,  // it was refused, and is tried again a little later
-    returning,    // what was taken for a client that has gone is on its way back
+    idle,         // waits for earlier commands
+    peeking,      // checks whether the streams have entries
+    waiting,      // waits for a wakeup
+    taking,       // the pop is in flight
+    backing_off,  // the call was rejected and will be retried
+    returning,    // puts back what was popped for a disconnected client
   };
 
   void wait();
   void on_empty_wakeup();
   void proceed();
-  // Its database has got another place.
+  // Whether the client's database has moved to another keyspace.
   [[nodiscard]] bool has_database_migrated() const;
   void peek_streams();
   void on_peeked(base::ByteView results);
@@ -104,12 +116,12 @@ class BlockedCommand final : public router::Waiter, public router::Call {
   void end();
   void give_up();
   [[nodiscard]] bool found_nothing(base::ByteView results) const;
-  // Why a consumer of a group that has waited can't go on; empty: it can.
+  // The error if the consumer group was lost during the wait; otherwise empty.
   [[nodiscard]] std::string_view lost_group(base::ByteView results) const;
 
   BlockedCommands& all_;
-  std::uint64_t number_ = 0;  // among them
-  BlockedClient* client_;     // null: it has gone
+  std::uint64_t number_ = 0;  // key in BlockedCommands::all_
+  BlockedClient* client_;     // null after a disconnect
   const ClientState* client_state_;
   const std::uint64_t client_id_;
   const CommandId id_;
@@ -118,31 +130,31 @@ class BlockedCommand final : public router::Waiter, public router::Call {
   std::size_t held_bytes_ = 0;
   State state_ = State::idle;
   bool has_peeked_ = false;
-  bool checks_all_keys_ = false;  // in this turn, and not only the key that has called
-  bool saw_wrong_type_ = false;   // a key got one during the wait: it must not hide the others
-  std::optional<Unblock> unblock_reason_;  // it is not to wait any more
+  bool checks_all_keys_ = false;  // this attempt tries all keys, not only the woken key
+  bool saw_wrong_type_ = false;   // a key changed type while waiting; must not hide the others
+  std::optional<Unblock> unblock_reason_;  // set when the command must stop waiting
   base::Instant ends_at_ = base::Instant::never();
   base::Instant began_;
   base::Instant retry_at_ = base::Instant::never();
-  bool returns_ = false;  // resting: what is tried again
+  bool returns_ = false;  // during a backoff: the retry is a put-back, not a pop
   Render render_ = Render::value;
   std::unique_ptr<port::Timer> timer_;
 };
 
-// All of a server, also those whose clients have gone.
+// All blocked commands of a server, including those of disconnected clients.
 class BlockedCommands {
  public:
   explicit BlockedCommands(ServerContext& server);
-  // Calls nobody. What is on its way back then may be lost.
+  // Calls no client. Elements that are still being put back may be lost.
   ~BlockedCommands();
   BlockedCommands(const BlockedCommands&) = delete;
   BlockedCommands& operator=(const BlockedCommands&) = delete;
 
   [[nodiscard]] BlockedCommand& begin(BlockedClient& client, const ClientState& state,
                                       const BlockingArguments& command);
-  // False: this client is not blocked.
+  // Returns false if the client is not blocked.
   bool unblock(std::uint64_t client, Unblock how);
-  // Who waits in a database that has moved goes on waiting in its new place.
+  // Moves the waiters of a migrated database to its new keyspace.
   void follow_databases();
   [[nodiscard]] bool empty() const { return all_.empty(); }
 
@@ -154,9 +166,9 @@ class BlockedCommands {
   bool ending_ = false;
   std::map<std::uint64_t, std::unique_ptr<BlockedCommand>> all_;  // by number
   std::uint64_t last_number_ = 0;
-  std::vector<std::unique_ptr<BlockedCommand>> ended_;  // until the end of their turn
-  std::unique_ptr<router::Session> session_;            // opened by the first one
-  // Outlived by closures in the executor's queue.
+  std::vector<std::unique_ptr<BlockedCommand>> ended_;  // kept until the end of the turn
+  std::unique_ptr<router::Session> session_;            // opened for the first command
+  // Lets posted closures detect that this object was destroyed.
   std::shared_ptr<BlockedCommands*> alive_;
 };
 

@@ -1,5 +1,4 @@
-// XREAD and XREADGROUP with BLOCK: what they do before they wait, and what ends that besides
-// entries.
+// XREAD and XREADGROUP with BLOCK: the peek before waiting, and the errors that end a wait.
 #include "base/assert.h"
 #include "codec/command/result_value.h"
 #include "codec/types/stream.h"
@@ -29,7 +28,7 @@ void BlockedCommand::peek_streams() {
   submit(builder, State::peeking);
 }
 
-// An error, or whether there is something and the places behind which it waits otherwise.
+// The results are an error, or whether entries exist and the ids after which to wait otherwise.
 void BlockedCommand::on_peeked(base::ByteView results) {
   ResultReader reader(results);
   ResultValue finds;

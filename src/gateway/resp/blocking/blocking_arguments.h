@@ -1,4 +1,4 @@
-// The words of commands that wait: how long, for which keys, and the same command for one key.
+// Arguments of blocking commands: the timeout, the awaited keys and the single-key form.
 //
 // Threads: pure functions.
 #pragma once
@@ -13,14 +13,15 @@
 
 namespace ostraka::gateway::resp {
 
-// Rounded up to milliseconds; zero: for ever. Nothing: the plan has the error.
+// Rounded up to milliseconds; zero means forever. On nullopt the plan has the error.
 [[nodiscard]] std::optional<base::Duration> timeout_of(CommandId id, Arguments args, Plan& plan);
-// XREAD, XREADGROUP: entries stay for others, and an id may mean what is there now.
+// True for XREAD and XREADGROUP, which remove nothing and may use ids relative to the current
+// state.
 [[nodiscard]] bool reads_streams(CommandId id);
 
-// Whose elements are waited for: of BLMOVE the source alone. Requires words that were encoded.
+// The keys to wait for; for BLMOVE only the source. Requires arguments that encode successfully.
 [[nodiscard]] std::vector<base::ByteView> awaited_keys(CommandId id, Arguments args);
-// The command as if it named this one of them only.
+// The same command with only the awaited key at this index.
 [[nodiscard]] std::vector<base::ByteView> arguments_for_key(CommandId id, Arguments args,
                                                             std::size_t key);
 

@@ -1,4 +1,4 @@
-// Commands that wait: replies, order, what ends them, and that nothing is lost when a client goes.
+// Blocking commands: replies, wakeup order, unblocking, and no lost elements on a disconnect.
 #include "gateway/resp/testing/test_world.h"
 
 #include <gtest/gtest.h>
@@ -16,7 +16,7 @@ constexpr const char* kNothing = "*-1\r\n";
 
 class Blocking : public ::testing::Test {
  protected:
-  // Sent, and nothing has come back.
+  // Sends a command and expects no reply yet.
   void block(Client& client, const std::string& args) {
     EXPECT_EQ(client.command(args), "") << args;
   }
@@ -118,7 +118,7 @@ TEST_F(Blocking, MistakesAreNamedAsRedisNamesThem) {
   EXPECT_EQ(client_->command("BZPOPMAX s 0"), wrong);
   client_->command("RPUSH l x");
   EXPECT_EQ(client_->command("BLMOVE l s LEFT LEFT 0"), wrong);
-  world_.router.hold = true;  // until its time is over
+  world_.router.hold = true;  // until the timeout has passed
   EXPECT_EQ(client_->command("BLMOVE l s LEFT LEFT 0.001"), "");
   world_.router.release();
   EXPECT_EQ(later(*client_), wrong);
@@ -163,7 +163,7 @@ TEST_F(Blocking, AClientThatGoesTakesNothingAlong) {
   EXPECT_EQ(later(*other_), "*2\r\n$1\r\nl\r\n$1\r\nx\r\n");
 }
 
-// The client goes while the command that takes is on its way: what it took comes back.
+// The client disconnects while the pop is in flight.
 TEST_F(Blocking, WhatWasTakenForAClientThatHasGoneIsPutBackAtItsPlace) {
   struct Case {
     const char* fill;

@@ -1,4 +1,4 @@
-// Commands that wait, as what they do when they need not: inside MULTI that is all of them.
+// Encodes blocking commands as their non-blocking variants. Inside MULTI they never block.
 #include "codec/types/collection.h"
 #include "gateway/resp/blocking/blocking_arguments.h"
 #include "gateway/resp/command/encoders.h"
@@ -19,7 +19,7 @@ struct NonBlockingVariant {
   EncodeFunction encode;
 };
 
-// What does the same without waiting.
+// The equivalent non-blocking command.
 NonBlockingVariant twin_of(CommandId id) {
   if (moves(id)) {
     return {.command = id == CommandId::blmove ? CommandId::lmove : CommandId::rpoplpush,
@@ -30,13 +30,13 @@ NonBlockingVariant twin_of(CommandId id) {
              : NonBlockingVariant{.command = CommandId::lmpop, .encode = encode_lmpop};
 }
 
-// The last word, or the first one of BLMPOP and BZMPOP.
+// The last argument, or the first for BLMPOP and BZMPOP.
 base::ByteView timeout_argument(CommandId id, Arguments args) {
   return counts_keys(id) ? args[1] : args.back();
 }
 
 std::optional<base::Duration> read_timeout(base::ByteView word, Plan& plan) {
-  // As many milliseconds as fit a Duration: some centuries.
+  // The most milliseconds that fit a Duration: a few centuries.
   constexpr long double kForEver = 9e12L;
   constexpr long double kRefused = 9223372036854775808.0L;
   const std::optional<long double> seconds = parse_float(word);
@@ -52,14 +52,15 @@ std::optional<base::Duration> read_timeout(base::ByteView word, Plan& plan) {
   return base::Duration::milliseconds(ms < kForEver ? static_cast<std::int64_t>(ms) : 0);
 }
 
-// Of a stream that somebody waited for: what it gets when it did not say how much.
+// The default COUNT for a stream read after a wakeup.
 constexpr base::ByteView kAwaitedEntriesMax = "1000";
 
 std::vector<base::ByteView> arguments_for_stream(CommandId id, Arguments args, std::size_t key) {
   const KeyPositions keys = key_positions(spec_of(id), args);
   const Arguments options = args.subspan(0, keys.first - 1);
   std::vector<base::ByteView> fewer = {options[0], "count", kAwaitedEntriesMax};
-  fewer.insert(fewer.end(), options.begin() + 1, options.end());  // a later COUNT counts
+  // A later COUNT overrides the default.
+  fewer.insert(fewer.end(), options.begin() + 1, options.end());
   fewer.insert(fewer.end(), {"streams", args[keys.first + key], args[keys.last + 1 + key]});
   return fewer;
 }
@@ -128,7 +129,7 @@ bool encode_blocking_pop(const EncodeContext& context, Arguments args, Plan& pla
   return true;
 }
 
-// BLMOVE, BRPOPLPUSH, BLMPOP, BZMPOP. The timeout is looked at last.
+// BLMOVE, BRPOPLPUSH, BLMPOP, BZMPOP. The timeout is validated last.
 bool encode_non_blocking_variant(const EncodeContext& context, Arguments args, Plan& plan) {
   const NonBlockingVariant twin = twin_of(context.command);
   EncodeContext as_twin = context;

@@ -1,3 +1,4 @@
+// CLIENT subcommands that describe or name connections, such as LIST, INFO and SETNAME.
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/acl/authentication.h"
 #include "gateway/resp/blocking/blocked_command.h"
@@ -51,7 +52,7 @@ struct ListFilter {
   std::vector<std::uint64_t> ids;
 };
 
-// Empty when the words are fine, else the error.
+// Returns an error reply, or an empty string.
 std::string read_list_filter(Arguments args, ListFilter& filter) {
   if (args.size() == 2) {
     return {};

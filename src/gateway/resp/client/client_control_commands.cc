@@ -1,5 +1,4 @@
-// CLIENT KILL, PAUSE, UNPAUSE and REPLY: what one connection does to others, and to its own
-// replies.
+// CLIENT KILL, PAUSE, UNPAUSE and REPLY.
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/acl/authentication.h"
 #include "gateway/resp/command/errors.h"
@@ -17,7 +16,7 @@ namespace {
 
 using codec::RespWriter;
 
-// Whom CLIENT KILL means: who fits all that is given.
+// The filter of CLIENT KILL. A client must match every field that is set.
 struct KillFilter {
   std::optional<std::uint64_t> id;
   std::optional<base::ByteView> address;
@@ -35,7 +34,7 @@ struct KillFilter {
   }
 };
 
-// One option with its value. Empty when it is fine, else the error.
+// Parses one option and its value. Returns an error reply, or an empty string.
 std::string read_option(base::ByteView option, base::ByteView value, KillFilter& filter) {
   const auto is = [option](base::ByteView name) { return equals_ignoring_case(option, name); };
   if (is("id")) {
@@ -74,7 +73,7 @@ std::string read_filter(Arguments options, KillFilter& filter) {
   return options.size() % 2 == 0 ? std::string() : std::string(text::kSyntax);
 }
 
-// Returns how many. The own connection ends behind the reply.
+// Returns the number of clients killed. The caller's own connection closes after the reply.
 std::int64_t kill(LocalContext& context, const KillFilter& filter) {
   std::vector<std::uint64_t> chosen;
   context.server.visit_clients([&](const ClientState& client) {
@@ -148,7 +147,7 @@ void answer_client_unpause(LocalContext& context, Arguments /*words*/, RespWrite
   reply.simple("OK");
 }
 
-// OFF and SKIP are not answered themselves.
+// OFF and SKIP get no reply themselves.
 void answer_client_reply(LocalContext& context, Arguments args, RespWriter& reply) {
   Replies& replies = context.client.replies;
   if (equals_ignoring_case(args[2], "on")) {

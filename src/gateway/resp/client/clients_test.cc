@@ -1,4 +1,4 @@
-// What operators do to connections: CLIENT KILL, PAUSE and REPLY.
+// CLIENT KILL, PAUSE and REPLY.
 #include "gateway/resp/testing/test_world.h"
 
 #include <gtest/gtest.h>
@@ -17,7 +17,7 @@ using testing::World;
 
 class Clients : public ::testing::Test {
  protected:
-  // What CLIENT LIST shows of a connection.
+  // A field of a connection's line in CLIENT LIST.
   std::string field(int id, const std::string& name) {
     const std::string line = client->command("CLIENT LIST ID " + std::to_string(id));
     const std::size_t at = line.find(" " + name + "=") + name.size() + 2;
@@ -29,7 +29,7 @@ class Clients : public ::testing::Test {
   std::unique_ptr<Client> other = world.connect();   // number 2
 };
 
-// All clients of this network have one address, which the old form does not spare.
+// All clients on this network have the same address, and the old form also kills the caller.
 TEST_F(Clients, AreKilledByTheirAddress) {
   EXPECT_EQ(client->command("CLIENT KILL 1.2.3.4:5"), "-ERR No such client\r\n");
   EXPECT_FALSE(other->is_closed());

@@ -1,3 +1,4 @@
+// Local commands about the connection, such as AUTH, HELLO, PING, READONLY and WAIT.
 #include "base/hash.h"
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/acl/authentication.h"
@@ -24,7 +25,7 @@ struct HelloOptions {
   base::ByteView name = {};
 };
 
-// Empty when the words are fine, else the error.
+// Returns an error reply, or an empty string.
 std::string read_hello(Arguments args, HelloOptions& options) {
   if (args.size() >= 2) {
     const auto version = codec::parse_resp_integer(args[1]);
@@ -134,7 +135,7 @@ void answer_ping(LocalContext& context, Arguments args, RespWriter& reply) {
   if (args.size() > 2) {
     reply.error(wrong_arity("ping"));
   } else if (context.client.subscriptions.any() && !reply.is_resp3()) {
-    reply.array(2);  // like a message, for clients that expect nothing else
+    reply.array(2);  // the shape of a message, which is all that subscribed clients expect
     reply.bulk("pong");
     reply.bulk(args.size() == 2 ? args[1] : base::ByteView());
   } else if (args.size() == 2) {
@@ -170,7 +171,7 @@ void answer_select(LocalContext& context, Arguments args, RespWriter& reply) {
   select(choice, context.client, reply);
 }
 
-// HOST:PORT, where every connection has a port of its own.
+// Hashes only the host of HOST:PORT, because every connection has a different port.
 std::uint64_t source_of(std::string_view address) {
   return base::hash64(address.substr(0, address.rfind(':')));
 }
@@ -214,7 +215,7 @@ void answer_unwatch(LocalContext& context, Arguments /*words*/, RespWriter& repl
 void answer_role(LocalContext& /*context*/, Arguments /*words*/, RespWriter& reply) {
   reply.array(3);
   reply.bulk("master");
-  reply.integer(0);  // what it has sent to replicas that follow it as Redis' do
+  reply.integer(0);  // replication offset; there are no Redis replicas
   reply.array(0);
 }
 

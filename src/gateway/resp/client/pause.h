@@ -1,7 +1,7 @@
-// CLIENT PAUSE: for a while commands are not begun.
+// CLIENT PAUSE: holds back new commands for a time.
 //
-// A connection asks before it begins a command. One that has to wait stops reading, and goes on
-// when the pause is over. Threads: the server's reactor.
+// A connection checks the pause before it starts a command. If the command must wait, the
+// connection stops reading until the pause ends. Threads: the server's reactor.
 #pragma once
 
 #include "base/time.h"
@@ -23,19 +23,19 @@ class Pause {
   ~Pause() = default;
 
   [[nodiscard]] bool is_on() const { return kind_ != PauseKind::none; }
-  // Whether connections have to ask at all: the one comparison that every command pays. From the
-  // first move of a database on they always do (database_moves.h).
+  // Whether connections need to check at all; this one comparison is the cost for every command.
+  // Always true after the first database migration (database/database_migrations.h).
   [[nodiscard]] bool is_asked() const { return is_asked_; }
   void ask_always() { is_asked_ = is_always_asked_ = true; }
   // Whether a command has to wait.
   [[nodiscard]] bool holds(bool writes) const {
     return kind_ == PauseKind::all || (kind_ == PauseKind::writes && writes);
   }
-  // What is on already is neither weakened nor shortened.
+  // Never weakens or shortens a pause that is in effect.
   void begin(PauseKind kind, base::Instant until);
   void end();
 
-  // Whoever waits may ask again.
+  // Called when waiting connections should check again.
   std::function<void()> on_over;
 
  private:
@@ -44,7 +44,7 @@ class Pause {
   bool is_asked_ = false;
   bool is_always_asked_ = false;
   base::Instant until_;
-  std::unique_ptr<port::Timer> timer_;  // made by the first pause
+  std::unique_ptr<port::Timer> timer_;  // created by the first pause
 };
 
 }  // namespace ostraka::gateway::resp

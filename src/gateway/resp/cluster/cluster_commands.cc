@@ -1,4 +1,4 @@
-// CLUSTER and ASKING: what clients of Redis Cluster ask before they choose a node.
+// CLUSTER and ASKING: the topology commands that Redis Cluster clients use to choose a node.
 #include "codec/cluster/position.h"
 #include "gateway/resp/cluster/slot_owners.h"
 #include "gateway/resp/command/errors.h"
@@ -16,7 +16,7 @@ namespace {
 using codec::RespWriter;
 using Master = std::optional<std::size_t>;
 
-// As this client is told it. None on an ordinary address; answered.
+// The slot map as this client sees it. On an ordinary address, writes an error and returns nullopt.
 std::optional<SlotMap> find_map(const LocalContext& context, RespWriter& reply) {
   const ClusterView* cluster = context.server.options.cluster;
   if (cluster == nullptr) {
@@ -84,7 +84,7 @@ void write_shard(const SlotMap& map, const SlotOwners& owners, std::size_t maste
 std::string describe_node(const SlotMap& map, const SlotOwners& owners, std::size_t index) {
   const ClusterNode& node = map.nodes[index];
   const std::optional<std::size_t> master = owners.master_of[index];
-  // No port of a cluster bus, no pings, no epochs: nodes talk in another way here.
+  // The cluster bus port, ping times and epochs are placeholders: there is no cluster bus.
   std::string line =
       fmt::format("{} {}:{}@0 {}{}{} {} 0 0 0 {}", node.id, node.host, node.port,
                   index == map.self ? "myself," : "", master ? "slave" : "master",
@@ -185,7 +185,7 @@ void answer_cluster_myshardid(LocalContext& context, Arguments /*words*/, RespWr
   }
 }
 
-// A function of the key alone, so every address answers.
+// Depends only on the key, so ordinary addresses serve it too.
 void answer_cluster_keyslot(LocalContext& /*context*/, Arguments args, RespWriter& reply) {
   reply.integer(codec::slot_of(args[2]));
 }

@@ -1,5 +1,5 @@
-// Addresses that speak Redis Cluster. Where replies are given in full, redis-server 7.0 gives the
-// same but for names and numbers.
+// Redis Cluster addresses. Replies that are spelled out in full match redis-server 7.0, except for
+// names and numbers.
 #include "gateway/resp/testing/test_world.h"
 
 #include <gtest/gtest.h>
@@ -18,7 +18,7 @@ using testing::World;
 constexpr const char* kOk = "+OK\r\n";
 constexpr const char* kNil = "$-1\r\n";
 
-// Server 0 of the world is an ordinary one, 1 to 3 are those of nodes a, b and c.
+// Server 0 has an ordinary address; servers 1 to 3 are the cluster addresses of nodes a, b and c.
 class ClusterAddress : public ::testing::Test {
  protected:
   ClusterAddress() {
@@ -38,7 +38,7 @@ class ClusterAddress : public ::testing::Test {
       EXPECT_EQ(client.command(command), reply) << command;
     }
   }
-  // Each node's answer to a count.
+  // Each node's reply to a counting command.
   std::vector<int> counts(const std::string& command) {
     std::vector<int> found;
     for (const auto& client : clients) {
@@ -64,7 +64,7 @@ TEST_F(ClusterAddress, SendsClientsToTheLeader) {
         {"MSET foo 1 bar 2", "-CROSSSLOT Keys in request don't hash to the same slot\r\n"},
         {"WATCH bar", "-MOVED 5061 10.0.0.1:7001\r\n"}});
   play(*clients[1], {{"SET bar 2", kOk}, {"GET foo", "-MOVED 12182 10.0.0.1:7000\r\n"}});
-  // Reads of several slots have no better node.
+  // A read of several slots is not redirected.
   play(*clients[2],
        {{"MGET foo bar", "*2\r\n$1\r\n1\r\n$1\r\n2\r\n"}, {"EXISTS foo bar", ":2\r\n"}});
 }
@@ -80,7 +80,7 @@ TEST_F(ClusterAddress, ReadonlyReadsReplicasAndAskingAppliesOnce) {
                      {"READONLY", kOk},
                      {"GET bar", "$1\r\n1\r\n"},
                      {"SET bar 2", "-MOVED 5061 10.0.0.1:7001\r\n"},
-                     {"GET foo", "-MOVED 12182 10.0.0.1:7000\r\n"},  // without a copy here
+                     {"GET foo", "-MOVED 12182 10.0.0.1:7000\r\n"},  // there is no local replica
                      {"READWRITE", kOk},
                      {"GET bar", "-MOVED 5061 10.0.0.1:7001\r\n"},
                      {"ASKING", kOk},
@@ -137,7 +137,7 @@ TEST_F(ClusterAddress, FollowsTheKeyspaceOfItsName) {
   play(*clients[0], {{"GET foo", kNil}, {"SET foo 2", kOk}});
 }
 
-// One role for each node: c leads nothing, and is a replica of whom it backs up first.
+// Each node has one role: c leads nothing, so it is a replica of the first leader that it follows.
 TEST_F(ClusterAddress, TellsWhoHasWhichSlots) {
   const std::string a =
       "*4\r\n$8\r\n10.0.0.1\r\n:7000\r\n$40\r\n" + std::string(40, 'a') + "\r\n*0\r\n";
@@ -179,7 +179,7 @@ TEST_F(ClusterAddress, TellsWhoHasWhichSlots) {
   EXPECT_EQ(clients[0]->command("CLUSTER COUNT-FAILURE-REPORTS x"), "-ERR Unknown node x\r\n");
 }
 
-// Clients ask every master and put the answers together.
+// Clients query every master and combine the replies.
 TEST_F(ClusterAddress, ScansCoverTheNodesOwnSlots) {
   ordinary->command("SELECT 18");
   std::string filling;
@@ -208,7 +208,7 @@ TEST_F(ClusterAddress, ScansCoverTheNodesOwnSlots) {
     }
     EXPECT_EQ(seen.size(), 1000U);
     EXPECT_EQ(std::set<std::string>(seen.begin(), seen.end()).size(), 1000U);
-    // Some node goes on answering for slots whose leader is not known, the same for whoever asks.
+    // Slots without a known leader still have an owner, and all nodes report the same owner.
     for (const auto& view : views) {
       view->map.ranges[has_leaders ? 1 : 0].leader = std::nullopt;
     }

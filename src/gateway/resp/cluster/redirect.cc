@@ -27,7 +27,7 @@ std::string moved_redirect(const ServerContext& server, const ClientState& clien
       std::ranges::find(range->replicas, map.self) != range->replicas.end()) {
     return {};
   }
-  // Reads of keys in several slots have no better node than this one.
+  // A read of keys in several slots is not redirected, because no other node would serve it better.
   for (std::size_t i = keys.next(keys.first); i <= keys.last; i = keys.next(i)) {
     if (codec::slot_of(args[i]) != slot) {
       return {};

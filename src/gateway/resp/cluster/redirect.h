@@ -1,4 +1,4 @@
-// Addresses that speak Redis Cluster: which commands are for another node.
+// MOVED redirects on Redis Cluster addresses.
 #pragma once
 
 #include "gateway/resp/command_table.h"
@@ -9,8 +9,8 @@
 
 namespace ostraka::gateway::resp {
 
-// The MOVED reply for a command whose keys another node leads; empty: it is answered here, if need
-// be by forwarding it. `asking`: the client was sent here, or insists.
+// Returns the MOVED reply if another node leads the command's keys. An empty string means that this
+// node serves the command, forwarding it if necessary. `asking`: the client sent ASKING.
 [[nodiscard]] std::string moved_redirect(const ServerContext& server, const ClientState& client,
                                          const CommandSpec& spec, Arguments args, bool asking);
 

@@ -10,7 +10,7 @@ namespace {
 
 using Kind = ArgumentDoc::Kind;
 
-// Words and the signs [ ] ( ) | ... of the notation.
+// Tokenizer for the notation: words and the symbols [ ] ( ) | ...
 class Words {
  public:
   explicit Words(std::string_view notation) : rest_(notation) { advance(); }
@@ -56,7 +56,7 @@ std::string lowered(std::string_view text) {
 }
 
 bool is_literal(std::string_view word) {
-  constexpr std::string_view kSigns = "*$=~";  // ids of streams, and how exactly one is trimmed
+  constexpr std::string_view kSigns = "*$=~";  // stream ids and trimming modes
   return !word.empty() &&
          ((word[0] >= 'A' && word[0] <= 'Z') || kSigns.find(word[0]) != std::string_view::npos);
 }
@@ -64,7 +64,7 @@ bool is_value(std::string_view word) { return !word.empty() && word[0] >= 'a' &&
 
 std::vector<ArgumentDoc> parse_alternatives(Words& args, std::string_view end);
 
-// One of several sequences, or one sequence, up to `end`.
+// Parses a sequence, or a choice of sequences, up to `end`.
 ArgumentDoc parse_group(Words& args, std::string_view end) {
   std::vector<ArgumentDoc> alternatives = parse_alternatives(args, end);
   OSTRAKA_ASSERT(args.take_if(end), "a group is closed");

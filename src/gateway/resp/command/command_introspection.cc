@@ -1,3 +1,4 @@
+// COMMAND and its subcommands, and the HELP subcommand of every container command.
 #include "base/glob.h"
 #include "gateway/resp/command/argument_docs.h"
 #include "gateway/resp/command/errors.h"
@@ -169,7 +170,7 @@ void answer_command_list(LocalContext& /*context*/, Arguments args, RespWriter& 
   }
 }
 
-// The lines that Redis' clients print as they come.
+// Redis clients print these lines unchanged.
 void answer_help(LocalContext& /*context*/, Arguments args, RespWriter& reply) {
   const CommandSpec& container = *find_command(args[0]);
   const auto subcommands = subcommands_of(container);

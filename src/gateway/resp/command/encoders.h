@@ -1,4 +1,5 @@
-// Encoders: a command's words into operations. Pure functions of the words and the context.
+// Encoders translate a command's arguments into state machine operations. They are pure functions
+// of the arguments and the context.
 #pragma once
 
 #include "gateway/resp/command/plan.h"
@@ -29,7 +30,7 @@ bool encode_strlen(const EncodeContext& context, Arguments args, Plan& plan);
 bool encode_getrange(const EncodeContext& context, Arguments args, Plan& plan);
 bool encode_setrange(const EncodeContext& context, Arguments args, Plan& plan);
 
-// bits
+// bitmaps
 bool encode_setbit(const EncodeContext& context, Arguments args, Plan& plan);
 bool encode_getbit(const EncodeContext& context, Arguments args, Plan& plan);
 bool encode_bitcount(const EncodeContext& context, Arguments args, Plan& plan);
@@ -64,7 +65,7 @@ bool encode_flush(const EncodeContext& context, Arguments args, Plan& plan);
 
 // hashes and sets
 inline constexpr std::size_t kElementNameMax = std::size_t{64} << 10;
-// Elements that SORT and searches for places compute with: this thread does nothing else meanwhile.
+// The most elements that SORT or a geo search processes. The reactor is blocked meanwhile.
 inline constexpr std::size_t kComputedElementsMax = 200'000;
 bool encode_hset(const EncodeContext& context, Arguments args, Plan& plan);  // HMSET, HSETNX
 bool encode_sadd(const EncodeContext& context, Arguments args, Plan& plan);
@@ -83,7 +84,7 @@ bool encode_set_combine(const EncodeContext& context, Arguments args, Plan& plan
 bool encode_set_store(const EncodeContext& context, Arguments args, Plan& plan);
 bool encode_sintercard(const EncodeContext& context, Arguments args, Plan& plan);
 
-// fields that expire
+// hash field expiry
 bool encode_hgetdel(const EncodeContext& context, Arguments args, Plan& plan);
 bool encode_hgetex(const EncodeContext& context, Arguments args, Plan& plan);
 bool encode_hpersist(const EncodeContext& context, Arguments args, Plan& plan);
@@ -116,7 +117,7 @@ bool encode_lpos(const EncodeContext& context, Arguments args, Plan& plan);
 bool encode_lmpop(const EncodeContext& context, Arguments args, Plan& plan);
 // BLPOP, BRPOP, BZPOPMIN, BZPOPMAX
 bool encode_blocking_pop(const EncodeContext& context, Arguments args, Plan& plan);
-// BLMOVE, BRPOPLPUSH, BLMPOP, BZMPOP: as their twins without the B
+// BLMOVE, BRPOPLPUSH, BLMPOP, BZMPOP, encoded as their non-blocking variants
 bool encode_non_blocking_variant(const EncodeContext& context, Arguments args, Plan& plan);
 
 // streams
@@ -133,37 +134,36 @@ bool encode_xpending(const EncodeContext& context, Arguments args, Plan& plan);
 bool encode_xclaim(const EncodeContext& context, Arguments args, Plan& plan);
 bool encode_xautoclaim(const EncodeContext& context, Arguments args, Plan& plan);
 bool encode_xread(const EncodeContext& context, Arguments args, Plan& plan);  // and XREADGROUP
-// Whether the same would find anything, and what to wait for otherwise.
+// Checks whether the same read would return entries, and finds the ids to wait for otherwise.
 bool encode_stream_peek(const EncodeContext& context, Arguments args, Plan& plan);
 
-// places
+// geospatial indexes
 bool encode_geoadd(const EncodeContext& context, Arguments args, Plan& plan);
 bool encode_geo_members(const EncodeContext& context, Arguments args, Plan& plan);
 bool encode_geodist(const EncodeContext& context, Arguments args, Plan& plan);
-// GEOSEARCH and GEORADIUS around a place that is given
+// GEOSEARCH and GEORADIUS around given coordinates
 bool encode_geo_search(const EncodeContext& context, Arguments args, Plan& plan);
 
 bool encode_dump(const EncodeContext& context, Arguments args, Plan& plan);
 bool encode_restore(const EncodeContext& context, Arguments args, Plan& plan);
-// In a transaction it must not spoil the others when the key is there.
+// In a transaction, a RESTORE that finds an existing key must not abort the other commands.
 bool restore_needs_atomic_steps(Arguments args, bool in_transaction);
 bool encode_lcs(const EncodeContext& context, Arguments args, Plan& plan);
 bool encode_sort(const EncodeContext& context, Arguments args, Plan& plan);  // and SORT_RO
-// Any command with a key: it is carried out where its shard is led, at one moment, however many
-// steps it takes.
+// Encodes any command with a key so that all its steps run atomically on the shard's leader.
 bool encode_at_leader(const EncodeContext& context, Arguments args, Plan& plan);
 // EVAL, EVALSHA, EVAL_RO, EVALSHA_RO
 bool encode_script(const EncodeContext& context, Arguments args, Plan& plan);
 
-// A deadline in milliseconds from a word of EX, PX, EXAT, PXAT or EXPIRE. Relative: counted from
-// the log time of the entry; absolute: since 1970, at least 1 (the past), because 0 means none.
-// Nothing: out of range, with relative ones judged as if set at `now_ms`.
+// Converts the argument of EX, PX, EXAT, PXAT or EXPIRE to milliseconds. A relative time counts
+// from the log time of the entry. An absolute time counts from 1970 and is at least 1, because 0
+// means no expiry. Returns nullopt if out of range; a relative time is checked against `now_ms`.
 enum class TimeUnit : std::uint8_t { seconds, milliseconds };
 enum class TimeBase : std::uint8_t { relative, absolute };
 [[nodiscard]] std::optional<std::int64_t> expiry_from(std::int64_t number, TimeUnit unit,
                                                       TimeBase base, std::int64_t now_ms);
 
-// Adds an operation on the collection words[1], with all later arguments as its value. Every
+// Adds an operation on the collection args[1], with all later arguments as its value. Every
 // `step`-th argument is an element name, whose length is checked.
 [[nodiscard]] bool add_element_operation(const EncodeContext& context, Arguments args,
                                          std::size_t step, codec::Operation operation, Plan& plan);

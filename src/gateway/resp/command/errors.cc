@@ -7,7 +7,7 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// Prefixes of errors after which the command has certainly not been done.
+// The prefix for an error after which the command has definitely not run.
 std::string_view definite_prefix(base::ErrorCode code) {
   using base::ErrorCode;
   struct Row {
@@ -43,7 +43,7 @@ std::string error_reply(const base::Error& error, Effect effect) {
     return std::string(definite_prefix(error.code)) + " " + error.to_string();
   }
   if (effect == Effect::read_only) {
-    // A read that went through the log fails like a write, but has no outcome that could be
+    // A read through the log fails like a write, but has no effect, so its outcome is never
     // unknown.
     return error.code == base::ErrorCode::unknown_outcome
                ? "TRYAGAIN the read was not answered" +
@@ -95,7 +95,7 @@ std::string_view failure_reply(codec::Failure failure) {
       return "WRONGTYPE Key is not a valid HyperLogLog string value.";
     case codec::Failure::corrupt_hyperloglog:
       return "INVALIDOBJ Corrupted HLL object detected";
-    case codec::Failure::locked:  // routers deal with these
+    case codec::Failure::locked:  // normally handled by the router
     case codec::Failure::too_late:
     case codec::Failure::too_many_locks:
     case codec::Failure::several_shards:
@@ -108,7 +108,7 @@ std::string_view failure_reply(codec::Failure failure) {
     case codec::Failure::fence_closed:
       return "TRYAGAIN the database is being moved";
     case codec::Failure::refused:
-      break;  // it says itself why
+      break;  // carries its own error text
   }
   return "ERR the operation was refused";
 }

@@ -1,4 +1,4 @@
-// Error replies: Redis' own texts, and the one place where the product's errors get theirs.
+// Error replies: Redis' own texts, and the only mapping from internal errors to reply texts.
 #pragma once
 
 #include "base/result.h"
@@ -59,17 +59,17 @@ inline constexpr std::string_view kNoDatabase =
     "SELECT again";
 }  // namespace text
 
-// What the effect of a failed call may have been depends on what it was.
+// Whether a failed call could have changed anything.
 enum class Effect : std::uint8_t { read_only, may_write };
 
-// The reply for a call that ended with an error; prefixes are documented in docs/redis.md. An
-// indefinite error of a write is UNKNOWN; a read has no effect, so it is never unknown.
+// The reply for a failed call; docs/redis/README.md lists the prefixes. An indefinite error of a
+// write is UNKNOWN. A read has no effect, so its outcome is never unknown.
 [[nodiscard]] std::string error_reply(const base::Error& error, Effect effect);
 // The reply for an operation that the state machine refused.
 [[nodiscard]] std::string_view failure_reply(codec::Failure failure);
 
 [[nodiscard]] std::string wrong_arity(std::string_view command);
-// Of a container's subcommand whose arguments only look right in number.
+// The error for a subcommand whose arguments pass the arity check but are invalid.
 [[nodiscard]] std::string wrong_subcommand(Arguments args);
 [[nodiscard]] std::string invalid_expire(std::string_view command);
 

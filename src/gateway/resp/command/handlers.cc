@@ -43,7 +43,7 @@ class Table {
     local_in_turn(id, function);
     at(id).is_barrier = true;
   }
-  // Only when the connection postpones it.
+  // Takes effect only if the connection postpones the command.
   constexpr void is_barrier(CommandId id) { at(id).is_barrier = true; }
   [[nodiscard]] constexpr const Handlers& handlers() const { return handlers_; }
 
@@ -390,7 +390,7 @@ constexpr void add_sorted_sets(Table& table) {
   table.encode(CommandId::zunionstore, encode_zcombine);
 }
 
-// Around a place that is given one read is enough.
+// A search around given coordinates needs only one read.
 bool has_no_center(const ServerContext& /*server*/, Arguments args) {
   return centers_in(find_command(args[0])->id, args).empty();
 }
@@ -416,7 +416,7 @@ constexpr void add_sorting(Table& table) {
   for (const CommandId id : {CommandId::sort, CommandId::sort_ro}) {
     table.encode(id, encode_sort);
     table.job(id, make_sort_job);
-    table.job_unless(id, is_enough);  // what takes steps runs at the leader
+    table.job_unless(id, is_enough);  // the multi-step form runs on the leader
     table.at_leader_if(id, sort_needs_atomic_steps);
   }
 }

@@ -1,4 +1,4 @@
-// What runs each command.
+// The handler table: how each command is executed.
 #pragma once
 
 #include "gateway/resp/command/job.h"
@@ -7,26 +7,26 @@
 
 namespace ostraka::gateway::resp {
 
-// At least one is set, except for containers and for the commands that the connection itself
-// carries out (MULTI, EXEC, DISCARD).
+// At least one function is set, except for container commands and for MULTI, EXEC and DISCARD,
+// which the connection handles itself.
 struct Handler {
-  EncodeFunction encode = nullptr;  // one call; inside MULTI whenever it is set
+  EncodeFunction encode = nullptr;  // one call; always used inside MULTI if set
   LocalFunction local = nullptr;
-  JobFactory job = nullptr;  // outside MULTI; goes before encode and local
-  // Whether `encode` is enough this time.
+  JobFactory job = nullptr;  // outside MULTI; takes precedence over encode and local
+  // Whether `encode` is sufficient for these arguments.
   bool (*needs_no_job)(const ServerContext&, Arguments) = nullptr;
-  // Whether nothing may come between the steps that it takes this time, or would take in MULTI: it
-  // is carried out where its shard is led (encode_at_leader), and so is a transaction with it.
+  // Whether the command's steps must be atomic for these arguments. If so, the command runs on the
+  // shard's leader (encode_at_leader), and so does a transaction that contains it.
   bool (*needs_atomic_steps)(Arguments, bool in_transaction) = nullptr;
-  // Inside MULTI: EXEC has to read before it can write (computed_exec job).
+  // Inside MULTI, EXEC must read before it can write (make_computed_exec_job()).
   bool is_computed = false;
-  // Outside MULTI: waits until `encode` finds something (blocked.h).
+  // Outside MULTI, the command blocks until `encode` finds an element (blocking/blocked_command.h).
   bool blocks = false;
-  // The same, if not always.
+  // Like `blocks`, but depends on the arguments.
   bool (*blocks_with)(Arguments) = nullptr;
-  // A local command that others can see: not before everything in front of it is done.
+  // A local command with effects that other clients can see. It waits for all earlier commands.
   bool in_turn = false;
-  // The same, and nothing behind it begins before it is done.
+  // Like `in_turn`; in addition, later commands wait for this command.
   bool is_barrier = false;
 };
 

@@ -1,8 +1,9 @@
-// Commands that take several calls one after the other: WATCH, SCAN, KEYS, DBSIZE, INCRBYFLOAT, and
-// EXEC of a transaction that has to read first or that changes the connection (SELECT).
+// Jobs are commands that need several router calls in sequence: WATCH, SCAN, KEYS, DBSIZE,
+// INCRBYFLOAT, and EXEC of a transaction that must read first or that changes the connection
+// (SELECT).
 //
-// A job is the last command of its connection until it has answered: nothing behind it is parsed
-// meanwhile. It decides only; the connection submits its calls.
+// The connection parses no later request until the job has replied. A job does no I/O; the
+// connection submits its calls.
 #pragma once
 
 #include "base/result.h"
@@ -19,15 +20,15 @@ namespace ostraka::gateway::resp {
 enum class JobNext : std::uint8_t {
   call,  // submit what is in the builder
   done,  // the reply has been written
-  // A reply in pieces, the last one of its connection: resume() is called without results whenever
-  // the client can take more, and what it writes leaves at once.
+  // A streamed reply, which is the last reply on its connection. resume() is called without results
+  // whenever the client can accept more, and its output is sent at once.
   more,
 };
 
 struct JobContext {
   ServerContext& server;
   ClientState& client;
-  codec::CommandBuilder& call;  // empty; filled for the next call
+  codec::CommandBuilder& call;  // initially empty; the job adds the next call's operations
   codec::RespWriter& reply;
 };
 
@@ -37,20 +38,20 @@ class Job {
   Job(const Job&) = delete;
   Job& operator=(const Job&) = delete;
   virtual ~Job() = default;
-  // `words` live during the call only.
+  // `args` is valid only during the call.
   [[nodiscard]] virtual JobNext start(JobContext& context, Arguments args) = 0;
-  // The results of the call; errors have been answered by the connection.
+  // Receives the results of a successful call. The connection replies to errors itself.
   [[nodiscard]] virtual JobNext resume(JobContext& context, base::ByteView results) = 0;
-  // The call ended with an error, which the connection answers.
+  // The call failed, and the connection sends the error reply.
   virtual void abandoned(JobContext& context) { static_cast<void>(context); }
-  // Of EXEC, whose last call has done nothing: gives the client its transaction back, for the job
-  // that it returns. Null: the words of the command are all that it needs to begin again.
+  // For an EXEC whose last call had no effect: restores the client's queued transaction and returns
+  // the job that retries it. Null: the command can be restarted from its arguments alone.
   [[nodiscard]] virtual std::unique_ptr<Job> give_back(ClientState& /*client*/) { return nullptr; }
-  // Results that are kept for the reply.
+  // Size of the results that are buffered for the reply.
   [[nodiscard]] virtual std::size_t held_bytes() const { return 0; }
-  // Reads of this job must be linearizable whatever READONLY said.
+  // Whether the job's reads must be linearizable even after READONLY.
   [[nodiscard]] virtual bool needs_latest() const { return false; }
-  // The next call is about nothing of the client's: it is no part of an open transaction.
+  // Whether the next call touches no client data and so is not part of an interactive transaction.
   [[nodiscard]] virtual bool bypasses_interactive_txn() const { return false; }
 };
 
@@ -67,11 +68,12 @@ std::unique_ptr<Job> make_geo_search_job();
 std::unique_ptr<Job> make_sort_job();
 std::unique_ptr<Job> make_sync_job();
 std::unique_ptr<Job> make_backup_job();
-// Runs the queued transaction of the client: reads, computes, writes under guards, tries again.
+// Runs the client's queued transaction optimistically: reads, computes, writes with read-set
+// checks, and retries on a conflict.
 std::unique_ptr<Job> make_computed_exec_job();
-// The same of one with scripts, which runs where the shard is led.
+// Runs a queued transaction that contains scripts on the shard's leader.
 std::unique_ptr<Job> make_scripted_exec_job();
-std::unique_ptr<Job> make_evalsha_job();  // of a script that this node has not seen
+std::unique_ptr<Job> make_evalsha_job();  // for a script that is not in this node's cache
 std::unique_ptr<Job> make_script_load_job();
 std::unique_ptr<Job> make_script_exists_job();
 std::unique_ptr<Job> make_script_kill_job();
@@ -84,14 +86,14 @@ std::unique_ptr<Job> make_function_load_job();
 std::unique_ptr<Job> make_function_restore_job();
 std::unique_ptr<Job> make_function_stats_job();
 
-// Of a command that stores what it has computed: how much that is, unless an operation failed.
+// Replies to a command that stores a computed result: the count, or the failure of an operation.
 void answer_stored(base::ByteView results, std::size_t stored, codec::RespWriter& reply);
 
-// What events of keys call the write of a sum (codec::Reason).
+// The codec::Reason that names the write of an increment in keyspace notifications.
 [[nodiscard]] std::int64_t increment_event_reason(const ServerContext& server);
 
-// A field of a hash: its value or nil; the guard that it still has this value, or is absent; a new
-// value.
+// Operations on a hash field: read its value or nil; check that it still has that value or is still
+// absent; write a new value.
 void add_field_read(model::KeyspaceId keyspace, base::ByteView key, base::ByteView field,
                     codec::CommandBuilder& call);
 void add_field_check(model::KeyspaceId keyspace, base::ByteView key, base::ByteView field,

@@ -22,10 +22,10 @@ constexpr std::string_view kKeyReplaced = "OW update";
 struct KeyUse {
   std::string_view commands;
   std::string_view first;
-  std::string_view others = {};  // empty: as the first key
+  std::string_view others = {};  // flags of the other keys; empty: same as the first key
 };
 
-// Commands that are not here read their keys, or change them.
+// Commands that are not listed get default flags for a read or an update.
 constexpr KeyUse kKeyUses[] = {
     {"exists hexists hlen hstrlen llen memory|usage object|encoding object|freq object|idletime "
      "object|refcount scard sismember strlen touch type watch xlen zcard",
@@ -73,12 +73,12 @@ KeyUse key_use_of(const CommandSpec& spec) {
 struct KeySpec {
   enum class Keys : std::uint8_t { range, counted, unknown };
   std::string_view flags;
-  int at = 0;  // of the first key or their number; where `keyword` is sought from
-  std::string_view keyword = {};  // in front of the first key
+  int at = 0;  // index of the first key or the key count, or where the search for `keyword` starts
+  std::string_view keyword = {};  // precedes the first key
   Keys keys = Keys::range;
   int last = 0;  // from the first key on; negative: from the end of the command
   int step = 1;
-  int share = 0;  // 2: only the first half of the words that are left
+  int share = 0;  // 2: only the first half of the remaining arguments
 };
 
 std::vector<KeySpec> specs_of_movable(const CommandSpec& spec, const KeyUse& use) {

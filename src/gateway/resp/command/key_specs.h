@@ -1,5 +1,5 @@
-// Where the keys of a command are and what it does to them, in the terms of Redis 7: proxies and
-// clients of Redis Cluster route by it.
+// Redis 7 key specifications: where a command's keys are and how it accesses them. Proxies and
+// Redis Cluster clients use them for routing.
 //
 // Threads: pure functions.
 #pragma once
@@ -12,15 +12,15 @@ namespace ostraka::gateway::resp {
 // The ninth item of COMMAND INFO.
 void write_key_specs(const CommandSpec& spec, codec::RespWriter& reply);
 
-// The rights that a command needs to one of its keys. A command that only learns about a key, such
-// as EXISTS or STRLEN, needs neither.
+// The permissions that a command needs for one of its keys. A command that reads only metadata,
+// such as EXISTS or STRLEN, needs neither.
 struct KeyAccess {
   bool reads = false;
   bool writes = false;
 };
 [[nodiscard]] KeyAccess key_access(const CommandSpec& spec, Arguments args, bool is_first_key);
 
-// Of one key of a whole command, for COMMAND GETKEYSANDFLAGS.
+// Writes the flags of one key of a complete command, for COMMAND GETKEYSANDFLAGS.
 void write_key_flags(const CommandSpec& spec, Arguments args, bool is_first_key,
                      codec::RespWriter& reply);
 

@@ -1,5 +1,5 @@
-// Commands that the connected node answers by itself: pure functions of the connection's and the
-// server's state.
+// Local commands: the connected node answers them from the state of the connection and the server,
+// without a router call.
 #pragma once
 
 #include "codec/resp/resp_writer.h"
@@ -18,7 +18,7 @@ struct LocalContext {
   ClientState& client;
 };
 
-// Writes exactly one reply. The words' number fits the arity.
+// Writes exactly one reply. The arity has already been checked.
 using LocalFunction = void (*)(LocalContext&, Arguments, codec::RespWriter&);
 
 // connection
@@ -34,7 +34,7 @@ void answer_readwrite(LocalContext& context, Arguments args, codec::RespWriter& 
 void answer_unwatch(LocalContext& context, Arguments args, codec::RespWriter& reply);
 void answer_session(LocalContext& context, Arguments args, codec::RespWriter& reply);
 void answer_last(LocalContext& context, Arguments args, codec::RespWriter& reply);
-// A call of a client with a session has ended.
+// Updates the client's session after a call has completed.
 void follow_session(ServerContext& server, ClientState& client, const router::Call& call,
                     const base::Result<base::ByteView>& results);
 
@@ -55,7 +55,7 @@ void answer_client_tracking(LocalContext& context, Arguments args, codec::RespWr
 void answer_client_caching(LocalContext& context, Arguments args, codec::RespWriter& reply);
 void answer_client_getredir(LocalContext& context, Arguments args, codec::RespWriter& reply);
 void answer_client_trackinginfo(LocalContext& context, Arguments args, codec::RespWriter& reply);
-// As CLIENT TRACKING OFF.
+// Equivalent to CLIENT TRACKING OFF.
 void end_tracking(LocalContext& context);
 
 // server
@@ -73,7 +73,7 @@ void answer_lolwut(LocalContext& context, Arguments args, codec::RespWriter& rep
 void answer_module_list(LocalContext& context, Arguments args, codec::RespWriter& reply);
 void answer_replconf(LocalContext& context, Arguments args, codec::RespWriter& reply);
 void answer_replicaof(LocalContext& context, Arguments args, codec::RespWriter& reply);
-// Of commands whose summary begins with "Refused".
+// Handles the commands whose summary in commands.def begins with "Refused".
 void refuse_by_summary(LocalContext& context, Arguments args, codec::RespWriter& reply);
 
 // MONITOR, SLOWLOG and LATENCY
@@ -105,7 +105,7 @@ void answer_acl_list(LocalContext& context, Arguments args, codec::RespWriter& r
 void answer_acl_log(LocalContext& context, Arguments args, codec::RespWriter& reply);
 void answer_acl_users(LocalContext& context, Arguments args, codec::RespWriter& reply);
 void answer_acl_whoami(LocalContext& context, Arguments args, codec::RespWriter& reply);
-// DELUSER, LOAD, SAVE and SETUSER: users are changed in a file.
+// DELUSER, LOAD, SAVE and SETUSER are rejected: users are changed only in the ACL file.
 void refuse_acl_change(LocalContext& context, Arguments args, codec::RespWriter& reply);
 
 // SCRIPT
@@ -138,17 +138,17 @@ void answer_help(LocalContext& context, Arguments args, codec::RespWriter& reply
 
 // Printable, without spaces.
 [[nodiscard]] bool is_client_name(base::ByteView name);
-// Redis' types of connections; the last ones do not exist here.
+// Redis' connection types. `master` and `replica` never occur here.
 enum class ClientType : std::uint8_t { normal, pubsub, master, replica };
 [[nodiscard]] ClientType type_of(const ClientState& client);
 [[nodiscard]] std::optional<ClientType> client_type_named(base::ByteView name);
 [[nodiscard]] std::string unknown_client_type(base::ByteView name);
 [[nodiscard]] std::string describe_client(const ClientState& client, base::Instant now);
-// As HELLO and INFO call it.
+// The server mode that HELLO and INFO report.
 [[nodiscard]] inline std::string_view mode_of(const Options& options) {
   return options.cluster == nullptr ? "standalone" : "cluster";
 }
-// The version of Redis whose answers are given.
+// The Redis version whose replies this server reproduces.
 inline constexpr std::string_view kRedisVersion = "7.0.15";
 
 }  // namespace ostraka::gateway::resp

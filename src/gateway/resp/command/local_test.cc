@@ -1,4 +1,4 @@
-// Commands that the node answers by itself, and the table behind COMMAND.
+// Local commands, and the command table as COMMAND reports it.
 #include "gateway/resp/command/argument_docs.h"
 #include "gateway/resp/command/handlers.h"
 #include "gateway/resp/testing/test_world.h"
@@ -106,7 +106,7 @@ TEST_F(Local, Clients) {
   EXPECT_EQ(client->command("CLIENT LIST TYPE x"), "-ERR Unknown client type 'x'\r\n");
   EXPECT_EQ(client->command("CLIENT NOPE"), "-ERR unknown subcommand 'NOPE'. Try CLIENT HELP.\r\n");
   for (const CommandSpec& spec : all_commands()) {
-    if (is_container(spec)) {  // what the error names exists
+    if (is_container(spec)) {  // the subcommand that the error suggests exists
       const std::string help = client->command(std::string(spec.name) + " help");
       EXPECT_NE(help.find("+HELP\r\n+    Lists the subcommands.\r\n"), std::string::npos) << help;
     }
@@ -262,7 +262,7 @@ TEST(FloatText, PrintsAsRedisDoes) {
   EXPECT_FALSE(parse_float(base::ByteView("1\0", 2)).has_value());
 }
 
-// redis_exporter reads them; dashboards show holes where one is missing.
+// redis_exporter reads these fields; a missing field leaves a gap in dashboards.
 TEST(Info, EachKeyOfAReadIsAHitOrAMiss) {
   World world;
   const auto client = world.connect();

@@ -1,4 +1,4 @@
-// A command turned into operations, and how its results become a reply.
+// The plan of a command: its operations, and how their results are rendered as a reply.
 #pragma once
 
 #include "base/prng.h"
@@ -22,72 +22,72 @@ namespace ostraka::gateway::resp {
 struct ServerContext;
 class ScriptCache;
 
-// How the results of a command's operations are shown.
+// How the results of a command's operations are rendered.
 enum class Render : std::uint8_t {
-  value,          // one result as it is
-  reply,          // bytes that are the reply
-  sum,            // the integers of all operations added
+  value,          // one result, unchanged
+  reply,          // bytes that are already an encoded reply
+  sum,            // the sum of all integer results
   list,           // an array of all results
-  all_ok,         // +OK when every operation went well
+  all_ok,         // +OK if every operation succeeded
   set_if_absent,  // ok -> 1, nil -> 0
-  all_if_absent,  // MSETNX: 1, or 0 when its guard did not hold
+  all_if_absent,  // MSETNX: 1, or 0 if its check failed
   type,           // integer 1 -> string, 0 -> none
   type_name,      // DataType or nil -> its name
   map,            // an array of names and values
   set,            // an array
   pairs,          // an array of names and values; RESP3: of pairs
-  element_page,   // of HSCAN: cursor, array
+  element_page,   // HSCAN: cursor, array
   // HSCAN with a bad option: integer above 0 -> the error, 0 -> an empty page
   scan_syntax_error,
   scan_not_integer,
   score,              // the bytes of a score, or nil
-  scores,             // an array of them
+  scores,             // an array of scores
   scored,             // an array of members and scores; RESP3: of pairs
-  scored_one,         // the same, of one member: without pairs
-  scored_page,        // of ZSCAN: cursor, array
-  scored_of_key,      // of ZMPOP: key, members and scores
-  scored_one_of_key,  // of BZPOPMIN: key, member, score
+  scored_one,         // one member and its score, not nested
+  scored_page,        // ZSCAN: cursor, array
+  scored_of_key,      // ZMPOP: key, members and scores
+  scored_one_of_key,  // BZPOPMIN: key, member, score
   popped,             // an array, or nil -> the null array
-  popped_one,         // of BLPOP: key, item; nil -> the null array
+  popped_one,         // BLPOP: key, item; nil -> the null array
   list_set,           // ok; nil -> the index is out of range
-  list_set_refused,   // LSET with a bad index: length -> the error that the key deserves
-  // Of streams (codec/command/operation.h); where Redis has an array, nil is a null array
-  stream,            // entries, what is pending, what was claimed
+  list_set_refused,   // LSET with a bad index: length -> the error for that key
+  // Streams (codec/command/operation.h). Where Redis replies with an array, nil is a null array.
+  stream,            // entries, pending entries or claimed entries
   stream_read,       // keys and their entries
-  stream_group,      // of XGROUP
-  stream_info,       // of XINFO STREAM, with FULL too
-  stream_groups,     // of XINFO GROUPS
-  stream_consumers,  // of XINFO CONSUMERS
-  noted,             // the first result is a note that says how (Note)
-  dumped,            // of DUMP: the value read as each type
-  restored,          // of RESTORE
-  replaced,          // of RESTORE, a stream in place of what was there
-  cardinality,       // how many registers have each rank -> the estimate of PFCOUNT
-  encoding,          // bytes, or the encoding itself and then bytes -> that Redis would choose
+  stream_group,      // XGROUP
+  stream_info,       // XINFO STREAM, also with FULL
+  stream_groups,     // XINFO GROUPS
+  stream_consumers,  // XINFO CONSUMERS
+  noted,             // the first result is a Note that selects the rendering
+  dumped,            // DUMP: the value read as each type
+  restored,          // RESTORE
+  replaced,          // RESTORE of a stream that replaces an existing key
+  cardinality,       // HyperLogLog register histogram -> PFCOUNT's estimate
+  encoding,          // [encoding,] bytes -> the encoding that Redis would use
   refcount,          // bytes -> the count that Redis would show
   idle_time,         // integer 1 -> 0, 0 -> nil
   access_frequency,  // integer 1 -> error, 0 -> nil
-  too_long,          // SETRANGE far behind the end: integer -> the error
+  too_long,          // SETRANGE beyond the size limit: integer -> the error
   // GETEX with a bad time: bytes -> the error, nil -> nil
   not_integer_if_present,
   bad_expiry_if_present,
-  time_left_s,   // deadline, log time -> seconds
-  time_left_ms,  // deadline, log time -> milliseconds
-  expiry_s,      // deadline -> seconds since 1970
+  time_left_s,   // expiry time, log time -> seconds
+  time_left_ms,  // expiry time, log time -> milliseconds
+  expiry_s,      // expiry time -> seconds since 1970
   keys,          // the keys of one scan that must have reached the end
   total,         // DBSIZE's count that must have reached the end
-  fixed,         // the reply is known; the results are passed over
+  fixed,         // the reply is already known; the results are skipped
 };
 
-// What becomes of the results behind a note. It is the note's first byte; what else the reply needs
-// to know follows.
+// A note is a result that carries rendering parameters, so that the gateway keeps no other state
+// for the reply. Its first byte says how to render the following results; parameters follow.
 enum class Note : char {
   geo_positions = 'p',  // scores -> longitudes and latitudes
   geo_hashes = 'h',     // scores -> geohashes
   geo_distance = 'd',   // two scores -> their distance
-  geo_search = 's',     // ranges of a sorted set -> what lies there
-  lcs = 'c',            // of LCS: two strings
-  sorted = 'o',         // of SORT: the elements of the key
+  geo_search = 's',     // ranges of a sorted set -> the matching members
+  lcs = 'c',            // LCS: two strings
+  sorted = 'o',         // SORT: the elements of the key
 };
 
 struct EncodeContext {
@@ -97,15 +97,15 @@ struct EncodeContext {
   model::Partition partition;
   std::uint32_t database_number;
   codec::RespProtocol protocol;
-  const auth::User* user;  // null: a script, whose rights are its own
-  ScriptCache& scripts;    // that this node has seen
-  std::int64_t now_ms;     // log time, about; whether a time from now is in range
+  const auth::User* user;  // null inside a script, which carries its own permissions
+  ScriptCache& scripts;    // this node's script cache
+  std::int64_t now_ms;     // approximate log time, for range checks of relative times
   std::uint64_t random;
   std::size_t value_bytes_max;
   std::int64_t writer;  // writer_of()
 };
 
-// Filled by an encoder: operations into `builder`, and how to render; or an error reply.
+// The output of an encoder: operations in `builder` and a Render mode, or an error reply.
 class Plan {
  public:
   explicit Plan(codec::CommandBuilder& builder) : builder_(builder) {}
@@ -115,14 +115,14 @@ class Plan {
     ++operations_;
   }
   void render_as(Render render) { render_ = render; }
-  // Before the operations whose results the note is about. `key` is one of theirs.
+  // Call before adding the operations that the note applies to. `key` is a key of those operations.
   void add_note(model::KeyspaceId keyspace, base::ByteView key, Note note,
                 base::ByteView details = {}) {
     const std::string value = static_cast<char>(note) + std::string(details);
     add({.code = codec::OpCode::note, .keyspace = keyspace, .key = key, .value = value});
     render_ = Render::noted;
   }
-  // The command is refused before it is sent; always false, for `return plan.fail(…)`.
+  // Rejects the command before it is sent. Always returns false, for `return plan.fail(…)`.
   bool fail(std::string_view error) {
     error_ = error;
     return false;
@@ -142,32 +142,32 @@ class Plan {
 // False: the plan has an error and nothing was added to the builder.
 using EncodeFunction = bool (*)(const EncodeContext&, Arguments, Plan&);
 
-// Reads the results of `operations` operations and writes one reply. False when the results are not
-// what the operations can give (nothing is promised of the reply then).
+// Reads the results of `operations` operations and writes one reply. Returns false if the results
+// are malformed; the contents of the reply are then unspecified.
 [[nodiscard]] bool render_reply(Render render, std::uint32_t operations,
                                 codec::ResultReader& results, codec::RespWriter& reply);
-// The same of one operation, for the ways that are about types and collections.
+// Renders the result of one operation, for the modes about types and collections.
 [[nodiscard]] bool render_elements(Render render, codec::ResultReader& results,
                                    codec::RespWriter& reply);
-// And for those with scores.
+// Likewise, for the modes with scores.
 [[nodiscard]] bool render_scores(Render render, codec::ResultReader& results,
                                  codec::RespWriter& reply);
 
-// Replies that are computed of what the operations gave, and its parts.
+// Renders the replies that are computed from the results, with the functions below.
 [[nodiscard]] bool render_computed(Render render, std::uint32_t operations,
                                    codec::ResultReader& results, codec::RespWriter& reply);
-// Of DUMP and RESTORE.
+// DUMP and RESTORE.
 [[nodiscard]] bool render_dumped(codec::ResultReader& results, codec::RespWriter& reply);
 [[nodiscard]] bool render_restored(Render render, std::uint32_t operations,
                                    codec::ResultReader& results, codec::RespWriter& reply);
-// Of LCS, SORT and places, with the details of the note.
+// LCS, SORT and geo commands. `details` holds the parameters of the note.
 [[nodiscard]] bool render_lcs(base::ByteView details, codec::ResultReader& results,
                               codec::RespWriter& reply);
 [[nodiscard]] bool render_sorted(base::ByteView details, codec::ResultReader& results,
                                  codec::RespWriter& reply);
 [[nodiscard]] bool render_geo(Note note, base::ByteView details, std::uint32_t operations,
                               codec::ResultReader& results, codec::RespWriter& reply);
-// And for streams.
+// Renders the result of one stream operation.
 [[nodiscard]] bool render_streams(Render render, codec::ResultReader& results,
                                   codec::RespWriter& reply);
 

@@ -1,3 +1,4 @@
+// Renders the results of a command's operations as a RESP reply (Render in plan.h).
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/plan.h"
@@ -14,7 +15,7 @@ using codec::ResultReader;
 using codec::ResultValue;
 using codec::ValueKind;
 
-// What Redis keeps as an integer or in one allocation.
+// Size limits of Redis' `int` and `embstr` encodings.
 constexpr std::size_t kIntegerTextMax = 20;
 constexpr std::size_t kEmbeddedStringMax = 44;
 constexpr std::int64_t kSharedIntegers = 10'000;
@@ -54,7 +55,7 @@ bool write_value(const ResultValue& value, ResultReader& results, RespWriter& re
   const auto children = value.integer;
   reply.array(static_cast<std::size_t>(children));
   for (std::int64_t i = 0; i < children; ++i) {
-    // Children of operations are leaves; keys of a scan are rendered elsewhere.
+    // Arrays are not nested here; the keys of a scan are rendered elsewhere.
     ResultValue child;
     if (!results.take(child) || child.kind == ValueKind::array ||
         !write_value(child, results, reply)) {
@@ -77,7 +78,7 @@ bool write_sum(std::uint32_t operations, ResultReader& results, RespWriter& repl
   return true;
 }
 
-// MGET: a key of another type has no value to show.
+// MGET: a key of another type yields nil.
 bool write_list(std::uint32_t operations, ResultReader& results, RespWriter& reply) {
   reply.array(operations);
   ResultValue value;
@@ -94,7 +95,7 @@ bool write_list(std::uint32_t operations, ResultReader& results, RespWriter& rep
   return true;
 }
 
-// The first failure stands for all.
+// The first failure becomes the reply.
 bool write_all_ok(std::uint32_t operations, ResultReader& results, RespWriter& reply) {
   ResultValue failed;
   ResultValue value;
@@ -122,7 +123,7 @@ bool write_all_if_absent(std::uint32_t operations, ResultReader& results, RespWr
       return false;
     }
     if (value.kind == ValueKind::integer) {
-      held = false;  // of the guard that failed; nothing follows
+      held = false;  // the result of the failed check; no more results follow
       break;
     }
     if (value.kind == ValueKind::failure) {
@@ -251,8 +252,8 @@ bool write_total(ResultReader& results, RespWriter& reply) {
   return value.kind == ValueKind::array;
 }
 
-// The encoding itself of a collection, else that of the bytes which follow. Clusters of an early
-// version have strings only, and are asked for the bytes alone.
+// The result is a collection's encoding, or else string bytes from which the encoding is derived. A
+// cluster at an early version has only strings, so only the bytes are requested.
 bool write_encoding(std::uint32_t operations, ResultReader& results, RespWriter& reply) {
   ResultValue encoding;
   ResultValue value;
@@ -266,7 +267,7 @@ bool write_encoding(std::uint32_t operations, ResultReader& results, RespWriter&
   return write_of_bytes(Render::encoding, value, reply);
 }
 
-// What a leader has written for the client.
+// A reply that the leader has already encoded for the client.
 bool write_reply(ResultReader& results, RespWriter& reply) {
   ResultValue value;
   if (!results.take(value)) {

@@ -1,4 +1,4 @@
-// Replies that are computed from what the operations gave, and not only written.
+// Renders the replies that must be computed from the results of the operations.
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/plan.h"
 #include "gateway/resp/types/hyperloglog/cardinality.h"

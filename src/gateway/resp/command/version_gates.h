@@ -1,5 +1,5 @@
 // Behaviour of commands that starts with a cluster version, because nodes of an older release would
-// misread or ignore it (docs/design/0008-cluster-version.md).
+// misread or ignore it (docs/design/0008).
 #pragma once
 
 #include "gateway/resp/server/server_context.h"

@@ -40,7 +40,7 @@ void BlockingState::execute(const CommandSpec& spec, EncodeFunction encode, Argu
   start_if_first();
 }
 
-// Behind earlier commands, so that it sees what they do.
+// The command starts only after all earlier commands, so that it sees their effects.
 void BlockingState::start_if_first() {
   if (pipeline_.slots().is_first(*blocked_slot_)) {
     blocked_->start();
@@ -55,7 +55,7 @@ Slot& BlockingState::end_blocked() {
   blocked_ = nullptr;
   client_.blocked = false;
   if (socket_.unparsed_bytes() > 0) {
-    socket_.stop_reading();  // what came meanwhile is presented again when it goes on
+    socket_.stop_reading();  // buffered input is delivered again when reading resumes
   }
   return *std::exchange(blocked_slot_, nullptr);
 }
@@ -78,7 +78,7 @@ void BlockingState::on_served(Render render, base::Instant began,
                               const base::Result<base::ByteView>& results) {
   Slot& slot = end_blocked();
   slot.render = render;
-  slot.started = began;  // how long it waited says nothing about the node
+  slot.started = began;  // time spent blocked does not count as latency
   host_.on_complete(slot, results);
 }
 
@@ -89,7 +89,7 @@ void BlockingState::on_unblocked(std::string_view error) {
     client_.last.failure = base::Certainty::definite;
   }
   if (client_.has_session()) {
-    client_.session->mark.catch_up(slot.started);  // it has seen that there was nothing
+    client_.session->mark.catch_up(slot.started);  // the client has observed empty keys
   }
   codec::RespWriter reply(slot.reply, slot.protocol);
   if (error.empty()) {

@@ -1,4 +1,4 @@
-// The stream of one client, with the state of flow control and the times that time-outs need.
+// The stream of one client, with its flow control state and the times that timeouts need.
 //
 // Threads: the server's reactor.
 #pragma once

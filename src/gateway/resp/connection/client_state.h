@@ -1,4 +1,4 @@
-// What a connection is, apart from its bytes: everything that commands read and change.
+// The per-connection state that commands read and change, without the I/O state.
 #pragma once
 
 #include "base/time.h"
@@ -21,16 +21,16 @@
 
 namespace ostraka::gateway::resp {
 
-// SELECT's number, and what it stood for then.
+// The database number given to SELECT, and the keyspace that it meant at that time.
 struct SelectedDatabase {
   std::uint32_t number = 0;
   model::KeyspaceId keyspace = keyspace_of(0);
   model::Partition partition = model::Partition::unsharded;
-  // A SELECT failed for a transient reason. The commands behind it were meant for another database,
-  // so none may use this one until a SELECT succeeds.
+  // A SELECT failed for a transient reason. Later commands were meant for another database, so they
+  // must not use this database until a SELECT succeeds.
   bool is_suspended = false;
 
-  // Cut into shards: what is written together must stay together, and positions are not keys.
+  // In a sharded database, colocation rules apply and scan positions differ from keys.
   [[nodiscard]] bool is_sharded() const { return partition != model::Partition::unsharded; }
   [[nodiscard]] bool is_leaderless() const { return partition == model::Partition::ring; }
 };
@@ -39,10 +39,10 @@ struct WatchedKey {
   model::KeyspaceId keyspace;
   model::Partition partition = model::Partition::unsharded;
   std::string key;
-  std::int64_t version;  // when WATCH ran
+  std::int64_t version;  // at the time of WATCH
 };
 
-// A command between MULTI and EXEC. Its words are owned: they wait for EXEC.
+// A command queued between MULTI and EXEC. It owns its arguments.
 struct QueuedCommand {
   CommandId id;
   std::vector<std::string> args;
@@ -50,7 +50,7 @@ struct QueuedCommand {
 
 struct TransactionState {
   bool active = false;  // between MULTI and EXEC
-  bool dirty = false;   // a command was refused: EXEC will abort
+  bool dirty = false;   // a command was rejected, so EXEC will abort
   std::size_t bytes = 0;
   std::vector<QueuedCommand> queue;
 
@@ -69,14 +69,14 @@ class InvalidationListener;  // tracking.h
 enum class Replies : std::uint8_t {
   on,
   off,
-  skip_next,  // the next command is not
-  skipping,   // this command is not
+  skip_next,  // the next command gets no reply
+  skipping,   // the current command gets no reply
 };
 
-// What REPLCONF has said.
+// The options set by REPLCONF.
 struct SyncOptions {
   bool file_only = false;
-  bool uses_eof_mark = false;  // at the end of the file, instead of a length in front of it
+  bool uses_eof_mark = false;  // an EOF mark after the file instead of a length before it
   bool without_keys = false;
 };
 
@@ -91,22 +91,22 @@ struct ClientState {
   SelectedDatabase database;
   bool authenticated = false;
   std::shared_ptr<const auth::User>
-      user;  // whose rights it has; null: of a script, which has its own
-  std::uint64_t permissions_version = 0;  // Users::version() when they were last compared
+      user;                               // null inside a script, which carries its own permissions
+  std::uint64_t permissions_version = 0;  // Users::version() at the last check
   bool close_after_reply = false;
   bool no_evict = false;
-  bool blocked = false;             // its command waits (blocked.h, pause.h)
+  bool blocked = false;             // in a blocking command, or held by CLIENT PAUSE
   bool asking = false;              // ASKING: the next command is not redirected
   router::Consistency consistency;  // of reads
-  // Stays when the session ends: calls in flight may point to it.
+  // Kept after the session ends, because calls in flight may point to it.
   std::unique_ptr<ClientSession> session;
   LastCommand last;
-  std::unique_ptr<WriteTracker> writes;  // null: the server tracks none
+  std::unique_ptr<WriteTracker> writes;  // null if the server does not track writes
   TransactionState transaction;
   std::vector<WatchedKey> watched;
-  std::unique_ptr<InteractiveTransaction> open;  // from OSTRAKA.BEGIN to its end
+  std::unique_ptr<InteractiveTransaction> open;  // from OSTRAKA.BEGIN to commit or rollback
   SelectedDatabase database_at_begin;
-  std::shared_ptr<router::TxnPriority> txn_priority;  // from its first BEGIN LOCKING on
+  std::shared_ptr<router::TxnPriority> txn_priority;  // set by the first BEGIN LOCKING
   Subscriptions subscriptions;
   base::Instant connected_at;
   base::Instant last_active;
@@ -117,17 +117,17 @@ struct ClientState {
   bool is_monitor = false;
   SyncOptions sync;
   MonitorClient* watcher = nullptr;            // the connection
-  InvalidationListener* subscriber = nullptr;  // the same
+  InvalidationListener* subscriber = nullptr;  // the connection
   std::unique_ptr<TrackedClient> tracking;     // null: CLIENT TRACKING is off
 
   [[nodiscard]] bool has_session() const { return consistency.mark != nullptr; }
-  // A session goes on, and the level for leaderless keys stays.
+  // Sets the read consistency. The session and the leaderless consistency level are kept.
   void read_with(router::Consistency wanted) {
     wanted.mark = consistency.mark;
     wanted.replicas = consistency.replicas;
     consistency = wanted;
   }
-  // The call is about to be submitted.
+  // Records the call for OSTRAKA.LAST, just before it is submitted.
   void note_last(CommandId command, router::Call& call) {
     call.reached = {};  // calls are reused, and only leaderless keyspaces set it
     if (!call.read_only && !call.command.empty()) {
@@ -156,19 +156,19 @@ struct ClientState {
     }
   }
 
-  // The command that was read last is not answered.
+  // Whether the reply to the current command is suppressed.
   [[nodiscard]] bool is_silent() const {
     return replies == Replies::off || replies == Replies::skipping;
   }
-  // A command begins: what was said about the one before it is over.
+  // Advances the state of CLIENT REPLY SKIP at the start of a command.
   void begin_command() {
     if (replies > Replies::off) {
       replies = replies == Replies::skip_next ? Replies::skipping : Replies::on;
     }
   }
 
-  // RESET: as a new connection. Whoever calls has ended subscriptions, MONITOR and tracking, and
-  // says whose it is.
+  // RESET: restores the state of a new connection. The caller ends subscriptions, MONITOR and
+  // tracking, and sets the user.
   void reset() {
     name.clear();
     protocol = codec::RespProtocol::resp2;

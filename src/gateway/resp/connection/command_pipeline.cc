@@ -23,7 +23,7 @@ CommandPipeline::CommandPipeline(const ConnectionContext& context, SlotPool& poo
       request_(context.request),
       host_(context.host),
       pipeline_(pool),
-      // Clients of Redis Cluster spread a pipeline over nodes, so they cannot rely on its order.
+      // Redis Cluster clients spread a pipeline over nodes, so they cannot rely on its order.
       session_(server_.options.cluster == nullptr ? server_.router.open_ordered_session()
                                                   : server_.router.open_session()) {}
 
@@ -42,7 +42,7 @@ void CommandPipeline::submit(Slot& slot, std::string command, bool read_only) {
   submitted_ = &slot;
   session_for(slot.id).submit(slot);
   submitted_ = nullptr;
-  // It may have its answer by now, and the slot be somebody else's.
+  // The call may have completed already, and the slot may have been reused.
   if (pipeline_.is_last(slot) && !slot.done) {
     keep_request(slot);
   }
@@ -100,7 +100,7 @@ void CommandPipeline::render(Slot& slot, const base::Result<base::ByteView>& res
     }
     codec::ResultReader reader(*results);
     if (slot.render == Render::reply) {
-      publish_attached(reader, server_.channels);  // before its reply begins
+      publish_attached(reader, server_.channels);  // before the reply is started
     }
     const bool fits = slot.transaction != nullptr
                           ? render_transaction(*slot.transaction, *results, reply, server_) !=
@@ -114,7 +114,7 @@ void CommandPipeline::render(Slot& slot, const base::Result<base::ByteView>& res
   account(slot.id, slot.started, std::string_view(out).substr(start), &slot);
 }
 
-// What waited for its turn is carried out as soon as it is the first.
+// A postponed command runs as soon as its slot is first.
 void CommandPipeline::take_finished() {
   const std::uint32_t before = pipeline_.size();
   pipeline_.pop_finished(out_);
@@ -124,10 +124,10 @@ void CommandPipeline::take_finished() {
       break;
     }
     const std::vector<base::ByteView> args(slot->postponed.begin(), slot->postponed.end());
-    std::string reply;  // messages may come into out_ meanwhile
+    std::string reply;  // not out_, which may receive pushed messages meanwhile
     codec::RespWriter writer(reply, slot->protocol);
     LocalContext context{.server = server_, .client = client_};
-    const base::Instant began = server_.executor.now();  // waiting for its turn does not count
+    const base::Instant began = server_.executor.now();  // excludes the time in the queue
     handler_of(slot->id).local(context, args, writer);
     is_held_back_ = is_held_back_ && !handler_of(slot->id).is_barrier;
     account(slot->id, began, reply, slot);
@@ -163,7 +163,7 @@ bool CommandPipeline::begin_replica_wait(Slot& slot) {
   return true;
 }
 
-// A finished reply of a command that was executed.
+// Sends the encoded reply of an executed command.
 void CommandPipeline::answer(const CommandSpec& spec, std::string_view encoded_reply) {
   account(spec.id, server_.executor.now(), encoded_reply, nullptr);
   reply_in_order(encoded_reply);
@@ -175,7 +175,7 @@ void CommandPipeline::answer_error(const CommandSpec& spec, std::string_view err
   answer(spec, reply);
 }
 
-// Refused before execution: a transaction that was being queued cannot run any more.
+// Rejects a command before execution. A transaction that is being queued will abort.
 void CommandPipeline::reject(const CommandSpec* spec, std::string_view error) {
   if (client_.transaction.active) {
     client_.transaction.dirty = true;
@@ -198,7 +198,7 @@ void CommandPipeline::reject(const CommandSpec* spec, std::string_view error) {
   reply_in_order(reply);
 }
 
-// Under overload most of what arrives ends here: no encoding, no allocation.
+// Under overload most requests end here, so it does no encoding and no allocation.
 void CommandPipeline::refuse_busy(const CommandSpec& spec) {
   static const std::string kReply = [] {
     std::string reply;
@@ -215,7 +215,7 @@ void CommandPipeline::refuse_busy(const CommandSpec& spec) {
   reply_in_order(kReply);
 }
 
-// Behind the replies of the commands before it.
+// Sends the reply after the replies of all earlier commands.
 void CommandPipeline::reply_in_order(std::string_view encoded_reply) {
   if (pipeline_.empty()) {
     if (!client_.is_silent()) {

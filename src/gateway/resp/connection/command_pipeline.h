@@ -77,7 +77,7 @@ class CommandPipeline {
  private:
   [[nodiscard]] std::uint32_t in_flight_allowed() const {
     if (client_.open != nullptr) [[unlikely]] {
-      return 1;  // also what came before OSTRAKA.BEGIN has ended before the first of its commands
+      return 1;  // commands sent before OSTRAKA.BEGIN must also finish first
     }
     const std::uint32_t always = server_.options.connection.in_flight_max;
     const bool is_alone = server_.statistics.commands_in_flight - pipeline_.size() < always / 4;
@@ -101,7 +101,7 @@ class CommandPipeline {
   std::string out_;
   std::size_t largest_reply_ = 0;  // among the recent replies
   codec::CommandBuilder builder_;
-  bool is_held_back_ = false;  // the next request waits for a postponed one (Handler::is_barrier)
+  bool is_held_back_ = false;  // the next request waits for a barrier (Handler::is_barrier)
   std::unique_ptr<router::Session> session_;  // last: its destructor completes calls
 };
 

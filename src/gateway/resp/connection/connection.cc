@@ -11,7 +11,7 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// A connection that is to end waits until its stream holds no more than this.
+// A closing connection waits until its stream has at most this much unsent output.
 constexpr std::size_t kLeftToStreamMax = 256U << 10;
 
 }  // namespace
@@ -98,14 +98,14 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
     request_.parser.next();
   }
   if (client_.close_after_reply) {
-    used = bytes.size();  // nothing behind it is looked at
+    used = bytes.size();  // discards the rest of the input
   } else if (!has_memory || (!can_take() && !blocking_.keeps_reading(bytes.size() - used))) {
     socket_.stop_reading();
   }
   socket_.end_input(bytes.size() - used, client_.last_active);
   if (dispatcher_.has_refused() && !socket_.is_reading_stopped()) {
-    // The last reply and the end leave together, so that the client sees the end before it asks
-    // again.
+    // The last reply and the close are sent together, so the client sees the close before it
+    // retries.
     end_if_drained(false);
   }
   flush();
@@ -123,7 +123,7 @@ bool Connection::can_take() const {
          (output <= MemoryShare::kUncountedBytes || !server_.memory.is_full());
 }
 
-// False: the rest is read when there is memory for all that the request has announced.
+// Returns false if reading must wait until there is memory for the request's announced size.
 bool Connection::reserve_request(std::size_t held) {
   if (held == 0) {
     return true;
@@ -133,7 +133,7 @@ bool Connection::reserve_request(std::size_t held) {
          share_->reserve(request_memory_ + socket_.pending_bytes() + client_.transaction.bytes);
 }
 
-// True: the request stays in the stream, and is presented again.
+// Returns true if the request stays in the stream, to be delivered again later.
 bool Connection::defers_command(Arguments args, std::size_t held) {
   const bool awaits_retries = !retry_.follow_database();
   if (!awaits_retries && !(server_.pause.is_on() && is_held_by_pause(server_, client_, args)) &&
@@ -150,7 +150,7 @@ bool Connection::defers_command(Arguments args, std::size_t held) {
   return true;
 }
 
-// The request stays in the stream, and is presented again.
+// The request stays in the stream and is delivered again after the pause.
 void Connection::wait_for_pause() {
   request_.parser.next();
   is_paused_ = true;
@@ -206,10 +206,10 @@ void Connection::check_time(base::Instant now) {
     client_.open->fail_if_overdue(now);
   }
   if (!server_.pause.is_on()) {
-    end_pause();  // the switch of a database is not awaited for ever
+    end_pause();  // bounds the wait for a database switchover
   }
-  resume_reading_if_possible();  // a queue that was never above the stream's own mark tells nobody
-  // A client may write for long before it reads.
+  resume_reading_if_possible();  // no callback comes if the stream stayed below its high-water mark
+  // A client may write for a long time before it reads.
   const bool stalled = socket_.pending_bytes() > 0 && now - last_progress() >= limits.output_stall;
   const bool starved = !blocking_.is_blocked() && socket_.check_starved(now);
   const bool idle = options.idle_max > base::Duration() && pipeline_.slots().empty() &&
@@ -226,12 +226,12 @@ void Connection::check_time(base::Instant now) {
   close_if_requested();
 }
 
-// To the moment: of two that read, the one that was looked at earlier must not seem the idler.
+// Exact, so that of two reading clients the one that was checked first does not seem more idle.
 base::Instant Connection::last_progress() {
   if (socket_.pending_bytes() > 0) {
     return std::max(client_.last_active, socket_.last_output_progress());
   }
-  // Who waits for an answer cannot do anything.
+  // A client that waits for a reply is not idle.
   return pipeline_.slots().empty() ? client_.last_active : server_.executor.now();
 }
 
@@ -251,14 +251,14 @@ void Connection::on_closed(const base::Error& /*reason*/) {
     return;
   }
   if (blocking_.is_blocked() && blocking_.command().has_begun()) {
-    finish();  // whoever waits for an element must be there to take it
+    finish();  // a disconnected client must not consume an element
     return;
   }
   if (blocking_.is_blocked()) {
     blocking_.command().unblock(Unblock::as_timeout);
   }
   if (!pipeline_.slots().empty() && !jobs_.has_long_reply()) {
-    // The client may only have stopped sending, as `nc -N` does: it gets its answers.
+    // This may be a half-close, as with `nc -N`, so the client still gets its replies.
     client_.close_after_reply = true;
     return;
   }
@@ -283,17 +283,17 @@ void Connection::finish() {
 
 void Connection::end_if_drained(bool grace_over) {
   if (jobs_.has_long_reply() && jobs_.is_running() && pipeline_.slots().size() == 1) {
-    disconnect();  // it may take hours
+    disconnect();  // a streamed reply may take hours
     return;
   }
   if (blocking_.is_blocked()) {
     if (!blocking_.command().is_being_served()) {
-      close();  // without an answer: clients take it for a lost connection, and try elsewhere
+      close();  // no reply: clients treat it as a lost connection and try another node
     }
     return;
   }
   if (socket_.is_reading_stopped()) {
-    resume_reading_if_possible();  // what it holds is answered first
+    resume_reading_if_possible();  // buffered requests are answered first
     return;
   }
   if (socket_.is_open() && pipeline_.slots().empty() && socket_.pending_bytes() == 0 &&
@@ -338,7 +338,7 @@ void Connection::end(bool at_once) {
   finish();
 }
 
-// Afterwards the connection may have ended.
+// The connection may be closed afterwards.
 void Connection::flush() {
   if (!socket_.is_open()) {
     return;
@@ -356,7 +356,7 @@ void Connection::flush() {
   count_memory();
 }
 
-// Others, or this connection, may be cut for what it holds.
+// May evict this connection or others to stay within the memory budget.
 void Connection::count_memory() {
   std::size_t bytes = request_memory_ + socket_.pending_bytes() + client_.transaction.bytes +
                       client_.subscriptions.bytes;
@@ -374,7 +374,7 @@ void Connection::count_memory() {
 }
 
 void Connection::close_if_requested() {
-  // A stream that is closed sends on for a few seconds only, and nobody counts what it holds.
+  // A closed stream keeps sending for only a few seconds, and its buffer is outside the budget.
   if (socket_.is_open() && client_.close_after_reply && pipeline_.slots().empty() &&
       socket_.pending_bytes() <= (jobs_.has_long_reply() ? 0 : kLeftToStreamMax)) {
     close();
@@ -393,7 +393,7 @@ void Connection::on_complete(Slot& slot, const base::Result<base::ByteView>& res
   end_slot(slot);
 }
 
-// Its reply is written, here or in its place.
+// The reply has been written, to the output or to the slot.
 void Connection::end_slot(Slot& slot) {
   slot.done = true;
   pipeline_.take_finished();

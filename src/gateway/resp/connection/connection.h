@@ -1,9 +1,9 @@
-// One client connection: the parsing loop, back pressure, time-outs, the memory budget and the end
-// of the connection. It owns the parts that run commands, and is itself owned by the server.
+// One client connection: the parsing loop, back pressure, timeouts, the memory budget and closing.
+// It owns the parts that run commands, and is itself owned by the server.
 //
 // Reading stops while a job runs, while too many commands are in flight, while the client does not
-// read its replies, and after commands_per_turn_max commands until the next turn.
-// Threads: the server's reactor.
+// read its replies, and after commands_per_turn_max commands until the next turn. Threads: the
+// server's reactor.
 #pragma once
 
 #include "gateway/memory/client_memory.h"
@@ -25,7 +25,8 @@
 
 namespace ostraka::gateway::resp {
 
-// Told when a connection is over. It is on the stack then: it must be destroyed later.
+// Notified when a connection has closed. The connection is still on the call stack, so the owner
+// must destroy it later.
 class ConnectionOwner {
  public:
   ConnectionOwner() = default;
@@ -37,28 +38,29 @@ class ConnectionOwner {
 
 class Connection final : public port::StreamHandler, public ConnectionHost, public MemoryConsumer {
  public:
-  // shared_ptr: closures that continue a job or reading may run after the connection has ended.
+  // Create as a shared_ptr: closures that resume a job or reading may run after the connection
+  // closes.
   Connection(ServerContext& server, SlotPool& pool, ConnectionOwner& owner,
              std::unique_ptr<port::Stream> stream, std::uint64_t id);
   ~Connection() override;
 
   void start();
-  // Time-outs: idle, half-received commands, replies that are not taken, missing authentication.
+  // Enforces the timeouts for idleness, partial requests, unread replies and authentication.
   void check_time(base::Instant now);
-  // While the server drains: closes when nothing is owed and its commands have been refused, or
-  // when it says nothing (`grace_over`).
+  // While the server drains: closes the connection if no reply is outstanding, and either a command
+  // was rejected or the grace period is over.
   void end_if_drained(bool grace_over);
-  // Answers what is in flight as unknown, sends it, and closes.
+  // Answers the commands in flight with an unknown outcome, flushes and closes.
   void give_up();
-  // Sends what has been answered, then closes. Commands in flight are abandoned.
+  // Sends the finished replies, then closes. Commands in flight are abandoned.
   void close();
-  // The same for a peer that is gone or must go at once.
+  // Aborts the connection at once, for a client that is gone or must be dropped.
   void disconnect() override;
-  // CLIENT KILL of another connection.
+  // Called for CLIENT KILL from another connection.
   void kill();
-  // Commands are begun again.
+  // Resumes processing commands after a pause.
   void end_pause();
-  // One of databases 0 to 15 has another place, or is about to get one.
+  // One of databases 0 to 15 has moved to another keyspace, or is about to.
   void on_databases_changed();
 
   [[nodiscard]] const ClientState& client() const { return client_; }
@@ -102,7 +104,7 @@ class Connection final : public port::StreamHandler, public ConnectionHost, publ
   std::size_t request_memory_ = 0;  // needed by a request that has not arrived completely
   // Each part refers only to members that are declared before it.
   CommandPipeline pipeline_;
-  std::optional<MemoryShare> share_;  // until the end
+  std::optional<MemoryShare> share_;  // reset when the connection closes
   JobRunner jobs_;
   BlockingState blocking_;
   PushSender pushes_;

@@ -1,4 +1,4 @@
-// What one connection promises and what it is allowed: order, bounds, time-outs, errors.
+// Guarantees and limits of one connection: ordering, bounds, timeouts and errors.
 #include "gateway/resp/connection/connection.h"
 
 #include "gateway/resp/testing/test_world.h"
@@ -242,7 +242,7 @@ TEST(Connection, AReaderThatNeverReadsIsDisconnected) {
   const auto deaf = world.connect();
   deaf->stop_reading();
   deaf->ask(repeated(encode({"GET", "a"}), 1000));
-  // Reading stopped before the bound, so most requests have not been looked at.
+  // Reading stopped before the limit, so most requests have not been parsed.
   EXPECT_LT(world.server().statistics().of(CommandId::get).calls, 200U);
   EXPECT_EQ(world.server().statistics().connections_open, 2U);
   world.run(Duration::seconds(10));
@@ -299,7 +299,7 @@ TEST(Connection, HalfReceivedCommandsMustProgress) {
   }
   EXPECT_TRUE(slow->is_closed());
   EXPECT_LT(sent, 6U);
-  EXPECT_FALSE(good->is_closed());  // silent, but nothing half received
+  EXPECT_FALSE(good->is_closed());  // idle, but without a partial request
   EXPECT_EQ(good->command("PING"), "+PONG\r\n");
 }
 
@@ -472,7 +472,7 @@ TEST(Connection, EndsWhenWhatIsInFlightHasEnded) {
   EXPECT_EQ(world.connect()->command("PING"), "+PONG\r\n");
 }
 
-// What a browser sends for a page that wants to write into the reader's database.
+// The request that a browser sends for a malicious page that targets the user's database.
 TEST(Connection, AWebPageCannotWrite) {
   for (const char* request :
        {"POST / HTTP/1.1\r\nHost: x\r\n\r\nSET evil 1\r\n", "post / HTTP/1.1\r\nSET evil 1\r\n",

@@ -21,10 +21,10 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// How much of an unknown command is repeated to the client.
+// How much of an unknown command is quoted in the error.
 constexpr std::size_t kQuotedBytesMax = 128;
 
-// Redis prints words up to their first zero byte.
+// Redis prints arguments up to their first zero byte.
 base::ByteView printed(base::ByteView word, std::size_t bytes_max) {
   return word.substr(0, std::min(word.find('\0'), bytes_max));
 }
@@ -50,28 +50,27 @@ std::string unknown_subcommand(const CommandSpec& container, base::ByteView name
          upper + " HELP.";
 }
 
-// A web page can make its reader's browser send a request to any address that the browser reaches.
-// Its body, or a header, would be carried out as inline commands. Redis ends the connection at the
-// same two words, which no such request can avoid.
+// Prevents cross-protocol scripting. A web page can make a browser send an HTTP request to this
+// port, and its body or headers would run as inline commands. Like Redis, the server disconnects at
+// `POST` and `Host:`; every such request contains one of them.
 bool is_http(base::ByteView word) {
   return equals_ignoring_case(word, "post") || equals_ignoring_case(word, "host:");
 }
 
-// Commands that are carried out between MULTI and EXEC instead of being queued.
+// Commands that run at once between MULTI and EXEC instead of being queued.
 bool is_immediate(CommandId id) {
   return id == CommandId::multi || id == CommandId::exec || id == CommandId::discard ||
          id == CommandId::watch || id == CommandId::quit || id == CommandId::reset;
 }
 
-// What a client may ask that gets messages between its replies and, without RESP3, could not tell
-// them apart.
+// The commands allowed for a RESP2 subscriber, which could not tell other replies from messages.
 bool is_for_subscribers(CommandId id) {
   return is_subscription(id) || id == CommandId::ping || id == CommandId::quit ||
          id == CommandId::reset;
 }
 
-// EXEC checks the queued commands, which may begin with a SELECT. The commit of an open transaction
-// must run to report that the transaction has failed.
+// EXEC checks the queued commands, which may begin with a SELECT. The commit of an interactive
+// transaction must run to report that the transaction has failed.
 bool needs_database(const ClientState& client, const CommandSpec& spec) {
   return spec.scope != Scope::local && !client.transaction.active &&
          spec.id != CommandId::ostraka_commit;
@@ -129,7 +128,7 @@ void Dispatcher::dispatch(Arguments args) {
   }
 }
 
-// Null: refused, answered.
+// Returns null after rejecting the request.
 const CommandSpec* Dispatcher::look_up(Arguments args) {
   const CommandSpec* spec = find_command(args[0]);
   if (spec == nullptr || is_subcommand(*spec)) {
@@ -153,7 +152,7 @@ const CommandSpec* Dispatcher::look_up(Arguments args) {
   return spec;
 }
 
-// False: refused, answered.
+// Returns false after rejecting a command that the interactive transaction does not allow.
 bool Dispatcher::is_handled_by_interactive_txn(const CommandSpec& spec) {
   client_.open->fail_if_overdue(server_.executor.now());
   const std::string refusal = interactive_txn_error(client_, spec);
@@ -172,7 +171,7 @@ bool Dispatcher::accepts(const CommandSpec& spec, Arguments args) {
     pipeline_.reject(&spec, text::kNoAuth);
     return false;
   }
-  // Who had no right to begin a transaction must be able to get out of it.
+  // A user without permission to begin a transaction must still be able to leave the failed one.
   if (!client_.user->may_run_all() && (client_.open == nullptr || !client_.open->has_failed())) {
     if (const std::string refusal = permission_error(server_, client_, spec, args);
         !refusal.empty()) {
@@ -220,8 +219,8 @@ bool Dispatcher::accepts(const CommandSpec& spec, Arguments args) {
   return true;
 }
 
-// Whether a database that is cut into shards is there, and can do the command from here. Empty:
-// yes.
+// Returns the error if the sharded or leaderless database is gone or this node cannot run the
+// command in it; otherwise an empty string.
 std::string Dispatcher::cross_shard_error(const CommandSpec& spec, Arguments args, bool asking) {
   if (client_.database.is_leaderless()) [[unlikely]] {
     return leaderless_error(server_, client_, spec, args);
@@ -230,7 +229,7 @@ std::string Dispatcher::cross_shard_error(const CommandSpec& spec, Arguments arg
     return {};
   }
   std::string refusal = missing_database(server_, client_.database);
-  // Queued commands are looked at together by EXEC; clients of Redis Cluster expect it at once.
+  // EXEC checks queued commands together, but Redis Cluster clients expect the error at once.
   if (refusal.empty() && !spans_shards(server_) &&
       (!client_.transaction.active || server_.options.cluster != nullptr)) {
     refusal = refusal_of(client_.database, spec, args);
@@ -238,14 +237,14 @@ std::string Dispatcher::cross_shard_error(const CommandSpec& spec, Arguments arg
   return refusal.empty() ? moved_redirect(server_, client_, spec, args, asking) : refusal;
 }
 
-// False: the command is not to be carried out.
+// Returns false if the command must not run.
 bool Dispatcher::feed_monitors(const CommandSpec& spec, Arguments args) {
   if (client_.is_monitor && (has_effects(spec.id) || has_flag(spec, "readonly"))) {
     pipeline_.reject(&spec, "ERR Replica can't interact with the keyspace");
     return false;
   }
   if (spec.id == CommandId::reset) {
-    server_.monitors.remove(client_);  // it expects the reply, not a line
+    server_.monitors.remove(client_);  // the client expects the reply, not a MONITOR line
   }
   const base::WallTime now = server_.executor.wall_now();
   std::uint32_t database = client_.database.number;
@@ -264,7 +263,7 @@ bool Dispatcher::feed_monitors(const CommandSpec& spec, Arguments args) {
   if (!has_flag(spec, "admin")) {
     server_.monitors.show(now, client_, database, args);
   }
-  return socket_.is_open();  // it may have been too slow a watcher itself
+  return socket_.is_open();  // closed if this client is itself a slow monitor
 }
 
 void Dispatcher::execute(const CommandSpec& spec, Arguments args) {
@@ -344,7 +343,7 @@ void Dispatcher::execute_plan(const CommandSpec& spec, EncodeFunction encode, Ar
   slot.operations = plan.operations();
   slot.started = started;
   const bool read_only = pipeline_.builder().is_read_only();
-  // What runs at the leader has to be the only operation, and says itself who writes.
+  // A command that runs on the leader must be the only operation, and carries its own writer id.
   if (client_.tracking != nullptr && plan.render() != Render::reply) {
     add_writer_id(client_, pipeline_.builder());
   }

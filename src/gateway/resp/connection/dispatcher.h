@@ -21,7 +21,7 @@ class Dispatcher {
   Dispatcher(const ConnectionContext& context, CommandPipeline& pipeline, JobRunner& jobs,
              BlockingState& blocking, KeyTracker& tracker);
 
-  // `words` are the arguments of the current request; not empty.
+  // `args` are the arguments of the current request; not empty.
   void dispatch(Arguments args);
   // Whether a command was rejected because the node is shutting down or was removed.
   [[nodiscard]] bool has_refused() const { return refused_; }

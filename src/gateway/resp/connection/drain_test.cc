@@ -1,4 +1,4 @@
-// What clients see when a node is stopped: every command that reaches it gets an answer.
+// Graceful shutdown: every command that reaches a draining node gets a reply.
 #include "gateway/resp/server.h"
 #include "gateway/resp/testing/test_world.h"
 
@@ -95,7 +95,7 @@ TEST_F(Drain, ACommandInSeveralStepsGoesOn) {
     world_.router.release();
     world_.run(Duration::milliseconds(10));
   }
-  // What stood behind it had not been begun.
+  // The command after it had not been started.
   EXPECT_EQ(client->take(), std::string("$3\r\n1.5\r\n") + kRefused);
   EXPECT_TRUE(drained_);
 }

@@ -11,15 +11,15 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// No piece is made while the client has so much to take.
+// No further chunk is produced while the client has this much unread output.
 constexpr std::size_t kUntakenBytesMax = std::size_t{1} << 20;
-// Leaves about half of the reactor's time to everybody else.
+// Leaves about half of the reactor's time for other work.
 constexpr base::Duration kChunkInterval = base::Duration::milliseconds(1);
 
 }  // namespace
 
-// Its completion only stores the results. The job continues in a turn of its own, so that no call
-// is submitted from within the completion of another.
+// The completion only stores the results. The job continues in a separate turn, so that no call is
+// submitted from within the completion of another call.
 class JobRunner::JobCall final : public router::Call {
  public:
   explicit JobCall(JobRunner& runner) : runner_(runner) {}
@@ -98,7 +98,7 @@ void JobRunner::advance(JobNext next) {
     call.deadline = deadline_;
     call.began = slot_->started;
     client_.note_last(slot_->id, call);
-    if (slot_->id == CommandId::ostraka_commit) {  // its call says nothing of what it does
+    if (slot_->id == CommandId::ostraka_commit) {  // the call is a placeholder for the commit
       client_.last.read_only = !client_.open->may_have_written();
       client_.last.is_of_snapshot = client_.open->is_snapshot();
     }
@@ -130,7 +130,7 @@ void JobRunner::abandon(const base::Error& error) {
   advance(JobNext::done);
 }
 
-// A job writes to a database with its last call alone.
+// Restarting is safe, because only the last call of a job writes to a database.
 void JobRunner::restart() {
   Slot& slot = *slot_;
   slot.reply.clear();
@@ -141,7 +141,7 @@ void JobRunner::restart() {
   job_ = job != nullptr ? std::move(job) : handler_of(slot.id).job();
   client_.database = current_database(server_, client_.database);
   codec::RespRequestParser request(server_.options.connection.requests);
-  static_cast<void>(request.parse(slot.request.raw_request()));  // it has passed once
+  static_cast<void>(request.parse(slot.request.raw_request()));  // parsed successfully before
   if (slot.id == CommandId::exec && abort_if_watched_key_moved(server_, client_)) {
     reply.null_array();
     advance(JobNext::done);
@@ -171,7 +171,7 @@ void JobRunner::send_next_chunk() {
   host_.close_if_requested();
 }
 
-// At once: the connection itself may outlive what its job reads from.
+// Destroys the job at once, because the connection may outlive the data that the job reads.
 void JobRunner::drop_long_reply() {
   if (has_long_reply()) {
     pace_->disarm();

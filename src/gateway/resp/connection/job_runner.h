@@ -23,7 +23,7 @@ class JobRunner {
   JobRunner& operator=(const JobRunner&) = delete;
 
   [[nodiscard]] bool is_running() const { return job_ != nullptr; }
-  // Of the running job.
+  // The slot of the running job.
   [[nodiscard]] Slot* slot() const { return slot_; }
   [[nodiscard]] base::Instant deadline() const { return deadline_; }
   [[nodiscard]] std::size_t held_bytes() const { return is_running() ? job_->held_bytes() : 0; }

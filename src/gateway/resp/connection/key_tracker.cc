@@ -8,7 +8,7 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// Scripts may read and write what they are given.
+// A script may both read and write its declared keys.
 bool reads_keys(CommandId id) { return is_read(id) || runs_script(id); }
 bool writes_keys(CommandId id) {
   return is_write(id) || id == CommandId::eval || id == CommandId::evalsha ||
@@ -38,7 +38,7 @@ KeyTracker::KeyTracker(const ConnectionContext& context, CommandPipeline& pipeli
                        PushSender& pushes)
     : server_(context.server), client_(context.client), pipeline_(pipeline), pushes_(pushes) {}
 
-// What the command makes of the client's copies; null: nothing.
+// Tracks the command's keys. Returns the invalidations that must follow its reply, or null.
 std::unique_ptr<TrackedReads> KeyTracker::track(const CommandSpec& spec, Arguments args) {
   auto reads = std::make_unique<TrackedReads>();
   const auto look_at = [&](const CommandSpec& command, Arguments its_arguments) {
@@ -68,19 +68,19 @@ void KeyTracker::track_read(base::ByteView key, TrackedReads& reads) {
   if (!tracked.broadcasts) {
     server_.tracking.remember(tracked.number, key, server_.options.tracked_keys_max);
   }
-  // Of a key that is written where nobody tells it, a copy is stale as soon as it is there. So it
-  // is when any copy may answer, which may be older than what the client has been told.
+  // The key is invalidated right after the reply if writes to it are not reported to this node, or
+  // if a stale replica may serve the read and return a value older than an earlier invalidation.
   const bool may_cache = !client_.database.is_sharded() ||
                          (server_.tracking.may_cache_sharded_keys() &&
                           client_.consistency.kind == router::ConsistencyKind::linearizable);
-  // What an open transaction reads may be its own write, which may never be done.
+  // An interactive transaction may read its own write, which may never commit.
   if (!may_cache || client_.open != nullptr) {
     reads.note_invalidation(key);
   }
 }
 
-// This node may apply the write some milliseconds after its client has the reply, and the client
-// must not find its own old copy then.
+// This node may apply the write a few milliseconds after the reply. The client must not read its
+// old cached value in between, so the key is invalidated with the reply.
 void KeyTracker::track_write(base::ByteView key, TrackedReads& reads) {
   const TrackedClient& tracked = *client_.tracking;
   if (tracked.broadcasts ? has_prefix(tracked, key)
@@ -98,11 +98,12 @@ std::unique_ptr<TrackedReads> KeyTracker::before_command(const CommandSpec& spec
   } else if (spec.id == CommandId::exec && std::exchange(tracked.caching_transaction, false)) {
     tracked.caching_for = client_.commands;
   } else if (is_named && spec.name.starts_with("client|")) {
-    ++tracked.caching_for;  // the next one that may read
+    ++tracked.caching_for;  // applies to the next command that may read
   }
   std::unique_ptr<TrackedReads> reads = track(spec, args);
   if (reads != nullptr && tracked.redirect != 0) {
-    // Its client waits for the reply, and takes nothing for a copy that is called stale meanwhile.
+    // Sent at once: a client that is waiting for a reply does not cache a key invalidated
+    // meanwhile.
     for (const std::string& key : reads->stale()) {
       on_invalidate(key);
     }
@@ -119,7 +120,7 @@ void KeyTracker::after_command(std::unique_ptr<TrackedReads> reads, const Slot* 
   if (last != nullptr && last != last_before) {
     last->reads = std::move(reads);
   } else {
-    reads->append_invalidations(pipeline_.output());  // it has been answered
+    reads->append_invalidations(pipeline_.output());  // the reply is already in the output
   }
 }
 
@@ -139,7 +140,7 @@ void KeyTracker::on_invalidate(std::optional<base::ByteView> key) {
     return;
   }
   if (client_.protocol != codec::RespProtocol::resp3) {
-    return;  // it could not tell a message from a reply
+    return;  // the client could not tell a message from a reply
   }
   send_invalidation(key);
   for (Slot* slot = pipeline_.slots().first(); slot != nullptr; slot = slot->next) {

@@ -11,7 +11,7 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// Without news of the database: the copy that has answered may have been behind.
+// Retry interval while no migration is known; the replica that rejected the call may have lagged.
 constexpr base::Duration kParkedRetryInterval = base::Duration::milliseconds(50);
 
 bool may_use_other_databases(CommandId id) {
@@ -19,13 +19,14 @@ bool may_use_other_databases(CommandId id) {
          id == CommandId::move || id == CommandId::copy || runs_script(id);
 }
 
-// Errs to the side of yes.
+// Conservative: may return true for a command that no shard executed.
 bool was_done_by_shard(const Slot& slot) {
   return slot.done && (!slot.command.empty() || slot.id == CommandId::exec ||
                        handler_of(slot.id).job != nullptr);
 }
 
-// A key that is watched earlier is watched all the better, and reads in other shards have no order.
+// Whether the command may overtake a read. An earlier WATCH is only stricter, and reads in other
+// shards are unordered.
 bool may_pass_a_read(const ServerContext& server, const Slot& slot) {
   if (slot.id == CommandId::watch) {
     return true;
@@ -43,9 +44,9 @@ bool is_repeatable_read(const Slot& slot) {
          slot.render != Render::reply;
 }
 
-// The shards of a database stop serving one by one, so reads behind a stranded command may have
-// been answered. Repeating them after it restores the order; otherwise it would have to fail.
-// Returns how many reads were stranded.
+// The shards of a database stop serving one by one, so reads after a parked command may have been
+// answered. Repeating them after that command restores the order; otherwise it would have to fail.
+// Returns the number of reads that were parked.
 std::uint32_t strand_overtaking_reads(const ServerContext& server, const Pipeline& pipeline) {
   std::vector<Slot*> reads;
   bool is_after_parked = false;
@@ -57,7 +58,7 @@ std::uint32_t strand_overtaking_reads(const ServerContext& server, const Pipelin
         reads.push_back(slot);
       }
     } else if (was_done_by_shard(*slot) && !may_pass_a_read(server, *slot)) {
-      // What is in front of this command cannot be repeated.
+      // Reads before this command cannot be repeated.
       reads.clear();
       is_after_parked = false;
     }
@@ -102,7 +103,7 @@ bool MigrationRetry::waits_for_switch(Arguments args) const {
 }
 
 void MigrationRetry::on_databases_changed() {
-  if (!jobs_.is_running()) {  // one that runs ends where it began
+  if (!jobs_.is_running()) {  // a running job finishes in its original keyspace
     client_.database = current_database(server_, client_.database);
   }
   if (client_.open != nullptr) {
@@ -132,7 +133,7 @@ void MigrationRetry::park_job(base::ByteView command, const base::Error& error) 
   }
 }
 
-// An open transaction has seen the old place: its client has to begin again.
+// An interactive transaction has read the old keyspace, so its client must start it again.
 bool MigrationRetry::park(Slot& slot, base::ByteView command, base::Instant deadline) {
   const base::Instant now = server_.executor.now();
   if (server_.options.cluster != nullptr || client_.open != nullptr || now >= deadline) {
@@ -150,7 +151,8 @@ bool MigrationRetry::park(Slot& slot, base::ByteView command, base::Instant dead
   return true;
 }
 
-// When all that was sent has its answer: one that a later command has overtaken must not be done.
+// Runs once no call is in flight, because a parked command that a later command has overtaken must
+// fail instead of running out of order.
 void MigrationRetry::resubmit_parked() {
   const std::shared_ptr<ConnectionHost> kept = host_.shared_from_this();
   const base::Instant now = server_.executor.now();
@@ -163,7 +165,7 @@ void MigrationRetry::resubmit_parked() {
     parked_ += strand_overtaking_reads(server_, pipeline_.slots());
   }
   std::vector<Slot*> slots;
-  std::size_t overtaken = 0;  // so many of them
+  std::size_t overtaken = 0;  // this many slots at the front were overtaken
   std::size_t overtaken_reads = 0;
   for (Slot* slot = pipeline_.slots().first(); is_idle && slot != nullptr; slot = slot->next) {
     if (slot->is_parked) {
@@ -178,7 +180,7 @@ void MigrationRetry::resubmit_parked() {
     Slot& slot = *slots[i];
     slot.is_parked = false;
     --parked_;
-    if (&slot == jobs_.slot()) {  // the last one
+    if (&slot == jobs_.slot()) {  // a job is always the last slot
       jobs_.restart();
       host_.flush();
       host_.close_if_requested();
@@ -188,11 +190,11 @@ void MigrationRetry::resubmit_parked() {
     std::optional<std::string> command = relocate(server_, slot.command.view());
     if (i < (slot.read_only ? overtaken_reads : overtaken) || now >= slot.deadline ||
         !command.has_value()) {
-      slot.deadline = now;  // so it is not stranded again
+      slot.deadline = now;  // so it is not parked again
       host_.on_complete(slot, base::fail(base::ErrorCode::database_moves));
     } else {
       slot.command = base::Buffer::take(*std::move(command));
-      slot.consistency.is_progress_updated = false;  // that was of the answer that turned it away
+      slot.consistency.is_progress_updated = false;  // it referred to the rejected attempt
       pipeline_.session().submit(slot);
     }
   }

@@ -1,6 +1,15 @@
-// What a connection does while one of databases 0 to 15 migrates to another keyspace. A command
-// that the old keyspace rejected is "stranded": its slot stays in the pipeline, and the command is
-// sent to the new keyspace unless a later command has overtaken it.
+// Transparent retry of commands while one of databases 0 to 15 migrates to another keyspace (online
+// resharding, docs/design/0020).
+//
+// A command that the old keyspace rejects has had no effect. It is parked: its slot stays in the
+// pipeline, and once no call is in flight the command is sent to the new keyspace.
+//
+// Invariant: a retry never breaks the order of the connection's commands. Finished reads that
+// overtook a parked command are repeated after it.
+//
+// The client gets the migration error instead if a later command that cannot be repeated has
+// overtaken the parked command, if the deadline passes, if the command cannot be relocated (such as
+// a scan), or if it belongs to an interactive transaction or a Redis Cluster address.
 //
 // Threads: the server's reactor.
 #pragma once
@@ -42,7 +51,7 @@ class MigrationRetry {
   CommandPipeline& pipeline_;
   JobRunner& jobs_;
   std::uint64_t migrations_seen_ = 0;  // DatabaseMigrations::count() when the last command began
-  std::uint32_t parked_ = 0;           // slots
+  std::uint32_t parked_ = 0;           // number of parked slots
   std::unique_ptr<port::Timer> parked_timer_;
 };
 

@@ -23,7 +23,7 @@ bool runs_at_leader(const QueuedCommand& queued) {
           handler.needs_atomic_steps(views_of(queued), true));
 }
 
-// Rights may have been taken away since a command was queued.
+// Permissions may have been revoked since a command was queued.
 std::string refusal_of_queued(ServerContext& server, const ClientState& client) {
   if (client.user->may_run_all()) {
     return {};
@@ -61,7 +61,7 @@ void MultiExec::discard(const CommandSpec& spec) {
 
 void MultiExec::queue(const CommandSpec& spec, Arguments args) {
   const Handler& handler = handler_of(spec.id);
-  // What a connection is sent from now on is not a matter of its transaction.
+  // Commands that change which messages the connection receives cannot be part of a transaction.
   const bool listens = (handler.in_turn && !publishes(spec.id)) ||
                        spec.id == CommandId::client_tracking ||
                        spec.id == CommandId::client_caching;
@@ -124,7 +124,7 @@ void MultiExec::exec(const CommandSpec& spec) {
     jobs_.start(spec, make_scripted_exec_job(), {});
     return;
   }
-  // Local commands too: SELECT must not have happened when the transaction did not.
+  // Local commands need the job too: a SELECT must have no effect if the transaction aborts.
   const bool takes_steps = std::ranges::any_of(transaction.queue, [](const QueuedCommand& queued) {
     const Handler& handler = handler_of(queued.id);
     return handler.is_computed || (handler.local != nullptr && !publishes(queued.id));

@@ -9,7 +9,7 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// Flags of functions, and of scripts that this node has not seen, are known only where they run.
+// The flags of functions and of uncached scripts are known only on the node where they run.
 template <typename Words>
 bool may_have_effects(const ServerContext& server, CommandId id, const Words& args) {
   if (id == CommandId::eval) {
@@ -24,7 +24,7 @@ bool may_have_effects(const ServerContext& server, CommandId id, const Words& ar
 
 }  // namespace
 
-// What is refused anyway is refused at once.
+// A request that will be rejected anyway is not held back.
 bool is_held_by_pause(const ServerContext& server, const ClientState& client, Arguments args) {
   const CommandSpec* const spec = args.empty() ? nullptr : resolve_command(args);
   if (spec == nullptr || !arity_matches(*spec, args.size()) ||

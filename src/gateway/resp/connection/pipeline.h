@@ -1,8 +1,8 @@
-// The commands of one connection whose replies have not been written yet, in the order of requests.
+// The queue of a connection's commands whose replies have not been written, in request order.
 //
-// A slot is both the call that the router completes and the place of its reply. Slots are linked
-// into the queue of their connection and recycled through a pool, so the steady state allocates
-// none. Threads: the server's reactor.
+// A slot is both the call that the router completes and the buffer for its reply. Slots are linked
+// into their connection's queue and recycled through a pool, so the steady state allocates none.
+// Threads: the server's reactor.
 #pragma once
 
 #include "base/time.h"
@@ -37,12 +37,12 @@ struct TransactionPart {
   codec::RespProtocol protocol;
   Render render = Render::value;
   std::uint32_t operations = 0;
-  std::string reply = {};                   // what is known before the results are
-  std::vector<std::string> published = {};  // words of PUBLISH: carried out if the transaction is
+  std::string reply = {};  // the part of the reply that is known without the results
+  std::vector<std::string> published = {};  // arguments of PUBLISH, which runs on commit
 };
 
 struct TransactionParts {
-  std::uint32_t watch_checks = 0;  // results in front: check_version of watched keys
+  std::uint32_t watch_checks = 0;  // leading results: check_version of the watched keys
   std::vector<TransactionPart> parts;
 };
 
@@ -61,13 +61,13 @@ class Slot final : public router::Call {
   std::uint32_t operations = 0;
   bool done = false;
   bool is_silent = false;  // the reply is dropped (CLIENT REPLY)
-  bool is_parked = false;  // not done since its database moves, and to be sent again
+  bool is_parked = false;  // rejected by a migrating database; will be retried
   base::Instant started;
   std::string reply;
-  SlowLogRequest request;                         // of a command that is not answered at once
+  SlowLogRequest request;                         // kept if the command is not answered at once
   std::unique_ptr<TransactionParts> transaction;  // EXEC only
-  std::vector<std::string> postponed;             // words: carried out when the slot is the first
-  std::unique_ptr<TrackedReads> reads;            // of a client that keeps copies
+  std::vector<std::string> postponed;   // arguments of a command that runs when the slot is first
+  std::unique_ptr<TrackedReads> reads;  // set if the client uses client-side caching
 };
 
 class SlotPool {
@@ -89,7 +89,7 @@ class Pipeline {
 
   [[nodiscard]] bool empty() const { return head_ == nullptr; }
   [[nodiscard]] std::uint32_t size() const { return size_; }
-  // A slot at the end of the queue.
+  // Appends a slot to the queue.
   [[nodiscard]] Slot& push(SlotOwner& owner);
   [[nodiscard]] bool is_first(const Slot& slot) const { return head_ == &slot; }
   [[nodiscard]] bool is_last(const Slot& slot) const { return tail_ == &slot; }

@@ -13,7 +13,7 @@ PushSender::PushSender(const ConnectionContext& context, CommandPipeline& pipeli
       pipeline_(pipeline),
       jobs_(jobs) {}
 
-// Replies are written whole, so a message fits between any two.
+// Replies are appended whole, so a message can go between any two replies.
 void PushSender::push(base::ByteView message) {
   if (!socket_.is_open() || jobs_.has_long_reply()) {
     return;

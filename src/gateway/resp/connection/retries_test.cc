@@ -69,7 +69,7 @@ TEST_F(TransientSelect, ANodeThatStillReplaysItsLogDoesNotDenyTheDatabase) {
   EXPECT_EQ(keys_in_database_zero(), ":0\r\n");
 }
 
-// Shards stop serving a database that moves one by one, so a later read may still be answered.
+// The shards of a migrating database stop serving one by one, so a later read may still succeed.
 TEST(MigratingDatabase, ReadsThatOvertookARetriedCommandAreRepeatedBehindIt) {
   testing::World world;
   const std::unique_ptr<testing::Client> client = world.connect();

@@ -9,7 +9,7 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// As slow_log_arguments() gives them.
+// The command's arguments in the format of slow_log_arguments().
 std::string request_of(const SlowCommand& command) {
   const Slot* const slot = command.slot;
   if (slot == nullptr) {

@@ -1,5 +1,5 @@
-// What a connection keeps for OSTRAKA.SESSION and OSTRAKA.LAST. The commands are in
-// local_guarantees.cc.
+// Per-connection state of OSTRAKA.SESSION and OSTRAKA.LAST; the commands are in
+// session_commands.cc.
 #pragma once
 
 #include "base/result.h"
@@ -14,11 +14,11 @@
 
 namespace ostraka::gateway::resp {
 
-// How reads after READONLY are kept from going back.
+// How a session keeps its reads monotonic after READONLY.
 enum class SessionMechanism : std::uint8_t {
-  token,   // a copy answers when it has all that the session has seen
-  leader,  // no copy answers
-  window,  // none for a while after a write, then any
+  token,   // a replica serves a read if it has everything that the session has seen
+  leader,  // only the leader serves reads
+  window,  // the leader for a while after a write, then any replica
 };
 
 struct ClientSession {
@@ -28,18 +28,18 @@ struct ClientSession {
   base::WallTime wrote_at = {};
 };
 
-// The last command that went to the data.
+// The last command that accessed data.
 struct LastCommand {
-  const router::Call* call = nullptr;  // compared only: it may be gone; null: it had none
+  const router::Call* call = nullptr;  // only compared, as it may dangle; null: no call
   model::KeyspaceId keyspace = {};
   CommandId id = CommandId::get;
   bool read_only = false;
   router::ConsistencyKind kind = router::ConsistencyKind::linearizable;
-  bool is_in_session = false;   // copies have answered that had all that the session had seen
-  bool is_of_snapshot = false;  // the commit of a transaction that has read one
+  bool is_in_session = false;   // served by replicas that had caught up with the session
+  bool is_of_snapshot = false;  // the commit of a snapshot transaction
   std::optional<base::Certainty> failure = {};
   base::Duration max_staleness = {};
-  router::QuorumAcks reached = {};  // of a leaderless keyspace
+  router::QuorumAcks reached = {};  // for a leaderless keyspace
 };
 
 }  // namespace ostraka::gateway::resp

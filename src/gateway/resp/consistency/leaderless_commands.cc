@@ -22,7 +22,7 @@ constexpr std::array kServedWithoutLeader{
     CommandId::expiretime,  CommandId::pexpiretime, CommandId::scan,    CommandId::keys,
     CommandId::dbsize};
 
-// By the numbers of router::Copies.
+// Indexed by router::ConsistencyLevel.
 constexpr std::array<std::string_view, 5> kConsistencyLevelNames{"default", "one", "quorum", "all",
                                                                  "local-quorum"};
 
@@ -31,7 +31,7 @@ bool is_condition(base::ByteView word) {
                              [word](const char* each) { return equals_ignoring_case(word, each); });
 }
 
-// Empty when it has none.
+// The argument that makes the command conditional; empty if there is none.
 base::ByteView condition_in(const CommandSpec& spec, Arguments args) {
   constexpr std::size_t kFirstOption = 3;
   const bool has_options =
@@ -57,8 +57,8 @@ std::string_view why_not_served(const CommandSpec& spec) {
 
 std::string leaderless_error(const ServerContext& server, const ClientState& client,
                              const CommandSpec& spec, Arguments args) {
-  // MULTI is taken, or the commands behind it would be carried out one by one. OSTRAKA.COMMIT ends
-  // a transaction that has failed at its beginning.
+  // MULTI is accepted; otherwise the following commands would run individually. OSTRAKA.COMMIT ends
+  // a transaction whose BEGIN was rejected.
   const bool is_beside_keys = spec.scope == Scope::local || spec.id == CommandId::ostraka_commit;
   if (is_beside_keys && spec.id != CommandId::ostraka_begin && spec.id != CommandId::wait) {
     return {};

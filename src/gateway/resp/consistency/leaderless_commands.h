@@ -1,4 +1,4 @@
-// Which commands a leaderless keyspace takes, and OSTRAKA.CONSISTENCY.
+// The commands that a leaderless keyspace supports, and OSTRAKA.CONSISTENCY.
 //
 // Threads: pure functions of the connection's and the server's state.
 #pragma once
@@ -18,7 +18,8 @@ inline constexpr std::string_view kNoLeaderlessTransaction =
     "ERR a leaderless keyspace takes no part in transactions, scripts, COPY, MOVE or SWAPDB: "
     "nothing orders its writes";
 
-// Of a client that has chosen such a keyspace. Empty: the command may run.
+// For a client that has selected a leaderless keyspace: the error reply, or an empty string if the
+// command may run.
 [[nodiscard]] std::string leaderless_error(const ServerContext& server, const ClientState& client,
                                            const CommandSpec& spec, Arguments args);
 

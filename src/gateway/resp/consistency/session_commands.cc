@@ -1,5 +1,5 @@
-// OSTRAKA.SESSION and OSTRAKA.LAST. Both run when all commands in front of them have ended, and
-// before any behind them begins.
+// OSTRAKA.SESSION (session guarantees for replica reads, docs/design/0023) and OSTRAKA.LAST. Both
+// are pipeline barriers: they run after all earlier commands and before any later command.
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
@@ -18,7 +18,7 @@ using router::ConsistencyKind;
 
 constexpr std::int64_t kSessionWindowMsMax = 3'600'000;
 
-// Tells the router who may answer the session's reads: any copy by the token, or the leader.
+// Tells the router which replicas may serve the session's reads: any up-to-date one, or the leader.
 void place_session_reads(ServerContext& server, ClientSession& session) {
   router::SessionProgress& mark = session.mark;
   mark.restricts_replicas = session.mechanism == SessionMechanism::token;
@@ -33,13 +33,13 @@ void place_session_reads(ServerContext& server, ClientSession& session) {
   }
 }
 
-// Of a session nothing is known: it may have written and seen all that there is.
+// The safe default for a session with an unknown past: it may have written and seen everything.
 void assume_everything(ServerContext& server, ClientSession& session) {
   session.mark.catch_up(server.executor.now());
   session.wrote_at = server.router.log_time_now();
 }
 
-// One is begun if there is none.
+// Starts a session if there is none.
 ClientSession& session_in(LocalContext& context) {
   ClientState& client = context.client;
   if (client.session == nullptr) {
@@ -63,8 +63,8 @@ void give_token(LocalContext& context, codec::RespWriter& reply) {
                            .wrote_at = session.wrote_at}));
 }
 
-// What cannot be used of it is made up for by assuming everything; so it is with one that is
-// refused, for the sake of the commands behind it in a pipeline.
+// Any part of the token that cannot be used falls back to assume_everything(). So does an invalid
+// token, which protects the commands after it in the pipeline.
 void take_token(LocalContext& context, base::ByteView text, codec::RespWriter& reply) {
   ClientSession& session = session_in(context);
   assume_everything(context.server, session);
@@ -120,7 +120,7 @@ std::string_view quorum_of_last_write(const ClientState& client,
     case model::ReplicationKind::primary_backup:
       break;
   }
-  // Whether a primary was alone just then does not travel with its answer.
+  // The response does not say whether the primary had lost its backups at that time.
   return replication.mode == model::BackupMode::protection ? "backups" : "primary";
 }
 
@@ -161,7 +161,8 @@ void follow_session(ServerContext& server, ClientState& client, const router::Ca
     client.last.is_in_session =
         call.consistency.is_progress_updated || call.reached != router::QuorumAcks();
   }
-  // What has certainly not happened leaves the session where a copy without a leader can serve it.
+  // A call that definitely had no effect does not advance the session, so a replica that has lost
+  // its leader can still serve it.
   const bool is_nothing =
       !results.has_value() &&
       (read_only || base::certainty_of(results.error().code) == base::Certainty::definite);
@@ -201,7 +202,7 @@ void answer_last(LocalContext& context, Arguments /*words*/, codec::RespWriter& 
     reply.bulk(name);
     reply.bulk(value);
   };
-  // A command that has failed promises nothing, and a keyspace that was dropped no more.
+  // No guarantee is reported for a failed command or a dropped keyspace.
   const std::optional<model::Replication> replication =
       context.server.info.replication_of(last.keyspace);
   const bool promises = !last.failure.has_value() && replication.has_value();

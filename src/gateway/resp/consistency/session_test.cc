@@ -1,5 +1,5 @@
-// OSTRAKA.SESSION and OSTRAKA.LAST as far as the gateway has a part in them; with copies that lag
-// they are tried in node/tests/redis/client_sessions_test.cc.
+// The gateway's part of OSTRAKA.SESSION and OSTRAKA.LAST. Tests with lagging replicas are in
+// node/tests/redis/client_sessions_test.cc.
 #include "gateway/resp/consistency/session_token.h"
 #include "gateway/resp/testing/test_world.h"
 

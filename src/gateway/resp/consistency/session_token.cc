@@ -49,7 +49,7 @@ std::optional<std::string> token_bytes(base::ByteView text) {
       bytes.push_back(static_cast<char>(bits >> count));
     }
   }
-  // Bits that belong to no byte are not under the checksum.
+  // Rejects non-canonical text: the checksum does not cover the trailing padding bits.
   return token_text(bytes) == text ? std::optional(bytes) : std::nullopt;
 }
 

@@ -1,5 +1,5 @@
-// What a client carries from one connection to the next, as text that fits into a cookie. Format:
-// docs/formats/session_token.md.
+// The session token, which a client carries from one connection to the next as text that fits in a
+// cookie. Format: docs/formats/session_token.md.
 //
 // Threads: pure functions.
 #pragma once
@@ -15,12 +15,12 @@
 
 namespace ostraka::gateway::resp {
 
-// Of any version; those of this one have at most 90.
+// The limit for any token version. Tokens of the current version have at most 90 characters.
 inline constexpr std::size_t kSessionTokenCharactersMax = 1'024;
 
 struct SessionToken {
-  std::uint64_t cluster = 0;  // whose shards `last_read` counts
-  std::uint64_t process = 0;  // whose clock `seen_by` is of
+  std::uint64_t cluster = 0;  // the cluster whose shards `last_read` refers to
+  std::uint64_t process = 0;  // the process whose clock `seen_by` refers to
   base::Instant seen_by = {};
   router::ReplicaProgress last_read = {};
   base::WallTime wrote_at = {};
@@ -28,7 +28,7 @@ struct SessionToken {
 };
 
 [[nodiscard]] std::string encode_token(const SessionToken& token);
-// Errors: malformed; format_unknown for a whole one of another version.
+// Errors: malformed; format_unknown for an intact token of another version.
 [[nodiscard]] base::Result<SessionToken> decode_token(base::ByteView text);
 
 }  // namespace ostraka::gateway::resp

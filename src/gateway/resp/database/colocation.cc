@@ -19,7 +19,7 @@ constexpr std::string_view kRangesDiffer =
 constexpr std::string_view kDatabasesDiffer =
     "CROSSSLOT Only databases 0 to 15 can be combined in a transaction";
 
-// Where one operation would have to see every shard.
+// The error for a command whose single operation would have to cover every shard.
 std::string refuse_by_name(const CommandSpec& spec) {
   return "ERR '" + std::string(spec.name) + "' works inside MULTI in databases 0 to 15 only";
 }
@@ -77,7 +77,7 @@ std::string transaction_error(const ServerContext& server, const ClientState& cl
     return {};
   }
   SameShardCheck together;
-  // A watched key is compared in the entry that writes, so it makes one of what only reads.
+  // Watched keys are checked in a log entry, so they turn a read-only transaction into a write.
   bool writes = !client.watched.empty();
   for (const WatchedKey& watched : client.watched) {
     together.add(watched.keyspace, watched.partition, watched.key);

@@ -1,7 +1,8 @@
-// What is written as one must lie in one shard, and go on doing so however the keyspace is cut. So
-// what is refused depends on the keys alone, and is refused before anything is done.
+// Key colocation rules, which apply when cross-shard transactions are unavailable. Keys that are
+// written atomically must be in one shard for every possible set of split points. A rejection
+// therefore depends only on the keys, and happens before anything runs.
 //
-// Threads: pure functions of their arguments and of which databases there are.
+// Threads: pure functions of their arguments and of the set of databases.
 #pragma once
 
 #include "gateway/resp/command_table.h"
@@ -15,13 +16,13 @@
 
 namespace ostraka::gateway::resp {
 
-// Whether keys may lie anywhere: the cluster has transactions over shards, and the client has not
-// asked for the rules of Redis Cluster by the address that it came to.
+// Whether a command's keys may be in different shards: the cluster supports cross-shard
+// transactions, and the client did not connect to a Redis Cluster address.
 [[nodiscard]] inline bool spans_shards(const ServerContext& server) {
   return server.options.cluster == nullptr && server.router.has_transactions();
 }
 
-// Keys, one after the other. Time and memory do not depend on how long the first one is.
+// Checks keys incrementally. Time and memory do not depend on the length of the first key.
 class SameShardCheck {
  public:
   // The key must live as long as this object.
@@ -29,7 +30,7 @@ class SameShardCheck {
   void add(const SelectedDatabase& database, base::ByteView key) {
     add(database.keyspace, database.partition, key);
   }
-  // The error reply for one command with all of them; empty: it can be done.
+  // The error reply for a command with all added keys; empty if the command is allowed.
   [[nodiscard]] std::string_view refusal(bool writes) const;
 
  private:
@@ -44,10 +45,10 @@ class SameShardCheck {
   std::string_view write_error_;
 };
 
-// Why a command can't be carried out in the database; empty: it can.
+// The error reply if the command cannot run in the database; otherwise empty.
 [[nodiscard]] std::string_view refusal_of(const SelectedDatabase& database, const CommandSpec& spec,
                                           Arguments args);
-// The same for what the client has queued and watched, as one.
+// Likewise, for the client's queued commands and watched keys taken together.
 [[nodiscard]] std::string transaction_error(const ServerContext& server, const ClientState& client);
 
 }  // namespace ostraka::gateway::resp

@@ -11,9 +11,9 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// An election of the controller fits in.
+// Long enough to cover an election of the controller.
 constexpr base::Duration kHoldMax = base::Duration::seconds(2);
-// Far more moves than there can be while a command is in flight.
+// Far more migrations than can happen while one command is in flight.
 constexpr std::size_t kNumbersKept = 1024;
 
 model::KeyspaceId place_now(const ServerContext& server, model::KeyspaceId keyspace) {
@@ -23,7 +23,7 @@ model::KeyspaceId place_now(const ServerContext& server, model::KeyspaceId keysp
              : keyspace;
 }
 
-// A script that is a command by itself: it watches nothing.
+// Relocates a script request. Returns false if it is malformed or has watched keys.
 bool add_relocated_script(const ServerContext& server, codec::Operation script,
                           codec::CommandBuilder& command) {
   base::Result<ScriptRequest> request = decode_script_request(script.value);
@@ -109,7 +109,7 @@ std::optional<std::string> relocate(const ServerContext& server, base::ByteView 
       return std::nullopt;
     }
     if (code == OpCode::check_version && has_moved(server, operation.keyspace)) {
-      operation.number = -1;  // no key has it
+      operation.number = -1;  // matches no version, so the check fails
     }
     operation.keyspace = place_now(server, operation.keyspace);
     operation.keyspace2 = place_now(server, operation.keyspace2);
@@ -127,8 +127,7 @@ base::Error explain_by_migration(const ServerContext& server, base::ByteView com
   codec::CommandReader reader(command);
   for (codec::Operation each;
        error.code == base::ErrorCode::not_found && reader.next(each).value_or(false);) {
-    // A backup asks for the keyspace itself, not for a database's number: that one is gone for
-    // good.
+    // A backup addresses the keyspace itself, not a database number, so not_found is final.
     if (each.code == codec::OpCode::choose_snapshot_timestamp ||
         each.code == codec::OpCode::mvcc_rows) {
       break;

@@ -1,5 +1,5 @@
-// Where databases 0 to 15 lie, as this server has seen it last, and what follows for a command that
-// was encoded for another place. docs/design/0020-cutting.md. Threads: the server's reactor.
+// This server's view of which keyspaces hold databases 0 to 15, and the relocation of commands that
+// were encoded for a previous keyspace. See docs/design/0020. Threads: the server's reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -23,34 +23,34 @@ class DatabaseMigrations {
   enum class MigrationEvent : std::uint8_t { none, hold_changed, location_changed };
   [[nodiscard]] MigrationEvent detect_changes(const router::Router& router, base::Instant now);
 
-  // How often one of them has got another place.
+  // The number of location changes seen so far.
   [[nodiscard]] std::uint64_t count() const { return count_; }
   [[nodiscard]] bool is_any_sharded() const;
-  // Whether new commands wait for the switch. Not for long: while the mover is away the old place
-  // may well serve them.
+  // Whether new commands wait for the switchover. The wait is bounded, because the old keyspace may
+  // keep serving while the migration is stalled.
   [[nodiscard]] bool holds(std::uint32_t database, base::Instant now) const;
   [[nodiscard]] bool holds_any(base::Instant now) const;
-  // Which of them the keyspace is, or was lately.
+  // The database that the keyspace holds, or held recently.
   [[nodiscard]] std::optional<std::uint32_t> number_of(model::KeyspaceId keyspace) const;
 
  private:
   struct Location {
-    model::KeyspaceId cut;  // none: it is whole
+    model::KeyspaceId cut;  // the sharded keyspace; none if the database is unsharded
     std::optional<base::Instant> held_until;
   };
   std::array<Location, router::kDefaultDatabases> locations_;
-  std::map<model::KeyspaceId, std::uint32_t> numbers_;  // of the latest keyspaces
+  std::map<model::KeyspaceId, std::uint32_t> numbers_;  // for recent keyspaces
   std::uint64_t count_ = 0;
 };
 
-// It was one of databases 0 to 15, and that lies elsewhere now.
+// Whether the keyspace held one of databases 0 to 15 that has since moved to another keyspace.
 [[nodiscard]] bool has_moved(const ServerContext& server, model::KeyspaceId keyspace);
-// The command for the places of now; what it watches in a former one counts as changed. None: it
-// means something else in another place.
+// Re-encodes the command for the current keyspaces. A watched key in a previous keyspace counts as
+// changed. Returns nullopt if the command would mean something else in another keyspace.
 [[nodiscard]] std::optional<std::string> relocate(const ServerContext& server,
                                                   base::ByteView command);
-// The keyspace of a database that has gone back to the home shard is dropped: to its clients that
-// is database_moves. Other errors stay as they are.
+// When a database returns to the meta shard, its keyspace is dropped. Maps the resulting not_found
+// to database_moves; other errors are unchanged.
 [[nodiscard]] base::Error explain_by_migration(const ServerContext& server, base::ByteView command,
                                                const base::Error& error);
 

@@ -1,4 +1,4 @@
-// What SELECT's numbers stand for.
+// Maps SELECT's database numbers to keyspaces.
 #pragma once
 
 #include "base/bytes.h"
@@ -12,34 +12,33 @@
 
 namespace ostraka::gateway::resp {
 
-// The database that a word names, or the error reply.
+// The database that an argument names, or the error reply.
 using DatabaseChoice = std::expected<SelectedDatabase, std::string_view>;
 [[nodiscard]] DatabaseChoice choose_database(const ServerContext& server, base::ByteView word);
 
-// Databases 0 to 15, and that of an address that speaks Redis Cluster, as they are now; else what
-// was chosen.
+// The current keyspace for databases 0 to 15 and for the database of a Redis Cluster address. Any
+// other selection is returned unchanged.
 [[nodiscard]] SelectedDatabase current_database(const ServerContext& server,
                                                 const SelectedDatabase& chosen);
 
-// For a client that is told of keys which it has not read: those of databases 0 to 15 are among
-// them, wherever they lie.
+// For a client that gets invalidations for keys that it has not read (BCAST). These include the
+// keys of databases 0 to 15, even if they are sharded.
 void listen_to_sharded_databases(ServerContext& server);
 
 // The database may exist although this node cannot select it yet.
 [[nodiscard]] bool is_transient(const DatabaseChoice& choice);
 
-// The error reply when a command of the queued transaction would use another database than the
-// client meant, because a SELECT in or before it fails for a transient reason. Empty: none would.
-// If the transaction would have left another database selected, the present one is suspended.
+// The error reply if a command of the queued transaction would use the wrong database, because a
+// SELECT in or before it fails for a transient reason; otherwise empty. If the transaction would
+// have left another database selected, the current database is suspended.
 [[nodiscard]] std::string_view check_selects_of_transaction(const ServerContext& server,
                                                             ClientState& client);
 
-// SELECT's reply and effect.
+// Applies SELECT and writes its reply.
 void select(const DatabaseChoice& choice, ClientState& client, codec::RespWriter& reply);
 
-// The error reply when the keyspace was dropped after it had been chosen, also when its number
-// stands for another one by now: what was meant for one must not go to the other. Empty: it is
-// there.
+// The error reply if the selected keyspace has been dropped; otherwise empty. This also applies if
+// the number was reused, so that commands for the old keyspace never reach the new keyspace.
 [[nodiscard]] std::string missing_database(const ServerContext& server,
                                            const SelectedDatabase& database);
 

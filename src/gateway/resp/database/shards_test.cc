@@ -1,5 +1,5 @@
-// Databases that are cut into shards: what is refused depends on the keys alone, and walks see
-// every key however the shards lie and whatever becomes of them meanwhile.
+// Sharded databases: a rejection depends only on the keys, and scans see every key regardless of
+// shard boundaries and of concurrent splits and merges.
 #include "base/prng.h"
 #include "codec/cluster/position.h"
 #include "gateway/resp/testing/test_world.h"
@@ -36,7 +36,7 @@ class Shards : public ::testing::Test {
       EXPECT_EQ(client->command(step.command), step.reply) << step.command;
     }
   }
-  // Plays a transaction; the reply of EXEC.
+  // Runs a transaction and returns the reply of EXEC.
   std::string exec(std::initializer_list<const char*> commands) {
     client->command("MULTI");
     for (const char* command : commands) {
@@ -178,7 +178,7 @@ TEST_F(Shards, WholeDatabasesOverAllShards) {
   }
 }
 
-// Splits and merges between the pages of a walk.
+// Splits and merges shards between the pages of a scan.
 void reshard_randomly(World& world, base::Prng& prng, std::uint32_t database) {
   std::set<std::string> ends;
   for (std::uint64_t n = prng.below(8); n > 0; --n) {
@@ -276,7 +276,7 @@ std::string random_command(base::Prng& prng) {
   }
 }
 
-// The router of the tests aborts when a write reaches two shards.
+// The test router aborts if a write spans two shards.
 TEST_F(Shards, AnswersDoNotDependOnWhereShardsEnd) {
   World other_world;
   const auto other = other_world.connect();

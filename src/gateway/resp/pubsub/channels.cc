@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::string_view kKeyEvents = "notify-keyspace-events";
 
-// What follows the '@' of a channel for events of keys; empty of any other channel.
+// The text after the '@' of a keyspace notification channel; empty for any other channel.
 base::ByteView database_part_of(const codec::PublishedMessage& message) {
   for (const std::string_view prefix : {"__keyspace@", "__keyevent@"}) {
     if (message.kind == ChannelKind::channel && message.channel.starts_with(prefix)) {
@@ -104,8 +104,9 @@ std::uint64_t Channels::deliver_to(const codec::PublishedMessage& message, const
   return receivers;
 }
 
-// At a cluster address database 0 is its keyspace, whose events come by deliver_to_cluster(). The
-// events of another database are given there only to whoever names their channel.
+// On a Redis Cluster address, database 0 is the cluster keyspace, whose notifications arrive
+// through deliver_to_cluster(). Notifications of other databases reach clients of that address only
+// by an exact channel subscription.
 std::uint64_t Channels::deliver_locally(const codec::PublishedMessage& message) {
   const base::ByteView database = has_cluster_listeners_ ? database_part_of(message) : "";
   return deliver_to(message, [database](const ChannelListener& listener, bool by_pattern) {

@@ -1,9 +1,9 @@
-// Publish and subscribe: who listens to which channel, here and elsewhere.
+// Pub/sub: the subscriptions of this node, and the subscriber counts of other nodes.
 //
-// A message goes to every node, which gives it to whoever listens there. So nobody has to agree to
-// a subscription: once it is confirmed no message passes it by, on whatever node that is published.
-// Of other nodes only numbers are kept, for PUBLISH's answer and for PUBSUB; they may be some
-// milliseconds old. One object for all Redis addresses of a node. Threads: the node's reactor.
+// A message is broadcast to every node, and each node delivers it to its own subscribers. A
+// subscription therefore needs no coordination: once confirmed, it receives messages published on
+// any node. The remote counts serve only PUBLISH's reply and PUBSUB, and may be a few milliseconds
+// old. One object serves all Redis addresses of a node. Threads: the node's reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -26,10 +26,10 @@ namespace ostraka::gateway::resp {
 
 class ClusterView;
 
-// A message in the forms in which clients get it, each made when the first one needs it.
+// A message with its RESP encodings, each built on first use.
 class ChannelMessage {
  public:
-  // `pattern`: by which it is received; empty unless the kind is `pattern`.
+  // `pattern` is the matching pattern; empty unless the kind is `pattern`.
   ChannelMessage(codec::ChannelKind kind, base::ByteView pattern,
                  const codec::PublishedMessage& message)
       : kind_(kind), pattern_(pattern), message_(message) {}
@@ -51,11 +51,11 @@ class ChannelListener {
   // Must not change subscriptions.
   virtual void on_message(ChannelMessage& message) = 0;
 
-  // Of a client at an address for Redis Cluster; it gets other events of keys than the rest.
+  // Set for a client of a Redis Cluster address, which gets different keyspace notifications.
   const ClusterView* cluster = nullptr;
 };
 
-// The way to the other nodes. Loss is allowed where a connection breaks.
+// The transport to the other nodes. Messages may be lost when a connection breaks.
 class ChannelPeers {
  public:
   ChannelPeers() = default;
@@ -63,57 +63,58 @@ class ChannelPeers {
   ChannelPeers& operator=(const ChannelPeers&) = delete;
   virtual ~ChannelPeers() = default;
   virtual void publish(const codec::PublishedMessage& message) = 0;
-  // So many listen here from now on.
+  // Announces a new local subscriber count.
   virtual void notify(const codec::ListenerCount& count) = 0;
 };
 
 class Channels {
  public:
-  // Names of other nodes that are remembered; what is beyond is missing in numbers, not in
-  // deliveries.
+  // Limit on remembered remote names. Names beyond it are missing from counts; delivery is
+  // unaffected.
   static constexpr std::size_t kRemoteChannelsMax = 1'000'000;
 
-  // Null, as at first: there is nobody else.
+  // Null (the default) means that there are no other nodes.
   void set_peers(ChannelPeers* peers) { peers_ = peers; }
 
-  // The listener does not listen to this name yet; it does.
+  // subscribe() requires that the listener is not subscribed to the name; unsubscribe() that it is.
   void subscribe(codec::ChannelKind kind, base::ByteView name, ChannelListener& listener);
   void unsubscribe(codec::ChannelKind kind, base::ByteView name, ChannelListener& listener);
-  // Returns how many get it, as far as this node knows.
+  // Returns the number of receivers, as far as this node knows.
   std::uint64_t publish(const codec::PublishedMessage& message);
 
-  // An event of a key that this node leads, for the listeners at that keyspace's cluster address.
-  // They subscribe at every master, so each must tell only of its own keys.
+  // Delivers a keyspace notification for a key that this node leads to the subscribers on that
+  // keyspace's Redis Cluster address. They subscribe at every master, so each master must report
+  // only its own keys.
   void deliver_to_cluster(model::KeyspaceId keyspace, const codec::PublishedMessage& message);
   // False while no client of a cluster address has ever subscribed.
   [[nodiscard]] bool has_cluster_listeners() const { return has_cluster_listeners_; }
 
-  // From another node.
+  // Delivers a message from another node.
   void deliver(const codec::PublishedMessage& message);
   void note_remote_subscribers(model::NodeId node, const codec::ListenerCount& count);
-  // Nothing is known of the node's listeners any more.
+  // Drops the subscriber counts of a node.
   void forget(model::NodeId node);
 
-  // Which events of keys are told (EventClasses in key_events.h): a setting of all nodes, of which
-  // the newest counts. Who starts learns it from the others.
+  // The enabled keyspace notifications (EventClasses in keyspace_notifications.h). The setting is
+  // cluster-wide and the last write wins. A starting node learns it from the other nodes.
   [[nodiscard]] std::uint16_t key_events() const {
     return static_cast<std::uint16_t>(key_events_ & kKeyEventsMask);
   }
   void set_key_events(std::uint16_t classes, base::WallTime now);
 
-  // On all nodes. A listener of several names counts with each.
-  // Who would get this message.
+  // Cluster-wide counts; a client with several matching subscriptions counts once for each.
+  // receivers() counts the subscriptions that a message on this channel would reach.
   [[nodiscard]] std::uint64_t receivers(codec::ChannelKind kind, base::ByteView channel) const;
   [[nodiscard]] std::uint64_t listeners(codec::ChannelKind kind, base::ByteView name) const;
-  // Names that anybody listens to.
+  // The number of names with at least one subscriber.
   [[nodiscard]] std::size_t names(codec::ChannelKind kind) const { return of(kind).size(); }
   void visit(codec::ChannelKind kind, const std::function<void(base::ByteView)>& visitor) const;
-  // Of this node alone.
+  // Visits the subscriber counts of this node only.
   void visit_local(const std::function<void(const codec::ListenerCount&)>& visitor) const;
 
  private:
   struct Channel {
-    std::vector<ChannelListener*> here;  // in the order of their subscriptions
+    std::vector<ChannelListener*> here;  // in order of subscription
     std::uint64_t elsewhere = 0;
   };
   struct Hash {
@@ -132,7 +133,7 @@ class Channels {
   [[nodiscard]] Channel& channel(codec::ChannelKind kind, base::ByteView name);
   void drop_if_unused(codec::ChannelKind kind, Names::iterator at);
   void notify(codec::ChannelKind kind, base::ByteView name, const Channel& channel);
-  // `wants(listener, by_pattern)` says who gets it.
+  // `wants(listener, by_pattern)` selects the receivers.
   template <class Wants>
   std::uint64_t deliver_to(const codec::PublishedMessage& message, const Wants& wants);
   [[nodiscard]] std::uint64_t deliver_locally(const codec::PublishedMessage& message);
@@ -141,7 +142,7 @@ class Channels {
   std::map<model::NodeId, RemoteSubscribers> remote_;
   std::size_t remote_channels_ = 0;
   static constexpr std::uint64_t kKeyEventsMask = 0xffff;
-  std::uint64_t key_events_ = 0;  // when it was set, in ms, and behind that the setting
+  std::uint64_t key_events_ = 0;  // the time of the change in ms, above the 16 setting bits
   ChannelPeers* peers_ = nullptr;
   bool has_cluster_listeners_ = false;
 };

@@ -25,7 +25,7 @@ constexpr EventClasses kAll =
     bit(EventKind::hash) | bit(EventKind::sorted_set) | bit(EventKind::expired) |
     bit(EventKind::evicted) | bit(EventKind::stream) | bit(EventKind::module);
 
-// In the order in which Redis writes them; those of A only when some are missing.
+// In the order in which Redis prints them. If all classes of A are set, A replaces them.
 constexpr Letter kOfAll[] = {
     {'g', bit(EventKind::generic)}, {'$', bit(EventKind::string)},
     {'l', bit(EventKind::list)},    {'s', bit(EventKind::set)},
@@ -95,7 +95,7 @@ void publish_event(Channels& channels, Audience audience, std::uint32_t database
       static_cast<void>(channels.publish(message));
     }
   });
-  // Only one node tells everybody of an event, so clients of Redis Cluster get it once as well.
+  // Only one node broadcasts an event, so Redis Cluster clients also get it once.
   if (audience == Audience::everywhere && channels.has_cluster_listeners()) {
     for_each_message(classes, 0, event, [&](const codec::PublishedMessage& message) {
       channels.deliver_to_cluster(event.keyspace, message);

@@ -1,5 +1,4 @@
-// Events of keys as Redis tells them: which ones are wanted (notify-keyspace-events), and the
-// messages that they become.
+// Keyspace notifications: the notify-keyspace-events setting, and the pub/sub messages for events.
 //
 // Threads: values; the channels' reactor.
 #pragma once
@@ -14,25 +13,25 @@
 
 namespace ostraka::gateway::resp {
 
-// Bits of kv::EventKind, and these two: on which channels the events are told.
+// Bits of kv::EventKind, plus these two bits, which select the notification channels.
 using EventClasses = std::uint16_t;
 inline constexpr EventClasses kKeyspaceChannel = 1U << 14U;  // K, __keyspace@N__:key
 inline constexpr EventClasses kKeyeventChannel = 1U << 15U;  // E, __keyevent@N__:event
 
-// Redis' letters; none: one of them has no meaning.
+// Parses Redis' flag letters. Returns nullopt if a letter is unknown.
 [[nodiscard]] std::optional<EventClasses> parse_event_classes(base::ByteView letters);
 [[nodiscard]] std::string format_event_classes(EventClasses classes);
-// Without a channel nothing is told.
+// No event is published unless K or E is set.
 [[nodiscard]] constexpr EventClasses wanted_kinds(EventClasses classes) {
   constexpr EventClasses kChannels = kKeyspaceChannel | kKeyeventChannel;
   return (classes & kChannels) == 0 ? 0 : classes & static_cast<EventClasses>(~kChannels);
 }
 
-// Who is told of an event: whoever listens here, or on every node.
+// Whether an event goes to the subscribers of this node or of every node.
 enum class Audience : std::uint8_t { here, everywhere };
 void publish_event(Channels& channels, Audience audience, std::uint32_t database,
                    const kv::KeyEvent& event);
-// The read command has found nothing: `keymiss`, where it asks for the value of a string.
+// Publishes `keymiss` for a read command that asked for a string value and found no key.
 void publish_missed_events(Channels& channels, std::uint32_t database, base::ByteView command);
 
 }  // namespace ostraka::gateway::resp

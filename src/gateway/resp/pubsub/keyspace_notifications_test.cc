@@ -1,5 +1,5 @@
-// notify-keyspace-events: which events there are, and where they are told. What they are called
-// follows from operations: kv/changes/key_changes_test.cc.
+// notify-keyspace-events: which events are published, and on which channels.
+// kv/changes/key_changes_test.cc tests the event names.
 #include "gateway/resp/pubsub/keyspace_notifications.h"
 
 #include "gateway/resp/testing/test_world.h"
@@ -24,7 +24,7 @@ class KeyEvents : public ::testing::Test {
   std::string set(const std::string& classes) {
     return writer->command("CONFIG SET notify-keyspace-events " + classes);
   }
-  // "channel message" of each that came for the command.
+  // Runs the command and returns "channel message" for each notification.
   std::vector<std::string> events(const std::string& command) {
     writer->command(command);
     const std::vector<std::string> strings = strings_of(listener->take());

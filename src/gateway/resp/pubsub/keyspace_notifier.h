@@ -1,8 +1,8 @@
-// What apply says of keys, on its way to the clients that want to know.
+// Turns the key changes that apply reports into keyspace notifications and cache invalidations.
 //
-// Every node has a copy of the home shard, and tells its own clients what that applies: nothing is
-// sent, and nothing can get lost on the way. Of other shards the leader tells all nodes.
-// docs/design/0015-news-of-keys.md. Threads: the node's reactor.
+// Every node has a replica of the meta shard and notifies its own clients of what that replica
+// applies, so nothing crosses the network and nothing can be lost. For other shards, the leader
+// notifies all nodes. See docs/design/0015. Threads: the node's reactor.
 #pragma once
 
 #include "gateway/resp/pubsub/channels.h"
@@ -21,9 +21,9 @@ class KeyspaceNotifier final : public kv::KeyWatcher {
   struct Parts {
     Channels& channels;
     Tracking& tracking;
-    // Whether this node leads a shard; not asked for the home shard.
+    // Whether this node leads a shard; not called for the meta shard.
     std::function<bool(model::ShardId)> leads;
-    // The number that clients SELECT; none: it is not one of theirs.
+    // The database number of a keyspace; nullopt if clients cannot select it.
     std::function<std::optional<std::uint32_t>(model::KeyspaceId)> database;
   };
   explicit KeyspaceNotifier(Parts parts) : parts_(std::move(parts)) {}

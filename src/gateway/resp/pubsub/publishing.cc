@@ -3,7 +3,7 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// Neither a reply nor a transaction's answer begins with it.
+// Marks attached messages. No reply and no transaction answer begins with this byte.
 constexpr char kAttached = '\xff';
 
 }  // namespace

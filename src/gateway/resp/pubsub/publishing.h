@@ -1,4 +1,4 @@
-// What connections and transactions need to know of publish and subscribe.
+// Pub/sub helpers for connections, transactions and scripts.
 #pragma once
 
 #include "codec/command/result_value.h"
@@ -10,29 +10,29 @@
 
 namespace ostraka::gateway::resp {
 
-// The end of a connection, or RESET.
+// Called when a connection closes, and for RESET.
 void unsubscribe_all(LocalContext& context);
 [[nodiscard]] inline bool publishes(CommandId id) {
   return id == CommandId::publish || id == CommandId::spublish;
 }
-// Whether others could see what the command does, as far as that is known before.
+// Whether the command may have effects that other clients can see.
 [[nodiscard]] inline bool has_effects(CommandId id) {
   return is_write(id) || publishes(id) || (runs_script(id) && !has_flag(spec_of(id), "readonly"));
 }
-// SUBSCRIBE and its kind, whose confirmations are messages.
+// True for SUBSCRIBE and related commands, whose confirmations are messages.
 [[nodiscard]] bool is_subscription(CommandId id);
-// Of PUBLISH or SPUBLISH.
+// The message of a PUBLISH or SPUBLISH command.
 [[nodiscard]] codec::PublishedMessage message_of(Arguments args);
 
-// What a script publishes travels with its answer, and goes out where its client is, once the
-// script has been carried out. `messages`: codec::append() of each; empty: the answer stays as it
-// is.
+// Messages that a script publishes travel with its answer. The client's node publishes them after
+// the script has committed. `messages` is a sequence of codec::append() outputs; if it is empty,
+// the answer is unchanged.
 void attach_messages(base::ByteView messages, std::string& answer);
 [[nodiscard]] base::ByteView attached_messages(base::ByteView answer);
 void publish_messages(base::ByteView messages, Channels& channels);
-// The answer without them; `channels` null: they are not published.
+// Returns the answer without its messages, and publishes them unless `channels` is null.
 [[nodiscard]] base::ByteView detach_messages(base::ByteView answer, Channels* channels);
-// Publishes what is attached to the next result, and leaves that where it is.
+// Publishes the messages attached to the next result, without consuming that result.
 void publish_attached(codec::ResultReader results, Channels& channels);
 
 }  // namespace ostraka::gateway::resp

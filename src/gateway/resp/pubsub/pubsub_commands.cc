@@ -1,4 +1,4 @@
-// SUBSCRIBE and its relatives, PUBLISH, PUBSUB.
+// SUBSCRIBE and related commands, PUBLISH and PUBSUB.
 #include "base/glob.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
@@ -14,7 +14,7 @@ namespace {
 using codec::ChannelKind;
 using codec::RespWriter;
 
-// What a command of this family is about, by its name.
+// The properties of a subscription command that follow from its name.
 struct Family {
   ChannelKind kind;
   std::string_view subscribe;

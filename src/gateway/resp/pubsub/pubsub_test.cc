@@ -1,4 +1,4 @@
-// Publish and subscribe as clients see it, on one node. src/node has the way to the others.
+// Pub/sub on one node. node/tests/redis/pubsub_test.cc tests delivery between nodes.
 #include "gateway/resp/pubsub/channels.h"
 #include "gateway/resp/testing/test_world.h"
 
@@ -77,7 +77,7 @@ TEST_F(PubSub, WithResp3AListenerDoesWhatItLikes) {
             ">3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$3\r\none\r\n:1\r\n");
 }
 
-// Else a listener could look, and find what was there before.
+// Otherwise a subscriber could react to the message and read the old value.
 TEST_F(PubSub, AMessageComesAfterTheWritesBeforeIt) {
   listener->command("SUBSCRIBE news");
   world.router.hold = true;

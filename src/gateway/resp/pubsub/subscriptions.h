@@ -1,4 +1,4 @@
-// What one connection listens to.
+// The pub/sub subscriptions of one connection.
 #pragma once
 
 #include "base/bytes.h"
@@ -24,7 +24,7 @@ struct Subscriptions {
   [[nodiscard]] std::size_t size() const {
     return names[0].size() + names[1].size() + names[2].size();
   }
-  // Memory, here and in Channels.
+  // The memory that a subscription takes here and in Channels.
   [[nodiscard]] static std::size_t cost_of(base::ByteView name) {
     constexpr std::size_t kNodes = 192;
     return kNodes + 2 * name.size();

@@ -1,5 +1,5 @@
-// The payload of FUNCTION DUMP and RESTORE: as Redis 7 writes it, so that libraries can be taken
-// from one to the other.
+// The payload of FUNCTION DUMP and RESTORE. It is compatible with Redis 7, so libraries can be
+// moved in both directions.
 //
 // Source: Redis' RDB format, version 10: for each library 0xf5 and its code as a string, which may
 // be compressed (LZF); then the version and a CRC-64.
@@ -14,7 +14,7 @@
 namespace ostraka::gateway::resp {
 
 [[nodiscard]] std::string dump_functions(const std::vector<base::ByteView>& codes);
-// The code of each library; none: not a payload of a version that is known, or damaged.
+// Returns the code of each library, or nullopt if the payload is damaged or has an unknown version.
 [[nodiscard]] std::optional<std::vector<std::string>> read_function_dump(base::ByteView payload);
 
 }  // namespace ostraka::gateway::resp

@@ -1,5 +1,5 @@
-// FUNCTION LOAD, DELETE, RESTORE, LIST, STATS and DUMP. Each reads all libraries; those that change
-// them write under the guard that nobody else has meanwhile, or begin again.
+// FUNCTION LOAD, DELETE, RESTORE, LIST, STATS and DUMP. Each reads all libraries. Changes are
+// optimistic: the write checks that no other change has happened since, and retries otherwise.
 #include "base/glob.h"
 #include "codec/command/result_value.h"
 #include "gateway/resp/command/errors.h"
@@ -55,9 +55,9 @@ class LibrariesJob : public Job {
   bool needs_latest() const final { return true; }
 
  protected:
-  // The words behind FUNCTION and its subcommand; an error, or nothing.
+  // Parses the arguments after the subcommand. Returns an error reply, or an empty string.
   virtual std::string read_arguments(JobContext& context, Arguments args) = 0;
-  // What shall be stored instead; an error, or nothing. Not asked of those that only read.
+  // Modifies the libraries. Returns an error reply or an empty string. Not called for pure reads.
   virtual std::string change(JobContext& /*context*/, Libraries& /*libraries*/) { return {}; }
   virtual bool only_reads() const { return false; }
   virtual void answer(RespWriter& reply) = 0;
@@ -85,7 +85,7 @@ class LibrariesJob : public Job {
                       .flags = codec::kScanWithValues,
                       .number = kLibrariesPerCall,
                       .key = from_,
-                      .key2 = "m"});  // behind the last library
+                      .key2 = "m"});  // just past the last library row
     return JobNext::call;
   }
 
@@ -297,7 +297,7 @@ class StatsJob final : public LibrariesJob {
     }
     reply.map(2);
     reply.bulk("running_script");
-    reply.null();  // a node answers when its script pauses, and tells nothing of it
+    reply.null();  // a paused script may exist, but is not reported
     reply.bulk("engines");
     reply.map(1);
     reply.bulk("LUA");

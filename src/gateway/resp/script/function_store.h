@@ -1,7 +1,8 @@
-// Libraries of functions as the home shard keeps them, for every node.
+// Storage of function libraries in the meta shard, where every node can read them.
 //
-// Three kinds of rows in one keyspace: `l` + name -> the library, `f` + function -> the name of its
-// library, `v` -> written with every change, so that a change can be made under a guard.
+// One keyspace has three kinds of rows: `l` + name -> the library; `f` + function -> the name of
+// its library; `v` -> written with every change, so that a version check detects concurrent
+// changes.
 #pragma once
 
 #include "base/bytes.h"
@@ -17,7 +18,7 @@
 namespace ostraka::gateway::resp {
 
 inline constexpr model::KeyspaceId kFunctionKeyspace = model::KeyspaceId(0xffff'0004U);
-// Of all libraries together.
+// The total size of all libraries.
 inline constexpr std::size_t kLibraryBytesMax = std::size_t{16} << 20;
 
 struct Library {
@@ -35,19 +36,19 @@ using Libraries = std::map<std::string, Library, std::less<>>;  // by name
 [[nodiscard]] std::string function_key(base::ByteView name);
 inline constexpr base::ByteView kVersionKey = "v";
 
-// What turns the stored libraries into the wanted ones.
+// Adds the operations that turn the stored libraries into the wanted libraries.
 void add_changes(const Libraries& stored, const Libraries& wanted, codec::CommandBuilder& call);
 
-// The library that the code is, with its name; or why it is none. Runs it.
+// The result of running a library's code: the library and its name, or an error.
 struct ReadLibrary {
   std::string name;
   Library library;
-  std::string error;  // empty: it can be used
+  std::string error;  // empty on success
 };
 [[nodiscard]] ReadLibrary read_library(port::Interpreter& interpreter, base::ByteView code);
-// Puts it among the others; the error when one of its functions is in another library.
+// Adds the library. Returns an error if another library already has one of its functions.
 [[nodiscard]] std::string put_library(ReadLibrary read, Libraries& libraries);
-// The code without its first line; lines keep their numbers.
+// The code without its first line; line numbers are preserved.
 [[nodiscard]] base::ByteView body_of(base::ByteView code);
 
 }  // namespace ostraka::gateway::resp

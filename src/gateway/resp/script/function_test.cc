@@ -1,4 +1,4 @@
-// FUNCTION and FCALL: libraries that every node has.
+// FUNCTION and FCALL.
 #include "gateway/resp/script/function_dump.h"
 #include "gateway/resp/testing/test_world.h"
 
@@ -125,7 +125,7 @@ TEST_F(Functions, DumpsAreRestored) {
             "-ERR DUMP payload version or checksum are wrong\r\n");
 }
 
-// What redis-server 7.0.15 gave for one library, compressed.
+// A compressed dump of one library, produced by redis-server 7.0.15.
 TEST(FunctionDump, OfRedisIsRead) {
   static constexpr unsigned char kDump[] = {
       0xf5, 0xc3, 0x40, 0x54, 0x40, 0x7e, 0x1f, 0x23, 0x21, 0x6c, 0x75, 0x61, 0x20, 0x6e, 0x61,

@@ -1,5 +1,5 @@
-// The answer of a transaction that ran on the leader: an outcome, then the reply of each command,
-// so that the connected node can put those between them which it gives itself.
+// The answer of a transaction that ran on the leader: an outcome, then one reply for each command.
+// The replies are separate so that the connected node can interleave its local replies.
 #pragma once
 
 #include "base/bytes.h"
@@ -28,7 +28,7 @@ struct TransactionAnswer {
   TransactionOutcome outcome;
   std::vector<base::ByteView> replies;
 };
-// None: malformed.
+// Returns nullopt if the answer is malformed.
 [[nodiscard]] inline std::optional<TransactionAnswer> read_transaction_answer(
     base::ByteView answer) {
   base::Reader in(answer);

@@ -1,8 +1,8 @@
-// Texts of scripts that clients of this node have sent: EVALSHA names them by their digest.
+// This node's cache of script texts by digest, for EVALSHA.
 //
-// Bounded; the one that was unused for longest goes first, roughly: clients send a text once for a
-// connection, and in MULTI they hear too late that it is forgotten. What SCRIPT LOAD gave is also
-// in the home shard.
+// Bounded, with approximate LRU eviction: clients send a text once per connection, and inside MULTI
+// they learn too late that it was evicted. Scripts from SCRIPT LOAD are also stored in the meta
+// shard.
 #pragma once
 
 #include "base/bytes.h"
@@ -16,9 +16,9 @@
 
 namespace ostraka::gateway::resp {
 
-// Where loaded scripts are stored, beyond every database: digest -> text.
+// The internal keyspace of loaded scripts: digest -> text.
 inline constexpr model::KeyspaceId kScriptKeyspace = model::KeyspaceId(0xffff'0003U);
-// Scripts that SCRIPT LOAD keeps, and the size of each one that a client may send.
+// Limits on the number of scripts that SCRIPT LOAD stores, and on the size of one script.
 inline constexpr std::int64_t kLoadedScriptsMax = 10'000;
 inline constexpr std::size_t kScriptBytesMax = std::size_t{1} << 20;
 
@@ -27,7 +27,7 @@ class ScriptCache {
   ScriptCache() = default;
   explicit ScriptCache(std::size_t bytes_max) : bytes_max_(bytes_max) {}
 
-  // Null: not known. The text lives until the next put() or clear().
+  // Returns null if the script is not cached. The text is valid until the next put() or clear().
   [[nodiscard]] const std::string* find(base::ByteView digest) const;
   void put(base::ByteView digest, base::ByteView text);
   void clear();
@@ -35,7 +35,7 @@ class ScriptCache {
  private:
   struct Text {
     std::string text;
-    mutable bool is_used = false;  // since it was the oldest
+    mutable bool is_used = false;  // since it was last an eviction candidate
   };
 
   std::size_t bytes_max_ = std::size_t{32} << 20;

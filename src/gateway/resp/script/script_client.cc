@@ -85,7 +85,7 @@ void ScriptClient::run(const ScriptStep& command, codec::RespProtocol protocol, 
   codec::RespWriter reply(out, protocol);
   const CommandSpec* const spec = resolve_command(command.args);
   if (spec == nullptr || !arity_matches(*spec, command.args.size())) {
-    reply.error(kUnknown);  // its own node knew it: of another release
+    reply.error(kUnknown);  // the connected node runs another release, which knows the command
     return;
   }
   execute(*spec, command.args, reply);
@@ -106,7 +106,7 @@ std::optional<std::string> ScriptClient::find_row(const std::string& key) {
              : std::nullopt;
 }
 
-// Rows have names as they were registered, so one in other letters has to be looked for.
+// Rows are keyed by the registered spelling, so a name in another letter case needs a search.
 std::optional<std::string> ScriptClient::find_in_any_case(std::string& function) {
   constexpr std::int64_t kRowsPerCall = 1000;
   std::string unused;
@@ -180,7 +180,7 @@ bool ScriptClient::are_unchanged(std::span<const ScriptWatch> watched) {
   });
 }
 
-// As Dispatcher::accepts() does.
+// The same checks as Dispatcher::accepts().
 std::string ScriptClient::refusal(const CommandSpec& spec, Arguments args) const {
   if (requires_collections_version(spec.id) && !has_collections(server_)) {
     return std::string(version_error(server_, text::kNoCollections));
@@ -212,18 +212,18 @@ std::string ScriptClient::key_access_error(const CommandSpec& spec, Arguments ar
   }
   const KeyPositions keys = key_positions(spec, args);
   if (keys.first == 0 && has_keys(spec)) {
-    return {};  // their count is wrong, which the command will tell
+    return {};  // invalid key count, which the command itself reports
   }
   if (spans_shards(server_)) {
-    return {};  // a leader gives a script up that needs another shard
+    return {};  // the leader aborts a script that needs another shard
   }
   if (keys.first == 0) {
     return "ERR '" + std::string(spec.name) + "' works in scripts in databases 0 to 15 only";
   }
   if (!step_->is_script) {
-    return {};  // the connected node has looked at the whole transaction
+    return {};  // the connected node has checked the whole transaction
   }
-  // The leader of one shard has all that it may use.
+  // All keys that the script uses must be in the shard of its first key.
   if (step_->keys == 0) {
     return std::string(kNoKeyNamed);
   }

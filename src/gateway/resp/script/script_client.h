@@ -1,8 +1,8 @@
-// A client inside a script: its commands are those of every client, through the same encoders, jobs
-// and renderers, but each has its results at once, from the state that the script sees.
+// Executes redis.call() for a script. Commands use the same encoders, jobs and renderers as those
+// of ordinary clients, but get their results synchronously from the state that the script sees.
 //
-// Over shards it has not. Then the command is left, and begun again when they have come, with all
-// results that it has had so far: so nothing of it is on the stack of a script that pauses.
+// In a cross-shard script the results arrive later. The command then returns, and is replayed with
+// all its results so far once they arrive. So no command is on the stack of a paused script.
 //
 // Threads: the shard's reactor. Lives as long as the script runs.
 #pragma once
@@ -27,12 +27,12 @@ namespace ostraka::gateway::resp {
 
 class ScriptClient final : public port::ScriptHost {
  public:
-  // `server` stands for this node, as far as commands ask it.
-  // `user`: whose rights its scripts have; null: they may do everything.
+  // `server` is the context that commands see. `user` supplies the script's permissions; null means
+  // all permissions.
   ScriptClient(ServerContext& server, port::ScriptState& state, bool has_one_database,
                std::shared_ptr<const auth::User> user);
 
-  // The next commands are those of this step, which outlives them.
+  // Sets the step that the following commands belong to. The step must outlive them.
   void begin(const ScriptStep& step);
 
   // port::ScriptHost
@@ -42,15 +42,15 @@ class ScriptClient final : public port::ScriptHost {
   bool may_call(std::span<const base::ByteView> args) override;
   bool knows(std::span<const base::ByteView> args) override;
 
-  // A command of a transaction: errors are those that a connection would give.
+  // Runs a command of a transaction, with the same errors as on a connection.
   void run(const ScriptStep& command, codec::RespProtocol protocol, std::string& reply);
-  // The library of a function; an error reply, or nothing. Whether the step must not write follows
-  // from it too.
+  // Finds the library of a function, which also determines whether the step is read-only. Returns
+  // an error reply, or an empty string.
   [[nodiscard]] std::string find_function(const ScriptStep& step, Library& library,
                                           std::string& registered);
-  // False, too, when it waits or has failed.
+  // Also returns false while waiting for results and after a failure.
   [[nodiscard]] bool are_unchanged(std::span<const ScriptWatch> watched);
-  // Why the state can't go on; then nothing that the script did counts.
+  // Set if the state has failed; everything that the script did is then discarded.
   [[nodiscard]] const std::optional<base::Error>& failure() const { return failure_; }
   // For attach_messages().
   [[nodiscard]] const std::string& published() const { return published_; }
@@ -62,13 +62,13 @@ class ScriptClient final : public port::ScriptHost {
   void execute_plan(const CommandSpec& spec, EncodeFunction encode, Arguments args,
                     codec::RespWriter& reply);
   void execute_job(Job& job, Arguments args, codec::RespWriter& reply);
-  // A row of the home shard; none: it is not there, or the state has failed.
+  // Reads a row of the meta shard. Returns nullopt if it is absent or the state has failed.
   [[nodiscard]] std::optional<std::string> find_row(const std::string& key);
-  // The name of its library; `function` becomes what it was registered as.
+  // Returns the name of the function's library, and sets `function` to its registered spelling.
   [[nodiscard]] std::optional<std::string> find_in_any_case(std::string& function);
-  // Before the first ask() of a command, also when it is begun again.
+  // Call before the first ask() of a command, also for a replay.
   void begin_asking();
-  // False: it waits; or failed, answered.
+  // Returns false while waiting for results, or after writing an error reply.
   [[nodiscard]] bool ask(std::string& results, codec::RespWriter& reply);
 
   ServerContext& server_;
@@ -81,8 +81,8 @@ class ScriptClient final : public port::ScriptHost {
   codec::CommandBuilder builder_;
   std::string results_;
   bool is_waiting_ = false;
-  std::vector<std::string> earlier_results_;  // of this command, over shards
-  std::size_t asked_ = 0;                     // since it was last begun
+  std::vector<std::string> earlier_results_;  // of the current command, for a cross-shard replay
+  std::size_t asked_ = 0;                     // calls since the command was last started
   std::string published_;
   std::optional<base::Error> failure_;
 };

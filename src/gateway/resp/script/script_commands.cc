@@ -1,3 +1,4 @@
+// SCRIPT subcommands that the connected node answers locally.
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
 
@@ -11,7 +12,7 @@ void answer_script_debug(LocalContext& context, Arguments args, codec::RespWrite
   }
 }
 
-// Inside MULTI, where no other node can be asked.
+// SCRIPT KILL inside MULTI, where no other node can be contacted.
 void answer_script_kill(LocalContext& context, Arguments /*words*/, codec::RespWriter& reply) {
   if (context.server.info.kill_scripts()) {
     reply.simple("OK");

@@ -7,7 +7,7 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// A word of the client's in an error.
+// How much of a client's text is quoted in an error.
 constexpr std::size_t kQuotedBytesMax = 128;
 
 base::ByteView take_until(base::ByteView& rest, char end) {
@@ -22,8 +22,8 @@ std::string with_word(std::string_view text, base::ByteView word) {
 }
 
 void read_flags(base::ByteView flags, ScriptHeader& header) {
-  // Taken and without effect: memory is never short in this sense, nodes are never stale, and keys
-  // are checked one by one.
+  // Accepted and ignored: Redis' out-of-memory and stale-replica states do not exist here, and keys
+  // are checked individually.
   constexpr std::string_view kWithoutEffect[] = {"allow-oom", "allow-stale",
                                                  "allow-cross-slot-keys"};
   while (!flags.empty()) {
@@ -60,7 +60,7 @@ std::vector<std::string> header_fields(base::ByteView text) {
     }
   }
   if (quote != 0) {
-    args.back().push_back(quote);  // no word with it is taken
+    args.back().push_back(quote);  // keeps the unclosed quote, which makes the field invalid
   }
   return args;
 }

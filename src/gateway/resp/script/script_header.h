@@ -1,4 +1,4 @@
-// The first line of a script that begins with "#!": its language and its flags.
+// Parses the shebang line ("#!") of a script: its language and flags.
 #pragma once
 
 #include "base/bytes.h"
@@ -9,16 +9,16 @@
 namespace ostraka::gateway::resp {
 
 struct ScriptHeader {
-  base::ByteView body;      // what the interpreter gets; lines keep their numbers
+  base::ByteView body;      // the text for the interpreter; line numbers are preserved
   bool no_writes = false;   // flag no-writes
   bool no_cluster = false;  // flag no-cluster
-  std::string error = {};   // empty: it is fine
+  std::string error = {};   // empty on success
 };
 
-// Of the first line, for libraries too: parted by any white space, without quotation marks.
+// Splits the first line of a script or library at white space, and removes quotation marks.
 [[nodiscard]] std::vector<std::string> header_fields(base::ByteView text);
 
-// The view is one into `text`.
+// `body` in the result points into `text`.
 [[nodiscard]] ScriptHeader read_script_header(base::ByteView text);
 
 }  // namespace ostraka::gateway::resp

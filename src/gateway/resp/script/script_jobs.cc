@@ -1,5 +1,5 @@
-// SCRIPT LOAD, EXISTS, KILL and FLUSH, and EVALSHA of a script that this node has not seen: loaded
-// scripts lie in the home shard, so that every node has them, also after a restart.
+// SCRIPT LOAD, EXISTS, KILL and FLUSH, and EVALSHA of a script that is not in this node's cache.
+// Loaded scripts are stored in the meta shard, so every node has them, even after a restart.
 #include "base/digest/sha1.h"
 #include "codec/command/result_value.h"
 #include "codec/command/script_stop.h"
@@ -29,7 +29,7 @@ JobNext answer_error(JobContext& context, std::string_view error) {
   return JobNext::done;
 }
 
-// Why there are no scripts here; empty: there are.
+// The error reply if scripts are unavailable; otherwise empty.
 std::string_view refusal_of_scripts(const ServerContext& server) {
   if (server.options.interpreter == nullptr) {
     return "ERR this node runs no scripts";
@@ -173,7 +173,7 @@ class ScriptExistsJob final : public Job {
   bool needs_latest() const override { return true; }
 
  private:
-  std::vector<bool> is_known_;  // to this node
+  std::vector<bool> is_known_;  // in this node's cache
 };
 
 class ScriptFlushJob final : public Job {
@@ -199,7 +199,7 @@ class ScriptFlushJob final : public Job {
   }
 };
 
-// Also FUNCTION KILL. What the script did is gone with it: nothing of it was in the log.
+// Also FUNCTION KILL. A killed script has no effect, because none of its writes is in the log yet.
 class ScriptKillJob final : public Job {
  public:
   JobNext start(JobContext& context, Arguments /*words*/) override {

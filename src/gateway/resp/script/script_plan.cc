@@ -22,7 +22,7 @@ PlannedScript refuse(std::string_view error) { return {.step = {}, .error = std:
 
 bool calls_function(CommandId id) { return id == CommandId::fcall || id == CommandId::fcall_ro; }
 
-// Why the count of keys is wrong; empty: it is not.
+// The error reply for an invalid `numkeys`; otherwise empty.
 std::string_view refusal_of_count(CommandId id, std::optional<std::int64_t> count,
                                   std::size_t args) {
   if (!count) {
@@ -48,10 +48,10 @@ void append_keys_of(const ScriptStep& step, std::string& names) {
   for (const base::ByteView key : step.key_arguments()) {
     codec::append_qualified_key(names, keyspace, key);
   }
-  if (step.keys == 0) {  // it says at least in which database it is
+  if (step.keys == 0) {  // a placeholder key that identifies the database
     codec::append_qualified_key(names, keyspace, step.digest);
   }
-  if (step.is_function) {  // its library lies in the home shard
+  if (step.is_function) {  // its library is in the meta shard
     codec::append_qualified_key(names, kFunctionKeyspace, kVersionKey);
   }
 }
@@ -82,7 +82,8 @@ std::string script_permissions(const auth::User* user) {
 }
 
 std::string digest_from(base::ByteView word) {
-  std::string digest(word.substr(0, 41));  // one more than there are in any
+  // One more than a digest has, so a longer text never matches.
+  std::string digest(word.substr(0, 41));
   std::ranges::transform(digest, digest.begin(), [](char c) {
     return c >= 'A' && c <= 'F' ? static_cast<char>(c + 32) : c;
   });
@@ -176,7 +177,7 @@ bool encode_script(const EncodeContext& context, Arguments args, Plan& plan) {
   planned.step.database = {.number = context.database_number,
                            .keyspace = context.keyspace,
                            .partition = context.partition};
-  // Without a key any shard will do to begin with.
+  // A script without keys can start on any shard.
   const base::ByteView key = planned.step.keys == 0 ? digest : planned.step.args[0];
   const std::string permissions = script_permissions(context.user);
   ScriptRequest request{.protocol = context.protocol,

@@ -1,4 +1,4 @@
-// EVAL and its kin, from the words of a client to a step of a script request.
+// Translates EVAL and related commands into steps of a script request.
 #pragma once
 
 #include "gateway/resp/command/plan.h"
@@ -10,22 +10,23 @@
 
 namespace ostraka::gateway::resp {
 
-// What the scripts of a user may do, for ScriptRequest::rights.
+// The user's permissions as text, for ScriptRequest::permissions.
 [[nodiscard]] std::string script_permissions(const auth::User* user);
 [[nodiscard]] bool is_evalsha(CommandId id);
 
 // The digest as it is stored: in lower case.
 [[nodiscard]] std::string digest_from(base::ByteView word);
 
-// For the router, as key2 of run_script. Empty where one shard has to have all keys.
+// The declared keys for the router, as key2 of run_script. Empty if no sharded database is involved
+// or cross-shard scripts are unavailable.
 [[nodiscard]] std::string keys_named_in(const ServerContext& server, const ScriptRequest& request);
 
-// A step whose views point into the words, `digest` and the known texts of the server.
+// A step whose views point into the arguments, `digest` and the server's script cache.
 struct PlannedScript {
   ScriptStep step;
-  std::string error;  // empty: the step is whole
+  std::string error;  // empty on success
 };
-// The text of an EVALSHA has to be known. `digest` outlives the step.
+// For EVALSHA the script must be in the cache. `digest` must outlive the step.
 [[nodiscard]] PlannedScript plan_script(const ServerContext& server, CommandId id, Arguments args,
                                         std::string& digest);
 

@@ -18,7 +18,7 @@ constexpr std::uint8_t kFunction = 4;
 constexpr std::uint8_t kTextAsBefore = 8;
 constexpr std::uint8_t kStepFlags = kScript | kReadOnly | kFunction | kTextAsBefore;
 
-// By their digests. A queue adds ten thousand jobs with as many calls of one script of 20 KB.
+// Each text is sent once, by digest. A job queue may call one 20 KB script ten thousand times.
 using Texts = std::map<base::ByteView, base::ByteView>;
 
 void write_step(const ScriptStep& step, Texts& texts, base::Writer& out) {
@@ -41,7 +41,7 @@ void write_step(const ScriptStep& step, Texts& texts, base::Writer& out) {
   }
 }
 
-// A count of things that take a byte each at least.
+// Reads a count of items that take at least one byte each.
 std::size_t read_count(base::Reader& in) {
   const std::uint64_t count = in.varint();
   if (count > in.remaining()) {
@@ -140,7 +140,7 @@ base::Result<ScriptRequest> decode_script_request(base::ByteView encoded) {
   if ((flags & kPermissions) != 0) {
     request.permissions = in.bytes();
     if (request.permissions.empty()) {
-      in.mark_bad();  // that would be all of them
+      in.mark_bad();  // empty would grant all permissions
     }
   }
   request.watched.resize(read_count(in));

@@ -1,7 +1,7 @@
-// What the connected node sends to the leader: a script, or a transaction with scripts among its
-// commands. It is the value of the operation run_script; docs/formats/script.md.
+// The request that the connected node sends to the leader: a script, or a transaction that contains
+// scripts. It is the value of the run_script operation; see docs/formats/script.md.
 //
-// Threads: values. Views point into what was encoded.
+// Threads: values. Views point into the encoded request.
 #pragma once
 
 #include "base/bytes.h"
@@ -20,11 +20,11 @@ struct ScriptStep {
   SelectedDatabase database;
   bool is_script = false;
   bool is_read_only = false;  // a script that must not write
-  bool is_function = false;   // a script that is called by its name, which is the text
-  base::ByteView text = {};   // of a script, as the interpreter gets it
+  bool is_function = false;   // FCALL: `text` is the name of the function
+  base::ByteView text = {};   // the script, as passed to the interpreter
   base::ByteView digest = {};
-  std::size_t keys = 0;                   // of a script: how many of the words are keys
-  std::vector<base::ByteView> args = {};  // of a command, or keys and arguments
+  std::size_t keys = 0;                   // for a script: how many of `args` are keys
+  std::vector<base::ByteView> args = {};  // a command, or a script's keys and arguments
 
   [[nodiscard]] std::span<const base::ByteView> key_arguments() const {
     return std::span(args).first(keys);
@@ -42,10 +42,11 @@ struct ScriptWatch {
 
 struct ScriptRequest {
   codec::RespProtocol protocol = codec::RespProtocol::resp2;
-  bool has_one_database = false;  // the address speaks Redis Cluster: no SELECT
-  // The answer of a transaction is that of write_transaction_answer(), else the reply itself.
+  bool has_one_database = false;  // a Redis Cluster address: SELECT is not allowed
+  // If true, the answer has the format of script_answer.h; otherwise it is the reply itself.
   bool is_transaction = false;
-  // Of the client's user, for what scripts call: permissions_of(). Empty: they may call everything.
+  // The permissions of the client's user (permissions_of()), which apply to the commands that
+  // scripts call. Empty means all permissions.
   base::ByteView permissions = {};
   std::vector<ScriptWatch> watched = {};
   std::vector<ScriptStep> steps = {};

@@ -19,9 +19,9 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// Commands of a transaction between two pauses.
+// Commands of a transaction that run before it yields.
 constexpr std::size_t kCommandsPerTurn = 256;
-// Users whose rights are kept as they were read last.
+// Size of the cache of parsed permissions.
 constexpr std::size_t kKnownPermissionsMax = 64;
 
 bool leads_elsewhere(base::ByteView word) {
@@ -30,7 +30,7 @@ bool leads_elsewhere(base::ByteView word) {
                              [word](auto name) { return equals_ignoring_case(word, name); });
 }
 
-// Between any two quotes: to tell strings from what is between them would take a parser.
+// Checks the text between any two quotes; finding the actual string literals would need a parser.
 bool quotes_way_elsewhere(base::ByteView text) {
   for (const char quote : {'\'', '"'}) {
     for (std::size_t from = text.find(quote); from != base::ByteView::npos;) {
@@ -44,7 +44,7 @@ bool quotes_way_elsewhere(base::ByteView text) {
   return false;
 }
 
-// What commands ask a router for, beside their results.
+// The router that a script's commands see. It supplies the time and metadata, but runs no calls.
 class TimeOfState final : public router::Router {
  public:
   explicit TimeOfState(std::function<router::Router&()> node) : node_(std::move(node)) {}
@@ -63,8 +63,8 @@ class TimeOfState final : public router::Router {
   }
   bool knows_databases() const override { return node_().knows_databases(); }
 
-  base::WallTime now;             // of the entry that the script becomes
-  bool has_one_database = false;  // its client has come to an address for Redis Cluster
+  base::WallTime now;             // the log time of the script's entry
+  bool has_one_database = false;  // the client uses a Redis Cluster address
 
  private:
   std::function<router::Router&()> node_;
@@ -72,7 +72,7 @@ class TimeOfState final : public router::Router {
 
 }  // namespace
 
-// A server without connections, which is what commands see of this node.
+// A server context without connections, for the commands that scripts call.
 class ScriptRunner::Shared {
  public:
   Shared(const Parts& parts, Options options)
@@ -92,14 +92,14 @@ class ScriptRunner::Shared {
                .address = {},
                .draining = false,
                .visit_clients = [](const auto& /*visit*/) {}} {
-    server.options.cluster = nullptr;  // each script says which database it has
+    server.options.cluster = nullptr;  // each script request names its own database
     server.prng = base::Prng(server.options.seed);
   }
 
   port::Interpreter& interpreter;
   TimeOfState time;
 
-  // Null: it may do everything.
+  // Returns null for unrestricted permissions.
   std::shared_ptr<const auth::User> user_with(base::ByteView permissions) {
     if (permissions.empty()) {
       return nullptr;
@@ -110,7 +110,7 @@ class ScriptRunner::Shared {
         known_permissions_.clear();
       }
       auto user = std::make_shared<auth::User>();
-      // A right that this release does not know is none.
+      // A rule that this release does not know grants nothing.
       for (const base::ByteView rule : auth::permission_rules(permissions)) {
         static_cast<void>(auth::apply_rule(command_catalog(), *user, rule));
       }
@@ -181,7 +181,7 @@ class ScriptRunner::Run final : public port::ScriptRun {
     }
   }
 
-  // False: the transaction is over, or pauses.
+  // Checks the watched keys. Returns false if the transaction has ended or must wait.
   bool has_watched_keys() {
     if (!request_->is_transaction) {
       return true;
@@ -196,7 +196,7 @@ class ScriptRunner::Run final : public port::ScriptRun {
     return are_unchanged;
   }
 
-  // False: it pauses.
+  // Returns false if the step has paused.
   bool finish_step(const ScriptStep& step) {
     std::string reply;
     if (!step.is_script) {
@@ -214,7 +214,7 @@ class ScriptRunner::Run final : public port::ScriptRun {
     return take_reply(std::move(reply));
   }
 
-  // False: there is none yet, and the step will be begun again.
+  // Returns false if the reply is not ready; the step is then replayed later.
   bool take_reply(std::string reply) {
     if (client_.is_waiting()) {
       return false;
@@ -227,7 +227,7 @@ class ScriptRunner::Run final : public port::ScriptRun {
     return true;
   }
 
-  // False: answered, unless its library has yet to come.
+  // Returns false if `reply` has an error, or if the function's library has not arrived yet.
   bool begin_script(const ScriptStep& step, std::string& reply) {
     client_.begin(step);
     program_ = {.text = step.text,
@@ -257,11 +257,11 @@ class ScriptRunner::Run final : public port::ScriptRun {
   ScriptClient client_;
   port::ScriptProgram program_;
   Library library_;       // of the function that runs
-  std::string function_;  // its name there
+  std::string function_;  // its registered name
   std::size_t at_ = 0;    // the step that runs
   bool has_begun_ = false;
   std::string answer_;
-  std::unique_ptr<port::ScriptRun> running_;  // last: it uses the others
+  std::unique_ptr<port::ScriptRun> running_;  // declared last: it uses the other members
 };
 
 ScriptRunner::ScriptRunner(const Parts& parts, Options options)

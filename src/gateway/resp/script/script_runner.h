@@ -1,5 +1,5 @@
-// Runs scripts of clients: where their shard is led, or where the client is when their keys lie in
-// several shards. One for each node; what it is given outlives it.
+// Runs client scripts: on the shard's leader, or on the client's node if their keys span shards
+// (docs/design/0013). One instance for each node; its dependencies must outlive it.
 //
 // Threads: the reactor of the shards.
 #pragma once
@@ -20,7 +20,8 @@ class ScriptRunner final : public port::ScriptRunner {
  public:
   struct Parts {
     port::Executor& executor;
-    // For what SELECT's numbers stand for. Asked when a script runs: shards are there earlier.
+    // Resolves SELECT's database numbers. A function, because the router is created after the
+    // shards.
     std::function<router::Router&()> router;
     ServerInfo& info;
     port::Interpreter& interpreter;

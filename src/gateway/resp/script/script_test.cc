@@ -1,4 +1,4 @@
-// EVAL and what belongs to it: scripts call the commands of every client.
+// EVAL and related commands, and the commands that scripts call.
 #include "base/digest/sha1.h"
 #include "gateway/resp/script/script_cache.h"
 #include "gateway/resp/script/script_request.h"
@@ -44,7 +44,7 @@ TEST_F(Scripting, CallsCommandsWithKeysAndArguments) {
 }
 
 TEST_F(Scripting, CommandsOfEveryKindWork) {
-  // One call after the other: jobs, encoders, local commands.
+  // Covers each kind of handler: jobs, encoders and local commands.
   EXPECT_EQ(eval("return redis.call('INCRBYFLOAT', 'f', '1.5')"), "$3\r\n1.5\r\n");
   EXPECT_EQ(eval("return redis.call('HINCRBYFLOAT', 'h', 'f', '2.5')"), "$3\r\n2.5\r\n");
   EXPECT_EQ(eval("return redis.call('MSETNX', 'a', '1', 'b', '2')"), ":1\r\n");
@@ -68,7 +68,7 @@ TEST_F(Scripting, AnEntryOfAStreamHasTheIdThatTheScriptSaw) {
             "-ERR xread command is not allowed with BLOCK option from scripts script: ");
 }
 
-// ioredis sends the text once for each connection, and nobody can send it again within EXEC.
+// ioredis sends the text once per connection, and no client can resend it within EXEC.
 TEST_F(Scripting, EvalInATransactionMakesItsScriptKnown) {
   const std::string text = "return redis.call('INCR', 'n')";
   const Words again = {"EVALSHA", base::sha1_hex(text), "0"};

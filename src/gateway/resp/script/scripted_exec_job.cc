@@ -1,5 +1,5 @@
-// EXEC of a transaction with scripts: all of it goes to the leader as one script, except for what
-// this node answers by itself. Scripts that this node has not seen are looked up first.
+// EXEC of a transaction with scripts. All commands except local commands go to the leader as one
+// script request. Scripts that are not in this node's cache are looked up first.
 #include "codec/command/result_value.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/handlers.h"
@@ -63,10 +63,10 @@ class ScriptedExecJob final : public Job {
   bool needs_latest() const override { return true; }
 
  private:
-  // A command whose reply is known before the leader has answered; empty: it comes from there.
+  // A reply that is known before the leader answers; empty if the leader supplies it.
   using KnownReply = std::string;
 
-  // Scripts are loaded in front of the transaction: whether it runs or not, they change no key.
+  // SCRIPT LOAD runs before the transaction. It changes no key, so an abort does not matter.
   JobNext prepare(JobContext& context) {
     while (prepared_ < queue_.size()) {
       if (queue_[prepared_].id != CommandId::script_load) {
@@ -90,7 +90,7 @@ class ScriptedExecJob final : public Job {
     return unseen_.empty() ? run(context) : JobNext::call;
   }
 
-  // A step of the SCRIPT LOAD whose turn it is.
+  // Advances the current SCRIPT LOAD.
   JobNext load(JobContext& context, base::ByteView results) {
     codec::RespWriter reply(known_[prepared_], context.client.protocol);
     JobContext own{
@@ -108,8 +108,8 @@ class ScriptedExecJob final : public Job {
     return next;
   }
 
-  // What changes the connection or the node waits until it is known that the transaction has run.
-  // SELECT is needed for the commands behind it, and is taken back.
+  // Commands that change the connection or the node wait until the transaction has committed.
+  // SELECT runs at once, because later commands need it, and is undone on an abort.
   static bool is_answered_last(const QueuedCommand& queued) {
     return handler_of(queued.id).local != nullptr && !publishes(queued.id) &&
            queued.id != CommandId::select;
@@ -164,7 +164,7 @@ class ScriptedExecJob final : public Job {
       }
       step = std::move(planned.step);
       if (is_evalsha(queued.id)) {
-        // A later EVAL may push it out of what the node knows.
+        // Copied, because a later EVAL may evict the text from the cache.
         step.text = texts_.try_emplace(digests_.back(), step.text).first->second;
       } else if (!step.is_function) {
         context.server.scripts.put(digests_.back(), args[1]);
@@ -179,7 +179,7 @@ class ScriptedExecJob final : public Job {
     return known;
   }
 
-  // Where all of it runs, if its keys lie together.
+  // The first key selects the shard that runs the transaction if all keys are colocated.
   void note_place(model::KeyspaceId keyspace, base::ByteView key) {
     if (!place_) {
       place_ = {keyspace, key};
@@ -230,7 +230,7 @@ class ScriptedExecJob final : public Job {
     return JobNext::done;
   }
 
-  // When the transaction does not run, the chosen database stays as it was.
+  // Restores the selected database if the transaction does not run.
   JobNext undo(JobContext& context, std::string_view error) const {
     context.client.database = database_;
     context.reply.error(error);
@@ -240,10 +240,10 @@ class ScriptedExecJob final : public Job {
   std::vector<QueuedCommand> queue_;
   std::vector<WatchedKey> watched_;
   SelectedDatabase database_;
-  std::size_t prepared_ = 0;                  // of the queue
-  std::unique_ptr<Job> loading_;              // the SCRIPT LOAD there
-  std::set<std::string> unseen_;              // digests that are looked up
-  std::map<std::string, std::string> texts_;  // of EVALSHA, by their digests
+  std::size_t prepared_ = 0;                  // index into the queue
+  std::unique_ptr<Job> loading_;              // the SCRIPT LOAD at that index
+  std::set<std::string> unseen_;              // uncached digests to look up
+  std::map<std::string, std::string> texts_;  // for EVALSHA, by digest
   std::deque<std::vector<base::ByteView>> args_;
   std::deque<std::string> digests_;
   std::vector<KnownReply> known_;

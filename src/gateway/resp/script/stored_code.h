@@ -1,7 +1,6 @@
-// The libraries of functions and the loaded scripts in a dump of the home shard, as clients sent
-// them.
+// Extracts the source of function libraries and loaded scripts from a dump of the meta shard.
 //
-// Threads: that of the dump.
+// Threads: the thread of the dump.
 #pragma once
 
 #include "base/result.h"

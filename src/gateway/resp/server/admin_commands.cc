@@ -1,4 +1,4 @@
-// What operators of Redis ask about its files, replicas and modules. Most of it is refused.
+// Redis administration commands for persistence, replication and modules. Most are rejected.
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
 
@@ -8,7 +8,7 @@ namespace ostraka::gateway::resp {
 
 using codec::RespWriter;
 
-// The reason is the summary in the table, so clients, HELP and the manual are told the same.
+// The reason is the summary in commands.def, so the error, HELP and the manual agree.
 void refuse_by_summary(LocalContext& context, Arguments args, RespWriter& reply) {
   const CommandSpec& spec = *resolve_command(args);
   if (spec.group == "cluster" && context.server.options.cluster == nullptr) {
@@ -27,7 +27,7 @@ void answer_replicaof(LocalContext& context, Arguments args, RespWriter& reply) 
   }
 }
 
-// Whatever was acknowledged is on disk.
+// Reports the current time, because there is no separate save step.
 void answer_lastsave(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
   reply.integer(context.server.router.log_time_now().as_milliseconds() / 1000);
 }

@@ -1,3 +1,4 @@
+// The CONFIG command and the table of its settings.
 #include "base/glob.h"
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/command/errors.h"
@@ -17,15 +18,15 @@ namespace {
 using codec::RespWriter;
 
 using ReadSetting = std::string (*)(const ServerContext&);
-// False: the text is not a value of the setting.
+// Returns false if the value is invalid for the setting.
 using WriteSetting = bool (*)(Options&, std::int64_t);
 
 struct Setting {
   std::string_view name;
   ReadSetting read;
-  WriteSetting write;  // null: fixed
-  // Of one that is text, and the same on all nodes.
-  std::string_view (*error_of)(base::ByteView value) = nullptr;  // empty: it may have this value
+  WriteSetting write;  // null: immutable
+  // For a text setting that is the same on all nodes.
+  std::string_view (*error_of)(base::ByteView value) = nullptr;  // empty: the value is valid
   void (*give)(ServerContext&, base::ByteView value) = nullptr;
 };
 
@@ -55,7 +56,7 @@ bool write_staleness_max(Options& options, std::int64_t value) {
   return true;
 }
 
-// Redis' way to say that nothing is slow.
+// Redis' value for a disabled slow log.
 constexpr std::int64_t kNoSlowLog = -1;
 constexpr std::int64_t kNoLatencyEvents = 0;
 
@@ -102,8 +103,8 @@ void give_key_events(ServerContext& server, base::ByteView value) {
                                  server.router.log_time_now());
 }
 
-// How Redis packs collections in its memory. Programs that tune it at their start would stop at a
-// refusal, so the numbers are kept and told again; nothing depends on them.
+// Redis' in-memory encoding thresholds. Programs that tune them at startup would fail on an error,
+// so the values are stored and reported, but have no effect.
 template <std::int64_t EncodingLimits::* field>
 constexpr Setting encoding_limits(std::string_view name) {
   return {
@@ -115,7 +116,7 @@ constexpr Setting encoding_limits(std::string_view name) {
       }};
 }
 
-// Names that clients read, with the value that says how this server behaves. Sorted.
+// The settings that clients read, with values that describe this server's behaviour. Sorted.
 constexpr Setting kSettings[] = {
     {"appendfsync", [](const ServerContext&) { return std::string("always"); }, nullptr},
     {"appendonly", [](const ServerContext&) { return std::string("yes"); }, nullptr},
@@ -124,7 +125,7 @@ constexpr Setting kSettings[] = {
        return std::string(s.options.cluster == nullptr ? "no" : "yes");
      },
      nullptr},
-    // Each shard answers as long as it can.
+    // Each shard serves requests regardless of the others.
     {"cluster-require-full-coverage", [](const ServerContext&) { return std::string("no"); },
      nullptr},
     {"databases", [](const ServerContext&) { return number(kDatabases); }, nullptr},
@@ -196,14 +197,14 @@ const Setting* find_setting(base::ByteView name) {
   return nullptr;
 }
 
-// Empty when the value was taken, else the reason.
+// Returns an empty string if the value is accepted, otherwise the reason.
 std::string apply_setting(ServerContext& server, const Setting& setting, base::ByteView value) {
-  // Writing what is there already is harmless, and clients do it.
+  // Setting the current value again is harmless, and clients do it.
   if (setting.read(server) == value) {
     return {};
   }
   if (setting.error_of != nullptr) {
-    return std::string(setting.error_of(value));  // given when all others have been taken
+    return std::string(setting.error_of(value));  // applied after all other settings are accepted
   }
   if (setting.write == nullptr) {
     return "can't set immutable config";
@@ -223,7 +224,7 @@ std::string refusal_of_setting(base::ByteView name, std::string_view why) {
 
 void answer_config_get(LocalContext& context, Arguments args, RespWriter& reply) {
   struct Found {
-    std::string_view name;  // without a pattern: as it was asked for
+    std::string_view name;  // spelled as requested, unless matched by a pattern
     const Setting* setting;
   };
   std::vector<Found> found;

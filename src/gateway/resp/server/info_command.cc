@@ -1,3 +1,4 @@
+// The INFO command and its sections.
 #include "gateway/resp/command/local.h"
 #include "gateway/resp/server/info_constants.h"
 
@@ -54,7 +55,7 @@ void write_clients(const InfoInput& in, Out out) {
                  listeners, watchers, watched, in.server.tracking.clients(), at_rest::kClients);
 }
 
-// In bytes, and as dashboards show it.
+// Writes the size in bytes and in human-readable form.
 void write_size(Out out, std::string_view name, std::uint64_t bytes) {
   fmt::format_to(out, "{0}:{1}\r\n{0}_human:{2:.2f}M\r\n", name, bytes,
                  static_cast<double>(bytes) / 1'048'576.0);
@@ -77,7 +78,7 @@ void write_memory(const InfoInput& in, Out out) {
 }
 
 void write_persistence(const InfoInput& in, Out out) {
-  // As LASTSAVE: what was acknowledged is on disk.
+  // The current time, as for LASTSAVE.
   fmt::format_to(out, "rdb_last_save_time:{}\r\n",
                  in.server.router.log_time_now().as_milliseconds() / 1000);
   fmt::format_to(out,
@@ -171,7 +172,7 @@ void write_cluster(const InfoInput& in, Out out) {
 
 void write_keyspace(const InfoInput& in, Out out) {
   if (in.server.options.cluster != nullptr) {
-    return;  // the numbers are those of databases, which this address does not have
+    return;  // a cluster address has no numbered databases
   }
   const std::vector<DatabaseFacts> databases = in.server.info.databases();
   for (std::size_t i = 0; i < databases.size(); ++i) {
@@ -184,8 +185,8 @@ void write_keyspace(const InfoInput& in, Out out) {
 }
 
 struct Section {
-  std::string_view name;   // as it is asked for
-  std::string_view title;  // as it is shown
+  std::string_view name;   // in the request
+  std::string_view title;  // in the reply
   void (*write)(const InfoInput&, Out);
   bool by_default;
 };

@@ -1,5 +1,5 @@
-// Fields of INFO about what Redis has and Ostraka does not: forks, an append-only file, eviction,
-// defragmentation. Exporters and dashboards ask for them; they say that nothing of it happens.
+// Constant INFO fields for Redis features that Ostraka lacks: forks, the append-only file, eviction
+// and defragmentation. Exporters and dashboards expect them; they report no activity.
 #pragma once
 
 #include <string_view>

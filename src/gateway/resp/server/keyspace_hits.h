@@ -1,6 +1,7 @@
-// keyspace_hits and keyspace_misses: of each key that a read asks for, whether it gave anything.
+// Counts keyspace_hits and keyspace_misses for each key that a read accesses.
 //
-// Judged by the answer, so a field that is missing counts as a key that is. Threads: none.
+// The counts are derived from the results, so a missing field counts as a missing key. Threads:
+// none.
 #pragma once
 
 #include "base/bytes.h"

@@ -1,4 +1,4 @@
-// The moments at which commands took longer than `latency-monitor-threshold`, for LATENCY.
+// Samples of commands that took longer than `latency-monitor-threshold`, for LATENCY.
 //
 // Threads: the server's reactor.
 #pragma once
@@ -20,16 +20,16 @@ class LatencyEvents {
     std::int64_t milliseconds = 0;
   };
   struct Event {
-    std::deque<Sample> samples;  // the newest last; one for a second, its worst
+    std::deque<Sample> samples;  // newest last; the worst sample of each second
     std::int64_t milliseconds_max = 0;
   };
-  static constexpr std::size_t kSamplesMax = 160;  // of an event
+  static constexpr std::size_t kSamplesMax = 160;  // for each event
 
-  // Names are this program's own, so there are few.
+  // Event names are compiled in, so their number is small.
   void add(std::string_view event, Sample sample);
-  // Null: there was none.
+  // Returns null if the event has no samples.
   [[nodiscard]] const Event* find(std::string_view event) const;
-  // Whether there was one.
+  // Returns whether the event had samples.
   bool forget(std::string_view event);
   [[nodiscard]] std::size_t forget_all();
   [[nodiscard]] const std::map<std::string, Event, std::less<>>& events() const { return events_; }

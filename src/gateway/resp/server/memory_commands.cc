@@ -10,7 +10,7 @@ namespace ostraka::gateway::resp {
 
 using codec::RespWriter;
 
-// Names and kinds of values are those of Redis, as far as there is such a thing here.
+// Uses Redis' field names and types wherever an equivalent exists.
 void answer_memory_stats(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
   const ServerFacts facts = context.server.info.facts();
   const std::uint64_t peak = std::max(facts.memory_peak_bytes, facts.memory_bytes);
@@ -41,7 +41,7 @@ void answer_memory_stats(LocalContext& context, Arguments /*words*/, RespWriter&
   count("dataset.bytes", rest);
   percentage("dataset.percentage", rest, facts.memory_bytes);
   percentage("peak.percentage", facts.memory_bytes, peak);
-  reply.bulk("fragmentation");  // all that is resident counts as used, as in INFO
+  reply.bulk("fragmentation");  // all resident memory counts as used, as in INFO
   reply.number("1");
 }
 

@@ -4,7 +4,7 @@
 namespace ostraka::gateway::resp {
 
 void answer_monitor(LocalContext& context, Arguments /*words*/, codec::RespWriter& reply) {
-  if (!context.client.is_monitor) {  // the second one has no answer, as with Redis
+  if (!context.client.is_monitor) {  // a repeated MONITOR gets no reply, as in Redis
     context.server.monitors.add(context.client);
     reply.simple("OK");
   }

@@ -1,4 +1,4 @@
-// MONITOR: what is shown, what never is, and who is cut.
+// MONITOR: what is shown, what is hidden, and which monitors are disconnected.
 #include "gateway/resp/server/monitors.h"
 #include "gateway/resp/testing/test_world.h"
 
@@ -45,7 +45,7 @@ TEST_F(Monitor, ShowsWhatIsCarriedOut) {
   EXPECT_NE(client->command("CLIENT LIST ID 1")
                 .find(" addr=" + line.substr(address, line.find(']') - address) + " "),
             std::string::npos);
-  EXPECT_EQ(seen(), "");  // a command of administrators
+  EXPECT_EQ(seen(), "");  // an admin command
   client->command("SELECT 3");
   client->command("GET k");
   client->command("GET");

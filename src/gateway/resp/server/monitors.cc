@@ -11,9 +11,9 @@ namespace ostraka::gateway::resp {
 namespace {
 
 constexpr std::size_t kArgumentBytesMax = 4096;
-constexpr std::size_t kLineBytesMax = 64U << 10;  // and one word more
+constexpr std::size_t kLineBytesMax = 64U << 10;  // may be exceeded by one argument
 
-// Quoted as Redis' clients read it.
+// Quotes an argument in the form that Redis clients parse.
 void append_quoted(base::ByteView word, std::string& line) {
   constexpr base::ByteView kEscaped = "\\\"\n\r\t\a\b";
   constexpr base::ByteView kNames = "\\\"nrtab";

@@ -1,7 +1,7 @@
-// MONITOR: connections that are told of every command which is carried out at this node.
+// MONITOR: streams every command that this node executes to the monitoring connections.
 //
-// A line is bounded whatever the command is, and so is what waits for a connection that does not
-// read: it is cut. Threads: the server's reactor.
+// The length of a line is bounded, and a monitor with too much unread output is disconnected.
+// Threads: the server's reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -21,20 +21,20 @@ class MonitorClient {
   MonitorClient(const MonitorClient&) = delete;
   MonitorClient& operator=(const MonitorClient&) = delete;
   virtual ~MonitorClient() = default;
-  // False: too much waits already. It must not change who watches.
+  // Returns false if too much output is pending. Must not add or remove monitors.
   [[nodiscard]] virtual bool on_monitor_line(base::ByteView line) = 0;
-  // After that; it may end.
+  // Called after on_monitor_line() returned false. May close the connection.
   virtual void on_monitor_overflow() = 0;
 };
 
 class Monitors {
  public:
   [[nodiscard]] bool any() const { return !watchers_.empty(); }
-  // The client does not watch yet.
+  // Requires that the client is not a monitor yet.
   void add(ClientState& client);
-  // Nothing happens when it does not watch.
+  // Does nothing if the client is not a monitor.
   void remove(ClientState& client);
-  // A command of `client` in this database.
+  // Sends a command that `client` ran in this database to all monitors.
   void show(base::WallTime now, const ClientState& client, std::uint32_t database, Arguments args);
 
  private:

@@ -8,7 +8,7 @@ namespace {
 
 constexpr base::ByteView kHidden = "(redacted)";
 
-// A setting that Redis has, and that somebody may try here.
+// Redis settings that hold secrets, which a client may also try to set here.
 bool names_secret(base::ByteView setting) {
   constexpr std::array<base::ByteView, 2> kParts = {"pass", "auth"};
   return std::ranges::any_of(kParts, [setting](base::ByteView part) {
@@ -37,9 +37,9 @@ std::vector<base::ByteView> redact_passwords(Arguments args) {
   if (spec->id == CommandId::auth) {
     hide(1, args.size());
   } else if (spec->id == CommandId::acl_setuser) {
-    hide(2, args.size());  // refused, but people try it with passwords
+    hide(2, args.size());  // the command is rejected, but may still contain passwords
   } else if (spec->id == CommandId::hello) {
-    // A name may be "auth", too: rather too much than too little.
+    // A client name may also be "auth"; hiding too much is safer than hiding too little.
     for (std::size_t i = 1; i < args.size(); ++i) {
       if (equals_ignoring_case(args[i], "auth")) {
         hide(i + 1, 2);

@@ -1,4 +1,4 @@
-// The words of requests as operators see them, in the slow log and with MONITOR: never a password.
+// Removes passwords from the arguments that SLOWLOG and MONITOR show.
 #pragma once
 
 #include "gateway/resp/command_table.h"
@@ -7,7 +7,7 @@
 
 namespace ostraka::gateway::resp {
 
-// Views into `words`, and constants.
+// The results point into `args` or to constants.
 [[nodiscard]] std::vector<base::ByteView> redact_passwords(Arguments args);
 
 }  // namespace ostraka::gateway::resp

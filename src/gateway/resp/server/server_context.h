@@ -1,4 +1,4 @@
-// What all connections of a server share.
+// The state that all connections of a server share.
 //
 // Threads: the server's reactor.
 #pragma once
@@ -29,7 +29,7 @@
 
 namespace ostraka::gateway::resp {
 
-class BlockedCommands;  // blocked.h
+class BlockedCommands;  // blocked_command.h
 
 struct ServerContext {
   port::Executor& executor;
@@ -42,15 +42,16 @@ struct ServerContext {
   Statistics statistics;
   base::Prng prng;
   CursorCache cursors;
-  ScriptCache scripts = {};            // that clients of this node have sent
+  ScriptCache scripts = {};            // scripts that this node's clients have sent
   std::string address;                 // where the server listens
-  bool draining = false;               // no command is begun any more
-  BlockedCommands* blocked = nullptr;  // none where there are no connections
+  bool draining = false;               // no new command is started
+  BlockedCommands* blocked = nullptr;  // null in a context without connections
   // Visits every open connection in the order of their identifiers.
   std::function<void(const std::function<void(const ClientState&)>&)> visit_clients;
-  // Ends another connection than the one whose command this is.
+  // Closes a connection other than that of the current command.
   std::function<void(std::uint64_t)> end_client = {};
-  // Tells another connection that a copy is stale, or all of them; false: it has gone.
+  // Sends another connection an invalidation for a key, or for all keys. Returns false if that
+  // connection has closed.
   std::function<bool(std::uint64_t, std::optional<base::ByteView>)> send_invalidation = {};
   Pause pause{executor};
   DatabaseMigrations moves = {};
@@ -58,18 +59,19 @@ struct ServerContext {
   SlowLog slow_log = {};
   LatencyEvents latency_events = {};
   auth::AclLog acl_log = {};
-  bool has_new_settings = false;  // by CONFIG SET, since the last look at time-outs
+  bool has_new_settings = false;  // CONFIG SET ran since the last timeout check
   bool is_retired = false;        // the node was removed: every command is refused
-  std::uint32_t dumps = 0;        // that are being sent (SYNC)
+  std::uint32_t dumps = 0;        // SYNC dumps in progress
 
   [[nodiscard]] const auth::Users& users() const { return *options.users; }
 };
 
-// Whether every node knows hashes, sets and what else has elements.
+// Whether every node supports hashes, sets and the other collections.
 [[nodiscard]] inline bool has_collections(const ServerContext& server) {
   return server.info.cluster_version() >= model::kClusterVersionCollections;
 }
-// Why not: `refusal`, unless that is not known yet.
+// The error for a feature above the cluster version: `refusal`, unless the version is not known
+// yet.
 [[nodiscard]] std::string_view version_error(const ServerContext& server, std::string_view refusal);
 
 }  // namespace ostraka::gateway::resp

@@ -1,4 +1,4 @@
-// The commands that took longest, for SLOWLOG: the newest ones, within two bounds.
+// The most recent slow commands, for SLOWLOG, bounded by count and by size.
 //
 // Threads: the server's reactor.
 #pragma once
@@ -12,14 +12,14 @@
 
 namespace ostraka::gateway::resp {
 
-// The words as SLOWLOG GET gives them: an array of 32 of up to 128 bytes at most, without
-// passwords, which says how much is missing. Encoded for either protocol.
+// The arguments as SLOWLOG GET returns them: at most 32 of at most 128 bytes each, with notes on
+// what was truncated, and without passwords. The encoding is valid in RESP2 and RESP3.
 [[nodiscard]] std::string slow_log_arguments(Arguments args);
 
-// A request, kept until its command has its answer: whether the log wants it is known only then.
+// A request that is kept until its reply, because only then is it known whether it was slow.
 class SlowLogRequest {
  public:
-  // `raw`: the request as it came, whose words are `words`.
+  // `raw` is the request as received; `args` are its parsed arguments.
   void keep(base::ByteView raw, Arguments args) {
     is_complete_ = raw.size() <= kRawRequestBytesMax;
     if (is_complete_) {
@@ -32,24 +32,24 @@ class SlowLogRequest {
     if (is_complete_) {
       text_.clear();
     } else {
-      text_ = std::string();  // may be long
+      text_ = std::string();  // frees a possibly large buffer
       is_complete_ = true;
     }
   }
   [[nodiscard]] bool empty() const { return text_.empty(); }
-  // Empty when it was too long for that.
+  // Empty if the request was too long to keep.
   [[nodiscard]] base::ByteView raw_request() const {
     return is_complete_ ? text_ : base::ByteView();
   }
-  // As slow_log_arguments() gives them.
+  // In the format of slow_log_arguments().
   [[nodiscard]] std::string args() const;
 
  private:
-  // Every command in flight holds so much.
+  // Small, because every command in flight may hold this much.
   static constexpr std::size_t kRawRequestBytesMax = 512;
 
   std::string text_;
-  bool is_complete_ = true;  // as it came; else its words
+  bool is_complete_ = true;  // true: the raw request; false: only its arguments
 };
 
 class SlowLog {
@@ -60,15 +60,15 @@ class SlowLog {
     std::string args = {};  // slow_log_arguments()
     std::string address = {};
     std::string name = {};  // of the client
-    std::uint64_t id = 0;   // given by add()
+    std::uint64_t id = 0;   // assigned by add()
   };
-  // Whatever the number of entries.
+  // Applies in addition to the limit on the number of entries.
   static constexpr std::size_t kBytesMax = 4U << 20;
 
-  // The oldest ones go when there are more than `entries_max`.
+  // Drops the oldest entries beyond `entries_max`.
   void add(Entry entry, std::size_t entries_max);
   void clear();
-  [[nodiscard]] const std::deque<Entry>& entries() const { return entries_; }  // the newest first
+  [[nodiscard]] const std::deque<Entry>& entries() const { return entries_; }  // newest first
 
  private:
   void drop_oldest();

@@ -1,4 +1,4 @@
-// SLOWLOG and LATENCY: what took long at this node.
+// The SLOWLOG and LATENCY commands, which report on this node only.
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/local.h"
@@ -28,15 +28,15 @@ void write_entry(const SlowLog::Entry& entry, RespWriter& reply) {
   reply.bulk(entry.name);
 }
 
-// Microseconds, and how many calls took no longer: for each power of two at which there are more.
-// The bounds are those of Redis' histogram, which counts nanoseconds from 1,024 on.
+// Cumulative histogram: microseconds and the number of calls up to that latency, for each power of
+// two at which the number grows. The bounds match Redis' histogram, which starts at 1,024 ns.
 std::vector<std::pair<std::int64_t, std::int64_t>> steps_of(const base::Histogram& latency_ns) {
   constexpr std::uint64_t kFirst = 1024;
   constexpr std::uint64_t kStepsWithin = 128;
   std::vector<std::pair<std::int64_t, std::int64_t>> steps;
   std::uint64_t counted = 0;
   for (std::uint64_t bound = kFirst; counted < latency_ns.count(); bound *= 2) {
-    const std::uint64_t last = bound + bound / kStepsWithin - 1;  // told apart from no higher one
+    const std::uint64_t last = bound + bound / kStepsWithin - 1;  // the upper end of the bucket
     const std::uint64_t count = last >= base::Histogram::kValueMax
                                     ? latency_ns.count()
                                     : latency_ns.count_at_or_below(last);
@@ -48,7 +48,7 @@ std::vector<std::pair<std::int64_t, std::int64_t>> steps_of(const base::Histogra
   return steps;
 }
 
-// What was called of these commands and their subcommands.
+// Those of the named commands and their subcommands that have been called.
 std::vector<const CommandSpec*> called(const Statistics& statistics, Arguments names) {
   std::vector<const CommandSpec*> found;
   const auto add = [&](const CommandSpec& spec) {
@@ -128,7 +128,7 @@ void answer_latency_history(LocalContext& context, Arguments args, RespWriter& r
   }
 }
 
-// The first line is that of Redis; then a bar for each sample, the oldest first.
+// The first line matches Redis; then one bar for each sample, oldest first.
 void answer_latency_graph(LocalContext& context, Arguments args, RespWriter& reply) {
   constexpr std::int64_t kBarMax = 50;
   const LatencyEvents::Event* const event = context.server.latency_events.find(args[2]);

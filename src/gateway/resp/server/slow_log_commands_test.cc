@@ -22,7 +22,7 @@ using Texts = std::vector<std::string>;
 
 class Slow : public ::testing::Test {
  protected:
-  // The answer takes about 50 ms.
+  // Runs a command whose reply takes about 50 ms.
   std::string run_slowly(const Texts& args) {
     world.router.hold = true;
     EXPECT_EQ(client->command(args), "");
@@ -30,7 +30,7 @@ class Slow : public ::testing::Test {
     world.settle();
     return client->take();
   }
-  // The words of the newest entry.
+  // The arguments of the newest entry.
   Texts newest() {
     Texts strings = strings_of(client->command("SLOWLOG GET 1"));
     strings.resize(strings.size() < 2 ? 0 : strings.size() - 2);  // address and name
@@ -124,7 +124,7 @@ TEST_F(Slow, WaitingDoesNotCount) {
   world.run(Duration::seconds(1));
   EXPECT_EQ(other->take(), "+OK\r\n");
   EXPECT_EQ(client->command("SLOWLOG LEN"), ":0\r\n");
-  // PUBLISH waits for what is in front of it.
+  // PUBLISH waits for earlier commands.
   world.router.hold = true;
   client->ask(encode({"SET", "k", "w"}) + encode({"PUBLISH", "news", "x"}));
   world.router.release();
@@ -237,7 +237,7 @@ TEST_F(Slow, TheHistogramHasPowersOfTwo) {
             "*2\r\n$3\r\nset\r\n*4\r\n$5\r\ncalls\r\n:2\r\n$14\r\nhistogram_usec\r\n*4\r\n"
             ":1\r\n:1\r\n:67633\r\n:2\r\n");
   EXPECT_EQ(strings_of(client->command("LATENCY HISTOGRAM client")).front(), "client|id");
-  EXPECT_TRUE(client->command("LATENCY HISTOGRAM").starts_with("*6\r\n"));  // itself, too
+  EXPECT_TRUE(client->command("LATENCY HISTOGRAM").starts_with("*6\r\n"));  // includes this command
 }
 
 }  // namespace

@@ -40,7 +40,7 @@ std::size_t shard_of(const std::vector<std::string>& ends, base::ByteView positi
                                   ends.begin());
 }
 
-// What a scan or a count answers that came to the end of its shard.
+// Makes the result of a scan or count that reached the end of its shard continue at `end`.
 void go_on_at(base::ByteView end, std::string& results) {
   codec::ResultReader reader(results);
   codec::ResultValue value;

@@ -1,6 +1,6 @@
-// Keyspaces that are cut into shards, as a router of many shards shows them to a gateway: walks end
-// where a shard ends, and a write that would reach two shards aborts the test. Where shards end is
-// only pretended, so that a test can move it: each keyspace has one state machine.
+// Fake sharded keyspaces for gateway tests. Scans stop at shard boundaries, and a write that spans
+// two shards aborts the test. Each keyspace has one state machine; the boundaries are only
+// simulated, so a test can move them freely.
 #pragma once
 
 #include "base/result.h"
@@ -36,7 +36,7 @@ class ShardState final : private kv::ApplyListener {
 
   base::Status write_out() { return machine_.write_out(); }
 
-  // Who waits for its keys.
+  // The clients blocked on this shard's keys.
   router::BlockedClients& room() { return room_; }
 
  private:
@@ -58,22 +58,22 @@ inline constexpr std::uint32_t kSlotsDatabase = 18;
 
 class ShardedKeyspaces {
  public:
-  // `home` has what is not cut. Both outlive it.
+  // `meta_shard` holds the unsharded databases. Both arguments must outlive this object.
   ShardedKeyspaces(port::Engine& engine, ShardState& meta_shard);
 
-  // Where each shard but the last one ends: positions in order.
+  // The end positions of all shards except the last, in order.
   std::vector<std::string>& ends(std::uint32_t database) { return sharded_.at(database).ends; }
   void drop(std::uint32_t database) { sharded_.erase(database); }
-  // A new keyspace, in one shard.
+  // Creates a keyspace with one shard.
   void create(std::uint32_t database, model::Partition partition);
 
   [[nodiscard]] std::optional<router::Database> database(std::uint32_t number) const;
-  // Whether the command has to do with them.
+  // Whether the command accesses a sharded keyspace.
   [[nodiscard]] static bool concerns(base::ByteView command);
   base::Result<std::string> read(base::ByteView command);
   base::Result<std::string> write(base::ByteView command, std::int64_t now_ms);
   void advance_time(std::int64_t now_ms);
-  // Null: not of them.
+  // Returns null if the keyspace is not a sharded keyspace.
   ShardState* state_of(model::KeyspaceId keyspace);
 
  private:
@@ -92,7 +92,7 @@ class ShardedKeyspaces {
   std::uint32_t next_keyspace_ = model::kPartitionedFirst.value();
 };
 
-// What one of three nodes, "aaa…" to "ccc…", knows of the others. The first two lead.
+// The cluster view of one of three nodes, "aaa…" to "ccc…". The first two are leaders.
 class ScriptedView final : public ClusterView {
  public:
   ScriptedView(const router::Router& router, std::size_t self);

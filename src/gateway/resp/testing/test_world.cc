@@ -207,7 +207,7 @@ base::Result<std::string> StateRouter::read(base::ByteView command) {
   return results;
 }
 
-// What a script does is there at once, and stays. A leader undoes it, and puts it into its log.
+// Applies a script's writes at once and permanently. A real leader does a dry run and logs them.
 class StateRouter::AppliedState final : public port::ScriptState {
  public:
   explicit AppliedState(StateRouter& router) : router_(router) {}

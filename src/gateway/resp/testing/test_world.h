@@ -1,5 +1,5 @@
-// What the gateway's tests stand on: a server on the simulated network, clients, and a router of
-// one node whose operations are done by the real state machine on the memory engine.
+// Fixture for gateway tests: a server on the simulated network, clients, and a single-node router
+// that applies operations to the real state machine on the memory engine.
 #pragma once
 
 #include "engine_memory/engine_memory.h"
@@ -62,22 +62,22 @@ class StateRouter final : public router::Router {
 
   bool knows_databases() const override { return !is_new; }
 
-  bool is_new = false;  // and may not know every database
+  bool is_new = false;  // a new node, which may not know every database
 
-  // Log time of the next entries, and what deadlines are counted from.
+  // Log time of the next entries, from which TTLs are counted.
   std::int64_t now_ms = 1'700'000'000'000;
   // Moves log time, as a leader does for an idle shard.
   void advance(std::int64_t ms);
 
   bool is_overloaded = false;
-  bool answer_later = false;  // in a turn of its own
-  bool hold = false;          // not until release()
+  bool answer_later = false;  // in a separate turn
+  bool hold = false;          // no answers until release()
   void release();
-  // Called before each call is done; an error it returns is the call's result, nothing is done.
+  // Called before each call. If it returns an error, the call fails with it and has no effect.
   std::function<std::optional<base::Error>(const router::Call&)> before_call;
   std::vector<router::Consistency> read_consistency;  // of every read so far
   std::uint64_t writes = 0;                           // entries of commands so far
-  // Runs scripts; what they do is applied as they do it. Null: their calls are malformed.
+  // Runs scripts, whose writes are applied immediately. Null: script calls fail as malformed.
   port::ScriptRunner* scripts = nullptr;
   base::Result<std::unique_ptr<kv::Dump>> dump();
 
@@ -89,7 +89,7 @@ class StateRouter final : public router::Router {
   base::Result<std::string> write(base::ByteView command);
   base::Result<std::string> read(base::ByteView command);
   ShardState& state_of(const router::Waiter& waiter);
-  // In a turn of its own.
+  // Wakes blocked clients in a separate turn.
   void call_waiters(ShardState& state);
 
   port::Executor& executor_;
@@ -136,7 +136,7 @@ class Client final : public port::StreamHandler {
   explicit Client(World& world) : world_(world) {}
   // Sends, runs the world for a while, and returns what has arrived since the last call.
   std::string ask(const std::string& bytes);
-  // A command of words separated by blanks; '' is the empty word.
+  // Sends a command given as space-separated arguments; '' is the empty argument.
   std::string command(const std::string& args);
   std::string command(const std::vector<std::string>& args);
   void send(const std::string& bytes);
@@ -164,7 +164,7 @@ class World {
   // A connected client.
   std::unique_ptr<Client> connect();
   void run(base::Duration duration);
-  // Runs until nothing but the clock is left to happen.
+  // Runs until only timers remain.
   void settle() { run(base::Duration::milliseconds(50)); }
   // Another server (node) on the same state.
   void add_server(Options options);
@@ -175,8 +175,8 @@ class World {
   sim_ports::SimExecutor executor;
   sim_ports::SimNetwork network;
   Channels channels;      // of the first server
-  Tracking tracking;      // the same
-  KeyspaceNotifier news;  // told to them
+  Tracking tracking;      // of the first server
+  KeyspaceNotifier news;  // feeds `channels` and `tracking`
   StateRouter router;
   TestInfo info;
   std::unique_ptr<port::Interpreter> interpreter;
@@ -191,10 +191,10 @@ class World {
   sim_ports::SimNetwork client_network_;
 };
 
-// The words as a RESP array of bulk strings.
+// Encodes the arguments as a RESP array of bulk strings.
 [[nodiscard]] std::string encode(const std::vector<std::string>& args);
 [[nodiscard]] std::vector<std::string> split(const std::string& args);
-// The bulk strings of a reply, whatever arrays they are in.
+// The bulk strings of a reply, with all arrays flattened.
 [[nodiscard]] std::vector<std::string> strings_of(const std::string& reply);
 
 }  // namespace ostraka::gateway::resp::testing

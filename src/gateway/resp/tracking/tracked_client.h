@@ -1,4 +1,4 @@
-// What CLIENT TRACKING has made of a connection, and what its commands under way read.
+// Per-connection state of client-side caching (CLIENT TRACKING), and the keys of reads in flight.
 #pragma once
 
 #include "base/bytes.h"
@@ -13,36 +13,37 @@
 
 namespace ostraka::gateway::resp {
 
-// Where clients without RESP3 listen.
+// The channel on which RESP2 clients receive invalidations.
 inline constexpr std::string_view kInvalidationChannel = "__redis__:invalidate";
 
 struct TrackedClient {
   std::uint64_t number = 0;    // in Tracking
-  std::uint64_t redirect = 0;  // the connection that is told; 0: this one
-  bool is_broken = false;      // that one has gone
+  std::uint64_t redirect = 0;  // the connection that gets the invalidations; 0: this connection
+  bool is_broken = false;      // the redirect target has closed
   bool broadcasts = false;     // BCAST
   bool opts_in = false;
   bool opts_out = false;
-  bool no_loop = false;                         // NOLOOP
-  std::uint64_t caching_for = 0;                // CLIENT CACHING speaks of this command, by number
-  bool caching_transaction = false;             // and of the transaction that it has begun
+  bool no_loop = false;              // NOLOOP
+  std::uint64_t caching_for = 0;     // the number of the command that CLIENT CACHING applies to
+  bool caching_transaction = false;  // it also applies to the transaction that command began
   std::set<std::string, std::less<>> prefixes;  // with BCAST
 
-  // Whether copies are kept of what the command reads.
+  // Whether the client caches what this command reads.
   [[nodiscard]] bool caches(std::uint64_t command) const {
     const bool is_named = caching_for == command;
     return !(opts_in && !is_named) && !(opts_out && is_named);
   }
 };
 
-// A reply may bring a value that is older than a write of which its client has been told already.
-// So whatever is written between the command and its reply is told once more, behind the reply.
+// A reply may carry a value that is older than a write for which the client already got an
+// invalidation. So a key written between a command and its reply is invalidated again after the
+// reply.
 class TrackedReads {
  public:
   void add(base::ByteView key) { keys_.emplace(key); }
   [[nodiscard]] bool is_empty() const { return keys_.empty(); }
   [[nodiscard]] const std::set<std::string, std::less<>>& stale() const { return stale_; }
-  // None: any of them.
+  // nullopt means all keys.
   void note_invalidation(std::optional<base::ByteView> key);
   void append_invalidations(std::string& out) const;
 
@@ -51,7 +52,7 @@ class TrackedReads {
   std::set<std::string, std::less<>> stale_;
 };
 
-// "invalidate" with one key, or with null for all of them. Without RESP3 it is a message on
+// Writes "invalidate" with one key, or with null for all keys. In RESP2 it is a message on
 // kInvalidationChannel.
 void write_invalidation(codec::RespWriter& out, std::optional<base::ByteView> key);
 

@@ -15,7 +15,7 @@ void Tracking::add(std::uint64_t number, InvalidationListener& subscriber, bool 
   subscribers_.insert_or_assign(number, Subscriber{.subscriber = &subscriber, .no_loop = no_loop});
 }
 
-// What the table has of it is dropped with the next write of each key.
+// The client's entries in the table are dropped lazily, at the next write of each key.
 void Tracking::remove(std::uint64_t number) {
   subscribers_.erase(number);
   if (subscribers_.empty()) {
@@ -104,8 +104,8 @@ void Tracking::drop(Entries::iterator entry, std::uint64_t writer) {
   }
 }
 
-// Who is spared its own write is still a reader: it may have read the key again before this node
-// has applied that write, or in the script that made it.
+// A NOLOOP client stays a reader of a key that it wrote. It may have read the key again before this
+// node applied the write, or in the script that made the write.
 void Tracking::on_written(base::ByteView key, std::uint64_t writer) {
   if (const auto found = table_.find(key); found != table_.end()) {
     const bool stays =

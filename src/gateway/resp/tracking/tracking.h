@@ -1,9 +1,20 @@
-// Client-side caching: which clients of this node keep copies of which keys (CLIENT TRACKING).
+// The tracking table for client-side caching (CLIENT TRACKING): which clients of this node cache
+// which keys. See docs/design/0015.
 //
-// A client that has read a key is told once when that is written, or that all of its copies are
-// stale. Others name prefixes and are told of every key that begins with one. The table is bounded:
-// beyond, the oldest key is called stale. Keys count by their names, whatever the database, as in
-// Redis. One object for all Redis addresses of a node. Threads: the node's reactor.
+// A client that has read a key gets one invalidation when the key is written. BCAST clients
+// register prefixes and get an invalidation for every matching write. As in Redis, keys are tracked
+// by name across all databases.
+//
+// Invariant: a connected client gets an invalidation for every write to a key that it may have
+// cached. A key is tracked before it is read, so no write falls in between.
+//
+// Failures:
+// - The table is full: the oldest key is invalidated.
+// - Writes may have been missed, for example after a shard changed its leader: clients get the null
+//   invalidation, which covers all keys.
+// - A write overtakes a reply: the key is invalidated again after the reply (TrackedReads).
+//
+// One object serves all Redis addresses of a node. Threads: the node's reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -29,39 +40,39 @@ class InvalidationListener {
   InvalidationListener(const InvalidationListener&) = delete;
   InvalidationListener& operator=(const InvalidationListener&) = delete;
   virtual ~InvalidationListener() = default;
-  // None: whatever it has. Must not change what is tracked.
+  // nullopt means all keys. Must not modify the tracking table.
   virtual void on_invalidate(std::optional<base::ByteView> key) = 0;
 };
 
-// The other nodes, for keys in shards, whose writes this node may not apply.
+// Exchanges invalidations with other nodes for sharded keys, whose writes this node may not apply.
 class InvalidationPeers {
  public:
   InvalidationPeers() = default;
   InvalidationPeers(const InvalidationPeers&) = delete;
   InvalidationPeers& operator=(const InvalidationPeers&) = delete;
   virtual ~InvalidationPeers() = default;
-  // Whether somebody elsewhere wants to know what is written here.
+  // Whether another node wants invalidations for the writes on this node.
   [[nodiscard]] virtual bool listen() const = 0;
-  // Of a shard that this node leads; none: any key may be another one.
+  // Reports a write in a shard that this node leads; nullopt means that any key may have changed.
   virtual void notify(std::optional<base::ByteView> key, std::uint64_t writer) = 0;
-  // Whether every node that may answer a read now tells this one what is written there.
+  // Whether every node that may serve a read currently reports its writes to this node.
   [[nodiscard]] virtual bool are_all_reporting() const = 0;
 };
 
 class Tracking {
  public:
-  // Of the table, whatever number of keys is allowed.
+  // Memory limit of the table, in addition to the limit on the number of keys.
   static constexpr std::size_t kBytesMax = std::size_t{256} << 20;
 
-  // The number is unique in the cluster: the log tells by it who wrote. `no_loop`: it is not
-  // told what it has written itself.
+  // `number` is unique in the cluster and identifies the writer in log entries. With `no_loop`, the
+  // client gets no invalidations for its own writes.
   void add(std::uint64_t number, InvalidationListener& subscriber, bool no_loop);
   void remove(std::uint64_t number);
-  // It has read the key, or is about to.
+  // Records that the client has read the key, or is about to.
   void remember(std::uint64_t number, base::ByteView key, std::size_t keys_max);
-  // The oldest keys beyond so many are called stale; 0: as many as have room.
+  // Invalidates the oldest keys beyond `keys_max`; 0 means only the memory limit.
   void shrink_to(std::size_t keys_max);
-  // It is told otherwise that its copy is stale. False: it had none.
+  // Stops tracking a key that the caller invalidates itself. Returns false if it was not tracked.
   bool forget(std::uint64_t number, base::ByteView key);
   void add_prefix(std::uint64_t number, base::ByteView prefix);
   void remove_prefix(std::uint64_t number, base::ByteView prefix);
@@ -69,20 +80,20 @@ class Tracking {
   void on_written(base::ByteView key, std::uint64_t writer);
   void on_all_written();
 
-  // Null, as at first: nobody tells what is written in shards.
+  // Null (the default) means that writes to sharded keys are not reported.
   void set_peers(InvalidationPeers* peers) { peers_ = peers; }
-  // A client reads a key that lies in a shard. False: it must not keep a copy.
+  // Call when a client reads a sharded key. Returns false if the client must not cache it.
   [[nodiscard]] bool may_cache_sharded_keys();
-  // Whether anybody wants to know what is written in shards; of this node's clients alone.
+  // Whether a client of this node needs invalidations for sharded keys.
   [[nodiscard]] bool watches_shards() const {
     return caches_sharded_keys_ || wants_sharded_writes_;
   }
   [[nodiscard]] bool wants_sharded_writes() const {
     return watches_shards() || (peers_ != nullptr && peers_->listen());
   }
-  // In a shard that this node leads; none: any key.
+  // Reports a write in a shard that this node leads; nullopt means any key.
   void on_written_in_shard(std::optional<base::ByteView> key, std::uint64_t writer);
-  // What is written in shards may have been missed.
+  // Call when writes to sharded keys may have been missed.
   void on_invalidations_missed();
 
   [[nodiscard]] bool is_used() const { return !subscribers_.empty(); }
@@ -100,7 +111,7 @@ class Tracking {
     std::string key;
     std::vector<std::uint64_t> readers;
   };
-  using Entries = std::list<Entry>;  // the oldest first
+  using Entries = std::list<Entry>;  // oldest first
   struct Hash {
     std::size_t operator()(std::string_view key) const { return base::hash64(key); }
   };
@@ -110,14 +121,14 @@ class Tracking {
 
   std::map<std::uint64_t, Subscriber> subscribers_;
   Entries entries_;
-  std::unordered_map<std::string_view, Entries::iterator, Hash> table_;  // keys lie in the entries
+  std::unordered_map<std::string_view, Entries::iterator, Hash> table_;  // keys point into entries
   std::size_t items_ = 0;
   std::size_t bytes_ = 0;
   std::map<std::string, std::set<std::uint64_t>, std::less<>> prefixes_;
-  std::map<std::size_t, std::size_t> lengths_;  // of prefixes, and how many have them
+  std::map<std::size_t, std::size_t> lengths_;  // prefix length -> number of prefixes
   InvalidationPeers* peers_ = nullptr;
-  bool wants_sharded_writes_ = false;  // somebody has read such a key
-  bool caches_sharded_keys_ = false;   // and may have a copy
+  bool wants_sharded_writes_ = false;  // a client has read a sharded key
+  bool caches_sharded_keys_ = false;   // and may have cached it
 };
 
 }  // namespace ostraka::gateway::resp

@@ -44,7 +44,7 @@ std::string read_redirect(const ServerContext& server, base::ByteView word, Trac
   return {};
 }
 
-// Empty when the words are fine, else the error; here and below.
+// This function and those below return an error reply, or an empty string.
 std::string read_tracking_options(const ServerContext& server, Arguments options, Wanted& wanted) {
   for (std::size_t i = 0; i < options.size(); ++i) {
     const bool has_value = i + 1 < options.size();

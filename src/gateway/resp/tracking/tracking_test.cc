@@ -1,4 +1,4 @@
-// CLIENT TRACKING: who keeps copies is told when they are stale, also when a reply was on its way.
+// CLIENT TRACKING: clients get invalidations for cached keys, also while a reply is in flight.
 #include "gateway/resp/tracking/tracking.h"
 
 #include "gateway/resp/testing/test_world.h"
@@ -25,7 +25,7 @@ class Tracked : public ::testing::Test {
  protected:
   Tracked() { reader->command("HELLO 3"); }
 
-  // What the reader is told because of another client's command.
+  // Runs a command on another client and returns the invalidations that the reader receives.
   std::string told(const std::string& command) {
     writer->command(command);
     return reader->take();
@@ -69,7 +69,7 @@ TEST_F(Tracked, AKeyThatExpiresIsStale) {
   EXPECT_EQ(told("SET k 2"), stale("k"));
 }
 
-// Its value may be older than the write of which the client was told before it.
+// The reply's value may be older than the write whose invalidation arrived first.
 TEST_F(Tracked, AWriteThatOvertakesAReplyIsToldBehindItAgain) {
   writer->command("SET k 1");
   reader->command("CLIENT TRACKING on");
@@ -135,7 +135,7 @@ TEST_F(Tracked, NobodyIsToldOfItsOwnWritesWithNoloop) {
   EXPECT_EQ(reader->command("EXEC"), "*1\r\n:2\r\n");
 }
 
-// Its node may apply its write after it has read the key again.
+// The client's node may apply its write only after the client has read the key again.
 TEST_F(Tracked, WhoIsSparedItsOwnWriteHearsOfTheNextOne) {
   reader->command("CLIENT TRACKING on NOLOOP");
   reader->command("GET k");
@@ -143,7 +143,7 @@ TEST_F(Tracked, WhoIsSparedItsOwnWriteHearsOfTheNextOne) {
   EXPECT_EQ(told("SET k 2"), stale("k"));
 }
 
-// What a transaction reads is tracked before it runs.
+// The keys that a transaction reads are tracked before it runs.
 TEST_F(Tracked, ATransactionCannotChangeWhatIsTracked) {
   reader->command("CLIENT TRACKING on OPTIN");
   reader->command("MULTI");
@@ -186,7 +186,7 @@ TEST_F(Tracked, TheTableIsBoundedAndWhatFallsOutIsStale) {
   EXPECT_EQ(told("SET b 1"), stale("b"));
 }
 
-// Nobody here would hear of later writes.
+// This node would not learn of later writes.
 TEST_F(Tracked, NothingIsKeptOfDatabasesInShards) {
   reader->command("SELECT 17");
   reader->command("CLIENT TRACKING on");

@@ -1,8 +1,18 @@
-// EXEC, step by step, of a transaction with commands that compute from what they read (INCRBYFLOAT,
-// HINCRBYFLOAT, MSETNX) or that change the connection (SELECT): reads the keys and their versions,
-// computes, writes everything as one command under the guard that nothing of it has changed, and
-// tries again when something has. When it does not run, the chosen database stays as it was.
-// What cannot be computed here goes the way of a transaction with scripts.
+// Optimistic EXEC, for a transaction with commands that compute from what they read (INCRBYFLOAT,
+// HINCRBYFLOAT, MSETNX) or that change the connection (SELECT).
+//
+// The job reads the keys and their versions, computes the results in the gateway, and submits all
+// writes as one command with read-set checks.
+//
+// Invariant: the writes apply atomically, and only if no watched key and no value used in a
+// computation has changed.
+//
+// Failures:
+// - A watched key has changed: EXEC replies null.
+// - Another key in the read set has changed: the job retries, up to Options::attempts_max times.
+// - A computation depends on a result that is unknown here: the transaction runs on the leader,
+//   like a transaction with scripts (script/scripted_exec_job.cc).
+// If the transaction does not run, the selected database is unchanged.
 #include "base/assert.h"
 #include "codec/command/result_value.h"
 #include "gateway/resp/command/encoders.h"
@@ -34,7 +44,7 @@ struct KeyState {
   enum class Kind : std::uint8_t { absent, present, other_type, unknown };
   Kind kind = Kind::absent;
   std::string value = {};
-  bool is_replaced = false;  // by the transaction: what was read of its fields does not hold
+  bool is_replaced = false;  // replaced by the transaction, so field reads are obsolete
 };
 
 constexpr std::string_view kDependent =
@@ -77,8 +87,8 @@ class ComputedExecJob final : public Job {
   bool needs_latest() const override { return true; }
 
  private:
-  // The keys of computing commands, with the databases that SELECT chooses on the way: once, since
-  // a keyspace that is made or dropped between the steps must not send writes elsewhere.
+  // Collects the keys of computing commands and resolves each SELECT. This happens once, so that a
+  // keyspace created or dropped between steps cannot redirect the writes.
   void collect_keys(const ServerContext& server) {
     SelectedDatabase database = database_;
     for (const QueuedCommand& queued : queue_) {
@@ -198,9 +208,9 @@ class ComputedExecJob final : public Job {
     return context.call.operation_count() > 0 ? JobNext::call : finish(context, {});
   }
 
-  // Only who carries the commands out knows what each leaves for the next.
+  // Only executing the commands reveals what each leaves for the next, so the leader runs them.
   JobNext hand_to_leader(JobContext& context) {
-    if (!has_collections(context.server)) {  // nor scripts
+    if (!has_collections(context.server)) {  // this cluster version has no scripts either
       context.reply.error(kDependent);
       return JobNext::done;
     }
@@ -221,7 +231,7 @@ class ComputedExecJob final : public Job {
         context.reply.error(text::kBadResults);
         break;
       case ExecOutcome::aborted:
-        // A watched key, or one of ours? Reading again tells.
+        // The next read shows whether a watched key or another key in the read set has changed.
         if (++attempts_ < context.server.options.attempts_max) {
           return ask(context);
         }
@@ -231,7 +241,7 @@ class ComputedExecJob final : public Job {
     return JobNext::done;
   }
 
-  // False: a computing command depends on what is not known yet.
+  // Returns false if a computing command depends on a value that is not known yet.
   bool add_part(JobContext& context, const QueuedCommand& queued) {
     const model::KeyspaceId keyspace = context.client.database.keyspace;
     if (queued.id == CommandId::select) {
@@ -335,7 +345,7 @@ class ComputedExecJob final : public Job {
     return parts_.parts.back();
   }
 
-  // Keys at first, first + step … get the value `offset` behind them.
+  // Records that each key (at 1, 1 + step, …) gets the value `offset` arguments after it.
   void note_values(model::KeyspaceId keyspace, const QueuedCommand& queued, std::size_t offset,
                    std::size_t step) {
     for (std::size_t i = 1; i + offset < queued.args.size(); i += step) {
@@ -351,7 +361,7 @@ class ComputedExecJob final : public Job {
     if ((id == CommandId::getset || id == CommandId::getdel) && has_collections(server)) {
       const KeyState::Kind before = states_[{keyspace, queued.args[1]}].kind;
       if (before == KeyState::Kind::other_type || before == KeyState::Kind::unknown) {
-        return;  // it fails, or may
+        return;  // the command fails, or may fail
       }
     }
     if (id == CommandId::mset) {
@@ -386,10 +396,10 @@ class ComputedExecJob final : public Job {
   std::size_t next_choice_ = 0;
   std::map<QualifiedKey, std::int64_t> versions_;
   std::map<QualifiedKey, KeyState> states_;
-  std::map<std::pair<QualifiedKey, std::string>, KeyState> fields_;  // of HINCRBYFLOAT
+  std::map<std::pair<QualifiedKey, std::string>, KeyState> fields_;  // for HINCRBYFLOAT
   bool everything_unknown_ = false;
   TransactionParts parts_;
-  std::unique_ptr<Job> at_leader_;  // has the transaction from then on
+  std::unique_ptr<Job> at_leader_;  // once set, this job runs the transaction
   bool writing_ = false;
   std::uint32_t attempts_ = 0;
 };

@@ -16,7 +16,7 @@ constexpr std::string_view kNotAtClusterAddress =
 constexpr std::string_view kNoOpenTransactions =
     "ERR no OSTRAKA.BEGIN until every node runs this release and the cluster version is 3";
 
-// Empty when it is fine, else the error.
+// Returns an error reply, or an empty string.
 std::string read_at(base::ByteView word, base::WallTime now,
                     InteractiveTransaction::Settings& terms) {
   terms.at = codec::parse_time(word, now);
@@ -32,7 +32,7 @@ std::string read_at(base::ByteView word, base::WallTime now,
   return {};
 }
 
-// The same.
+// Returns an error reply, or an empty string.
 std::string read_begin(Arguments args, base::WallTime now,
                        InteractiveTransaction::Settings& terms) {
   bool is_serializable = false;
@@ -73,13 +73,13 @@ std::unique_ptr<router::Transaction> begin_at(router::Router& router, ClientStat
   return router.begin_pessimistic(client.txn_priority);
 }
 
-// As after a MULTI that did not run: who tries again begins where the first try began.
+// Restores the selected database, as after an aborted MULTI, so that a retry starts the same way.
 void end_uncommitted(ClientState& client) {
   client.database = client.database_at_begin;
   client.open.reset();
 }
 
-// No call has told OSTRAKA.LAST of this end, and the commands before it promise nothing any more.
+// No call reports this abort to OSTRAKA.LAST, and the guarantees of earlier commands are void.
 void drop_open(ClientState& client, CommandId by) {
   end_uncommitted(client);
   client.last = {.id = by, .failure = base::Certainty::definite};
@@ -98,7 +98,7 @@ bool is_allowed_in_interactive_txn(const CommandSpec& spec) {
       (handler.in_turn && !publishes(id))) {
     return false;
   }
-  // What goes over keys that it does not name could not be checked at the commit.
+  // A command that reads keys without naming them could not be validated at commit.
   return handler.local != nullptr || has_keys(spec) || runs_script(id) ||
          is_outside_interactive_txn(id);
 }
@@ -122,20 +122,20 @@ class CommitJob final : public Job {
       return JobNext::done;
     }
     open->commit_next();
-    // A write: without an answer its outcome is unknown.
+    // A placeholder write, so that a commit without a response has an unknown outcome.
     context.call.add({.code = codec::OpCode::touch, .keyspace = context.client.database.keyspace});
     return JobNext::call;
   }
 
   JobNext resume(JobContext& context, base::ByteView /*results*/) override {
-    // Before the reply begins: its client may listen itself.
+    // Publishes before the reply is started, because the client may be a subscriber itself.
     std::exchange(context.client.open, nullptr)->publish(context.server.channels);
     context.reply.simple("OK");
     return JobNext::done;
   }
 
   void abandoned(JobContext& context) override { end_uncommitted(context.client); }
-  bool needs_latest() const override { return true; }  // READONLY has no say in a transaction
+  bool needs_latest() const override { return true; }  // transactions ignore READONLY
 };
 
 }  // namespace
@@ -201,7 +201,7 @@ void note_refused(ClientState& client, const CommandSpec* spec, std::string_view
     client.open->fail(error);
     return;
   }
-  // In these states the commands behind it are not carried out anyway.
+  // In these states the following commands would not run anyway.
   const bool is_harmless =
       !client.authenticated || client.transaction.active ||
       (client.subscriptions.any() && client.protocol == codec::RespProtocol::resp2);

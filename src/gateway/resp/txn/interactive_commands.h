@@ -1,4 +1,4 @@
-// OSTRAKA.BEGIN, COMMIT and ROLLBACK, and what may come between them.
+// OSTRAKA.BEGIN, COMMIT and ROLLBACK, and the commands allowed in an interactive transaction.
 //
 // Threads: the server's reactor.
 #pragma once
@@ -16,11 +16,11 @@ void answer_begin(LocalContext& context, Arguments args, codec::RespWriter& repl
 void answer_rollback(LocalContext& context, Arguments args, codec::RespWriter& reply);
 std::unique_ptr<Job> make_commit_job();
 
-// Why the client's open transaction does not take the command; empty: it does.
+// The error reply if the client's interactive transaction does not allow the command; else empty.
 [[nodiscard]] std::string interactive_txn_error(const ClientState& client, const CommandSpec& spec);
-// A command was refused before it ran: the transaction that it belongs to, or was to begin, fails.
+// A command was rejected before it ran. Fails the transaction that it belongs to or would begin.
 void note_refused(ClientState& client, const CommandSpec* spec, std::string_view error);
-// About the texts of scripts, which no transaction takes back.
+// Commands on the script cache, which a rollback does not undo.
 [[nodiscard]] constexpr bool is_outside_interactive_txn(CommandId id) {
   return id == CommandId::script_load || id == CommandId::script_exists ||
          id == CommandId::script_kill || id == CommandId::function_kill;

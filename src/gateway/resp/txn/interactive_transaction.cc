@@ -15,12 +15,12 @@ InteractiveTransaction::InteractiveTransaction(std::unique_ptr<router::Transacti
                                                const Settings& terms)
     : terms_(terms), transaction_(std::move(transaction)) {}
 
-// Its call in flight ends, and finds everything still there.
+// Cancels the call in flight first, while the other members still exist.
 InteractiveTransaction::~InteractiveTransaction() { transaction_.reset(); }
 
 void InteractiveTransaction::submit(router::Call& call) {
   OSTRAKA_ASSERT(call_ == nullptr, "one call at a time");
-  if (has_failed()) {  // its time has run out between two calls of one command
+  if (has_failed()) {  // it timed out between two calls of one command
     call.complete(base::fail(base::ErrorCode::invalid_argument, refusal_));
     return;
   }
@@ -71,7 +71,7 @@ base::Error InteractiveTransaction::with_advice(base::Error error) const {
   return error;
 }
 
-// Whoever renders its answer would publish what is attached to it.
+// Holds back the script's messages until the commit; rendering the answer would publish them.
 void InteractiveTransaction::complete_script(router::Call& call, base::ByteView results) {
   codec::ResultValue value;
   if (!codec::ResultReader(results).take(value) || value.kind != codec::ValueKind::bytes) {
@@ -100,7 +100,7 @@ void InteractiveTransaction::fail(std::string_view error) {
   transaction_.reset();
 }
 
-// A call that is under way ends by its own deadline.
+// A call in flight ends at its own deadline.
 void InteractiveTransaction::fail_if_overdue(base::Instant now) {
   if (!has_failed() && call_ == nullptr && !commits_ && now - terms_.began >= terms_.time_max) {
     fail("ERR it was open for " + std::to_string(terms_.time_max.as_milliseconds() / 1000) + " s");

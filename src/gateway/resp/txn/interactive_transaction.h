@@ -1,9 +1,13 @@
-// What a connection has between OSTRAKA.BEGIN and its end. Its calls come here in place of the
-// connection's session, one at a time: the connection takes no command while another one is in
-// flight, so each knows whether the transaction has failed.
+// The gateway's side of an interactive transaction, from OSTRAKA.BEGIN to commit or rollback. It
+// replaces the connection's session and passes calls to a router::Transaction. The connection runs
+// one command at a time, so each command knows whether the transaction has failed.
 //
-// A transaction that has failed stays, without anything of its own, until its client ends it: what
-// a pipeline has behind the failure must not be done by itself. Threads: the server's reactor.
+// Invariant: after a failure, no later command of the transaction takes effect. A failed
+// transaction releases its resources but stays in place and rejects commands until the client ends
+// it; otherwise pipelined commands would run outside the transaction. Published messages are held
+// back until the commit.
+//
+// Threads: the server's reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -32,7 +36,7 @@ class InteractiveTransaction final : public router::Session, private router::Cal
     std::size_t message_bytes_max = 0;
   };
   InteractiveTransaction(std::unique_ptr<router::Transaction> transaction, const Settings& terms);
-  // One whose beginning was refused with this error reply.
+  // Creates a failed transaction, for a BEGIN that was rejected with this error reply.
   explicit InteractiveTransaction(std::string_view refusal) { fail(refusal); }
   ~InteractiveTransaction() override;
 
@@ -41,21 +45,21 @@ class InteractiveTransaction final : public router::Session, private router::Cal
   // The next call is the commit.
   void commit_next() { commits_ = true; }
 
-  // `error`: the reply that says why. The first one counts.
+  // `error` is the reply that explains the failure. Only the first failure is kept.
   void fail(std::string_view error);
   void fail_if_overdue(base::Instant now);
-  // A keyspace that it finds dropped may be a database that has gone back to the home shard.
+  // From now on, a dropped keyspace may mean that a database has returned to the meta shard.
   void note_move() { has_seen_migration_ = true; }
   [[nodiscard]] bool has_failed() const { return !refusal_.empty(); }
-  // The reply to everything from then on. It begins with the same word as the first error.
+  // The reply to every command after a failure. It has the same prefix as the first error.
   [[nodiscard]] const std::string& refusal() const { return refusal_; }
   [[nodiscard]] bool is_read_only() const { return terms_.is_read_only; }
   [[nodiscard]] bool is_snapshot() const { return terms_.is_snapshot; }
   [[nodiscard]] bool may_have_written() const { return may_have_written_; }
 
-  // `messages`: codec::append() of each. False: they are too many, and it has failed.
+  // Buffers messages (codec::append() format). If there are too many, fails and returns false.
   [[nodiscard]] bool hold_back(base::ByteView messages);
-  // When it has committed.
+  // Call after the commit.
   void publish(Channels& channels) const;
   [[nodiscard]] std::size_t held_bytes() const { return messages_.size(); }
 
@@ -73,8 +77,8 @@ class InteractiveTransaction final : public router::Session, private router::Cal
   bool commits_ = false;
   bool may_have_written_ = false;
   bool has_seen_migration_ = false;
-  router::Call* call_ = nullptr;                      // for which this one is under way
-  std::unique_ptr<router::Transaction> transaction_;  // null: it has failed
+  router::Call* call_ = nullptr;                      // the client's call that is being served
+  std::unique_ptr<router::Transaction> transaction_;  // null after a failure
 };
 
 }  // namespace ostraka::gateway::resp

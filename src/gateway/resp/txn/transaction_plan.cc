@@ -107,10 +107,10 @@ ExecOutcome render_transaction(TransactionParts& transaction, base::ByteView res
       return ExecOutcome::aborted;
     }
   }
-  publish_all(transaction, server);  // before the reply begins: its client may listen itself
+  publish_all(transaction, server);  // before the reply: the client may be a subscriber
   reply.array(transaction.parts.size());
   for (const TransactionPart& part : transaction.parts) {
-    // What is known already: answered locally, refused, or computed before.
+    // The part that is already known: a local reply, an error or a computed value.
     const std::size_t start = reply.out().size();
     reply.out().append(part.reply);
     if (part.operations > 0) {

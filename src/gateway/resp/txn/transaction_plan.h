@@ -1,5 +1,5 @@
-// A queued transaction as one command: guards of watched keys, then the operations of its parts;
-// and its results as EXEC's reply.
+// Encodes a MULTI transaction as one command (version checks of the watched keys, then the
+// operations of each part), and renders its results as the reply of EXEC.
 #pragma once
 
 #include "codec/command/operation.h"
@@ -14,9 +14,9 @@ namespace ostraka::gateway::resp {
 
 [[nodiscard]] EncodeContext make_encode_context(ServerContext& server, const ClientState& client,
                                                 CommandId id);
-// What the writes of a client carry that is not to be told of them (NOLOOP); else 0.
+// The writer id that the writes of a NOLOOP client carry; 0 for other clients.
 [[nodiscard]] std::int64_t writer_of(const ClientState& client);
-// Adds that to a command that writes; its result comes behind the others.
+// Appends the writer id to a write command. Its result follows the other results.
 void add_writer_id(const ClientState& client, codec::CommandBuilder& command);
 
 [[nodiscard]] std::vector<base::ByteView> views_of(const QueuedCommand& queued);
@@ -24,15 +24,14 @@ void add_writer_id(const ClientState& client, codec::CommandBuilder& command);
 // One check_version for each key; returns how many.
 std::uint32_t add_watch_checks(const std::vector<WatchedKey>& watched,
                                codec::CommandBuilder& builder);
-// Carries a local command out, or adds the operations of any other; in the latter case the reply is
-// made when the results are there.
+// Runs a local command. For any other command, adds its operations; the reply is rendered later.
 [[nodiscard]] TransactionPart plan_part(ServerContext& server, ClientState& client,
                                         const QueuedCommand& queued,
                                         codec::CommandBuilder& builder);
 
 enum class ExecOutcome : std::uint8_t { done, aborted, malformed };
-// Writes EXEC's reply: an array, or null when a guard did not hold; publishes what was to be
-// published. `malformed`: nothing promised of the reply. Errors within the array are counted.
+// Writes EXEC's reply (an array, or null if a check failed) and publishes the queued messages.
+// Errors within the array are counted. After `malformed` the reply's contents are unspecified.
 [[nodiscard]] ExecOutcome render_transaction(TransactionParts& transaction, base::ByteView results,
                                              codec::RespWriter& reply, ServerContext& server);
 

@@ -1,4 +1,4 @@
-// MULTI, EXEC, WATCH: one entry of the log, all or nothing.
+// MULTI, EXEC and WATCH: a transaction is one atomic log entry.
 #include "codec/command/operation.h"
 #include "gateway/resp/testing/test_world.h"
 
@@ -17,7 +17,7 @@ class Transactions : public ::testing::Test {
   std::unique_ptr<Client> client = world.connect();
   std::unique_ptr<Client> other = world.connect();
 
-  // Everything in one go; the replies joined.
+  // Pipelines all commands and returns the concatenated replies.
   std::string play(std::initializer_list<const char*> commands) {
     std::string bytes;
     for (const char* command : commands) {
@@ -34,8 +34,8 @@ TEST_F(Transactions, AreOneEntryOfTheLog) {
   EXPECT_EQ(world.router.writes, before + 1);
 }
 
-// One with a script runs at the leader, command by command. Without, this node has to work out
-// what each command leaves for those that compute.
+// A transaction with a script runs on the leader, command by command. Without a script, the gateway
+// must predict the state that each command leaves for the computing commands.
 TEST_F(Transactions, ThatComputeDoWhatTheSameCommandsDoAtTheLeader) {
   const std::vector<std::string> earlier = {
       "DEL k",           "UNLINK k",           "SET k 3",    "GETDEL k",
@@ -129,7 +129,7 @@ TEST_F(Transactions, WatchedKeysMustNotChange) {
   EXPECT_EQ(play({"SET a 1", "WATCH a b"}), "+OK\r\n+OK\r\n");
   other->command("SET b 1");
   EXPECT_EQ(play({"MULTI", "SET a 2", "EXEC", "GET a"}), "+OK\r\n+QUEUED\r\n*-1\r\n$1\r\n1\r\n");
-  // The watch is over: the next one goes through.
+  // EXEC cleared the watch, so the next transaction commits.
   EXPECT_EQ(play({"MULTI", "SET a 3", "EXEC"}), "+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n");
 }
 
@@ -167,7 +167,7 @@ TEST_F(Transactions, ComputedCommandsAreOneEntryToo) {
 
 TEST_F(Transactions, ComputedCommandsMayDependOnWhatIsOnlyKnownWhenItRuns) {
   const std::string queued = "+OK\r\n+QUEUED\r\n+QUEUED\r\n";
-  // As RQ ends every job.
+  // The RQ job queue ends every job this way.
   EXPECT_EQ(play({"MULTI", "HINCRBY w jobs 1", "HINCRBYFLOAT w time 0.5", "EXEC"}),
             queued + "*2\r\n:1\r\n$3\r\n0.5\r\n");
   EXPECT_EQ(play({"MULTI", "INCR b", "MSETNX b 5 c 5", "EXEC"}), queued + "*2\r\n:1\r\n:0\r\n");
@@ -184,7 +184,7 @@ TEST_F(Transactions, ComputedCommandsThatDependOnUnknownResultsAbortInAClusterWi
   EXPECT_EQ(world.router.writes, before);
 }
 
-// Another client writes between the read and the guarded write: the command computes again.
+// Another client writes between the read and the checked write, so the command recomputes.
 TEST_F(Transactions, ComputedCommandsTryAgainWhenTheirKeysChange) {
   client->command("SET a 1");
   int disturbances = 2;
@@ -192,7 +192,7 @@ TEST_F(Transactions, ComputedCommandsTryAgainWhenTheirKeysChange) {
     if (!call.read_only && disturbances > 0) {
       --disturbances;
       auto hook = std::exchange(world.router.before_call, {});
-      // Straight into the state, as if it came from elsewhere.
+      // Writes directly to the state, as if from another node.
       const auto session = world.router.open_session();
       struct Done final : router::Call {
         void complete(const base::Result<base::ByteView>&) override {}

@@ -1,4 +1,4 @@
-// WATCH: remembers the versions of keys; EXEC guards with them.
+// WATCH: records the versions of keys, which EXEC checks.
 #include "codec/command/result_value.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/job.h"
@@ -57,7 +57,7 @@ class WatchJob final : public Job {
     return JobNext::done;
   }
 
-  // A version that is older than what EXEC compares with would only abort for nothing.
+  // A stale version would make EXEC abort needlessly.
   bool needs_latest() const override { return true; }
 
  private:

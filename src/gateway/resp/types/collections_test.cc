@@ -1,5 +1,5 @@
-// Hashes and sets as clients see them: both protocols, errors, pages, databases in shards, and
-// clusters that do not know them yet. What Redis answers is compared by tests/redis.
+// Hashes and sets: RESP2 and RESP3, errors, paging, sharded databases, and cluster versions without
+// collections. tests/redis compares the replies with Redis.
 #include "gateway/resp/testing/test_world.h"
 
 #include <gtest/gtest.h>
@@ -89,7 +89,7 @@ TEST_F(CollectionCommands, AWatchedSetHasChangedWithItsMembers) {
   const auto other = world.connect();
   client->command("SADD s a");
   client->command("WATCH s");
-  other->command("SADD s a");  // which it has
+  other->command("SADD s a");  // already a member
   client->command("MULTI");
   client->command("SADD s b");
   EXPECT_EQ(client->command("EXEC"), "*1\r\n:1\r\n");
@@ -154,7 +154,7 @@ TEST_F(CollectionCommands, NamesHaveABound) {
   play({{"EXISTS s", ":0\r\n"}});
 }
 
-// Nodes of the release before could neither read such an entry nor skip it.
+// Nodes of the previous release could neither read such an entry nor skip it.
 TEST_F(CollectionCommands, NothingIsProposedBeforeTheClusterKnowsThem) {
   world.info.version = model::ClusterVersion(2);
   play({{"SADD s a",

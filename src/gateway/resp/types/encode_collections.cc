@@ -25,7 +25,7 @@ DataType type_of(CommandId command) {
   return group == "hash" ? DataType::hash : DataType::set;
 }
 
-// A number as Redis reads a C long that may not be the smallest one.
+// Parses a count as Redis does: a C long other than LONG_MIN.
 bool read_count(base::ByteView word, std::int64_t& count, Plan& plan) {
   const auto number = codec::parse_resp_integer(word);
   if (!number) {
@@ -140,7 +140,7 @@ bool encode_element_random(const EncodeContext& context, Arguments args, Plan& p
   return true;
 }
 
-// HSCAN, SSCAN, ZSCAN. Redis looks at the options only when there is such a key.
+// HSCAN, SSCAN, ZSCAN. Redis checks the options only if the key exists.
 bool encode_element_scan(const EncodeContext& context, Arguments args, Plan& plan) {
   const auto cursor = codec::parse_resp_unsigned(args[2]);
   if (!cursor) {

@@ -32,7 +32,7 @@ std::string_view name_of(DataType type) {
   return "unknown";
 }
 
-// `count` names and values that follow.
+// Writes the next `count` results, which are names and values.
 bool write_items(std::int64_t count, ResultReader& results, RespWriter& reply) {
   ResultValue item;
   for (std::int64_t i = 0; i < count; ++i) {
@@ -100,7 +100,7 @@ bool write_popped_one(const ResultValue& value, ResultReader& results, RespWrite
   return true;
 }
 
-// What LPOP with a count, and LMPOP, have popped: items, or a key and an array of them.
+// The result of LPOP with a count (items) or of LMPOP (a key and an array of items).
 bool write_popped(const ResultValue& value, ResultReader& results, RespWriter& reply) {
   if (value.kind == ValueKind::bytes) {
     reply.bulk(value.bytes);

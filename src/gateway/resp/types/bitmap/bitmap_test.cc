@@ -1,5 +1,5 @@
-// Commands on bits as clients see them: words, errors and databases in shards. What Redis answers
-// is compared by tests/redis.
+// Bitmap commands: arguments, errors and sharded databases. tests/redis compares the replies with
+// Redis.
 #include "gateway/resp/testing/test_world.h"
 
 #include <gtest/gtest.h>
@@ -54,7 +54,7 @@ TEST_F(BitCommands, OneBit) {
 }
 
 TEST_F(BitCommands, CountsAndPlaces) {
-  play({{"BITCOUNT a x", ":0\r\n"},  // there is nothing to look at
+  play({{"BITCOUNT a x", ":0\r\n"},  // no key, so the arguments are not checked
         {"BITPOS a 1 x", ":-1\r\n"},
         {"BITPOS a 0 1 2 x", ":0\r\n"},
         {"SET a foobar", kOk},

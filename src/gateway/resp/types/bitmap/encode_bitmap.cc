@@ -1,4 +1,4 @@
-// Commands on the bits of strings.
+// Encoders for bitmap commands.
 #include "codec/resp/resp_number.h"
 #include "codec/types/bitmap.h"
 #include "codec/types/collection.h"
@@ -29,7 +29,7 @@ std::uint64_t bits_of(const EncodeContext& context) {
   return std::min<std::uint64_t>(context.value_bytes_max * kByteBits, codec::kBitsMax);
 }
 
-// Behind a `#` it counts fields of this width, where there is one.
+// Where a field width applies, an offset that starts with `#` is counted in fields.
 std::optional<std::uint64_t> parse_offset(base::ByteView word, std::uint64_t end,
                                           std::int64_t width = 0) {
   const bool counts_fields = width > 0 && word.starts_with('#');
@@ -43,7 +43,7 @@ std::optional<std::uint64_t> parse_offset(base::ByteView word, std::uint64_t end
   return static_cast<std::uint64_t>(offset);
 }
 
-// What Redis says of the words of a command only when there is such a string.
+// For argument errors that Redis reports only if the key exists.
 bool refuse_if_present(const EncodeContext& context, base::ByteView key, std::string_view error,
                        std::int64_t answer_if_absent, Plan& plan) {
   plan.add({.code = OpCode::refuse,
@@ -61,7 +61,7 @@ bool read_unit(base::ByteView word, std::uint32_t& flags) {
   return by_bit || equals_ignoring_case(word, "byte");
 }
 
-// i8, u63
+// Parses a BITFIELD type, such as i8 or u63.
 bool read_type(base::ByteView word, BitField& field) {
   word = word.substr(0, word.find('\0'));
   field.is_signed = word.starts_with('i');
@@ -89,7 +89,7 @@ bool read_overflow(base::ByteView word, BitField::Overflow& overflow) {
   return true;
 }
 
-// How many words a subcommand of BITFIELD takes; 0: there is none, or they are not all there.
+// Parses a BITFIELD subcommand. Returns its argument count, or 0 if it is unknown or incomplete.
 std::size_t read_change(Arguments args, BitField& field) {
   struct Row {
     std::string_view name;
@@ -196,7 +196,7 @@ bool encode_bitcount(const EncodeContext& context, Arguments args, Plan& plan) {
     }
     count.number = *start;
     count.number2 = *end;
-    const bool is_inverted = *start < 0 && *end < 0 && *start > *end;  // the unit is not looked at
+    const bool is_inverted = *start < 0 && *end < 0 && *start > *end;  // the unit is then ignored
     if (args.size() == 5 && !read_unit(args[4], count.flags) && !is_inverted) {
       return refuse_if_present(context, args[1], text::kSyntax, 0, plan);
     }

@@ -1,4 +1,4 @@
-// GEO commands: sorted sets whose scores are places.
+// Encoders for geospatial commands. A geo index is a sorted set whose scores are geohashes.
 #include "codec/types/collection.h"
 #include "codec/types/score.h"
 #include "gateway/resp/command/encoders.h"
@@ -19,7 +19,7 @@ using codec::Operation;
 
 constexpr std::uint32_t kSortedSet = codec::flags_for(codec::DataType::sorted_set);
 
-// The scores of members.
+// Adds reads of the members' scores.
 void add_scores_of(const EncodeContext& context, base::ByteView key, Arguments members,
                    Plan& plan) {
   std::string names;
@@ -33,7 +33,7 @@ void add_scores_of(const EncodeContext& context, base::ByteView key, Arguments m
             .value = names});
 }
 
-// NX, XX, CH; 0: none of them.
+// The flag for NX, XX or CH; 0 for any other argument.
 std::uint32_t score_option(base::ByteView word) {
   if (equals_ignoring_case(word, "nx")) {
     return codec::kScoreIfAbsent;
@@ -103,12 +103,12 @@ bool encode_geodist(const EncodeContext& context, Arguments args, Plan& plan) {
   return true;
 }
 
-// A search around a place that is given, without STORE: the others take steps (job_geo.cc).
+// A search around given coordinates, without STORE. Other searches need geo_search_job.cc.
 bool encode_geo_search(const EncodeContext& context, Arguments args, Plan& plan) {
   const base::ByteView key = args[source_of(context.command)];
   GeoSearch search;
   const std::string error = read_geo_search(context.command, args, GeoSource(), search);
-  if (!error.empty()) {  // Redis looks at the type of the key first
+  if (!error.empty()) {  // Redis checks the type of the key first
     plan.add({.code = OpCode::refuse,
               .keyspace = context.keyspace,
               .flags = kSortedSet | codec::kRefuseAbsent,

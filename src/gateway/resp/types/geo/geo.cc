@@ -18,7 +18,7 @@ constexpr unsigned kStepsMax = 26;  // bits of a coordinate
 double radians(double angle) { return angle * kDegree; }
 double degrees(double angle) { return angle / kDegree; }
 
-// A coordinate between -max and max as a number of so many bits; one more at the upper bound.
+// Scales a coordinate in [-max, max] to `steps` bits. The upper bound itself needs one more bit.
 std::uint32_t fixed_of(double coordinate, double max, unsigned steps) {
   const double part = (coordinate + max) / (max + max);
   return static_cast<std::uint32_t>(part * static_cast<double>(1U << steps));
@@ -28,7 +28,7 @@ double coordinate_of(std::uint32_t fixed, double max, unsigned steps) {
   return -max + fixed * 1.0 / static_cast<double>(1U << steps) * (max + max);
 }
 
-// Bits in the even places.
+// Spreads the bits to the even positions.
 std::uint64_t spread(std::uint32_t number) {
   std::uint64_t bits = number;
   bits = (bits | bits << 16U) & 0x0000ffff0000ffffU;
@@ -47,7 +47,7 @@ std::uint32_t gather(std::uint64_t bits) {
   return static_cast<std::uint32_t>(bits | bits >> 16U);
 }
 
-// A part of the earth: its place among 2^steps columns and rows.
+// A geohash cell: its position in a grid of 2^steps columns and rows.
 struct Cell {
   unsigned steps = 0;
   std::uint32_t column = 0;  // of longitude
@@ -59,7 +59,7 @@ struct Cell {
   [[nodiscard]] double south() const { return coordinate_of(row, kLatitudeMax, steps); }
   [[nodiscard]] double north() const { return coordinate_of(row + 1, kLatitudeMax, steps); }
 
-  // Behind the last one comes the first one.
+  // Wraps around at the edges of the grid.
   [[nodiscard]] Cell beside(int columns, int rows) const {
     const std::uint32_t mask = (1U << steps) - 1;
     Cell cell = *this;
@@ -92,7 +92,7 @@ struct Bounds {
   double north = 0;
 };
 
-// Meridians come nearer to each other towards the poles, so the far edge is the one that counts.
+// Meridians converge towards the poles, so the edge nearest to the pole determines the width.
 Bounds bounds_of(const GeoShape& shape) {
   const GeoPoint center = shape.center;
   const double half_height = shape.is_box ? shape.height / 2 : shape.radius;
@@ -106,7 +106,7 @@ Bounds bounds_of(const GeoShape& shape) {
           .north = center.latitude + up};
 }
 
-// So many that the cell and its neighbours cover a circle, in most cases.
+// The precision at which a cell and its neighbours usually cover a circle of this radius.
 unsigned steps_for(double radius, double latitude) {
   if (radius == 0) {
     return kStepsMax;
@@ -146,7 +146,7 @@ GeoPoint point_of(double score) {
 
 std::string geohash_of(GeoPoint place) {
   constexpr std::string_view kLetters = "0123456789bcdefghjkmnpqrstuvwxyz";
-  constexpr double kPole = 90;  // elsewhere a geohash goes up to the poles
+  constexpr double kPole = 90;  // a standard geohash extends to the poles
   constexpr unsigned kLetterBits = 5;
   constexpr std::size_t kLength = 11;
   const std::uint64_t bits = spread(fixed_of(place.latitude, kPole, kStepsMax)) |
@@ -198,7 +198,7 @@ std::vector<ScoreRange> ranges_around(const GeoShape& shape) {
   if (steps > 1 && !cover(center, bounds)) {
     center = cell_of(shape.center, --steps);
   }
-  // What the shape does not reach is left out; not of the largest cells, which go round the earth.
+  // Skips neighbours outside the shape, except for the largest cells, which wrap around the earth.
   const bool chooses = steps >= 2;
   const bool no_south = chooses && center.south() < bounds.south;
   const bool no_north = chooses && center.north() > bounds.north;
@@ -211,7 +211,7 @@ std::vector<ScoreRange> ranges_around(const GeoShape& shape) {
   constexpr Step kSteps[] = {{0, 0}, {0, 1},  {0, -1}, {1, 0},  {-1, 0},
                              {1, 1}, {-1, 1}, {1, -1}, {-1, -1}};
   std::vector<ScoreRange> ranges;
-  Cell last;  // of the largest cells several neighbours are the same one
+  Cell last;  // among the largest cells, several neighbours are the same cell
   for (const Step& step : kSteps) {
     const bool is_out_of_reach = (step.rows < 0 && no_south) || (step.rows > 0 && no_north) ||
                                  (step.columns < 0 && no_west) || (step.columns > 0 && no_east);

@@ -1,8 +1,8 @@
-// Places on the earth as scores of sorted sets, and which scores lie around a place, the same way
-// as Redis 7.0 computes them.
+// Geohash encoding of coordinates as sorted set scores, and the score ranges around a point,
+// computed as in Redis 7.0.
 //
-// A score has 26 bits each of longitude and latitude, in turn; so the higher ones of its bits name
-// a *cell*, and what lies in one is a range of scores. Threads: pure functions.
+// A score interleaves 26 bits each of longitude and latitude. Its high bits therefore identify a
+// cell, and a cell is a contiguous range of scores. Threads: pure functions.
 #pragma once
 
 #include <optional>
@@ -19,11 +19,11 @@ struct GeoPoint {
   double latitude = 0;
 };
 
-// Requires a place within the bounds above.
+// Requires a point within the bounds above.
 [[nodiscard]] double score_of(GeoPoint place);
-// The middle of the smallest cell.
+// The centre of the score's smallest cell.
 [[nodiscard]] GeoPoint point_of(double score);
-// The usual text of 11 characters, the last of which is always 0.
+// The standard 11-character geohash. The last character is always 0.
 [[nodiscard]] std::string geohash_of(GeoPoint place);
 // In metres.
 [[nodiscard]] double distance_between(GeoPoint a, GeoPoint b);
@@ -37,7 +37,7 @@ struct GeoShape {
   double height = 0;
 };
 
-// How far from the centre; nothing: outside.
+// The distance from the centre, or nullopt if the point is outside the shape.
 [[nodiscard]] std::optional<double> distance_inside(const GeoShape& shape, GeoPoint place);
 
 // [first, end)
@@ -45,7 +45,7 @@ struct ScoreRange {
   double first = 0;
   double end = 0;
 };
-// Up to nine ranges with all places of the shape, and others.
+// Up to nine ranges that cover the shape. They also contain points outside it.
 [[nodiscard]] std::vector<ScoreRange> ranges_around(const GeoShape& shape);
 
 }  // namespace ostraka::gateway::resp

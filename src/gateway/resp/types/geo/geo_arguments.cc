@@ -12,7 +12,7 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// "%.4f" and the like; the largest double has 309 digits in front of the point.
+// Like "%.4f". The largest double has 309 digits before the point.
 std::string print_fixed(double number, int digits) {
   char text[400];
   const int size = std::snprintf(text, sizeof text, "%.*f", digits, number);

@@ -1,4 +1,4 @@
-// How GEO commands read and write numbers, and the errors that name them.
+// Parsing and printing of numbers for GEO commands, and the related errors.
 //
 // Threads: pure functions.
 #pragma once
@@ -13,10 +13,10 @@
 
 namespace ostraka::gateway::resp {
 
-// Longitude and latitude. An error reply, or nothing.
+// Returns an error reply, or an empty string.
 [[nodiscard]] std::string parse_geo_point(base::ByteView longitude, base::ByteView latitude,
                                           GeoPoint& place);
-// Metres of a unit; nothing: unknown.
+// The length of a unit in metres, or nullopt if the unit is unknown.
 [[nodiscard]] std::optional<double> parse_unit(base::ByteView word);
 inline constexpr std::string_view kUnknownUnit =
     "ERR unsupported unit provided. please use M, KM, FT, MI";

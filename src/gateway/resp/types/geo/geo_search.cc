@@ -15,7 +15,7 @@ using codec::ResultReader;
 using codec::ResultValue;
 using codec::ValueKind;
 
-// Bits of the encoded options, behind the order.
+// In the encoded options, the flag bits follow the sort order.
 constexpr unsigned kOrderBits = 3;
 constexpr unsigned kAny = 4;
 constexpr unsigned kDistance = 8;
@@ -29,7 +29,7 @@ void write_double(double number, base::Writer& out) {
 
 double read_double(base::Reader& in) { return std::bit_cast<double>(in.u64()); }
 
-// The members of one range that lie inside; false: the result is none of a range.
+// Adds the members of one range that are inside the shape. False: the result is not a range.
 bool add_found(const GeoSearch& search, const ResultValue& range, ResultReader& results,
                std::vector<GeoMatch>& found) {
   ResultValue name;

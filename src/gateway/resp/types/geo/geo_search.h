@@ -1,7 +1,7 @@
-// GEOSEARCH, GEORADIUS and their relatives: what the words ask for, which ranges of scores have to
-// be read for it, and the reply to what was found there.
+// GEOSEARCH, GEORADIUS and their variants: argument parsing, the score ranges to read, and the
+// filtering of the members found there.
 //
-// Threads: pure functions. Views point into the words.
+// Threads: pure functions. Views point into the arguments.
 #pragma once
 
 #include "base/bytes.h"
@@ -28,7 +28,7 @@ struct GeoSearch {
   double unit = 1;  // metres
   Order order = Order::none;
   std::int64_t count = 0;  // 0: all
-  bool any = false;        // the first ones that are found, not the nearest ones
+  bool any = false;        // ANY: the first matches found, not the nearest
   bool with_distance = false;
   bool with_hash = false;
   bool with_coordinates = false;
@@ -37,25 +37,24 @@ struct GeoSearch {
   bool stores_distance = false;
 };
 
-// What has been read of the sorted set: a centre can be one of its members.
+// What has been read from the sorted set. The centre of a search can be one of its members.
 struct GeoSource {
   bool is_present = true;
-  std::map<std::string, std::optional<double>, std::less<>>
-      scores;  // none: there is no such member
+  std::map<std::string, std::optional<double>, std::less<>> scores;  // nullopt: no such member
 };
 
-// Which of the words is the sorted set.
+// The index of the source key in the arguments.
 [[nodiscard]] std::size_t source_of(CommandId command);
-// The members that may be centres; none: the words alone say all.
+// The members that may be the centre; empty if the arguments give the coordinates.
 [[nodiscard]] std::vector<base::ByteView> centers_in(CommandId command, Arguments args);
-// Whether nothing may come between the steps of the search: it stores, or is part of a transaction
+// Whether the steps of the search must be atomic: it stores its result, or it is in a transaction
 // and reads its centre first.
 [[nodiscard]] bool geo_needs_atomic_steps(Arguments args, bool in_transaction);
-// An error reply, or nothing.
+// Returns an error reply, or an empty string.
 [[nodiscard]] std::string read_geo_search(CommandId command, Arguments args,
                                           const GeoSource& source, GeoSearch& search);
 
-// The bounds of each range of scores that has to be read, and the operation that does it.
+// The bounds of each score range to read, and the operation that reads a range.
 [[nodiscard]] std::vector<std::string> score_bounds_of(const GeoSearch& search);
 [[nodiscard]] codec::Operation range_between(model::KeyspaceId keyspace, base::ByteView key,
                                              base::ByteView bounds);
@@ -65,10 +64,10 @@ struct GeoMatch {
   double score = 0;
   GeoPoint place = {};
   double distance = 0;   // in metres
-  std::size_t rank = 0;  // among those that were found
+  std::size_t rank = 0;  // position among the matches
 };
-// What lies inside, in the order of the reply. Reads the results of all operations; nothing: they
-// do not fit. `failure` gets the first one.
+// Reads the results of all operations and returns the matches in reply order, or nullopt if the
+// results are malformed. `failure` receives the first failure.
 [[nodiscard]] std::optional<std::vector<GeoMatch>> find_geo_matches(
     const GeoSearch& search, std::uint32_t operations, codec::ResultReader& results,
     std::optional<codec::Failure>& failure);
@@ -76,9 +75,9 @@ struct GeoMatch {
 void write_geo_matches(const GeoSearch& search, const std::vector<GeoMatch>& found,
                        codec::RespWriter& reply);
 
-// What a reply needs to know of a search that does not store, for the operation `note`.
+// The rendering parameters of a search without STORE, for the `note` operation.
 [[nodiscard]] std::string encode_geo_search(const GeoSearch& search);
-// False: it is none.
+// Returns false if `encoded` is malformed.
 [[nodiscard]] bool decode_geo_search(base::ByteView encoded, GeoSearch& search);
 
 }  // namespace ostraka::gateway::resp

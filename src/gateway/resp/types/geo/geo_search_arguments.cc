@@ -1,4 +1,4 @@
-// What the words of GEOSEARCH, GEORADIUS and their relatives ask for.
+// Argument parsing for GEOSEARCH, GEORADIUS and their variants.
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/types/geo/geo_arguments.h"
@@ -23,13 +23,13 @@ bool may_store(CommandId command) {
   return command == CommandId::georadius || command == CommandId::georadiusbymember;
 }
 
-// Goes through the words once; the first thing that is wrong is the error.
+// A single-pass parser that reports the first error.
 class Words {
  public:
   Words(CommandId command, Arguments args, const GeoSource* source, GeoSearch& search)
       : command_(command), args_(args), source_(source), search_(search) {}
 
-  // Without a source only centers() counts.
+  // Without a source, only centers() is meaningful.
   std::string read() {
     const bool went_well = read_circle() && read_options() && judge();
     return went_well ? std::string() : error_;
@@ -106,7 +106,7 @@ class Words {
     return true;
   }
 
-  // What GEORADIUS and GEORADIUSBYMEMBER have in fixed places.
+  // The positional arguments of GEORADIUS and GEORADIUSBYMEMBER.
   bool read_circle() {
     if (is_search(command_)) {
       at_ = source_of(command_) + 1;
@@ -137,7 +137,7 @@ class Words {
     return true;
   }
 
-  // Words that only say yes.
+  // Options without a value.
   bool read_flag() {
     if (is("withdist")) {
       search_.with_distance = true;

@@ -1,6 +1,6 @@
-// GEOSEARCH and its relatives around a member of the sorted set, and those that store what they
-// find: the first reads the members, the second what lies around them, if they are still where they
-// were. What stores runs where the shard is led, so nothing comes between its steps.
+// Geo searches that need several steps: around a member of the sorted set, or with STORE. The first
+// call reads the centre members. The second reads the surrounding ranges and checks that the
+// centres have not moved. A search with STORE runs atomically on the shard's leader.
 #include "codec/command/write_reason.h"
 #include "codec/types/collection.h"
 #include "codec/types/score.h"
@@ -68,7 +68,7 @@ class GeoSearchJob final : public Job {
     return JobNext::done;
   }
 
-  // Whether the sorted set is there, and the scores of what may be a centre.
+  // Reads whether the sorted set exists, and the scores of the possible centres.
   void add_source(JobContext& context) const {
     std::string names;
     for (const base::ByteView center : centers_) {
@@ -177,7 +177,7 @@ class GeoSearchJob final : public Job {
   CommandId command_ = CommandId::geosearch;
   model::KeyspaceId keyspace_;
   std::vector<std::string> texts_;
-  std::vector<base::ByteView> args_;  // of texts_
+  std::vector<base::ByteView> args_;  // views into texts_
   base::ByteView key_;
   std::vector<base::ByteView> centers_;
   Step step_ = Step::centers;

@@ -1,5 +1,5 @@
-// Places as clients see them. The numbers are those of Redis' documentation; its answers are
-// compared by tests/redis.
+// Geospatial commands, with the examples from Redis' documentation. tests/redis compares the
+// replies with Redis.
 #include "gateway/resp/testing/test_world.h"
 
 #include <gtest/gtest.h>

@@ -47,7 +47,7 @@ bool write_members(Note note, std::int64_t members, ResultReader& results, RespW
   return true;
 }
 
-// `unit` is the word of the command.
+// `unit` is the command's unit argument.
 bool write_distance(base::ByteView unit, std::int64_t members, ResultReader& results,
                     RespWriter& reply) {
   std::optional<GeoPoint> from;

@@ -1,5 +1,5 @@
-// Fields of hashes that expire: HEXPIRE, HTTL and their kind as in Redis 7.4; HGETEX, HSETEX and
-// HGETDEL as in 8.0.
+// Hash field expiry: HEXPIRE, HTTL and their variants as in Redis 7.4; HGETEX, HSETEX and HGETDEL
+// as in Redis 8.0.
 #include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
 #include "codec/types/field_expiry.h"
@@ -15,10 +15,10 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// The latest that Redis takes, in the year 4199.
+// The latest expiry time that Redis accepts, in the year 4199.
 constexpr std::int64_t kFieldTimeMax = (std::int64_t{1} << 46) - 1;
 
-// The four ways to say a time.
+// The four time options: EX, PX, EXAT and PXAT.
 struct FieldTime {
   std::string_view option;
   CommandId setter;
@@ -33,21 +33,21 @@ constexpr FieldTime kFieldTimes[] = {
     {"pxat", CommandId::hpexpireat, CommandId::hpexpiretime, false, false},
 };
 
-// Null: the word is none of them.
+// Returns null if the argument is not a time option.
 const FieldTime* field_time_named(base::ByteView word) {
   const auto* const time = std::ranges::find_if(
       kFieldTimes, [&](const FieldTime& each) { return equals_ignoring_case(word, each.option); });
   return time == std::end(kFieldTimes) ? nullptr : time;
 }
 
-// `FIELDS count ...` at the end of a command, and what Redis says of a bad count there.
+// `FIELDS count ...` at the end of a command, and Redis' errors for an invalid count.
 struct FieldList {
   std::size_t arguments_each = 1;
   std::string_view not_positive = "ERR Number of fields must be a positive integer";
   std::string_view another = "ERR The `numfields` parameter must match the number of arguments";
 };
 
-// Reads the words of one command into its operation. The first mistake is the one that is told.
+// Parses the arguments of one command into its operation, and reports the first error.
 class FieldCommand {
  public:
   FieldCommand(const EncodeContext& context, Arguments args, codec::OpCode code)
@@ -99,7 +99,7 @@ class FieldCommand {
     }
   }
 
-  // A key of another type is told rather than a mistake, as by Redis.
+  // As in Redis, WRONGTYPE takes precedence over an argument error.
   bool add_to(Plan& plan) {
     operation_.value = list_;
     if (!mistake_.empty()) {
@@ -156,7 +156,7 @@ bool encode_hpersist(const EncodeContext& context, Arguments args, Plan& plan) {
   return command.add_to(plan);
 }
 
-// As HGETEX with PXAT 0.
+// Encoded like HGETEX with PXAT 0.
 bool encode_hgetdel(const EncodeContext& context, Arguments args, Plan& plan) {
   FieldCommand command(context, args, codec::OpCode::field_expire);
   command.add_flags(codec::kFieldValues | codec::kFieldSetsExpiry);
@@ -181,7 +181,7 @@ bool encode_hgetex(const EncodeContext& context, Arguments args, Plan& plan) {
   return command.add_to(plan);
 }
 
-// Of this one alone Redis tells mistakes before it looks at the key.
+// Only for this command does Redis report argument errors before it checks the key.
 bool encode_hsetex(const EncodeContext& context, Arguments args, Plan& plan) {
   FieldCommand command(context, args, codec::OpCode::field_put);
   std::size_t at = 2;

@@ -1,5 +1,4 @@
-// Fields of hashes that expire, as clients see them. What Redis answers is compared by
-// tests/redis/field_differential.py.
+// Hash field expiry. tests/redis/field_differential.py compares the replies with Redis.
 #include "gateway/resp/testing/test_world.h"
 
 #include <gtest/gtest.h>

@@ -35,8 +35,8 @@ std::uint64_t hash_of(base::ByteView bytes) {
   return hash ^ hash >> kShift;
 }
 
-// Sigma and tau of Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches",
-// arXiv:1702.01284: sums that are taken as far as a double goes.
+// Sigma and tau from Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches",
+// arXiv:1702.01284. The series are summed to the precision of a double.
 double sigma(double x) {
   if (x == 1) {
     return std::numeric_limits<double>::infinity();
@@ -71,7 +71,7 @@ double tau(double x) {
 
 codec::HllUpdate hll_update_of(base::ByteView element) {
   const std::uint64_t hash = hash_of(element);
-  // The highest rank ends the search in a hash that has only zeros left.
+  // A sentinel bit caps the rank if the remaining bits of the hash are all zero.
   const std::uint64_t rest = hash >> kIndexBits | std::uint64_t{1} << (kRankMax - 1);
   return {.index = static_cast<std::uint16_t>(hash % codec::kHllRegisters),
           .rank = static_cast<std::uint8_t>(std::countr_zero(rest) + 1)};

@@ -1,5 +1,5 @@
-// How HyperLogLogs count, the same way as Redis 7.0: which register an element belongs to, and how
-// many different elements there were, by the ranks of all registers.
+// HyperLogLog arithmetic as in Redis 7.0: the register of an element, and the cardinality estimate
+// from the ranks of all registers.
 //
 // Threads: pure functions.
 #pragma once

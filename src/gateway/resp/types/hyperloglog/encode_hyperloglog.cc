@@ -1,4 +1,4 @@
-// PFADD, PFCOUNT, PFMERGE. Elements are hashed here, once, so the log has three bytes of each.
+// PFADD, PFCOUNT and PFMERGE. Elements are hashed here, so each takes three bytes in the log.
 #include "codec/types/collection.h"
 #include "codec/types/hyperloglog.h"
 #include "gateway/resp/command/encoders.h"
@@ -11,7 +11,7 @@ namespace {
 
 using codec::OpCode;
 
-// An operation on the first key and those behind it.
+// Adds an operation on the first key and all following keys.
 bool add_union(const EncodeContext& context, Arguments args, OpCode code, Plan& plan) {
   std::string others;
   for (const base::ByteView key : args.subspan(2)) {

@@ -1,4 +1,4 @@
-// HyperLogLogs as clients see them. What Redis answers is compared by tests/redis.
+// HyperLogLog commands. tests/redis compares the replies with Redis.
 #include "gateway/resp/testing/test_world.h"
 
 #include <gtest/gtest.h>

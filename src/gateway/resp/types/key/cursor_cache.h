@@ -1,6 +1,6 @@
-// Anchors of SCAN cursors that this node has stored or looked up: saves the read and the write.
+// This node's cache of SCAN cursor anchors (scan_cursor.h), which saves reads and writes.
 //
-// Bounded; the oldest goes first. Only a cache: what it does not have is in the cursor keyspace.
+// Bounded; the oldest entry is evicted first. The cursor keyspace is the source of truth.
 #pragma once
 
 #include "base/bytes.h"
@@ -20,7 +20,7 @@ class CursorCache {
 
   // The bytes stored under the number.
   [[nodiscard]] const std::string* find(std::uint32_t number) const;
-  // The number under which these bytes are stored, if the record lives beyond `needed_until`.
+  // The number under which this anchor is stored, if its record expires after `needed_until`.
   [[nodiscard]] std::optional<std::uint32_t> number_of(base::ByteView anchor,
                                                        base::WallTime needed_until) const;
   void put(std::uint32_t number, base::ByteView anchor, base::WallTime lives_until);

@@ -1,4 +1,4 @@
-// Values as Redis writes them.
+// DUMP and RESTORE, with payloads in Redis' format.
 #include "gateway/resp/testing/test_world.h"
 
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
-// DUMP and RESTORE: a value as Redis writes it. The value is read and written by the operations of
-// its type.
+// DUMP and RESTORE, with payloads in Redis' RDB format. A value is read and written with the
+// ordinary operations of its type.
 #include "codec/command/write_reason.h"
 #include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
@@ -33,7 +33,7 @@ constexpr std::uint32_t kPairs = codec::kElementNames | codec::kElementValues;
 
 constexpr std::string_view kBadFooter = "ERR DUMP payload version or checksum are wrong";
 constexpr std::string_view kBadFormat = "ERR Bad data format";
-// Of a whole value: a few compressed bytes can stand for many.
+// Limit on the decompressed value, because a small payload can expand to a large value.
 constexpr std::size_t kValueBytesMax = std::size_t{128} << 20;
 
 // One read for each type; all but one fail.
@@ -60,12 +60,12 @@ struct DumpedValue final : rdb::Visitor {
 
   DataType type = DataType::string;
   std::vector<std::string> items;
-  std::string expiries;  // of fields, as field_put takes them
+  std::string expiries;  // field expiry times, in the format of field_put
   std::vector<rdb::StreamEntry> entries;
   rdb::StreamState state;
 };
 
-// An error reply, or nothing.
+// Returns an error reply, or an empty string.
 std::string_view read_payload(base::ByteView payload, DumpedValue& value) {
   const std::optional<base::ByteView> body = rdb::read_footer(payload);
   if (!body || body->empty()) {
@@ -94,7 +94,7 @@ struct RestoreOptions {
   std::string error = {};
 };
 
-// Idle times and frequencies are read, and not kept.
+// IDLETIME and FREQ are validated and then ignored.
 bool read_number(base::ByteView word, std::int64_t max, std::string_view refusal,
                  RestoreOptions& options) {
   const auto number = codec::parse_resp_integer(word);
@@ -129,7 +129,7 @@ RestoreOptions read_restore_options(Arguments args) {
   return options;
 }
 
-// The operation that makes the value; an error reply, or nothing.
+// Builds the operation that creates the value. Returns an error reply, or an empty string.
 std::string plan_value(const DumpedValue& value, Operation& put, std::string& list) {
   if (value.type == DataType::stream) {
     return has_long_name(value.state) ? std::string(text::kNameTooLong) : std::string();
@@ -168,19 +168,19 @@ std::string plan_value(const DumpedValue& value, Operation& put, std::string& li
   return {};
 }
 
-// A value whose time has passed is never there: nobody may hear of it.
+// A value that has already expired is never written, so that it causes no notification.
 void plan_historical_read(const EncodeContext& context, base::ByteView key, bool replaces,
                           Plan& plan) {
   const OpCode code = replaces ? OpCode::remove : OpCode::exists;
   plan.add({.code = code, .keyspace = context.keyspace, .key = key});
-  if (!replaces) {  // a guard of RESTORE has something behind it
+  if (!replaces) {  // Render::restored expects a second result after the check
     plan.add({.code = code, .keyspace = context.keyspace, .key = key});
   }
   plan.render_as(replaces ? Render::all_ok : Render::restored);
 }
 
-// Of a read of kReads that has not failed; an absent key leaves `payload` as it is. False: these
-// are not its results.
+// Serializes the result of a successful read from kReads. An absent key leaves `payload` unchanged.
+// Returns false if the results are malformed.
 bool dump_items(DataType type, const ResultValue& value, ResultReader& results,
                 std::optional<std::string>& payload) {
   std::vector<base::ByteView> items;
@@ -251,7 +251,7 @@ bool encode_restore(const EncodeContext& context, Arguments args, Plan& plan) {
   if (!error.empty() && options.replaces) {
     return plan.fail(error);
   }
-  if (!error.empty()) {  // unless the key is there, which is the first thing that Redis says
+  if (!error.empty()) {  // as in Redis, the error for an existing key takes precedence
     plan.add({.code = OpCode::exists, .keyspace = context.keyspace, .key = args[1]});
     plan.add({.code = OpCode::note, .keyspace = context.keyspace, .key = args[1], .value = error});
     plan.render_as(Render::restored);
@@ -338,7 +338,7 @@ bool render_dumped(ResultReader& results, codec::RespWriter& reply) {
 
 namespace {
 
-// With all that is in it.
+// Consumes a value together with its nested values.
 bool next_complete_value(ResultReader& results, ResultValue& value) {
   const auto more = results.next(value);
   bool ok = more.has_value() && *more;
@@ -351,8 +351,8 @@ bool next_complete_value(ResultReader& results, ResultValue& value) {
 
 }  // namespace
 
-// The guard that the key is not there, and the operations behind it; or whether it is there, and
-// the error that is told when it is not.
+// The results are either the check that the key is absent, followed by the writes; or whether the
+// key exists, followed by the error to report if it does not.
 bool render_restored(Render render, std::uint32_t operations, ResultReader& results,
                      codec::RespWriter& reply) {
   constexpr std::uint32_t kWithError = 2;
@@ -362,7 +362,7 @@ bool render_restored(Render render, std::uint32_t operations, ResultReader& resu
     if (!next_complete_value(results, value)) {
       return false;
     }
-    // A guard that fails ends the command: nothing is behind it.
+    // A failed check ends the command, so no results follow it.
     const bool is_there = i == 0 && render == Render::restored &&
                           value.kind == ValueKind::integer &&
                           (value.integer != 0 || results.remaining() == 0);

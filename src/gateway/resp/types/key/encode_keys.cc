@@ -1,3 +1,5 @@
+// Encoders for commands on keys of any type and on whole databases, such as DEL, EXPIRE and
+// FLUSHALL.
 #include "codec/cluster/position.h"
 #include "codec/resp/resp_number.h"
 #include "codec/txn/transaction.h"
@@ -260,7 +262,7 @@ bool encode_randomkey(const EncodeContext& context, Arguments /*words*/, Plan& p
   return true;
 }
 
-// A scan of the state machine takes an empty pattern for none; Redis' matches the empty key only.
+// The state machine treats an empty pattern as no filter; in Redis it matches only the empty key.
 bool encode_keys(const EncodeContext& context, Arguments args, Plan& plan) {
   const base::ByteView pattern = args[1];
   std::string empty_key;
@@ -300,7 +302,7 @@ bool encode_flush(const EncodeContext& context, Arguments args, Plan& plan) {
       plan.add({.code = OpCode::flush_keyspace,
                 .keyspace = current_database(context.server, {.number = database}).keyspace});
     }
-    // Other keyspaces may be other people's; who has chosen this one expects it to be empty.
+    // Other keyspaces may belong to other users, but the client expects its own to be emptied.
     if (context.database_number >= kDatabases && spans_shards(context.server)) {
       plan.add({.code = OpCode::flush_keyspace, .keyspace = context.keyspace});
     }

@@ -1,4 +1,4 @@
-// SORT of the elements of a key alone; what takes steps is in job_sort.cc.
+// SORT that reads only its own key. The multi-step forms are in sort_job.cc.
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/database/colocation.h"

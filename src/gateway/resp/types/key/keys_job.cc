@@ -1,6 +1,6 @@
-// KEYS and DBSIZE, and the same for one slot: walk through a whole keyspace, one bounded call after
-// the other, whatever shards it is cut into. They see every key that was there all the time; keys
-// that come or go meanwhile may or may not be seen.
+// KEYS, DBSIZE and their per-slot variants. They scan the keyspace across all shards in a series of
+// bounded calls. They see every key that exists throughout the scan; keys added or removed
+// meanwhile may or may not be seen.
 #include "codec/cluster/position.h"
 #include "codec/command/result_value.h"
 #include "codec/resp/resp_number.h"
@@ -20,19 +20,19 @@ using codec::ResultValue;
 using codec::ValueKind;
 
 constexpr std::int64_t kKeysPerCall = 1000;
-// A millisecond or two: nobody else notices.
+// About one or two milliseconds of work, so other clients are not delayed.
 constexpr std::int64_t kCountedPerCall = 2000;
 
-// What both have in common: the keyspace, or one slot of it, in steps.
+// The common base: scans the keyspace, or one slot, in steps.
 class FullScanJob : public Job {
  protected:
-  // False: there is nothing to see.
+  // Returns false if there is nothing to scan.
   bool begin(const JobContext& context) {
     keyspace_ = context.client.database.keyspace;
     return go_to(context, {});
   }
 
-  // The slot that a word names; false: answered.
+  // Restricts the scan to the slot that `word` names. Returns false after writing a reply.
   bool begin_slot(const JobContext& context, base::ByteView word, std::string_view range_error) {
     keyspace_ = context.client.database.keyspace;
     const auto slot = codec::parse_resp_integer(word);
@@ -55,7 +55,7 @@ class FullScanJob : public Job {
     is_only_part_ = true;
   }
 
-  // Behind what a call has seen; false: that was all.
+  // Continues after the range that a call has covered. Returns false at the end.
   bool proceed(const JobContext& context, const ResultValue& continuation) {
     if (continuation.kind == ValueKind::bytes) {
       part_.begin = continuation.bytes;
@@ -89,7 +89,8 @@ class KeysJob : public FullScanJob {
   JobNext start(JobContext& context, Arguments args) override {
     bool has_part = begin(context);
     if (args[1].empty()) {
-      // A scan takes no pattern for every key, and Redis' empty one matches the empty key only.
+      // A scan without a pattern returns every key, but Redis' empty pattern matches only the empty
+      // key.
       std::string position;
       codec::append_position(position, context.client.database.partition, {});
       only(position, position + '\0');

@@ -8,7 +8,7 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// The tail of a new anchor. It fits both formats.
+// The tail length for a new anchor. It fits both formats.
 constexpr std::size_t kFreshTailBytes = 3;
 
 const CursorFormat& format_of(std::uint64_t cursor) {
@@ -23,7 +23,7 @@ std::uint64_t pack(base::ByteView bytes, std::size_t width) {
   return packed;
 }
 
-// Nothing when bytes beyond the length are set.
+// Returns nullopt if bytes beyond the length are set.
 std::optional<std::string> unpack(std::uint64_t packed, std::size_t width, std::size_t length) {
   std::string bytes;
   for (std::size_t i = 0; i < width; ++i) {
@@ -69,7 +69,7 @@ std::optional<DecodedCursor> decode_cursor(std::uint64_t cursor) {
   const bool is_anchored = (cursor & format.anchored_flag) != 0;
   const std::size_t width = is_anchored ? format.tail_bytes_max : format.direct_bytes_max;
   const std::uint64_t upper = (cursor & ~format.anchored_flag) >> (8 * width);
-  // A stray high bit makes the length too large.
+  // An unexpected high bit makes the length too large.
   const std::uint64_t length = is_anchored ? (upper >> format.anchor_bits) + 1 : upper;
   if (length > width || (length == 0 && cursor != 0)) {
     return std::nullopt;

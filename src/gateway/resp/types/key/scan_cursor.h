@@ -1,12 +1,12 @@
-// SCAN's cursor: a number that names a position in the order of keys.
+// SCAN cursors: numbers that encode a position in key order.
 //
-// A position is a separator: the shortest byte string that is greater than every key already given
-// and not greater than the next one (as in the inner pages of a prefix B-tree: Bayer and
-// Unterauer, 1977). A short separator is the cursor itself. A longer one is anchor + tail: the tail
-// is in the cursor, and the anchor's bytes are stored under a number (in a keyspace of their own,
-// through the log, so that every node can resolve it). Many cursors share one anchor, so hardly any
-// page costs a write. Either way the position does not depend on the node, on other keys or on
-// time. Cursor 0 is the beginning.
+// A position is a separator: the shortest byte string that is greater than every key already
+// returned and not greater than the next key (as in the inner pages of a prefix B-tree: Bayer and
+// Unterauer, 1977). A short separator fits in the cursor. A longer separator is split into a
+// prefix, called the anchor, and a tail. The cursor holds the tail and the number under which the
+// anchor is stored in a replicated internal keyspace, so every node can resolve it. Many cursors
+// share one anchor, so few pages cost a write. In both cases the position does not depend on the
+// node, on other keys or on time. Cursor 0 is the beginning.
 #pragma once
 
 #include "base/bytes.h"
@@ -36,7 +36,7 @@ inline constexpr CursorFormat kShortCursors{.direct_bytes_max = 6,
                                             .anchor_bits = 25,
                                             .anchored_flag = std::uint64_t{1} << 51U,
                                             .obfuscated_flag = std::uint64_t{1} << 52U};
-// From 2^56 upwards, so the two formats cannot be confused. The only one that older releases read.
+// From 2^56 upwards, so the two formats cannot be confused. Older releases read only this format.
 inline constexpr CursorFormat kLongCursors{.direct_bytes_max = 7,
                                            .tail_bytes_max = 4,
                                            .anchor_bits = 28,
@@ -53,19 +53,19 @@ struct DecodedCursor {
 
 // A separator of 1 to direct_bytes_max bytes.
 [[nodiscard]] std::uint64_t encode_direct(const CursorFormat& format, base::ByteView separator);
-// A tail of 1 to tail_bytes_max bytes behind the anchor.
+// A tail of 1 to tail_bytes_max bytes after the anchor.
 [[nodiscard]] std::uint64_t encode_anchored(const CursorFormat& format, std::uint32_t anchor,
                                             base::ByteView tail);
-// Reads both formats. Nothing for numbers that no node hands out.
+// Reads both formats. Returns nullopt for numbers that no node produces.
 [[nodiscard]] std::optional<DecodedCursor> decode_cursor(std::uint64_t cursor);
 
-// There and back. What has been through it once is no cursor, or names an anchor that nobody has
-// stored; 0 stays.
+// Its own inverse. A cursor that was obfuscated once is invalid or names an anchor that was never
+// stored. Cursor 0 is unchanged.
 [[nodiscard]] std::uint64_t obfuscate_cursor(std::uint64_t cursor);
 
-// The anchor that a long separator should get: its bytes but the last few.
+// The anchor for a long separator: all but its last few bytes.
 [[nodiscard]] base::ByteView anchor_of(base::ByteView separator);
-// The number an anchor is tried under first; `probe` counts collisions.
+// The candidate number for an anchor; `probe` counts the collisions so far.
 [[nodiscard]] std::uint32_t anchor_number(const CursorFormat& format, base::ByteView anchor,
                                           std::uint32_t probe);
 

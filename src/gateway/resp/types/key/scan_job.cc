@@ -1,5 +1,5 @@
-// SCAN: one page of keys in the order of their positions, and a cursor that every node can go on
-// from (scan_cursor.h).
+// SCAN: returns one page of keys in position order, and a cursor from which any node can continue
+// (scan_cursor.h).
 #include "base/glob.h"
 #include "codec/cluster/position.h"
 #include "codec/command/result_value.h"
@@ -24,15 +24,15 @@ using codec::ResultReader;
 using codec::ResultValue;
 using codec::ValueKind;
 
-// Where anchors are stored, beyond every database.
+// The internal keyspace that stores anchors.
 constexpr model::KeyspaceId kCursorKeyspace = model::KeyspaceId(0xffff'0001U);
 constexpr std::int64_t kDefaultCount = 10;
 constexpr std::uint32_t kProbesMax = 16;
-// A page ends where a slot ends unless the slot has more keys: then its cursor needs no anchor,
-// which would be another one for each slot.
+// A page that would end inside a slot is extended to the slot's end, this many keys per call. Its
+// cursor then needs no anchor; otherwise every slot would store its own anchor.
 constexpr std::int64_t kSlotKeysPerCall = 64;
 constexpr std::uint32_t kSlotCallsMax = 16;
-// Shards without keys that one page passes.
+// The number of empty shards that one page may skip.
 constexpr std::uint32_t kEmptyPagesMax = 64;
 
 struct TypeName {
@@ -95,7 +95,7 @@ class ScanJob final : public Job {
     return stored(context, reader);
   }
 
-  // A cursor just handed out by another node must be found.
+  // An anchor that another node has just stored must be found.
   bool needs_latest() const override { return phase_ == Phase::resolving; }
   bool bypasses_interactive_txn() const override { return phase_ != Phase::paging; }
 
@@ -107,14 +107,15 @@ class ScanJob final : public Job {
     return JobNext::done;
   }
 
-  // One of databases 0 to 15 may have had its keys in another order when the cursor was given.
+  // Resharding changes the key order of databases 0 to 15. Obfuscating the cursors of the slot
+  // order makes a cursor from the other order fail instead of skipping keys.
   [[nodiscard]] std::uint64_t in_own_order(const JobContext& context, std::uint64_t cursor) const {
     const bool differs = database_.partition == model::Partition::slots &&
                          database_.number < kDatabases && context.server.options.cluster == nullptr;
     return differs ? obfuscate_cursor(cursor) : cursor;
   }
 
-  // False: answered.
+  // Returns false after writing a reply.
   bool read_options(JobContext& context, Arguments args) {
     for (std::size_t i = 2; i < args.size(); i += 2) {
       if (i + 1 == args.size()) {
@@ -161,7 +162,7 @@ class ScanJob final : public Job {
     }
     anchor_ = anchor.bytes;
     from_.insert(0, anchor_);
-    // Known to live for now; how long is unknown, so it is stored again before it is handed out.
+    // The anchor's expiry is unknown, so it is stored again before another cursor uses it.
     context.server.cursors.put(anchor_number_, anchor_, {});
     return ask_page(context);
   }
@@ -205,7 +206,7 @@ class ScanJob final : public Job {
       last.swap(position);
       list(context, key.bytes);
     }
-    // Behind what was seen, or behind the part that was asked for.
+    // Continue after the scanned keys, or after the requested range.
     const base::ByteView next_one =
         continuation.kind == ValueKind::bytes ? continuation.bytes : base::ByteView(end_);
     if (!fits || (!next_one.empty() && last >= next_one)) {
@@ -230,7 +231,7 @@ class ScanJob final : public Job {
     }
   }
 
-  // The page ends between two positions, or goes on to the end of their slot.
+  // Ends the page between two positions, or extends it to the end of their slot.
   JobNext hand_out(JobContext& context, base::ByteView last, base::ByteView next_one) {
     separator_ = separator_of(last, next_one);
     if (database_.partition == model::Partition::slots &&
@@ -243,7 +244,7 @@ class ScanJob final : public Job {
     return hand_out(context);
   }
 
-  // Gives the separator a cursor: short ones have one, long ones need an anchor that is stored.
+  // Encodes the separator as a cursor. A long separator needs a stored anchor.
   JobNext hand_out(JobContext& context) {
     if (separator_.size() <= format_.direct_bytes_max) {
       return finish(context, encode_direct(format_, separator_));
@@ -258,7 +259,8 @@ class ScanJob final : public Job {
     const std::int64_t now = context.server.router.log_time_now().as_milliseconds();
     const auto known = context.server.cursors.number_of(
         anchor_, base::WallTime::from_milliseconds(now + lifetime.as_milliseconds() / 2));
-    // An anchor that was stored for a long cursor may have a number that a short one cannot hold.
+    // An anchor that was stored for a long cursor may have a number that a short cursor cannot
+    // hold.
     if (known && *known < format_.anchor_numbers()) {
       return finish(context, encode_anchored(format_, *known,
                                              base::ByteView(separator_).substr(anchor_.size())));
@@ -268,7 +270,7 @@ class ScanJob final : public Job {
     return store(context);
   }
 
-  // Takes the number if it is free; if it is taken, keeps what it has alive.
+  // Stores the anchor if the number is free; otherwise extends the TTL of the existing record.
   JobNext store(JobContext& context) {
     anchor_number_ = anchor_number(format_, anchor_, probe_);
     const std::string key = anchor_key(anchor_number_);
@@ -313,15 +315,15 @@ class ScanJob final : public Job {
 
   Phase phase_ = Phase::paging;
   SelectedDatabase database_;
-  CursorFormat format_ = kLongCursors;  // of the cursor that is handed out
+  CursorFormat format_ = kLongCursors;  // of the returned cursor
   bool has_pattern_ = false;
   std::string pattern_;
   bool no_type_fits_ = false;
   std::optional<codec::DataType> type_;  // none: any
   std::int64_t count_ = kDefaultCount;
   std::string from_;    // the page's first possible position
-  std::string end_;     // where the part ends that is asked for; empty: at the last position
-  std::string anchor_;  // of the cursor that was given, then of the one that is handed out
+  std::string end_;     // end of the requested range; empty: unbounded
+  std::string anchor_;  // of the request's cursor, later of the returned cursor
   std::uint32_t anchor_number_ = 0;
   std::uint32_t probe_ = 0;
   std::int64_t lives_until_ = 0;

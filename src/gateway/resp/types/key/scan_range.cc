@@ -8,7 +8,7 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// The slot that a position lies in; it may be shorter than a slot's.
+// The slot that contains a position. The position may be shorter than the two slot bytes.
 std::uint16_t slot_at(base::ByteView position) {
   const auto byte = [position](std::size_t i) {
     return i < position.size() ? static_cast<unsigned char>(position[i]) : 0U;

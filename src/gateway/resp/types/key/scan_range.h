@@ -1,5 +1,6 @@
-// What SCAN, KEYS and DBSIZE see: the whole keyspace. On an address that speaks Redis Cluster the
-// slots that this node answers for, since clients ask every master and put the answers together.
+// The range that SCAN, KEYS and DBSIZE cover. Normally it is the whole keyspace. On a Redis Cluster
+// address it is the slots that this node owns, because clients query every master and combine the
+// replies.
 #pragma once
 
 #include "base/bytes.h"
@@ -10,13 +11,13 @@
 
 namespace ostraka::gateway::resp {
 
-// Positions (codec/cluster/position.h) of [begin, end); an empty end: to the last one.
+// A range [begin, end) of positions (codec/cluster/position.h). An empty end is unbounded.
 struct ScanPart {
   std::string begin;
   std::string end;
 };
 
-// Where a walk goes on that has seen everything in front of a position; none: it is over.
+// The next range of a scan that has covered everything before the position; nullopt at the end.
 [[nodiscard]] std::optional<ScanPart> scan_from(const ServerContext& server,
                                                 base::ByteView position);
 

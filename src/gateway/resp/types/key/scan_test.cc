@@ -1,5 +1,5 @@
-// SCAN: every key that is there all the time is given, whatever else happens and whichever node is
-// asked.
+// SCAN returns every key that exists throughout the scan, despite concurrent changes and whichever
+// node serves each page.
 #include "base/hash.h"
 #include "base/prng.h"
 #include "gateway/resp/testing/test_world.h"
@@ -123,7 +123,7 @@ TEST(ScanCursor, NumbersThatNobodyGaveAreRefusedOrBoundedPositions) {
   }
 }
 
-// The four commands, each over the same names.
+// SCAN, HSCAN, SSCAN and ZSCAN, each over the same names.
 class ScanCommands : public ::testing::TestWithParam<std::string> {
  protected:
   void add(const std::vector<std::string>& names) {
@@ -235,7 +235,7 @@ TEST(Scan, MatchTypeAndCount) {
   EXPECT_EQ(client->command("SCAN 18446744073709551615"), "-ERR invalid cursor\r\n");
 }
 
-// Long keys need stored anchors, but hardly any page writes one.
+// Long keys need stored anchors, but few pages write an anchor.
 TEST(Scan, StoresFewAnchors) {
   World world;
   const auto client = world.connect();
@@ -245,7 +245,7 @@ TEST(Scan, StoresFewAnchors) {
   const std::uint64_t first = world.router.writes - before;
   EXPECT_GT(first, 0U);
   EXPECT_LT(first, 20U);
-  // A second walk finds them.
+  // A second scan reuses the anchors.
   EXPECT_EQ(scan_all(*client, "COUNT 10").size(), 1000U);
   EXPECT_EQ(world.router.writes - before, first);
 }
@@ -286,7 +286,7 @@ TEST(Scan, KeysThatStayAreGivenWhileOthersComeAndGo) {
       ASSERT_FALSE(page.cursor.empty());
       seen.insert(page.keys.begin(), page.keys.end());
       cursor = page.cursor;
-      // Odd numbers stay; even ones and newcomers change.
+      // Odd-numbered keys stay; even-numbered keys and new keys change.
       for (int i = 0; i < 5; ++i) {
         const std::string name = prefix + std::to_string(prng.below(50) * 2);
         const std::string newcomer = name + ":" + std::to_string(prng.below(100));

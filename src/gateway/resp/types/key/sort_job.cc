@@ -1,5 +1,5 @@
-// SORT with other keys (BY, GET) or STORE: reads the elements, what they are sorted by, and what is
-// got for them. It runs where the shard is led, so all of it is of one moment.
+// SORT with BY, GET or STORE: reads the elements, their weights and their GET values. It runs on
+// the shard's leader, so all steps are atomic.
 #include "codec/command/write_reason.h"
 #include "codec/types/collection.h"
 #include "gateway/resp/command/errors.h"
@@ -21,7 +21,7 @@ using codec::ResultReader;
 using codec::ResultValue;
 using codec::ValueKind;
 
-// Values of patterns: those that are nowhere are not asked for.
+// Lookups of BY and GET patterns. A pattern that names no key causes no read.
 class Lookups {
  public:
   void begin() {
@@ -41,7 +41,7 @@ class Lookups {
       add_field_read(keyspace, lookup->key, lookup->field, call);
     }
   }
-  // In the order in which they were added. A key of another type has no value.
+  // Returns the values in the order of their lookups. A key of another type has no value.
   [[nodiscard]] bool next(ResultReader& results, std::optional<std::string>& value) {
     value.reset();
     if (at_ < asked_.size()) {
@@ -212,7 +212,7 @@ class SortJob final : public Job {
 
   model::KeyspaceId keyspace_;
   std::vector<std::string> texts_;
-  std::vector<base::ByteView> args_;  // of texts_
+  std::vector<base::ByteView> args_;  // views into texts_
   SortOptions sorting_;
   Step step_ = Step::elements;
   Lookups lookups_;

@@ -1,4 +1,4 @@
-// SORT as clients see it. What Redis answers is compared by tests/redis.
+// SORT. tests/redis compares the replies with Redis.
 #include "gateway/resp/testing/test_world.h"
 
 #include <gtest/gtest.h>

@@ -23,7 +23,7 @@ constexpr std::uint8_t kAlpha = 2;
 constexpr std::uint8_t kKeeps = 4;
 constexpr std::string_view kNoOtherKeys = " option of SORT denied in cluster mode.";
 
-// Redis reads up to the first zero byte, and nothing at all is 0.
+// Redis parses up to the first zero byte, and treats an empty text as 0.
 std::optional<double> parse_weight(const std::string& text) {
   char* end = nullptr;
   errno = 0;
@@ -34,16 +34,16 @@ std::optional<double> parse_weight(const std::string& text) {
 
 struct WeightedItem {
   SortItem item;
-  std::size_t rank = 0;  // in the key
+  std::size_t rank = 0;  // position in the source key
   double score = 0;
 };
 
-// Negative, 0, positive.
+// Three-way comparison.
 int compare_texts(const SortOptions& sorting, const SortItem& a, const SortItem& b) {
   if (!sorting.by) {
     return a.element.compare(b.element);
   }
-  if (!a.weight || !b.weight) {  // what has none comes first
+  if (!a.weight || !b.weight) {  // an item without a weight sorts first
     return (a.weight ? 1 : 0) - (b.weight ? 1 : 0);
   }
   return a.weight->compare(*b.weight);
@@ -59,7 +59,7 @@ int compare(const SortOptions& sorting, const WeightedItem& a, const WeightedIte
   return a.item.element.compare(b.item.element);
 }
 
-// False: something is no number.
+// Returns false if a weight is not a number.
 bool weigh(const SortOptions& sorting, std::vector<WeightedItem>& items) {
   for (WeightedItem& weighed : items) {
     const SortItem& item = weighed.item;

@@ -1,6 +1,6 @@
-// SORT: what its words ask for, the elements of the key, and their order.
+// SORT: argument parsing, reading the elements, and ordering them.
 //
-// Threads: pure functions. Views point into the words.
+// Threads: pure functions. Views point into the arguments.
 #pragma once
 
 #include "base/bytes.h"
@@ -22,30 +22,31 @@ inline constexpr std::string_view kNoNumber =
 
 struct SortOptions {
   bool descending = false;
-  bool alpha = false;   // as text, else as numbers
-  bool caches = false;  // BY a name without '*': in the order of the key
+  bool alpha = false;   // sort as text instead of as numbers
+  bool caches = false;  // BY a pattern without '*': keep the stored order
   std::int64_t first = 0;
   std::int64_t count = -1;  // negative: all
   std::optional<base::ByteView> by;
   std::vector<base::ByteView> gets;
   std::optional<base::ByteView> destination;
 
-  // Whether the key alone says all.
+  // Whether the command uses only its source key.
   [[nodiscard]] bool is_plain() const { return !by && gets.empty() && !destination; }
 };
 
-// An error reply, or nothing. Where keys lie in shards others cannot be looked at.
+// Returns an error reply, or an empty string. `may_read_other_keys` is false where other keys may
+// be in another shard.
 [[nodiscard]] std::string parse_sort_options(Arguments args, bool may_read_other_keys,
                                              SortOptions& sorting);
-// Whether it looks at other keys, or stores.
+// Whether the command reads other keys or stores its result.
 [[nodiscard]] bool sort_needs_atomic_steps(Arguments args, bool in_transaction);
-// Of a plain one, for the operation `note`.
+// The rendering parameters of a plain SORT, for the `note` operation.
 [[nodiscard]] std::string encode_sort_options(const SortOptions& sorting);
 [[nodiscard]] bool decode_sort_options(base::ByteView encoded, SortOptions& sorting);
 
 struct SortItem {
   std::string element;
-  std::optional<std::string> weight = {};  // with BY: what it is sorted by
+  std::optional<std::string> weight = {};  // with BY: the value to sort by
 };
 struct SortSource {
   std::vector<SortItem> items;
@@ -53,18 +54,18 @@ struct SortSource {
   std::optional<codec::Failure> failure = {};
 };
 
-// The elements of a list, a set or a sorted set: an operation for each, of which two fail.
+// The source is read as a list, a set and a sorted set; two of these operations fail.
 inline constexpr std::size_t kSortReads = 3;
 [[nodiscard]] codec::Operation read_to_sort(std::size_t read, model::KeyspaceId keyspace,
                                             base::ByteView key);
-// False: the results do not fit.
+// Returns false if the results are malformed.
 [[nodiscard]] bool read_elements(codec::ResultReader& results, SortSource& source);
 
-// The elements in the order of the reply; nothing: one of them, or its weight, is no number.
+// The elements in reply order, or nullopt if an element or its weight is not a number.
 [[nodiscard]] std::optional<std::vector<std::string>> sort_elements(const SortOptions& sorting,
                                                                     SortSource source);
 
-// Where the value of a pattern is for one element: a key, or a field of a hash. None: nowhere.
+// The key or hash field that a pattern names for one element. A pattern may also name nothing.
 struct SortLookup {
   std::string key;
   std::string field;  // empty: the key itself

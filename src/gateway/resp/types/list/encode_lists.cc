@@ -1,4 +1,5 @@
-// Lists. Where Redis looks at the key before it looks at a number, so does this.
+// Encoders for list commands. Errors of the key and of numeric arguments have the same precedence
+// as in Redis.
 #include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
 #include "gateway/resp/command/encoders.h"
@@ -17,7 +18,7 @@ using codec::Operation;
 
 constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
 
-// The flag for a word that says LEFT or RIGHT.
+// The flag for a LEFT or RIGHT argument.
 std::optional<std::uint32_t> side_in(base::ByteView word, std::uint32_t left) {
   if (equals_ignoring_case(word, "left")) {
     return left;
@@ -36,7 +37,7 @@ bool read_span(Arguments args, Operation& operation, Plan& plan) {
   return true;
 }
 
-// A number from `least` on, else `error`.
+// Parses a number of at least `least`; otherwise fails with `error`.
 bool read_from(std::int64_t least, base::ByteView word, std::int64_t& number,
                std::string_view error, Plan& plan) {
   const auto read = codec::parse_resp_integer(word);

@@ -1,4 +1,4 @@
-// Lists as clients see them. What Redis answers is compared by tests/redis.
+// List commands. tests/redis compares the replies with Redis.
 #include "gateway/resp/testing/test_world.h"
 
 #include <gtest/gtest.h>

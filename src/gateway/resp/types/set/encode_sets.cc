@@ -1,3 +1,4 @@
+// Encoders for set commands. The commands that sets share with hashes are in encode_collections.cc.
 #include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
 #include "gateway/resp/command/encoders.h"

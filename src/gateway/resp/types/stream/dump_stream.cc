@@ -18,7 +18,7 @@ using codec::ResultValue;
 using codec::StreamId;
 using codec::ValueKind;
 
-// Values of a known shape one after the other. After the first that is none, all are empty.
+// Reads values of an expected shape in sequence. After the first mismatch, all values are empty.
 class Shape {
  public:
   explicit Shape(ResultReader& results) : results_(results) {}
@@ -64,8 +64,8 @@ rdb::StreamGroup read_group(Shape& in) {
   static_cast<void>(in.array());
   rdb::StreamGroup group{.name = in.text(), .last = in.id()};
   group.read = in.number_or_unknown();
-  static_cast<void>(in.number_or_unknown());  // how far it is behind
-  static_cast<void>(in.number());             // how many are pending
+  static_cast<void>(in.number_or_unknown());  // lag
+  static_cast<void>(in.number());             // pending count
   std::vector<std::string> owners;
   for (std::size_t left = in.array(); left > 0 && in.ok(); --left) {
     static_cast<void>(in.array());
@@ -132,11 +132,11 @@ void plan_group(const EncodeContext& context, base::ByteView key, const rdb::Str
 std::optional<std::string> dump_stream(ResultReader& results) {
   Shape in(results);
   rdb::StreamState state;
-  static_cast<void>(in.number());  // how many entries
+  static_cast<void>(in.number());  // length
   state.last = in.id();
   state.removed = in.id();
   state.added = static_cast<std::uint64_t>(in.number());
-  static_cast<void>(in.id());  // the first one
+  static_cast<void>(in.id());  // first entry id
   std::vector<rdb::StreamEntry> entries;
   for (std::size_t left = in.array(); left > 0 && in.ok(); --left) {
     entries.push_back(read_entry(in));
@@ -163,7 +163,7 @@ void plan_stream(const EncodeContext& context, base::ByteView key,
               .key2 = id,
               .value = fields});
   }
-  if (entries.empty()) {  // one that is trimmed away makes an empty stream
+  if (entries.empty()) {  // an empty stream is created by adding an entry and trimming it
     codec::append_item(fields, "");
     codec::append_item(fields, "");
     const std::string id = codec::encode_stream_id(std::max(state.last, StreamId{.number = 1}));

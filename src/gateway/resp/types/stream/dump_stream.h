@@ -1,4 +1,4 @@
-// Streams with their groups, for DUMP and RESTORE.
+// DUMP and RESTORE of streams, including their consumer groups.
 //
 // Threads: pure functions.
 #pragma once
@@ -14,10 +14,11 @@
 
 namespace ostraka::gateway::resp {
 
-// Of stream_info with kStreamFull, whose array has begun: the value as Redis writes it.
+// Serializes the result of stream_info with kStreamFull in Redis' format. The array header has
+// already been consumed.
 [[nodiscard]] std::optional<std::string> dump_stream(codec::ResultReader& results);
 
-// What makes the stream where nothing is.
+// Adds the operations that create the stream at an absent key.
 void plan_stream(const EncodeContext& context, base::ByteView key,
                  const std::vector<rdb::StreamEntry>& entries, const rdb::StreamState& state,
                  Plan& plan);

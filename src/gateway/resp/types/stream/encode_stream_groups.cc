@@ -1,5 +1,5 @@
-// Groups of consumers. Where Redis looks for the group before it looks at an argument, so does
-// this.
+// Encoders for stream consumer groups. Errors for a missing group and for invalid arguments have
+// the same precedence as in Redis.
 #include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
 #include "codec/types/stream.h"
@@ -23,7 +23,7 @@ struct Group {
   base::ByteView name;
 };
 
-// The command fails with `error`, unless the stream or the group is missing, which is said first.
+// Fails the command with `error`, unless a missing stream or group must be reported first.
 bool refuse(const EncodeContext& context, const Group& group, std::uint32_t flags,
             std::string_view error, Plan& plan) {
   plan.add({.code = OpCode::stream_refuse,
@@ -176,7 +176,7 @@ bool encode_xpending(const EncodeContext& context, Arguments args, Plan& plan) {
 
 namespace {
 
-// IDLE, TIME, RETRYCOUNT, FORCE, JUSTID and LASTID. Gives an error, or nothing.
+// IDLE, TIME, RETRYCOUNT, FORCE, JUSTID and LASTID. Returns an error reply, or an empty string.
 std::string read_claim_options(Arguments args, std::size_t at, Operation& claim,
                                std::optional<StreamId>& last) {
   for (; at < args.size(); ++at) {

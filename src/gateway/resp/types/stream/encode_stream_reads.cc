@@ -1,4 +1,4 @@
-// XREAD and XREADGROUP, as they are without waiting.
+// Encoders for the non-blocking part of XREAD and XREADGROUP.
 #include "codec/types/collection.h"
 #include "codec/types/stream.h"
 #include "gateway/resp/command/encoders.h"
@@ -13,7 +13,7 @@ namespace {
 using codec::OpCode;
 using codec::StreamStart;
 
-// From where on a stream is read. What is wrong with the word is said when its stream's turn comes.
+// The start position of a read. An invalid id is reported when its stream is processed.
 std::string mark_of(base::ByteView word, bool of_group) {
   if (word == "$") {
     return of_group ? codec::make_stream_start(
@@ -36,7 +36,7 @@ std::string mark_of(base::ByteView word, bool of_group) {
     return codec::make_stream_start(StreamStart::refusal, kBadStreamId);
   }
   return of_group && *id == codec::kStreamIdMax
-             ? codec::make_stream_start(StreamStart::group)  // as Redis takes it
+             ? codec::make_stream_start(StreamStart::group)  // as Redis interprets it
              : codec::make_stream_start(StreamStart::behind, codec::encode_stream_id(*id));
 }
 

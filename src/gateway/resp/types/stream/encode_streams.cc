@@ -1,5 +1,5 @@
-// Streams without their groups. Where Redis looks at the key before it looks at an id, so does
-// this.
+// Encoders for stream commands without consumer groups. Errors of the key and of ids have the same
+// precedence as in Redis.
 #include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
 #include "codec/types/stream.h"
@@ -18,7 +18,7 @@ using codec::OpCode;
 using codec::Operation;
 using codec::StreamId;
 
-// What Redis trims at once where a length is meant nearly and no LIMIT is given.
+// Redis' default LIMIT for approximate trimming (`~`).
 constexpr std::int64_t kTrimmedAtOnce = 10'000;
 
 // MAXLEN, MINID, LIMIT and NOMKSTREAM, as XADD and XTRIM have them.
@@ -35,7 +35,8 @@ struct TrimOptions {
   [[nodiscard]] bool is_nearly() const { return (flags & codec::kStreamTrimApproximate) != 0; }
 };
 
-// The word at `at` is MAXLEN or MINID, and something follows; `at` becomes the last word of it.
+// Parses the MAXLEN or MINID option at `at`, which must have a following argument. Moves `at` to
+// the option's last argument.
 bool read_bound(Arguments args, std::size_t& at, TrimOptions& trimming, Plan& plan) {
   if (trimming.trims()) {
     return plan.fail(
@@ -72,7 +73,7 @@ bool read_limit(base::ByteView word, TrimOptions& trimming, Plan& plan) {
   return *limit >= 0 || plan.fail("ERR The LIMIT argument must be >= 0.");
 }
 
-// Options from the third word on, up to `at`: the first word that is none.
+// Parses the options from the third argument on. Sets `at` to the first non-option argument.
 bool read_trimming(Arguments args, bool adds, std::size_t& at, TrimOptions& trimming, Plan& plan) {
   for (; at < args.size(); ++at) {
     const bool has_more = at + 1 < args.size();

@@ -17,15 +17,15 @@ using codec::ResultReader;
 using codec::ResultValue;
 using codec::ValueKind;
 
-// Entries Redis keeps in one piece.
+// The entries in one node of Redis' radix tree.
 constexpr std::int64_t kEntriesPerNode = 100;
-// Arrays in arrays: a consumer's pending entries in XINFO STREAM FULL.
+// The deepest nesting is a consumer's pending entries in XINFO STREAM FULL.
 constexpr int kDepthMax = 8;
 
-// As C prints it.
+// Truncates at the first zero byte, as Redis' printf does.
 std::string printed(base::ByteView name) { return std::string(name.substr(0, name.find('\0'))); }
 
-// What is missing is told in as many ways as there are commands.
+// Redis words the error for a missing key or group differently for each command.
 std::string text_of(Render render, const ResultValue& failed) {
   const auto failure = static_cast<Failure>(failed.integer);
   if (failure == Failure::refused) {
@@ -54,8 +54,8 @@ std::string text_of(Render render, const ResultValue& failed) {
                          : text::kNoSuchKey);
 }
 
-// A value with all that is in it. At the last place of an array, and alone, Redis has an array: nil
-// is a null array there.
+// Writes a value with its nested values. At the top level and in the last position of an array,
+// Redis has an array, so nil becomes a null array there.
 bool write_tree(const ResultValue& value, bool is_last, int depth, ResultReader& results,
                 RespWriter& reply) {
   switch (value.kind) {
@@ -112,7 +112,7 @@ bool write_read(const ResultValue& value, ResultReader& results, RespWriter& rep
   return true;
 }
 
-// The values that follow, each behind its name.
+// Writes the following values, each after its name.
 bool write_named(std::span<const std::string_view> names, ResultReader& results,
                  RespWriter& reply) {
   return std::ranges::all_of(names, [&](std::string_view name) {
@@ -137,7 +137,7 @@ bool write_table(const ResultValue& rows, std::span<const std::string_view> name
   return true;
 }
 
-// Of XINFO STREAM FULL: the last value of each is the table of its consumers.
+// XINFO STREAM FULL: the last value of each group is the table of its consumers.
 bool write_full_groups(ResultReader& results, RespWriter& reply) {
   constexpr std::string_view kNames[] = {"name", "last-delivered-id", "entries-read",
                                          "lag",  "pel-count",         "pending"};
@@ -163,7 +163,7 @@ bool write_full_groups(ResultReader& results, RespWriter& reply) {
   return true;
 }
 
-// The tree of pieces is what Redis would have of small entries.
+// The radix tree figures are those that Redis would report for small entries.
 bool write_info(const ResultValue& info, ResultReader& results, RespWriter& reply) {
   constexpr std::string_view kHead[] = {"last-generated-id", "max-deleted-entry-id",
                                         "entries-added", "recorded-first-entry-id"};

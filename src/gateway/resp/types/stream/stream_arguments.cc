@@ -32,7 +32,7 @@ bool read_timeout(base::ByteView word, XreadOptions& reading, Plan& plan) {
   if (*ms < 0) {
     return plan.fail("ERR timeout is negative");
   }
-  // As many as fit a Duration; more is for ever.
+  // The most milliseconds that fit a Duration; a larger timeout means forever.
   constexpr std::int64_t kMsMax = std::numeric_limits<std::int64_t>::max() / 1'000'000;
   reading.block = base::Duration::milliseconds(*ms > kMsMax ? 0 : *ms);
   return true;

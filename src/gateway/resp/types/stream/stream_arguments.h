@@ -1,4 +1,4 @@
-// Words of commands on streams: ids, and what XREAD and XREADGROUP are asked for.
+// Argument parsing for stream commands: ids, and the options of XREAD and XREADGROUP.
 //
 // Threads: pure functions.
 #pragma once
@@ -19,24 +19,24 @@ namespace ostraka::gateway::resp {
 inline constexpr std::string_view kBadStreamId =
     "ERR Invalid stream ID specified as stream command argument";
 
-// "ms" or "ms-number". What Redis' strtoull() takes is taken: leading zeros, '+', and spaces.
+// Parses "ms" or "ms-number". Like Redis' strtoull(), it accepts leading zeros, '+' and spaces.
 [[nodiscard]] std::optional<codec::StreamId> parse_stream_id(base::ByteView word,
                                                              std::uint64_t missing_number = 0);
-// The end of an interval: "-" and "+" too, and "(" in front of an id that is not part of it.
+// An interval bound may also be "-", "+", or an id with the prefix "(" to exclude it.
 enum class IntervalEnd : std::uint8_t { first, last };
 [[nodiscard]] std::optional<codec::StreamId> parse_interval_end(base::ByteView word,
                                                                 IntervalEnd end, Plan& plan);
 
 struct XreadOptions {
-  std::int64_t count = 0;               // 0: not said
-  std::optional<base::Duration> block;  // zero: for ever
+  std::int64_t count = 0;               // 0: not specified
+  std::optional<base::Duration> block;  // zero: forever
   std::optional<base::ByteView> group;
   base::ByteView consumer;
   bool no_pending = false;
   std::size_t first_key = 0;
-  std::size_t keys = 0;  // each with an id, which stand behind all of them
+  std::size_t keys = 0;  // the keys are followed by one id for each key
 };
-// Nothing: the plan has the error.
+// On nullopt the plan has the error.
 [[nodiscard]] std::optional<XreadOptions> parse_xread_options(CommandId id, Arguments args,
                                                               Plan& plan);
 // Whether BLOCK is among the options.

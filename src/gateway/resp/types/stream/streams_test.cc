@@ -14,7 +14,7 @@ using base::Duration;
 const std::string kOne = "*2\r\n$3\r\n1-0\r\n*2\r\n$1\r\nf\r\n$1\r\nv\r\n";
 const std::string kTwo = "*2\r\n$3\r\n2-0\r\n*2\r\n$1\r\nf\r\n$1\r\nw\r\n";
 
-// As XREAD gives entries of one stream.
+// The XREAD reply for the entries of one stream.
 std::string read_of(const std::string& key, const std::string& entries, int count = 1) {
   return "*1\r\n*2\r\n$" + std::to_string(key.size()) + "\r\n" + key + "\r\n*" +
          std::to_string(count) + "\r\n" + entries;
@@ -22,7 +22,7 @@ std::string read_of(const std::string& key, const std::string& entries, int coun
 
 class Streams : public ::testing::Test {
  protected:
-  // Sent, and nothing has come back.
+  // Sends a command and expects no reply yet.
   void block(Client& client, const std::string& args) {
     EXPECT_EQ(client.command(args), "") << args;
   }

@@ -1,3 +1,4 @@
+// Encoders for string commands, such as GET, SET, MSET and INCR.
 #include "codec/leaderless/siblings.h"
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/command/encoders.h"
@@ -60,7 +61,7 @@ const ExpiryOption* find_expiry_option(base::ByteView word) {
   return nullptr;
 }
 
-// What has been seen of an option list: syntax first, numbers after, as Redis does.
+// The options seen so far. As in Redis, the syntax is checked before the numbers.
 struct SeenOptions {
   const ExpiryOption* expiry = nullptr;
   base::ByteView expiry_number;
@@ -229,7 +230,7 @@ bool encode_getex(const EncodeContext& context, Arguments args, Plan& plan) {
     if (plan.error() == text::kSyntax) {
       return false;
     }
-    // Redis looks at the time only when there is a key.
+    // Redis checks the time only if the key exists.
     plan.render_as(plan.error() == text::kNotInteger ? Render::not_integer_if_present
                                                      : Render::bad_expiry_if_present);
     plan.add({.code = OpCode::get, .keyspace = context.keyspace, .key = args[1]});
@@ -342,7 +343,7 @@ bool encode_setrange(const EncodeContext& context, Arguments args, Plan& plan) {
       static_cast<std::uint64_t>(*offset) > context.value_bytes_max ||
       args[3].size() > context.value_bytes_max - static_cast<std::size_t>(*offset);
   if (too_long && !args[3].empty()) {
-    // Redis looks at the type of the key first.
+    // Redis checks the type of the key first.
     plan.render_as(Render::too_long);
     plan.add({.code = OpCode::string_length, .keyspace = context.keyspace, .key = args[1]});
     return true;

@@ -1,7 +1,7 @@
-// Numbers with a fraction as INCRBYFLOAT reads and prints them: extended precision, 17 digits
-// behind the point without trailing zeros.
+// Floating-point text as INCRBYFLOAT parses and prints it: extended precision, 17 decimal places,
+// no trailing zeros.
 //
-// Only the gateway computes them; the log carries the text that came out.
+// Only the gateway does this arithmetic; the log carries the resulting text.
 #pragma once
 
 #include "base/bytes.h"
@@ -14,7 +14,7 @@ namespace ostraka::gateway::resp {
 [[nodiscard]] std::optional<long double> parse_float(base::ByteView text);
 [[nodiscard]] std::string print_float(long double value);
 
-// The text of base + increment. Nothing when the sum is not finite.
+// The text of base + increment, or nullopt if the sum is not finite.
 [[nodiscard]] std::optional<std::string> add_floats(long double base, long double increment);
 
 }  // namespace ostraka::gateway::resp

@@ -1,5 +1,6 @@
-// INCRBYFLOAT and HINCRBYFLOAT: reads, computes here, and writes the text under the guard that the
-// key, or the field, has not changed; the log never carries a computation with fractions.
+// INCRBYFLOAT and HINCRBYFLOAT as an optimistic read-modify-write. The gateway computes the sum and
+// writes its text with a check that the key or field is unchanged, so replicas never repeat the
+// floating-point arithmetic.
 #include "codec/command/result_value.h"
 #include "codec/command/write_reason.h"
 #include "codec/types/collection.h"
@@ -20,7 +21,7 @@ using codec::ResultReader;
 using codec::ResultValue;
 using codec::ValueKind;
 
-// A key that holds a number, or a field of a hash that does.
+// Increments a string key or a hash field.
 class IncrbyfloatJob final : public Job {
  public:
   JobNext start(JobContext& context, Arguments args) override {

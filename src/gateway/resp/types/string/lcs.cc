@@ -1,5 +1,5 @@
-// LCS: the longest common subsequence of two strings. The state machine gives both; what they have
-// in common is found here.
+// LCS: the longest common subsequence of two strings. The state machine returns both strings, and
+// the gateway computes the result.
 #include "codec/resp/resp_number.h"
 #include "gateway/resp/command/encoders.h"
 #include "gateway/resp/command/errors.h"
@@ -27,7 +27,7 @@ struct Wanted {
   bool match_lengths = false;
   std::int64_t match_length_min = 0;
   std::uint64_t table_bytes_max = 0;
-  std::string error = {};  // that Redis tells when both keys are strings
+  std::string error = {};  // reported only if both keys are strings, as in Redis
 };
 
 constexpr std::uint8_t kLength = 1;
@@ -82,7 +82,7 @@ void read_lcs_options(Arguments args, Wanted& wanted) {
   }
 }
 
-// How much the beginnings of both strings have in common, for all of their lengths.
+// The dynamic programming table: the LCS length for every pair of prefixes.
 class Table {
  public:
   Table(base::ByteView a, base::ByteView b)
@@ -104,7 +104,7 @@ class Table {
   std::vector<std::uint32_t> lengths_;
 };
 
-// Bytes that follow each other in both strings.
+// A run of bytes that is contiguous in both strings.
 struct Match {
   std::size_t a = 0;
   std::size_t b = 0;
@@ -113,11 +113,11 @@ struct Match {
 
 struct Common {
   std::string text;
-  std::vector<Match> matches;  // the last one first
+  std::vector<Match> matches;  // last match first
 };
 
-// Goes back from both ends. As in Redis, a byte that ends a match by not standing in front of it is
-// in no match itself.
+// Backtracks from the ends of both strings. As in Redis, a common byte that ends a match because it
+// is not adjacent to it belongs to no match.
 Common find_common(base::ByteView a, base::ByteView b, const Table& table) {
   Common common;
   std::optional<Match> match;

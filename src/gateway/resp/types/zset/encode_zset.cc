@@ -1,4 +1,5 @@
-// Commands on one sorted set, beside those that encode_collections.cc has for all types.
+// Encoders for commands on one sorted set. Commands shared with other collections are in
+// encode_collections.cc.
 #include "codec/resp/resp_number.h"
 #include "codec/types/collection.h"
 #include "codec/types/score.h"
@@ -21,7 +22,7 @@ using codec::Operation;
 constexpr std::uint32_t kWithScores = codec::kElementNames | codec::kElementValues;
 constexpr std::uint32_t kHasBounds = codec::kSortedByScore | codec::kSortedByName;
 
-// 0: no option.
+// Returns 0 if the argument is not an option.
 std::uint32_t score_option(base::ByteView word) {
   struct Row {
     std::string_view name;
@@ -67,7 +68,7 @@ std::optional<std::string> score_bounds(base::ByteView min, base::ByteView max) 
   return bounds;
 }
 
-// "-" and "+", or a name behind "[" or "(".
+// "-", "+", or a name with the prefix "[" or "(".
 bool is_name_bound(base::ByteView word) {
   if (word.starts_with('[') || word.starts_with('(')) {
     return true;
@@ -87,7 +88,7 @@ std::optional<std::string> name_bounds(base::ByteView min, base::ByteView max) {
     return name;
   };
   std::string bounds;
-  if (min.front() == '+' || max.front() == '-') {  // nothing lies there
+  if (min.front() == '+' || max.front() == '-') {  // the range is empty
     codec::append_item(bounds, {});
     codec::append_item(bounds, {});
     return bounds;
@@ -99,7 +100,7 @@ std::optional<std::string> name_bounds(base::ByteView min, base::ByteView max) {
   return bounds;
 }
 
-// Fills in what a range is between; `bounds` must live as long as the operation.
+// Sets the bounds of a range. `bounds` must live as long as the operation.
 bool set_range(base::ByteView first, base::ByteView last, Operation& range, std::string& bounds,
                Plan& plan) {
   if ((range.flags & kHasBounds) == 0) {
@@ -129,7 +130,7 @@ bool set_range(base::ByteView first, base::ByteView last, Operation& range, std:
   return true;
 }
 
-// Of commands that have it in their names.
+// The range flags that a command's name implies.
 std::uint32_t range_of(CommandId command) {
   struct Row {
     CommandId command;
@@ -156,7 +157,7 @@ struct RangeOptions {
   std::int64_t count = -1;
 };
 
-// ZRANGE and ZRANGESTORE say what kind of range it is; the others have it in their names.
+// ZRANGE and ZRANGESTORE take the kind of range as an option; the others imply it by their names.
 bool read_range_options(CommandId command, Arguments args, RangeOptions& options, Plan& plan) {
   const bool stores = command == CommandId::zrangestore;
   const bool chooses = stores || command == CommandId::zrange;
@@ -306,7 +307,7 @@ bool encode_zpop(const EncodeContext& context, Arguments args, Plan& plan) {
   plan.add({.code = OpCode::sorted_remove,
             .keyspace = context.keyspace,
             .flags = kWithScores | (from_end ? codec::kSortedReverse : 0),
-            .number = count == 0 ? 1 : 0,  // from 1 to 0: none
+            .number = count == 0 ? 1 : 0,  // the range from 1 to 0 is empty
             .number2 = count == 0 ? 0 : count - 1,
             .key = args[1]});
   plan.render_as(args.size() == 3 ? Render::scored : Render::scored_one);

@@ -1,4 +1,4 @@
-// Replies with scores: RESP3 has numbers for them, and an array for each member.
+// Replies with scores. RESP3 sends scores as doubles, and each member and score as a pair.
 #include "codec/types/score.h"
 #include "gateway/resp/command/errors.h"
 #include "gateway/resp/command/plan.h"
@@ -37,7 +37,7 @@ bool write_scores(std::int64_t count, ResultReader& results, RespWriter& reply) 
   return true;
 }
 
-// Members with their scores; `nested`: an array for each.
+// Writes members with their scores; if `nested`, each pair is an array.
 bool write_members(std::int64_t items, bool nested, ResultReader& results, RespWriter& reply) {
   reply.array(static_cast<std::size_t>(nested ? items / 2 : items));
   ResultValue name;

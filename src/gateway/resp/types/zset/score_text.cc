@@ -8,7 +8,7 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// No number needs more to be read exactly as far as a double goes.
+// Long enough to write any double exactly.
 constexpr std::size_t kTextBytesMax = 5000;
 constexpr int kDigits = 17;
 

@@ -1,4 +1,4 @@
-// Scores of sorted sets as clients write and read them: doubles, with 17 digits.
+// Parsing and printing of sorted set scores: doubles with 17 digits.
 //
 // Threads: pure functions.
 #pragma once
@@ -10,15 +10,15 @@
 
 namespace ostraka::gateway::resp {
 
-// What ZADD takes; never a NaN.
+// Parses a score as ZADD does; NaN is rejected.
 [[nodiscard]] std::optional<double> parse_score(base::ByteView text);
 
 struct ScoreBound {
   double score = 0;
   bool exclusive = false;
 };
-// What ZRANGEBYSCORE takes as a bound: "(" excludes it; blanks in front and nothing at all are
-// taken, too.
+// Parses a bound as ZRANGEBYSCORE does: "(" makes it exclusive, and leading spaces and an empty
+// text are accepted.
 [[nodiscard]] std::optional<ScoreBound> parse_score_bound(base::ByteView text);
 
 [[nodiscard]] std::string print_score(double score);

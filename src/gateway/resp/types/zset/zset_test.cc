@@ -1,5 +1,5 @@
-// Sorted sets as clients see them: both protocols, ranges, errors and databases in shards. What
-// Redis answers is compared by tests/redis.
+// Sorted sets: RESP2 and RESP3, ranges, errors and sharded databases. tests/redis compares the
+// replies with Redis.
 #include "gateway/resp/testing/test_world.h"
 
 #include <gtest/gtest.h>
