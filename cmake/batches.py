@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Which sources of a module can be compiled as one file: batches.py BYTES FILE...
+"""Groups the sources of a module into unity-build batches: batches.py BYTES FILE...
 
-Prints one batch a line, its files separated by ';', of at most so many bytes. No file mentions a
-name that one before it in its batch keeps to itself, where it could see it: so names of unnamed
-namespaces may repeat in a module, and each means in a batch what it means alone.
+Prints one batch per line, of at most BYTES bytes, with its files separated by ';'. No file uses a
+name that is private to an earlier file of its batch and visible to it. So names in unnamed
+namespaces may repeat within a module, and batching never changes what a name refers to.
 """
 import dataclasses
 import re
@@ -27,12 +27,12 @@ class Private:
     """A name that only its file is meant to see."""
     name: str
     namespace: str  # ends with "::"; empty for macros and outside of namespaces
-    meaning: str  # equal where two files may both declare it
+    meaning: str  # two files may both declare the name if this is equal
     is_function: bool = False
 
 
 def name_in(line: str) -> re.Match[str] | None:
-    """What a line at the level of a namespace declares; the name is its first group."""
+    """Matches a namespace-level declaration. The first group is the declared name."""
     if found := DEFINE.match(line) or USING.match(line):
         return found
     if not line or not (line[0].isalpha() or line[0] in "[_:"):
@@ -90,8 +90,8 @@ class Source:
         self.called |= {private.name for private in self.privates}
 
     def met_in(self, later: "Source") -> list[str]:
-        """Its private names that could change the meaning of a file behind it. A variable that is
-        called like a function hides it."""
+        """The private names that could change the meaning of a later file. A variable with the
+        name of a function hides that function."""
         return [private.name for private in self.privates
                 if private.name in (later.called if private.is_function else later.words)
                 and private not in later.privates
@@ -99,7 +99,7 @@ class Source:
 
 
 def place_in(batch: list[Source], source: Source) -> int | None:
-    """Behind all that must not see it, before all that it must not see."""
+    """A position after all files that must not see the source, and before all it must not see."""
     last = next((at for at, other in enumerate(batch) if other.met_in(source)), len(batch))
     return None if any(source.met_in(other) for other in batch[last:]) else last
 

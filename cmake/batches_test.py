@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tests of batches.py: no name may mean something else in a batch than alone."""
+"""Tests of batches.py: batching must never change what a name refers to."""
 import tempfile
 import unittest
 from pathlib import Path

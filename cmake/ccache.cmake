@@ -1,8 +1,8 @@
-# ccache as compiler launcher. The base directory makes paths relative before hashing, so several
-# work trees share one cache. It reads what the compiler says a file depends on, instead of running
-# the preprocessor first: a quarter less for a file that is new to it.
+# Uses ccache as the compiler launcher. The base directory makes paths relative before hashing, so
+# work trees share one cache. Depend mode reads the compiler's dependency output instead of running
+# the preprocessor first, which makes a cache miss 25 % faster.
 #
-# The compiler takes its memory in large pages and keeps more of what it frees: 15 % less time.
+# The malloc tunables make the compiler use huge pages and keep freed memory, which saves 15 %.
 find_program(OSTRAKA_CCACHE ccache)
 if(OSTRAKA_CCACHE AND NOT DEFINED CMAKE_CXX_COMPILER_LAUNCHER)
   set(tunables glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864:glibc.malloc.tcache_count=2000)

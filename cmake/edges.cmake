@@ -1,11 +1,11 @@
-# The one list of modules, their layers and the dependencies each may declare.
+# The list of modules, their layers, and the dependencies that each may declare.
 #
 #   ostraka_edges(<module> <layer> <allowed module>...)
 #
-# Layers compare as text: 0 < 1a < 1b < 2 < 3a ... < 5c. An edge may point downwards or stay
-# within a layer, never up; layers 3 and 4 reach layer 2 only through `port`. The list is exact:
-# what is not named is refused by ostraka_module() and by tools/include_graph.py, which read this
-# file. A new edge is a decision: change it here, in a change of its own.
+# Layers compare as text: 0 < 1a < 1b < 2 < 3a ... < 5c. An edge may point downwards or stay within
+# a layer, never upwards. Layers 3 and 4 reach layer 2 only through `port`. ostraka_module() and
+# tools/include_graph.py read this file and reject any edge that it does not list. A new edge is a
+# design decision: add it here, in a separate commit.
 
 function(ostraka_edges module layer)
   get_property(known GLOBAL PROPERTY OSTRAKA_MODULES)
@@ -33,7 +33,7 @@ function(ostraka_edges module layer)
   set_property(GLOBAL PROPERTY OSTRAKA_ALLOWED_${module} ${ARGN})
 endfunction()
 
-# Layer 0: vocabulary
+# Layer 0: basic types
 ostraka_edges(base 0)
 ostraka_edges(model 0 base)
 
@@ -44,7 +44,7 @@ ostraka_edges(protocol/clock 1a base)
 ostraka_edges(protocol/ring 1a base model)
 ostraka_edges(protocol/swim 1a base model)
 ostraka_edges(port 1a base model protocol/core)
-# The harness of the engines' tests; a TEST_DEPS, linked by no program
+# The test harness of the engines. It is used only in TEST_DEPS, and no program links it.
 ostraka_edges(protocol/testing 1b base model protocol/core)
 ostraka_edges(protocol/raft 1b base model protocol/core protocol/quorum)
 ostraka_edges(protocol/multi_paxos 1b base model protocol/core protocol/quorum)
@@ -57,7 +57,7 @@ ostraka_edges(rdb 1b base codec)
 ostraka_edges(check 1b base)
 ostraka_edges(placement 1b base model codec)
 
-# Layer 2: system calls and foreign libraries, and their simulated counterparts
+# Layer 2: system calls and third-party libraries, and their simulated counterparts
 ostraka_edges(net 2 base model port protocol/core)
 ostraka_edges(tls 2 base port)
 ostraka_edges(file 2 base model port protocol/core)

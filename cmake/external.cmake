@@ -1,4 +1,4 @@
-# Third-party packages, found only when the first module asks for one of their targets: layers 0
+# Third-party packages. Each is located when a module first needs one of its targets, so layers 0
 # and 1 configure on a machine without RocksDB. Imported targets are SYSTEM.
 
 function(_ostraka_pkg_config target module)
@@ -9,9 +9,9 @@ function(_ostraka_pkg_config target module)
   target_link_libraries(${target} INTERFACE PkgConfig::${prefix})
 endfunction()
 
-# Lua 5.1 built as C++, so that its errors run our destructors, with the libraries that scripts of
-# Redis expect. It is linked statically because only then can the linker redirect its string
-# interning to src/script/internal/string_table.cc (docs/design/0032-lua-runtime.md).
+# Lua 5.1 built as C++, so that Lua errors run destructors, with the libraries that Redis scripts
+# expect. It is linked statically because only then can the linker redirect its string interning to
+# src/script/internal/string_table.cc (docs/design/0032).
 function(_ostraka_lua)
   find_path(OSTRAKA_LUA_HEADERS lua.hpp PATH_SUFFIXES lua5.1 REQUIRED)
   add_library(lua::lua INTERFACE IMPORTED GLOBAL)
@@ -33,7 +33,7 @@ macro(_ostraka_find target)
     find_package(GTest REQUIRED CONFIG)
   elseif("${target}" MATCHES "^rapidcheck")
     find_package(rapidcheck REQUIRED CONFIG)
-    # Its headers use std::aligned_storage, which the library of GCC 14 calls deprecated.
+    # Its headers use std::aligned_storage, which libstdc++ 14 deprecates.
     set_property(
       TARGET rapidcheck
       APPEND

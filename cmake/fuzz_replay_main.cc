@@ -1,7 +1,7 @@
 // Runs a fuzz target without libFuzzer: every file of its corpus, then seeded mutations of them.
 // This keeps fuzz targets built and run by every preset. Usage: replay <corpus dir> <last input>
 //
-// The input about to run is kept in the file <last input>, so a crash leaves its cause behind.
+// Each input is saved to the file <last input> before it runs, so that a crash can be reproduced.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>

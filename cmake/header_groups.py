@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Which headers can be compiled one behind the other so that each still shows that it includes what
-it uses: no header of a group mentions a name that came before it by no include of its own.
+"""Groups headers that can be compiled together without hiding a missing include: no header of a
+group uses a name that only an earlier header of the group provides.
 
     cmake/header_groups.py src KNOWN HEADER...
 
-The headers are named from src. KNOWN are those of others, separated by ',', that each file has
-before its first line. Prints a group a line, its headers separated by ';'.
+Header paths are relative to src. KNOWN is the comma-separated list of precompiled third-party
+headers. Prints one group per line, with its headers separated by ';'.
 """
 import dataclasses
 import functools
@@ -17,19 +17,19 @@ from batches import Source
 
 INCLUDE = re.compile(r'^#include (?:"([^"]+)"|<([^>]+)>)', re.MULTILINE)
 
-# A header that brings more than this many new files into every group begins one of its own, so that
-# no processor waits for one group.
+# A header that would add more than this many files to every group starts a new group, so that no
+# single group keeps the other CPUs waiting.
 NEW_FILES = 60
 
 
 @dataclasses.dataclass(frozen=True)
 class Header:
-    """What a header of the project brings and mentions."""
+    """The names and includes that a project header provides, and the names that it uses."""
     name: str
-    names: frozenset[str]  # that it declares itself
+    names: frozenset[str]  # names that the header itself declares
     words: frozenset[str]
-    ours: frozenset[str]  # headers of the project that are there behind it, itself among them
-    others: frozenset[str]  # all other headers that these include
+    ours: frozenset[str]  # project headers that it includes transitively, and itself
+    others: frozenset[str]  # the external headers that those include
 
 
 @dataclasses.dataclass
@@ -65,7 +65,7 @@ class Headers:
                       frozenset(others))
 
     def would_lean_on(self, header: Header, group: Group) -> bool:
-        """Whether something of the group could hide that an include is missing."""
+        """Whether the group could hide a missing include of the header."""
         return (not group.others <= header.others
                 or any(not header.words.isdisjoint(self.read(name).names)
                        for name in group.ours - header.ours))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A header never comes behind one that would hide a missing include of it."""
+"""Tests of header_groups.py: grouping must never hide a missing include."""
 import tempfile
 import unittest
 from pathlib import Path
@@ -36,7 +36,7 @@ class HeaderGroupsTest(unittest.TestCase):
     def test_a_missing_include_of_the_library_is_not_hidden(self):
         files = {"a.h": "#include <chrono>\n", "b.h": "std::chrono::seconds wait();\n"}
         self.assertEqual(self.groups_of(files), [["a.h"], ["b.h"]])
-        files["a.h"] = "#include <vector>\n"  # which all have
+        files["a.h"] = "#include <vector>\n"  # precompiled for every file
         self.assertEqual(self.groups_of(files), [["a.h", "b.h"]])
 
 

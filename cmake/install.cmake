@@ -1,11 +1,11 @@
-# `cmake --install`, and the Debian package (`cpack`, by scripts/package). Paths in the units are
-# those of CMAKE_INSTALL_PREFIX: give it when configuring.
+# Rules for `cmake --install` and the Debian package (`cpack`, run by scripts/package). The systemd
+# units contain CMAKE_INSTALL_PREFIX, so set it at configure time.
 
 include(GNUInstallDirs)
 set(units lib/systemd/system)
 
 install(TARGETS ostraka RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
-# Not in the path: `ostraka` runs it.
+# Not on PATH, because `ostraka` runs it.
 install(TARGETS ostraka-lab RUNTIME DESTINATION libexec/ostraka)
 
 file(READ packaging/systemd/common.conf OSTRAKA_UNIT_COMMON)
@@ -21,7 +21,7 @@ install(FILES packaging/completion/_ostraka
 install(FILES packaging/grafana/ostraka.json DESTINATION ${CMAKE_INSTALL_DATADIR}/ostraka/grafana)
 install(FILES README.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
 
-# Made from the programs' own flags, when they are installed.
+# Generates the manual pages from the programs' flags at install time.
 install(
   CODE "
   file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/packaging/man)

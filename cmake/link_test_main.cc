@@ -1,3 +1,3 @@
-// The link test of a module: its whole archive is linked with nothing but the dependencies it
-// declares, so a missing one is an unresolved symbol.
+// The link test of a module. Its whole archive is linked with only its declared dependencies, so a
+// missing dependency causes an unresolved symbol.
 int main() { return 0; }

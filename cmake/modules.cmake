@@ -5,17 +5,18 @@ add_custom_target(check_headers)
 add_custom_target(fuzz_targets)
 set_property(GLOBAL PROPERTY OSTRAKA_MANIFEST "")
 
-# The modules in which unit tests spend their time. Under sanitizers only these are optimised: for
-# the others that takes longer than it saves.
+# The modules in which unit tests spend their time. Under sanitizers only these are optimised; for
+# the other modules, optimisation costs more time than it saves.
 set(OSTRAKA_HOT
     base codec engine_memory engine_rocksdb kv lab/core sim_ports wal protocol/core
     protocol/multi_paxos protocol/quorum protocol/raft protocol/swim protocol/testing protocol/zab)
 
-# The largest batch of sources that are compiled as one file. Each batch costs about two seconds for
-# its headers; with larger ones a processor waits for another at the end of a build.
+# The maximum size of a batch of sources that are compiled as one file. Each batch spends about two
+# seconds on headers, but larger batches leave CPUs idle at the end of a build.
 set(OSTRAKA_BATCH_BYTES 320000)
 
-# The interpreter itself: a version manager's wrapper takes longer to start than these scripts run.
+# Resolve the real interpreter: a version manager's wrapper takes longer to start than these scripts
+# take to run.
 execute_process(COMMAND python3 -c "import sys; print(sys.executable, end='')"
                 OUTPUT_VARIABLE OSTRAKA_PYTHON COMMAND_ERROR_IS_FATAL ANY)
 
@@ -89,16 +90,16 @@ function(_ostraka_targets_of out)
   set(${out} ${targets} PARENT_SCOPE)
 endfunction()
 
-# Private flags of a target of ours. Headers of other modules come from their libraries.
+# Sets the private flags of a project target. Headers of other modules come from their libraries.
 function(_ostraka_own target)
   target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src)
   target_link_libraries(${target} PRIVATE ostraka::build ostraka::warnings ostraka::sanitizers
                                           ostraka::hardening)
 endfunction()
 
-# One gtest executable; every TEST in it is one ctest entry. Properties (RapidCheck) see the same
-# thousand cases in every run; run the executable by hand for others. A parameter's value is not
-# part of the name: of most types it would be an address.
+# Defines a GoogleTest executable with one ctest entry per TEST. RapidCheck properties get the same
+# thousand cases in every run; run the executable directly for other cases. Test names omit
+# parameter values, which for most types would be addresses.
 function(_ostraka_gtest target prefix labels)
   ostraka_require_external(GTest::gmock GTest::gtest_main)
   _ostraka_own(${target})
@@ -114,11 +115,11 @@ function(_ostraka_gtest target prefix labels)
     PROPERTIES LABELS "${labels}" ENVIRONMENT "RC_PARAMS=seed=1 max_success=1000")
 endfunction()
 
-# Each header compiles alone. Where sources are compiled in batches, so are headers: in groups that
-# hide no missing include (_ostraka_check_headers_in_groups). Otherwise the source of its name
-# begins with it, as the style test demands, so compiling that source by itself shows it; every
-# other header gets a file that includes nothing else. All get one in the preset tidy, which
-# compiles no module and does without the precompiled headers.
+# Checks that each header is self-contained. Batched builds compile headers in groups that cannot
+# hide a missing include (_ostraka_check_headers_in_groups). In other builds, a header with a source
+# of the same name is covered by that source, which the style test requires to include it first;
+# every other header gets a generated source. The preset tidy compiles no module and has no
+# precompiled headers, so it generates a source for every header.
 function(_ostraka_check_headers id)
   cmake_parse_arguments(ARG "" "" "HEADERS;SOURCES;LIBRARIES" ${ARGN})
   if(ARG_SOURCES AND NOT OSTRAKA_UNITE AND NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
@@ -142,8 +143,8 @@ function(_ostraka_check_headers id)
   endif()
 endfunction()
 
-# _ostraka_headers_target(<target> "<files>" <library>…): compiles a file for each of the files,
-# which are headers or, separated by ',', groups of them.
+# _ostraka_headers_target(<target> "<files>" <library>…): compiles one generated source for each
+# element of <files>, which is a header or a comma-separated group of headers.
 function(_ostraka_headers_target target files)
   set(sources "")
   foreach(file IN LISTS files)
@@ -157,7 +158,7 @@ function(_ostraka_headers_target target files)
     list(APPEND sources ${source})
   endforeach()
   add_library(${target} OBJECT EXCLUDE_FROM_ALL ${sources})
-  target_compile_options(${target} PRIVATE -fsyntax-only)  # makes no file, so each build checks all
+  target_compile_options(${target} PRIVATE -fsyntax-only)  # no output, so every build checks all
   _ostraka_own(${target})
   ostraka_use_precompiled(${target} ostraka_precompiled)
   target_link_libraries(${target} PRIVATE ${ARGN})
@@ -218,11 +219,11 @@ function(_ostraka_fuzz module id file)
   target_link_libraries(${target} PRIVATE ${deps} ${FUZZ_EXTERNAL})
 endfunction()
 
-# Sources of a module are compiled in batches (batches.py): what their headers bring is read and
-# made once. That halves the work of a whole build; where one file is compiled again and again,
-# OSTRAKA_UNITE is off. Not by CMake's own unity builds: those name their folder, so ccache would
-# serve no other work tree, and names would have to differ.
-# _ostraka_unite(<target> <folder, as seen from src> <file>…)
+# Compiles the sources of a module in batches (batches.py), so that shared headers are parsed and
+# instantiated once. This halves the cost of a full build; incremental presets turn OSTRAKA_UNITE
+# off. CMake's unity builds are not used: they embed absolute paths, which defeats ccache across
+# work trees, and they require unique private names.
+# _ostraka_unite(<target> <folder, relative to src> <file>…)
 function(_ostraka_unite target folder)
   if(NOT OSTRAKA_UNITE)
     return()
@@ -265,7 +266,7 @@ function(_ostraka_library id module)
     if(OSTRAKA_SANITIZE
        AND NOT "${module}" IN_LIST OSTRAKA_HOT
        AND TARGET ostraka_precompiled_test)
-      # Like the tests, whose precompiled headers are those of a program.
+      # Match the flags of the tests, whose precompiled headers are built for an executable.
       set_target_properties(ostraka_${id} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
       target_compile_options(ostraka_${id} PRIVATE -fPIE)
       target_link_libraries(ostraka_${id} PRIVATE ostraka::test_code)
@@ -365,7 +366,7 @@ function(ostraka_module)
   endif()
   if(ARG_TESTS)
     add_executable(${id}_test ${ARG_TESTS})
-    list(REMOVE_ITEM ARG_TESTS ${ARG_FUZZ_SOURCES})  # compiled for other programs as well
+    list(REMOVE_ITEM ARG_TESTS ${ARG_FUZZ_SOURCES})  # also compiled for other programs
     list(FILTER ARG_TESTS INCLUDE REGEX "\\.cc$")
     _ostraka_unite(${id}_test ${ARG_NAME} ${ARG_TESTS})
     _ostraka_targets_of(test_deps ${ARG_TEST_DEPS})
@@ -376,8 +377,8 @@ function(ostraka_module)
   endif()
 endfunction()
 
-# A program: ostraka_binary(NAME ostraka MODULE cli SOURCES main.cc). It belongs to a module and
-# links only that module.
+# Defines a program: ostraka_binary(NAME ostraka MODULE cli SOURCES main.cc). It belongs to a module
+# and links only that module.
 function(ostraka_binary)
   cmake_parse_arguments(ARG "" "NAME;MODULE" "SOURCES;EXTERNAL" ${ARGN})
   _ostraka_record_files(source ${ARG_MODULE} ${ARG_SOURCES})
@@ -408,7 +409,7 @@ function(ostraka_test)
   _ostraka_gtest(${ARG_NAME}_test ${ARG_NAME} "${ARG_LABELS}")
 endfunction()
 
-# Last call of the top CMakeLists.txt: the manifest that the style and include tests read.
+# Writes the manifest that the style and include tests read. The top CMakeLists.txt calls it last.
 function(ostraka_finish)
   if(OSTRAKA_UNITE)
     _ostraka_check_headers_in_groups()

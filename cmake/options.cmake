@@ -25,7 +25,7 @@ if(OSTRAKA_SANITIZE)
                      -fno-omit-frame-pointer)
   target_compile_options(ostraka_sanitizers INTERFACE ${sanitize_flags})
   target_link_options(ostraka_sanitizers INTERFACE ${sanitize_flags})
-  # By a name without the work tree in it, for ccache.
+  # Use a relative path, so that ccache works across work trees.
   configure_file(${CMAKE_CURRENT_LIST_DIR}/not_sanitized.txt not_sanitized.txt COPYONLY)
   target_compile_options(ostraka_sanitizers INTERFACE -fsanitize-ignorelist=not_sanitized.txt)
 endif()
@@ -33,15 +33,15 @@ if(OSTRAKA_FUZZ)
   target_compile_options(ostraka_sanitizers INTERFACE -fsanitize=fuzzer-no-link)
 endif()
 
-# Of the tests themselves: under sanitizers to optimise them takes longer than they then save.
+# Flags for test code. Under sanitizers, optimising it costs more time than it saves.
 add_library(ostraka_test_code INTERFACE)
 add_library(ostraka::test_code ALIAS ostraka_test_code)
 if(OSTRAKA_SANITIZE)
   target_compile_options(ostraka_test_code INTERFACE -O0)
 endif()
 
-# Hardening: the library assertions are on everywhere, the rest where the optimiser runs and no
-# sanitizer already does the work.
+# Hardening. Library assertions are always on. The other options apply only without sanitizers, and
+# _FORTIFY_SOURCE only in optimised builds.
 add_library(ostraka_hardening INTERFACE)
 add_library(ostraka::hardening ALIAS ostraka_hardening)
 target_compile_definitions(ostraka_hardening INTERFACE _GLIBCXX_ASSERTIONS)
@@ -56,7 +56,7 @@ if(NOT OSTRAKA_SANITIZE AND NOT OSTRAKA_FUZZ)
                       LINKER:-z,now)
 endif()
 
-# What every target of ours gets: its own warnings, and one place for machine-independent paths.
+# Flags for every project target: machine-independent paths, the linker, and threads.
 add_library(ostraka_build INTERFACE)
 add_library(ostraka::build ALIAS ostraka_build)
 target_compile_options(

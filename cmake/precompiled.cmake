@@ -1,8 +1,8 @@
-# Headers of others are compiled once: reading them is more than half of the work on a file. The
-# preset tidy does without, so that its header checks find missing includes.
+# Precompiles third-party headers, whose parsing is more than half of the cost of a file. The preset
+# tidy does not use them, so that its header checks find missing includes.
 #
-# Not by CMake's own precompiled headers: those name their folder, so ccache would serve no other
-# work tree. These name only headers of the system.
+# CMake's own precompiled headers embed the build directory, which defeats ccache across work trees.
+# These refer only to system headers.
 set(OSTRAKA_PRECOMPILED_HEADERS
     algorithm array charconv cstdint cstring deque functional limits map memory optional set span
     string string_view utility variant vector fmt/format.h)
@@ -14,13 +14,13 @@ function(_ostraka_precompile name)
   add_library(${name}_object OBJECT /usr/include/assert.h)
   _ostraka_own(${name}_object)
   target_link_libraries(${name}_object PRIVATE ${ARG_EXTERNAL})
-  # What the headers themselves instantiate is made here, and not again for every file: 0.3 to 0.8
-  # seconds each.
+  # Instantiate the headers' own templates here, which saves 0.3 to 0.8 seconds per file.
   target_compile_options(${name}_object PRIVATE -x c++-header -fpch-instantiate-templates)
   foreach(header IN LISTS ARG_HEADERS)
     target_compile_options(${name}_object PRIVATE "SHELL:-include ${header}")
   endforeach()
-  # A file that a command makes is there before others are compiled; an object file need not be.
+  # Copy with a custom command: its output exists before dependent targets compile, whereas an
+  # object file may not.
   set(file ${CMAKE_BINARY_DIR}/${name}.pch)
   add_custom_command(
     OUTPUT ${file}
@@ -43,7 +43,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND NOT CMAKE_DISABLE_PRECOMPILE_HEADE
   if(BUILD_TESTING AND NOT OSTRAKA_FUZZ)
     _ostraka_precompile(ostraka_precompiled_test EXTERNAL ostraka::test_code fmt::fmt GTest::gtest
                         HEADERS ${OSTRAKA_PRECOMPILED_HEADERS} gtest/gtest.h)
-    # Tests are programs.
+    # Tests are executables, so match their -fPIE.
     set_target_properties(ostraka_precompiled_test_object PROPERTIES POSITION_INDEPENDENT_CODE OFF)
     target_compile_options(ostraka_precompiled_test_object PRIVATE -fPIE)
   endif()

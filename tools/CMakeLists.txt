@@ -1,4 +1,4 @@
-# The style gate: runs on the source tree, needs no build.
+# The style tests. They run on the source tree and need no build.
 find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 
 function(ostraka_style_test name)

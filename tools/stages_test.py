@@ -1,4 +1,4 @@
-"""Checks which commands scripts/test runs, with stand-ins for the build and test tools."""
+"""Checks which commands scripts/test runs, with stubs for the build and test tools."""
 
 import os
 import pathlib
@@ -9,7 +9,7 @@ import tempfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-# Records its call, and fails if its name is in FAILING.
+# A stub tool that records its call, and fails if its name equals FAILING.
 STAND_IN = """#!/bin/sh
 echo "$(basename "$0") $*" >>"$CALLS"
 echo "1 passed, 0 failed, 0 skipped"
@@ -20,7 +20,7 @@ TOOLS = ("bin/cmake", "bin/ctest", "scripts/install-deps", "tools/cost.py", "too
 
 
 def run(*options, failing=""):
-    """The finished process, and the calls of the stand-ins."""
+    """Returns the finished process and the recorded calls of the stubs."""
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
         for tool in TOOLS:

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Runs the tests of a preset that GoogleTest programs hold, many in one process: to start a program
-that is built with sanitizers takes longer than most tests. Everything else is ctest's.
+"""Runs the GoogleTest tests of a preset, many per process, because starting a sanitized program
+takes longer than most tests. All other tests are left to ctest.
 
     tools/unit_tests.py --preset asan-ubsan [--jobs N] [-R PATTERN] [--others FILE]
 
-Prints what failed (each ends with "failed: NAME" and up to three lines "why: ..."), what was
-skipped, which took longest, and "N passed, N failed, N skipped"."""
+Prints the failures (each ends with "failed: NAME" and up to three lines "why: ..."), the skipped
+and the slowest tests, and "N passed, N failed, N skipped"."""
 
 import argparse
 import concurrent.futures
@@ -20,19 +20,19 @@ import tempfile
 import typing
 import xml.etree.ElementTree
 
-AT_ONCE = 50  # tests of one process: few starts, and none that all others wait for at the end
-SECONDS = 600  # of one process
-SLOWEST = 10  # are named at the end
+AT_ONCE = 50  # tests per process: few process starts, but no long straggler at the end
+SECONDS = 600  # the time limit of one process
+SLOWEST = 10  # the number of slowest tests that are listed
 FILTER = "--gtest_filter="
-WHY_LINES = 3  # of a failure: five of them fit into the last 25 lines of scripts/test
+WHY_LINES = 3  # per failure: five failures fit into the last 25 lines of scripts/test
 WHY_COLUMNS = 180
-# Where a failure begins in all that a process printed: GoogleTest, sanitizers, assertions.
+# The first line of a failure in a process's output: GoogleTest, sanitizers or assertions.
 FAULT = re.compile(r": Failure$|ERROR: \w+Sanitizer|runtime error: |[Aa]ssertion.* failed")
 
 
 @dataclasses.dataclass(frozen=True)
 class Program:
-    """What a test is started with, but for its name."""
+    """The executable, directory and environment that a group of tests shares."""
     path: str
     folder: str
     environment: tuple[str, ...]
@@ -40,10 +40,10 @@ class Program:
 
 @dataclasses.dataclass
 class Results:
-    """Of one process, or of many."""
+    """The test results of one or more processes."""
     passed: set[str] = dataclasses.field(default_factory=set)
     skipped: set[str] = dataclasses.field(default_factory=set)
-    failed: dict[str, str] = dataclasses.field(default_factory=dict)  # and what was printed
+    failed: dict[str, str] = dataclasses.field(default_factory=dict)  # name -> output
     seconds: dict[str, float] = dataclasses.field(default_factory=dict)
 
     def add(self, other: "Results") -> None:
@@ -93,7 +93,7 @@ def read_report(path: pathlib.Path) -> Results:
 
 
 def read_broken_off(printed: str, why: str) -> Results:
-    """Of a process that ended in the middle of a test: no report is written then."""
+    """Parses the output of a process that died during a test and so wrote no report."""
     results = Results()
     begun = re.findall(r"^\[ RUN      \] (\S+)$", printed, re.MULTILINE)
     if not begun:
@@ -116,7 +116,7 @@ def run_once(program: Program, names: list[str]) -> Results:
     with tempfile.TemporaryDirectory() as folder:
         report = pathlib.Path(folder) / "report.xml"
         environment = os.environ | dict(entry.split("=", 1) for entry in program.environment)
-        # A long list does not fit into an argument on every system.
+        # A long filter may exceed the size limit of an argument, so pass it in the environment.
         environment |= {"GTEST_OUTPUT": f"xml:{report}", "GTEST_FILTER": ":".join(names)}
         why = ""
         try:
@@ -132,14 +132,14 @@ def run_once(program: Program, names: list[str]) -> Results:
         if not report.exists():
             return read_broken_off(printed, why)
         results = read_report(report)
-        if code != 0 and not results.failed:  # a leak, say, is found when all tests are over
+        if code != 0 and not results.failed:  # for example, a leak reported at exit
             results.failed[f"{pathlib.Path(program.path).name}, after {names[0]} and "
                            f"{len(names) - 1} more"] = f"{printed[-8000:]}\n{why}"
         return results
 
 
 def run(program: Program, names: list[str]) -> Results:
-    """All of them, also when one ends the process."""
+    """Runs all named tests, and restarts the program if a test ends the process."""
     results = Results()
     left = names
     while left:
@@ -155,7 +155,7 @@ def run(program: Program, names: list[str]) -> Results:
 
 
 def batches(programs: dict[Program, list[str]]) -> list[tuple[Program, list[str]]]:
-    """Neighbours, which often take equally long, go to different processes; the fullest first."""
+    """Spreads adjacent tests, which often take similar time, over processes. Largest first."""
     parts = []
     for program, names in programs.items():
         count = -(-len(names) // AT_ONCE)
@@ -172,8 +172,8 @@ def run_all(programs: dict[Program, list[str]], jobs: int) -> Results:
 
 
 def why_of(printed: str) -> list[str]:
-    """The place and the values of the first failure in what a test printed, in a few lines."""
-    # Values take a line each, after that of their expression.
+    """The location and values of the first failure in a test's output, in a few lines."""
+    # GoogleTest prints each value on the line after its expression. Join the two lines.
     text = re.sub(r"\n +Which is: ", " = ", printed)
     text = re.sub(r"\n(?: +Actual: |(?=Expected: (?:true|false)$))", ", ", text, flags=re.MULTILINE)
     lines = [line.strip() for line in text.splitlines()

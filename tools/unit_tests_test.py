@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""A program that behaves like GoogleTest, with tests that fail, end the process or are left out:
-each has to be told as what it is."""
+"""Tests of unit_tests.py with a fake GoogleTest program whose tests fail, crash or are skipped.
+Each outcome must be reported correctly."""
 
 import pathlib
 import stat

@@ -1,8 +1,8 @@
-// Assertions that stay on in every build, release included.
+// Assertions that are enabled in every build, including release builds.
 //
-// A broken invariant is a programming error: the process prints one line and aborts, because going
-// on could lose data. Never use these for input that comes from outside (clients, peers, disks):
-// that gets an Error.
+// A broken invariant is a programming error: the process prints one line and aborts, because
+// continuing could lose data. Never assert on external input (clients, peers, disks); return an
+// Error instead.
 #pragma once
 
 #include <string_view>
@@ -16,8 +16,8 @@ namespace ostraka::base {
 
 }  // namespace ostraka::base
 
-// Aborts when `condition` is false. `note` (a string view) says what it means for the reader of a
-// crash report.
+// Aborts when `condition` is false. `note` (a string view) explains the invariant to the reader of
+// a crash report.
 #define OSTRAKA_ASSERT(condition, note) \
   (static_cast<bool>(condition)         \
        ? static_cast<void>(0)           \

@@ -1,3 +1,4 @@
+// Tests of the basic value types of this module.
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "base/plant_bug.h"

@@ -1,12 +1,15 @@
-// A bound in bytes that many holders share, so that a thousand of them need no more than one may.
+// A memory limit in bytes that many consumers share, so that their total stays bounded however many
+// there are.
 //
-// A share that is the only one may have everything. With others, whoever has more than a fair share
-// (the bound, divided by those who hold anything and one who may come) leaves an eighth of the
-// bound to those who have less; when they have begun to use that, its allowance falls below what it
-// holds, and it is to give back. So one that has much to do takes nearly all there is, and nobody
-// is starved by it.
-// Who is at its allowance may ask(): whoever does not use what it has gives it back then.
-// What a holder cannot help to hold is told by hold() all the same, and is missing to the others.
+// A single share may use the whole limit. With several shares, the fair share is the limit divided
+// by the number of active consumers plus one. A consumer above the fair share leaves an eighth of
+// the limit for the others. Once they use that reserve, its allowance drops below its usage and it
+// must release memory. So a busy consumer gets nearly everything without starving the others.
+//
+// A consumer that has reached its allowance may call ask(); the others then release what they hold
+// but do not use. Memory that a consumer cannot avoid holding is still reported with hold(), and
+// reduces the allowance of the others.
+//
 // Threads: one. A budget outlives its shares.
 #pragma once
 
@@ -34,14 +37,14 @@ class Budget {
   std::size_t limit_;
   std::size_t used_ = 0;
   std::size_t shares_ = 0;
-  std::size_t holders_ = 0;  // of them, those that hold anything
+  std::size_t holders_ = 0;  // shares with nonzero usage
   std::uint64_t asked_ = 0;
 };
 
-// What one holder has of a budget; given back when it is destroyed.
+// One consumer's part of a budget. It is released on destruction.
 class BudgetShare {
  public:
-  // Null: bounded by nothing.
+  // A null budget means no limit.
   explicit BudgetShare(Budget* budget) : budget_(budget) {
     if (budget_ != nullptr) {
       ++budget_->shares_;
@@ -56,7 +59,7 @@ class BudgetShare {
   BudgetShare(const BudgetShare&) = delete;
   BudgetShare& operator=(const BudgetShare&) = delete;
 
-  // It holds so much in all.
+  // Sets this share's total usage.
   void hold(std::size_t bytes) {
     if (bytes == bytes_ || budget_ == nullptr) {
       return;
@@ -69,29 +72,31 @@ class BudgetShare {
     }
     bytes_ = bytes;
   }
-  // What the others leave of the bound.
+  // The limit minus the usage of the other shares.
   [[nodiscard]] std::size_t free() const {
     return budget_ == nullptr ? std::numeric_limits<std::size_t>::max()
                               : budget_->limit_ - std::min(budget_->limit_, others());
   }
-  // What it may hold in all, now. Less than it holds: others need it.
+  // The total that this share may hold now. It is below the current usage when other shares need
+  // memory.
   [[nodiscard]] std::size_t allowance() const {
     if (budget_ == nullptr || budget_->shares_ == 1) {
       return free();
     }
     const std::size_t reserved = budget_->limit_ / Budget::kReservedPart;
-    const std::size_t holders = budget_->holders_ + (bytes_ == 0 ? 1U : 0U);  // with this one
+    // Including this share.
+    const std::size_t holders = budget_->holders_ + (bytes_ == 0 ? 1U : 0U);
     const std::size_t fair = budget_->limit_ / (holders + 1);
     return std::max(free() - std::min(free(), reserved), std::min(free(), fair));
   }
-  // It would hold more than its allowance.
+  // Signals that this share needs more than its allowance.
   void ask() {
     if (budget_ != nullptr) {
       ++budget_->asked_;
       ++heard_;
     }
   }
-  // Whether others did since the last call.
+  // Whether another share has called ask() since the last call.
   [[nodiscard]] bool others_ask() {
     return budget_ != nullptr && std::exchange(heard_, budget_->asked_) != budget_->asked_;
   }
@@ -101,7 +106,7 @@ class BudgetShare {
 
   Budget* budget_;
   std::size_t bytes_ = 0;
-  std::uint64_t heard_ = 0;  // of Budget::asked_
+  std::uint64_t heard_ = 0;  // last seen value of Budget::asked_
 };
 
 }  // namespace ostraka::base

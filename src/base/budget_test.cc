@@ -1,3 +1,4 @@
+// Tests of the allowances that a shared memory budget grants.
 #include "base/budget.h"
 
 #include "base/prng.h"
@@ -29,11 +30,11 @@ TEST(Budget, OneWithMuchToDoTakesNearlyAllAndGivesBackWhatOthersBeginToUse) {
   BudgetShare other(&budget);
   EXPECT_EQ(hot.allowance(), kLimit * 7 / 8);
   hot.hold(hot.allowance());
-  // There is room for the other at once,
+  // The second share gets the reserve immediately,
   EXPECT_EQ(other.allowance(), kLimit / 8);
   other.hold(other.allowance());
   EXPECT_EQ(budget.used(), kLimit);
-  // and more when the first has given back.
+  // and more after the first share has released memory.
   EXPECT_EQ(hot.allowance(), kLimit * 6 / 8);
   hot.hold(hot.allowance());
   EXPECT_EQ(other.allowance(), kLimit * 2 / 8);
@@ -75,8 +76,8 @@ TEST(Budget, WithoutOneNothingIsBounded) {
   EXPECT_GT(share.allowance(), std::size_t{1} << 62U);
 }
 
-// Holders who want different amounts and keep to their allowance: the sum never passes the bound,
-// and in the end everybody has what it wants, or a fair share at least.
+// Consumers with different demands stay within their allowances. The sum never exceeds the limit,
+// and each consumer ends up with its demand or at least a fair share.
 TEST(Budget, SharesAreFairAndTheirSumIsBounded) {
   for (std::uint64_t seed = 1; seed <= 50; ++seed) {
     SCOPED_TRACE(seed);

@@ -1,10 +1,9 @@
-// Bytes: ByteView does not own, Buffer owns and is immutable and shared, Writer builds, Reader
-// takes apart.
+// Byte strings: ByteView (non-owning), Buffer (owning, immutable, shared), Writer and Reader.
 //
-// ByteView is std::string_view: arbitrary bytes, no encoding. Never keep one beyond the call unless
-// the owner is kept too. Buffer is a slice of a reference-counted immutable block: copying it costs
-// one atomic increment; safe to pass between threads. All integers in Writer and Reader are
-// little-endian, fixed width or LEB128 varints.
+// ByteView is std::string_view over arbitrary bytes. Keep a view beyond a call only together with
+// its owner. Buffer is a slice of a reference-counted immutable block: a copy costs one atomic
+// increment, and it may be passed between threads. Writer and Reader encode integers as fixed-width
+// little-endian values or LEB128 varints.
 #pragma once
 
 #include "base/result.h"
@@ -25,9 +24,8 @@ using ByteView = std::string_view;
 class Buffer {
  public:
   Buffer() = default;
-  // Takes the bytes over; no copy of large strings.
+  // Takes ownership; large strings are not copied.
   static Buffer take(std::string bytes);
-  // Copies.
   static Buffer copy(ByteView bytes) { return take(std::string(bytes)); }
 
   [[nodiscard]] ByteView view() const { return view_; }

@@ -1,9 +1,9 @@
-// The one table of errors. Each row: name, stable number (never re-used), certainty, retry, text.
+// The table of all error codes. A row has a name, a stable number (never reused), a certainty, a
+// retry class and a text.
 //
-// Certainty answers "did it happen?":  definite = certainly not done;  indefinite = may or may not
-// have been done.
-// Retry answers "may the caller send it again?":  retry = the same request may succeed later;
-// final = it will not.
+// Certainty: `definite` means that the operation did not take effect; `indefinite` means that it
+// may have.
+// Retry: `retry` means that the same request may succeed later; `final` means that it will not.
 #pragma once
 
 // X(name, number, certainty, retry, text)

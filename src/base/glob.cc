@@ -10,8 +10,8 @@ unsigned char folded(char c, LetterCase letters) {
   return static_cast<unsigned char>(letters == LetterCase::ignored ? lower : c);
 }
 
-// Matches one byte against the class that begins at pattern[at] == '['; leaves `at` behind it. A
-// class without end reaches to the end of the pattern.
+// Matches one byte against the class that begins at pattern[at] == '[', and advances `at` past the
+// class. An unclosed class extends to the end of the pattern.
 bool class_matches(ByteView pattern, std::size_t& at, char c, LetterCase letters) {
   ++at;
   const bool negated = at < pattern.size() && pattern[at] == '^';
@@ -40,7 +40,7 @@ bool class_matches(ByteView pattern, std::size_t& at, char c, LetterCase letters
   return matched != negated;
 }
 
-// Matches one byte against one element that is not '*'; leaves `at` behind the element.
+// Matches one byte against a pattern element other than '*', and advances `at` past the element.
 bool element_matches(ByteView pattern, std::size_t& at, char c, LetterCase letters) {
   if (pattern[at] == '?') {
     ++at;
@@ -57,7 +57,8 @@ bool element_matches(ByteView pattern, std::size_t& at, char c, LetterCase lette
 
 }  // namespace
 
-// On a mismatch only the last '*' takes one byte more: earlier ones need no second try.
+// On a mismatch, only the most recent '*' consumes one more byte. Earlier stars need no
+// backtracking.
 bool glob_matches(ByteView pattern, ByteView text, LetterCase letters) {
   std::size_t at = 0;
   std::size_t in = 0;

@@ -1,8 +1,8 @@
-// Glob patterns with the meaning that Redis gives them: * any run, ? any byte, [abc] [a-z] [^a] one
-// byte of a class, \x the byte x. Bytes, not characters; no locale.
+// Redis glob patterns: * matches any sequence, ? any byte, [abc] [a-z] [^a] one byte of a class,
+// and \x the byte x. Matching is by byte and ignores the locale.
 //
-// A class that is not closed ends with the pattern; a lone \ at the end stands for itself. Time is
-// bounded by pattern length times text length. Threads: pure functions.
+// An unclosed class ends with the pattern, and a trailing \ matches itself. The running time is
+// bounded by the pattern length times the text length. Threads: pure functions.
 #pragma once
 
 #include "base/bytes.h"

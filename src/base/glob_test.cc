@@ -1,3 +1,4 @@
+// Tests of Redis glob matching.
 #include "base/glob.h"
 
 #include <gtest/gtest.h>
@@ -78,7 +79,7 @@ TEST(Glob, LetterCaseCanBeIgnored) {
   EXPECT_FALSE(glob_matches("MAX*[A-C]", "maxclients", LetterCase::ignored));
 }
 
-// A matcher that tries every star recursively would not come back from this one.
+// A matcher that backtracks at every star would take exponential time here.
 TEST(Glob, ManyStarsTakePolynomialTime) {
   std::string pattern;
   for (int i = 0; i < 40; ++i) {

@@ -1,5 +1,5 @@
-// The one hash and checksum of the product: XXH3, 64 bits. Stable over platforms and versions, not
-// cryptographic.
+// The hash function for checksums and hashing: 64-bit XXH3. It is stable across platforms and
+// versions, and is not cryptographic.
 #pragma once
 
 #include "base/bytes.h"
@@ -11,8 +11,8 @@ namespace ostraka::base {
 
 [[nodiscard]] std::uint64_t hash64(ByteView bytes, std::uint64_t seed = 0);
 
-// The same hash of bytes that lie in pieces: reset(seed), update() per piece, digest(). Reusable;
-// the state is allocated once.
+// Computes the same hash incrementally: reset(seed), update() for each piece, then digest(). A
+// Hasher is reusable and allocates its state once.
 class Hasher {
  public:
   Hasher();

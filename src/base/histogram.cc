@@ -10,7 +10,7 @@
 namespace ostraka::base {
 namespace {
 
-// Values below 2 * kSteps have a bucket each; above, each power of two is cut into kSteps.
+// Each value below 2 * kSteps has its own bucket. Each higher power of two has kSteps buckets.
 constexpr unsigned kStepBits = 7;
 constexpr std::uint64_t kSteps = std::uint64_t{1} << kStepBits;
 constexpr unsigned kValueBits = 42;

@@ -20,10 +20,11 @@ class Histogram {
 
   void record(std::uint64_t value) { record(value, 1); }
   void record(std::uint64_t value, std::uint64_t count);
-  // Also records what a client that waited for this answer could not send: value - interval,
-  // value - 2 * interval … (correction of coordinated omission). 0 = no correction.
+  // Corrects for coordinated omission: also records the latencies of the requests that the waiting
+  // client could not send (value - interval, value - 2 * interval, ...). An interval of 0 disables
+  // the correction.
   void record_corrected(std::uint64_t value, std::uint64_t expected_interval);
-  // Adds everything of another histogram.
+  // Merges another histogram into this histogram.
   void add(const Histogram& other);
   void clear();
 
@@ -33,8 +34,9 @@ class Histogram {
   [[nodiscard]] std::uint64_t min() const { return count_ == 0 ? 0 : min_; }
   [[nodiscard]] std::uint64_t max() const { return max_; }
   [[nodiscard]] double mean() const;
-  // The highest value of the bucket in which the quantile lies (so at least that share of the
-  // values is at or below it), never above max(). `quantile` in [0, 1]; 0 when empty.
+  // The upper bound of the bucket that contains the quantile, capped at max(). At least that
+  // fraction of the values is at or below the result. `quantile` is in [0, 1]. Returns 0 when
+  // empty.
   [[nodiscard]] std::uint64_t quantile(double quantile) const;
   // How many recorded values lie in buckets that end at or below `value` (Prometheus buckets).
   [[nodiscard]] std::uint64_t count_at_or_below(std::uint64_t value) const;

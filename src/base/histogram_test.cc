@@ -1,3 +1,4 @@
+// Tests of the latency histogram.
 #include "base/histogram.h"
 
 #include "base/prng.h"

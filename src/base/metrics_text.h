@@ -1,7 +1,7 @@
-// The Prometheus text exposition format, version 0.0.4: samples appended to a string, with HELP and
-// TYPE in front of each family. The names are documented in docs/metrics.md.
+// Writer for the Prometheus text exposition format, version 0.0.4. It appends samples to a string,
+// with HELP and TYPE lines before each family. docs/reference/metrics.md lists the metrics.
 //
-// Samples of one family follow each other; a name that comes again later is a programming error.
+// The samples of a family must be consecutive; repeating a name later is a programming error.
 // Threads: none.
 #pragma once
 
@@ -35,7 +35,7 @@ class MetricsText {
                std::span<const MetricLabel> labels = {});
   void counter(const MetricFamily& family, double value, std::span<const MetricLabel> labels = {});
   void gauge(const MetricFamily& family, double value, std::span<const MetricLabel> labels = {});
-  // `buckets` rising; the bucket "+Inf" is added with `count`.
+  // `buckets` must be in ascending order. The "+Inf" bucket is added from `count`.
   void histogram(const MetricFamily& family, std::span<const MetricBucket> buckets, double sum,
                  std::uint64_t count, std::span<const MetricLabel> labels = {});
 

@@ -1,3 +1,4 @@
+// Tests of the Prometheus text format writer.
 #include "base/metrics_text.h"
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// Plants a bug of base/planted_bug.h. For tests, the simulator and the laboratory only.
+// Enables a planted bug (base/planted_bug.h). Only for tests, the simulator and the laboratory.
 #pragma once
 
 #include "base/planted_bug.h"
@@ -7,7 +7,7 @@
 
 namespace ostraka::base {
 
-// The bug is there in this thread until the end of the scope, in place of what was there before.
+// Enables the bug on this thread until the end of the scope, then restores the previous bug.
 class PlantBug {
  public:
   explicit PlantBug(PlantedBug bug) : before_(std::exchange(PlantedBugs::there_, bug)) {}

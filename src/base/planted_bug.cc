@@ -11,7 +11,7 @@ struct Row {
   std::string_view text;
 };
 
-// By PlantedBug.
+// Indexed by PlantedBug.
 constexpr std::array kRows{Row{"none", "no bug"},
 #define OSTRAKA_PLANTED_BUG(family, name, what) Row{#family ":" #name, what},
                            OSTRAKA_PLANTED_BUGS(OSTRAKA_PLANTED_BUG)

@@ -1,14 +1,14 @@
-// Deliberate bugs, with which the tests, the simulator and the laboratory show that their checks
-// can fail. This is the list of all of them; the code that has one asks planted().
+// The list of planted bugs: deliberate faults with which the tests, the simulator and the
+// laboratory show that their checks can fail. The affected code tests planted().
 //
-// At most one is there at a time, for the thread that planted it. Only base/plant_bug.h can plant
-// one, and the style test refuses that header to whatever a server consists of.
+// At most one bug is enabled at a time, and only on the thread that enabled it. Only
+// base/plant_bug.h can enable a bug, and the style test forbids that header in server code.
 #pragma once
 
 #include <cstdint>
 #include <string_view>
 
-// X(family, name, what it does). Scenarios and the command line call it FAMILY:NAME.
+// X(family, name, description). Scenarios and the command line refer to a bug as FAMILY:NAME.
 #define OSTRAKA_PLANTED_BUGS(X)                                                                    \
   X(raft, commit_any_term, "counts replicas of old terms' entries (Figure 8)")                     \
   X(raft, vote_before_durable, "a grant leaves before it is on disk")                              \
@@ -157,18 +157,18 @@ class PlantBug;
 class PlantedBugs {
   friend class PlantBug;
   friend bool planted(PlantedBug bug);
-  // Without the attribute, code for a library would call a function to find it.
+  // Without the attribute, position-independent code would call a function to locate the variable.
   [[gnu::tls_model("initial-exec")]] inline static constinit thread_local PlantedBug there_ =
       PlantedBug::none;
 };
 
-// One comparison: cheap enough for every path.
+// A single comparison, so it may be used on hot paths.
 [[nodiscard]] inline bool planted(PlantedBug bug) { return PlantedBugs::there_ == bug; }
 
-// "raft:vote_twice"; none when there is no such bug.
+// Looks up a name such as "raft:vote_twice". Returns `none` for an unknown name.
 [[nodiscard]] PlantedBug planted_bug_named(std::string_view name);
 [[nodiscard]] std::string_view name_of(PlantedBug bug);
-// What it does, in a few words.
+// A short description of the bug.
 [[nodiscard]] std::string_view text_of(PlantedBug bug);
 
 }  // namespace ostraka::base

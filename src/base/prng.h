@@ -1,6 +1,6 @@
 // A seeded pseudo-random generator (xoshiro256**, Blackman and Vigna 2018; seeded by SplitMix64).
-// The same seed gives the same sequence on every platform. There is no global generator: whoever
-// needs randomness is given one at construction.
+// The same seed gives the same sequence on every platform. There is no global generator: a
+// component that needs randomness receives a generator at construction.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +19,7 @@ class Prng {
   bool chance(std::uint64_t numerator, std::uint64_t denominator);
   // Uniform in [0, 1), 53 bits.
   double unit();
-  // An independent generator whose seed is drawn from this one.
+  // An independent generator, seeded from this generator.
   Prng fork() { return Prng(next()); }
 
  private:

@@ -1,8 +1,8 @@
-// How fast a blocking job may read or write that nobody waits for. Done as fast as it can be, such
-// work takes a processor and the disk from the log for as long, and clients wait for it after all.
+// An I/O rate limit for background jobs. An unthrottled job takes a CPU and disk bandwidth from the
+// write-ahead log, which delays clients.
 //
-// Threads: the job's and its owner's, who may tell it to hurry at any time. Simulated ports take no
-// time, and ignore it.
+// Threads: used by the job's thread; the owner may call hurry() at any time. Simulated ports take
+// no time and ignore the limit.
 #pragma once
 
 #include "base/time.h"
@@ -14,13 +14,13 @@ namespace ostraka::base {
 
 class RateLimit {
  public:
-  // 0: no bound.
+  // 0 means no limit.
   explicit RateLimit(std::uint64_t bytes_per_second) : bytes_per_second_(bytes_per_second) {}
 
-  // No bound from now on: somebody needs the job's end.
+  // Removes the limit, because a caller is now waiting for the job.
   void hurry() { bytes_per_second_.store(0); }
   [[nodiscard]] bool is_unlimited() const { return bytes_per_second_.load() == 0; }
-  // The job has done so many bytes more: how long they may take.
+  // Accounts for `bytes` of work, and returns the time that they should take at the current rate.
   [[nodiscard]] Duration reserve_time(std::uint64_t bytes) {
     const std::uint64_t rate = bytes_per_second_.load();
     if (rate == 0) {
@@ -29,7 +29,7 @@ class RateLimit {
     booked_bytes_ += bytes;
     return Duration::microseconds(static_cast<std::int64_t>(bytes * 1'000'000 / rate));
   }
-  // While there was a bound.
+  // The bytes accounted for while a limit was in force.
   [[nodiscard]] std::uint64_t booked_bytes() const { return booked_bytes_.load(); }
 
  private:

@@ -1,8 +1,7 @@
-// A vector whose clear() keeps its elements, so that their own capacity is used again: the steady
+// A vector whose clear() keeps the element objects, so that their capacity is reused and the steady
 // state allocates nothing.
 //
-// add() gives an element that was reset() (every T has reset()). Threads: none. References stay
-// valid until the next add().
+// T must have reset(). References stay valid until the next add(). Threads: none.
 #pragma once
 
 #include "base/assert.h"
@@ -16,7 +15,7 @@ namespace ostraka::base {
 template <typename T>
 class RecycledVector {
  public:
-  // A reset element at the end.
+  // Appends an element in its reset state.
   T& add() {
     if (size_ == items_.size()) {
       items_.emplace_back();

@@ -8,13 +8,13 @@ namespace ostraka::base {
 
 namespace {
 
-// Of latencies, how much the newest counts.
+// The weight of the newest sample in the moving average of the latency.
 constexpr double kNewer = 0.1;
-// Whoever is not chosen is thought of a little better each time: else one that was slow once would
-// never be asked again.
+// The latency estimate of a replica that is passed over decays by this factor. Otherwise a replica
+// that was slow once would never be chosen again.
 constexpr double kForgiven = 0.99;
 
-// The finalizer of SplitMix64: each bit of the input changes half of the output's.
+// The finalizer of SplitMix64: each input bit flips about half of the output bits.
 std::uint64_t mix(std::uint64_t value) {
   value = (value ^ (value >> 30U)) * 0xbf58'476d'1ce4'e5b9U;
   value = (value ^ (value >> 27U)) * 0x94d0'49bb'1331'11ebU;
@@ -60,7 +60,7 @@ void ReplicaChoice::done(std::uint32_t id, Duration latency) {
     return;
   }
   --replica->in_flight;
-  // What is slow is believed at once, what is fast by and by.
+  // Peak EWMA: the estimate rises immediately and falls gradually.
   const auto now = static_cast<double>(latency.as_nanoseconds());
   const double before = replica->latency_ns;
   replica->latency_ns = now > before ? now : before + (now - before) * kNewer;
@@ -86,8 +86,8 @@ std::size_t ReplicaChoice::next(std::uint64_t source) {
   OSTRAKA_UNREACHABLE("unknown replica selection policy");
 }
 
-// Everybody gets credit by weight, and the one that is chosen pays for all: so a heavy one comes
-// often, but not many times in a row.
+// Smooth weighted round-robin: every replica gains its weight in credit, and the chosen replica
+// pays the total. A heavy replica is chosen often, but not in long runs.
 std::size_t ReplicaChoice::next_by_weight() {
   std::int64_t total = 0;
   for (Replica& replica : replicas_) {
@@ -99,7 +99,8 @@ std::size_t ReplicaChoice::next_by_weight() {
   return static_cast<std::size_t>(richest - replicas_.begin());
 }
 
-// Of equal ones the next in turn, so that an idle cluster is not served by its first node.
+// Ties are broken round-robin, so that the first node does not serve all requests of an idle
+// cluster.
 std::size_t ReplicaChoice::next_by_load(bool weighted) const {
   std::size_t best = turn_ % replicas_.size();
   for (std::size_t i = 1; i < replicas_.size(); ++i) {
@@ -113,8 +114,8 @@ std::size_t ReplicaChoice::next_by_load(bool weighted) const {
   return best;
 }
 
-// Each pair of source and replica has a number, and the highest wins: when a replica goes, only its
-// own sources move.
+// Rendezvous hashing: the replica with the highest hash for this source wins. Removing a replica
+// moves only its own sources.
 std::size_t ReplicaChoice::next_by_source(std::uint64_t source) const {
   const auto number = [source](const Replica& replica) {
     return mix(mix(source) ^ (std::uint64_t{replica.id} << 32U));
@@ -123,8 +124,8 @@ std::size_t ReplicaChoice::next_by_source(std::uint64_t source) const {
   return static_cast<std::size_t>(highest - replicas_.begin());
 }
 
-// The best of all would get everything that comes before its first answer; of two drawn ones each
-// has its part.
+// Power of two choices. Always choosing the fastest replica would send it every request until its
+// first reply arrives; comparing two random replicas spreads the load.
 std::size_t ReplicaChoice::next_by_latency() {
   const std::size_t size = replicas_.size();
   const auto first = static_cast<std::size_t>(prng_.below(size));

@@ -1,7 +1,7 @@
-// Which of several replicas is asked next, when any of them may answer.
+// Load-balancing policies: choose the replica for a request that any replica may serve.
 //
-// Replicas, or endpoints, are numbers that the caller gives them. Values in, values out: the same
-// seed and the same calls give the same choices. Threads: one.
+// The caller identifies replicas or endpoints by number. The class is deterministic: the same seed
+// and the same calls give the same choices. Threads: one.
 #pragma once
 
 #include "base/prng.h"
@@ -16,39 +16,39 @@
 namespace ostraka::base {
 
 enum class ChoicePolicy : std::uint8_t {
-  round_robin,                 // one after the other
-  weighted_round_robin,        // the same, by weight, and evenly mixed
-  random,                      // each is as likely as the others
-  least_connections,           // whoever has the fewest requests in flight from here
-  weighted_least_connections,  // the same, for each unit of weight
-  source_hash,                 // a source stays with its replica as long as that is there
-  two_by_latency,              // of two drawn ones, whoever will probably answer first
+  round_robin,                 // each replica in turn
+  weighted_round_robin,        // in proportion to the weights, evenly interleaved
+  random,                      // uniformly at random
+  least_connections,           // the fewest requests in flight from this caller
+  weighted_least_connections,  // the fewest requests in flight per unit of weight
+  source_hash,                 // a source keeps its replica while that replica is present
+  two_by_latency,              // of two random replicas, the lower expected latency
 };
 
 struct ReplicaWeight {
   std::uint32_t id = 0;
-  std::uint32_t weight = 1;  // 0: only when all others have 0, too
+  std::uint32_t weight = 1;  // 0: chosen only when all weights are 0
 };
 
 class ReplicaChoice {
  public:
   ReplicaChoice(ChoicePolicy policy, std::uint64_t seed) : policy_(policy), prng_(seed) {}
 
-  // Who there is now. What is in flight to those that stay is still known.
+  // Replaces the set of replicas. Replicas that remain keep their in-flight counts.
   void set_replicas(std::span<const ReplicaWeight> replicas);
-  // Counts as in flight until done(). None when there is no replica.
+  // The request counts as in flight until done(). Returns nullopt when there is no replica.
   [[nodiscard]] std::optional<std::uint32_t> choose(std::uint64_t source);
   void done(std::uint32_t id) { done(id, Duration()); }
-  // `latency`: from choose() on. Only two_by_latency asks for it.
+  // `latency` is measured from choose(). Only two_by_latency uses it.
   void done(std::uint32_t id, Duration latency);
 
  private:
   struct Replica {
     std::uint32_t id = 0;
     std::int64_t weight = 1;
-    std::int64_t credit = 0;  // weighted_round_robin: who has most is next
+    std::int64_t credit = 0;  // weighted_round_robin: the highest credit is next
     std::int64_t in_flight = 0;
-    double latency_ns = 0;  // lately; 0: not known yet
+    double latency_ns = 0;  // moving average; 0: no sample yet
   };
 
   [[nodiscard]] std::size_t next_by_weight();
@@ -59,8 +59,8 @@ class ReplicaChoice {
 
   ChoicePolicy policy_;
   Prng prng_;
-  std::vector<Replica> replicas_;  // by id
-  std::size_t turn_ = 0;           // behind the last that was chosen
+  std::vector<Replica> replicas_;  // sorted by id
+  std::size_t turn_ = 0;           // the position after the last choice
 };
 
 }  // namespace ostraka::base

@@ -1,4 +1,4 @@
-// How requests are spread over replicas, by each policy.
+// Tests of how each load-balancing policy distributes requests.
 #include "base/replica_choice.h"
 
 #include <gtest/gtest.h>
@@ -24,7 +24,7 @@ ReplicaChoice make(ChoicePolicy policy, std::uint32_t a = 1, std::uint32_t b = 1
   return choice;
 }
 
-// Each is over before the next comes.
+// Each request completes before the next starts.
 Counts count(ReplicaChoice& choice, int requests) {
   Counts counts;
   for (int i = 0; i < requests; ++i) {
@@ -58,7 +58,7 @@ TEST(ReplicaChoice, RandomIsEvenInTheLongRun) {
   }
 }
 
-// A is slow: what it is given stays with it. The others share the rest.
+// A is slow, so its requests stay in flight. The other replicas share the rest.
 TEST(ReplicaChoice, LeastConnectionsSparesTheSlow) {
   ReplicaChoice choice = make(ChoicePolicy::least_connections);
   Counts counts;
@@ -72,7 +72,7 @@ TEST(ReplicaChoice, LeastConnectionsSparesTheSlow) {
   EXPECT_EQ(counts, (Counts{{kA, 1}, {kB, 150}, {kC, 150}}));
 }
 
-// Nobody answers: what is in flight is as the weights are.
+// No replica answers, so the in-flight counts follow the weights.
 TEST(ReplicaChoice, WeightedLeastConnectionsFillsByWeight) {
   ReplicaChoice choice = make(ChoicePolicy::weighted_least_connections, 4, 2, 1);
   Counts counts;
@@ -82,7 +82,7 @@ TEST(ReplicaChoice, WeightedLeastConnectionsFillsByWeight) {
   EXPECT_EQ(counts, (Counts{{kA, 400}, {kB, 200}, {kC, 100}}));
 }
 
-// A takes ten times as long as the others. When it has recovered it gets its part again.
+// A is ten times slower than the other replicas. It regains its share after it recovers.
 TEST(ReplicaChoice, OfTwoTheOneThatAnswersSoonerIsAsked) {
   ReplicaChoice choice = make(ChoicePolicy::two_by_latency);
   const auto ask = [&choice](int requests, std::int64_t latency_of_a) {
@@ -95,7 +95,7 @@ TEST(ReplicaChoice, OfTwoTheOneThatAnswersSoonerIsAsked) {
     return counts;
   };
   Counts slow = ask(30'000, 1'000);
-  EXPECT_GT(slow[kA], 30);  // it is looked at now and then
+  EXPECT_GT(slow[kA], 30);  // it is still probed occasionally
   EXPECT_LT(slow[kA], 600);
   EXPECT_NEAR(slow[kB], slow[kC], 1'500);
   ask(3'000, 100);

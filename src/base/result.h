@@ -1,7 +1,7 @@
-// Result<T>: a value or an Error. The only way in which a failure crosses a module boundary.
+// Result<T>: a value or an Error. Failures cross module boundaries only in this form.
 //
-// Error = a code of the one table (base/error_table.h) and a short context. The success path
-// allocates nothing.
+// An Error is a code from base/error_table.h and a short context. The success path allocates
+// nothing.
 // Threads: values; no sharing.
 #pragma once
 
@@ -21,24 +21,25 @@ enum class ErrorCode : std::uint16_t {
 #undef OSTRAKA_ERROR_ENUM
 };
 
-// What is known of an operation that ended with an error.
+// Whether a failed operation certainly had no effect (definite) or may have had one (indefinite).
 enum class Certainty : std::uint8_t { definite, indefinite };
 
-// The name of the row, such as "not_leader".
+// The name in the error table, such as "not_leader".
 [[nodiscard]] std::string_view name_of(ErrorCode code);
-// The text of the row.
+// The description in the error table.
 [[nodiscard]] std::string_view text_of(ErrorCode code);
 [[nodiscard]] Certainty certainty_of(ErrorCode code);
 // True when the same request may succeed later.
 [[nodiscard]] bool is_retryable(ErrorCode code);
-// The code with this number, or nothing when no row has it (a peer of a later version).
+// The code with this number. Returns the number as the error if the table lacks it, as happens with
+// a peer of a later version.
 [[nodiscard]] std::expected<ErrorCode, std::uint16_t> error_code_from(std::uint16_t number);
 
 struct [[nodiscard]] Error {
   ErrorCode code;
-  std::string context;  // what was being done and to what; no secret, no user data
+  std::string context;  // the operation and its object; never secrets or user data
 
-  // "text: context" for people.
+  // "text: context", for messages.
   [[nodiscard]] std::string to_string() const;
   friend bool operator==(const Error&, const Error&) = default;
 };

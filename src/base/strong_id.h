@@ -1,5 +1,5 @@
-// Strong types for identifiers and counters: no implicit way in or out, comparison within one type
-// only.
+// Strong types for identifiers and counters. They have no implicit conversions, and only values of
+// the same type can be compared.
 //
 // An identifier (StrongId) has no arithmetic. An ordinal (StrongOrdinal: log index, term, epoch)
 // can be advanced and subtracted; the difference is a plain count.
@@ -34,7 +34,7 @@ class StrongOrdinal {
   [[nodiscard]] constexpr Rep value() const { return value_; }
   [[nodiscard]] constexpr bool is_none() const { return value_ == Rep{}; }
   [[nodiscard]] constexpr StrongOrdinal next() const { return StrongOrdinal(value_ + 1); }
-  // The one before; of zero it is zero.
+  // The predecessor; zero stays zero.
   [[nodiscard]] constexpr StrongOrdinal prev() const {
     return StrongOrdinal(value_ == 0 ? 0 : value_ - 1);
   }

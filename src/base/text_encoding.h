@@ -1,4 +1,4 @@
-// Text of files that people saved with their own tools.
+// Converts user-supplied text files to UTF-8.
 //
 // Threads: pure functions.
 #pragma once
@@ -10,8 +10,8 @@
 
 namespace ostraka::base {
 
-// The text as UTF-8 without a byte-order mark: as it is, or out of UTF-16 when a mark says so.
-// Errors: invalid_argument; the context says in what it was saved, and how to save it.
+// Returns the text without a byte-order mark, converted from UTF-16 if the mark says so.
+// Errors: invalid_argument; the context names the encoding and says how to save the file.
 [[nodiscard]] Result<std::string> to_utf8(ByteView bytes);
 
 }  // namespace ostraka::base

@@ -1,9 +1,9 @@
-// Time as values. Nothing in layers 0, 1, 3 and 4 asks a clock: an Instant comes in with the event.
+// Time as values. Code in layers 0, 1, 3 and 4 never reads a system clock; it receives an Instant
+// with each event.
 //
-// Instant  = monotonic time of one node, nanoseconds since an arbitrary origin; for durations,
-// leases, time-outs.
-// WallTime = milliseconds since 1970-01-01 UTC as a node's wall clock says; never used to order
-// events.
+// Instant is a node's monotonic time in nanoseconds since an arbitrary origin. It is used for
+// durations, leases and timeouts. WallTime is a node's wall clock in milliseconds since 1970-01-01
+// UTC. It does not order events by itself.
 #pragma once
 
 #include <compare>

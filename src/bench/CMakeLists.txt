@@ -31,7 +31,7 @@ ostraka_module(
     stats/read_staleness_test.cc
   FUZZ answers_fuzz.cc)
 
-# What bench/compare says about the machine, makes of its figures, and draws.
+# Tests of bench/compare: its machine description, report, charts and stages.
 find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 foreach(part IN ITEMS machine report picture stages)
   add_test(NAME bench.compare_${part} COMMAND ${Python3_EXECUTABLE} bench/${part}_test.py

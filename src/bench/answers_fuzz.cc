@@ -1,5 +1,5 @@
-// What servers answer to the load generator, on arbitrary bytes: the same answers for every way of
-// cutting, at most one for each request.
+// Fuzzes the load generator's reply parsers. The replies must not depend on how the input is
+// chunked, and each request gets at most one reply.
 #include "base/assert.h"
 #include "base/testing/chunking_test.h"
 #include "bench/wire/codec.h"

@@ -1,3 +1,4 @@
+// Unit tests of the parts of the load generator: workloads, balancing, wire codecs and pacing.
 #include "base/prng.h"
 #include "bench/load.h"
 #include "bench/stats/timeline.h"
@@ -160,7 +161,7 @@ TEST(Balance, ChoosesOnlyWhatEveryClientReaches) {
   EXPECT_FALSE(balance.has_endpoint());
 }
 
-// What broke with an endpoint is not counted against what it gets when it is back.
+// Requests lost with an endpoint do not count against it after it reconnects.
 TEST(Balance, ByLatencyTheSlowEndpointGetsLittle) {
   LoadOptions options = balanced(1);
   options.balance = base::ChoicePolicy::two_by_latency;
@@ -199,7 +200,7 @@ TEST(RedisCodec, RefusesWhatIsNoAnswer) {
     auto codec = internal::make_redis_codec(options);
     std::string out;
     std::vector<Answer> answers;
-    if (bad[0] != '+' || bad.size() > 10) {  // the first is wrong because nobody asked
+    if (bad[0] != '+' || bad.size() > 10) {  // the first input is invalid only without a request
       codec->encode_read(0, "k", out);
     }
     EXPECT_EQ(codec->parse(bad, answers, out), SIZE_MAX) << bad.substr(0, 20);
@@ -235,7 +236,7 @@ TEST(EtcdCodec, AcknowledgesSettingsAndMatchesStreams) {
   EXPECT_EQ(out, frame(4, 1, 0, ""));
   codec->encode_write(5, "k", "v", out);
   codec->encode_write(6, "k", "v", out);
-  // Stream 3 fails with headers only, stream 1 has a message and trailers; 9 is none of ours.
+  // Stream 3 fails with headers only, stream 1 has a message and trailers, stream 9 is unknown.
   const std::string replies = frame(1, 5, 3, "") + frame(0, 0, 1, "x") + frame(0, 0, 9, "x") +
                               frame(1, 5, 9, "") + frame(1, 5, 1, "") + frame(3, 0, 1, "four");
   EXPECT_EQ(codec->parse(replies, answers, out), replies.size());
@@ -273,7 +274,7 @@ TEST(EtcdCodec, HeadersAreSentOnceAndThenByIndex) {
                        "application/grpc\x40\x02te\x08trailers") +
                      frame(0, 1, 1, std::string("\0\0\0\0\x06\x0a\x01k\x12\x01v", 11)));
   out.clear();
-  codec->encode_read(1, "k", out);  // one new entry: what was there before moves up by one
+  codec->encode_read(1, "k", out);  // one new entry shifts the older indexes by one
   EXPECT_EQ(out, frame(1, 4, 3, "\x83\x86\x40\x05:path\x16/etcdserverpb.KV/Range\xc1\xc0\xbf") +
                      frame(0, 1, 3, std::string("\0\0\0\0\x03\x0a\x01k", 8)));
   out.clear();
@@ -354,15 +355,15 @@ TEST(ZookeeperCodec, RefusesAnswersOutOfOrderAndWithoutEnd) {
   std::string out;
   std::vector<Answer> answers;
   EXPECT_EQ(codec->parse(std::string("\0\0\0\x01x", 5), answers, out), 5U);
-  EXPECT_EQ(codec->parse(zookeeper_answer(1, 0), answers, out), SIZE_MAX);  // nothing was asked
+  EXPECT_EQ(codec->parse(zookeeper_answer(1, 0), answers, out), SIZE_MAX);  // no request is pending
   codec->encode_write(0, "k", "v", out);
   EXPECT_EQ(codec->parse(zookeeper_answer(2, 0), answers, out), SIZE_MAX);
   EXPECT_EQ(codec->parse("\x7f\xff\xff\xff", answers, out), SIZE_MAX);
   EXPECT_TRUE(answers.empty());
 }
 
-// Whatever arrives, in whatever pieces: a codec answers each request at most once, keeps to the
-// slots that it was given and stays within what it was given to read.
+// For any input in any chunks, a codec answers each request at most once, uses only the slots that
+// it was given, and never reads beyond its input.
 TEST(Codecs, SurviveDamagedAnswers) {
   const std::string etcd = kSettings + frame(6, 0, 0, "12345678") + frame(1, 4, 1, "hh") +
                            frame(0, 0, 1, "body") + frame(1, 5, 1, "t") + frame(3, 0, 3, "four");
@@ -424,7 +425,7 @@ TEST(Pacer, WithoutPreparesNothingIsDue) {
 TEST(Pacer, GivesUpWhatHasWaitedTooLong) {
   internal::Pacer pacer({{.rate = 1000, .seconds = 0}}, 0, 5 * kMs);
   EXPECT_EQ(pacer.give_up(5 * kMs), 0U);
-  EXPECT_EQ(pacer.give_up(8 * kMs), 3U);  // due at 0, 1 and 2; what is due at 3 has waited for 5
+  EXPECT_EQ(pacer.give_up(8 * kMs), 3U);  // due at 0, 1 and 2; the next has waited only 5 ms
   EXPECT_EQ(pacer.due(), 3 * kMs);
   EXPECT_EQ(pacer.give_up_all(6 * kMs), 3U);
   EXPECT_EQ(pacer.due(), 6 * kMs);
@@ -437,7 +438,7 @@ TEST(Timeline, CountsAndMeasuresEachSecondByItself) {
   }
   timeline.busy(600 * kMs);
   timeline.error(700 * kMs);
-  timeline.acknowledged(2000 * kMs, 3 * kMs);  // nothing was answered in the second before
+  timeline.acknowledged(2000 * kMs, 3 * kMs);  // the previous second has no replies
   timeline.busy(3000 * kMs);
   const std::vector<SecondReport> seconds = timeline.finish();
   ASSERT_EQ(seconds.size(), 4U);

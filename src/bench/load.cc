@@ -27,8 +27,8 @@ constexpr int kDueTogether = 16;
 constexpr std::uint64_t kDueGrain = 200'000;
 constexpr std::uint64_t kLongestSleep = 20'000'000;
 constexpr std::uint64_t kFullSleep = 1'000'000;
-// HTTP/2 as etcd grants it: a frame has 16 KiB, the requests under way on a connection 64 KiB, and
-// a server speaks of room again when a quarter is used up.
+// etcd's HTTP/2 limits: 16 KiB per frame and a 64 KiB window per connection. The server sends a
+// window update after a quarter of the window is used.
 constexpr std::uint64_t kEtcdValueMax = 16'000;
 constexpr std::uint64_t kEtcdBytesMax = 48U << 10;
 constexpr std::uint64_t kEtcdRequestHead = 100;
@@ -69,7 +69,7 @@ class Load final : public internal::ConnectionUser {
         command_(options.command, options.seed ^ 0x776f726473),
         value_(options.value_bytes, 'v') {
     for (char& c : value_) {
-      c = static_cast<char>('a' + prng_.below(26));  // not compressible to nothing
+      c = static_cast<char>('a' + prng_.below(26));  // keeps the value from compressing well
     }
   }
 
@@ -93,7 +93,7 @@ class Load final : public internal::ConnectionUser {
       return std::unexpected(std::move(*refusal_));
     }
     const std::uint64_t until = std::min(now_ns(), end_);
-    feed_due(until + kDueGrain);  // the last ones: in flight at the end, unless there was no room
+    feed_due(until + kDueGrain);  // send the last due requests if there is room
     report_.unsent += pacer_->give_up_all(until);
     pacer_.reset();
     report_.per_second = timeline_.finish();
@@ -164,8 +164,8 @@ class Load final : public internal::ConnectionUser {
   struct Slot {
     std::uint64_t started = 0;
     std::uint64_t key = 0;
-    std::uint64_t stamp = 0;           // of a write, where ages are measured
-    internal::Balance::Ticket ticket;  // without a balance: the endpoint only
+    std::uint64_t stamp = 0;           // a write's send time, if staleness is measured
+    internal::Balance::Ticket ticket;  // without a balancer, only the endpoint is set
     bool is_write = false;
     bool busy = false;
   };
@@ -177,15 +177,15 @@ class Load final : public internal::ConnectionUser {
     bool was_ready = false;
   };
   struct Client {
-    std::vector<Link> links;  // one; with a balance one to each endpoint, in their order
+    std::vector<Link> links;  // one link, or with a balancer one per endpoint, in order
     std::vector<Slot> slots;
     std::vector<std::uint32_t> idle;
   };
 
-  // Of acknowledged writes, by key number.
+  // The state of the read-back of acknowledged writes, by key number.
   struct Check {
     std::vector<std::uint64_t> acknowledged;
-    std::vector<std::uint64_t> again;  // the reading failed
+    std::vector<std::uint64_t> again;  // keys whose read failed and must be retried
     std::size_t next = 0;
     bool reading = false;
   };
@@ -233,8 +233,8 @@ class Load final : public internal::ConnectionUser {
     }
   }
 
-  // As at the start every endpoint has to answer, so it has to accept what it is greeted with.
-  // Later it may be a node that has just come back.
+  // Every endpoint must accept the handshake of its first connection. A later rejection is
+  // tolerated, because the node may have just restarted.
   void note_refusal(const Link& link) {
     std::optional<base::Error> why = link.connection->codec().refusal();
     if (why.has_value() && !link.was_ready) {
@@ -250,7 +250,7 @@ class Load final : public internal::ConnectionUser {
 
   void count(const Slot& slot, const Answer& answer, std::uint64_t now) {
     const std::uint64_t latency = now - std::min(now, slot.started);
-    // What arrives with the last look belongs to the last second.
+    // Replies from the final poll count toward the last second.
     const std::uint64_t at = std::min(now, end_ - 1) - std::min(now, measure_from_);
     if (answer.kind == AnswerKind::busy) {
       ++report_.busy;
@@ -290,13 +290,13 @@ class Load final : public internal::ConnectionUser {
     report_.age->ages.record(age);
   }
 
-  // Books an answer of a run that checks its writes; true when it belongs to the reading back.
+  // Records a reply in a run with check_writes. Returns true if it arrived during the read-back.
   bool check(const Slot& slot, const Answer& answer) {
     if (slot.is_write) {
       if (answer.kind == AnswerKind::ok) {
         check_.acknowledged.push_back(slot.key);
       }
-      return check_.reading;  // the last writes of the run are answered while others are read
+      return check_.reading;  // the last writes may complete during the read-back
     }
     if (answer.kind == AnswerKind::ok || answer.kind == AnswerKind::absent) {
       ++report_.checked;
@@ -323,7 +323,7 @@ class Load final : public internal::ConnectionUser {
     return options_.check_writes ? options_.keys + created_ : keys_.next();
   }
 
-  // A key is left to be written or read back.
+  // Whether a key remains to be written or read back.
   bool has_work() const {
     if (check_.reading) {
       return check_.next < check_.acknowledged.size() || !check_.again.empty();
@@ -331,7 +331,7 @@ class Load final : public internal::ConnectionUser {
     return !options_.load_keys || created_ < options_.keys;
   }
 
-  // A run without a time of its own has come to its end.
+  // Whether an untimed run (loading or read-back) has finished.
   bool is_complete() const {
     return (options_.load_keys && !has_work() && all_idle()) ||
            (check_.reading && report_.checked == check_.acknowledged.size() && all_idle());
@@ -380,9 +380,9 @@ class Load final : public internal::ConnectionUser {
 
   bool is_open_loop() const { return pacer_.has_value() && !options_.stages.empty(); }
 
-  // Sends what is due, to the clients in turn. What becomes due within kDueGrain goes together, a
-  // few to each client as one write: at high rates a write for each request would take from the
-  // servers more of the machine than they need themselves.
+  // Sends the due requests, to the clients in turn. Requests due within kDueGrain are batched, a
+  // few per client and write. At high rates, one write per request would use more CPU than the
+  // servers do.
   void feed_due(std::uint64_t now) {
     report_.unsent += now >= measure_from_ ? pacer_->give_up(now) : 0;
     if (now < send_due_at()) {
@@ -406,12 +406,12 @@ class Load final : public internal::ConnectionUser {
     return due == UINT64_MAX ? due : due + kDueGrain;
   }
 
-  // How long to sleep when nothing arrives. To the moment something is sent: a client that asks
-  // again and again would take the processor from the servers.
+  // The poll timeout: the time until the next request is due. Busy polling would take CPU from the
+  // servers.
   std::uint64_t longest_sleep(std::uint64_t now) const {
     const std::uint64_t due = is_open_loop() ? send_due_at() : UINT64_MAX;
     if (due <= now) {
-      return kFullSleep;  // everybody is busy: an answer makes room
+      return kFullSleep;  // all clients are full, so wait for a reply
     }
     return std::min(due - now, kLongestSleep);
   }
@@ -485,7 +485,7 @@ class Load final : public internal::ConnectionUser {
   std::string value_;
   internal::Poll poll_;
   Check check_;
-  std::optional<internal::Pacer> pacer_;  // there while requests are due
+  std::optional<internal::Pacer> pacer_;  // set during an open-loop run
   internal::Timeline timeline_;
   std::optional<internal::ReadStaleness> ages_;
   std::vector<std::unique_ptr<Client>> clients_;
@@ -499,7 +499,7 @@ class Load final : public internal::ConnectionUser {
   std::uint64_t end_ = 0;
   std::uint64_t last_write_ack_ = 0;
   std::uint64_t cpu_at_start_ = 0;
-  std::uint64_t created_ = 0;  // keys that were written once
+  std::uint64_t created_ = 0;  // keys written so far by loading or check_writes
   std::size_t turn_ = 0;
 };
 

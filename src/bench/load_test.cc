@@ -1,4 +1,4 @@
-// A whole run against a server in this process that can be told to forget.
+// Tests of complete runs against an in-process server that can lose writes.
 #include "bench/load.h"
 
 #include "base/assert.h"
@@ -17,10 +17,9 @@
 namespace ostraka::bench {
 namespace {
 
-// Serves SET and GET of 16-byte keys and 8-byte values to connections that come one after the
-// other; each request has a known length. Forgets every `forget`-th write and closes the connection
-// in the place of the `drop`-th answer (0: never). One thread, from the constructor to the
-// destructor.
+// Serves SET and GET with 16-byte keys and 8-byte values, so each request has a known length. It
+// handles one connection at a time, on its own thread. It loses every `forget`-th write, and closes
+// the connection instead of sending the `drop`-th reply (0: never).
 class ForgetfulRedis {
  public:
   ForgetfulRedis(std::uint64_t forget, std::uint64_t drop) : forget_(forget), drop_(drop) {
@@ -41,11 +40,11 @@ class ForgetfulRedis {
   ForgetfulRedis& operator=(const ForgetfulRedis&) = delete;
 
   std::string endpoint() const { return "127.0.0.1:" + std::to_string(port_); }
-  // Everything but the first write is answered busy. Before the load.
+  // Rejects everything after the first write as busy. Call it before the run.
   void be_busy() { busy_ = true; }
-  // As a server without further databases. Before the load.
+  // Simulates a server with only database 0. Call it before the run.
   void have_one_database() { one_database_ = true; }
-  // How many acknowledged writes are not there; ends the server.
+  // Stops the server and returns the number of acknowledged writes that it lost.
   std::uint64_t stop() {
     if (thread_.joinable()) {
       ::shutdown(listener_, SHUT_RDWR);
@@ -77,7 +76,7 @@ class ForgetfulRedis {
     if (in.starts_with("*2\r\n$6\r\nSELECT\r\n")) {
       const std::string reply = one_database_ ? "-ERR DB index is out of range\r\n" : "+OK\r\n";
       ::send(client, reply.data(), reply.size(), MSG_NOSIGNAL);
-      in.clear();  // nothing is sent before the answer
+      in.clear();  // the client sends nothing more before the reply
     }
     while (in.size() > 1 && in.size() >= (in[1] == '3' ? kSet : kGet)) {
       const bool is_write = in[1] == '3';
@@ -131,7 +130,7 @@ TEST(CheckWrites, EveryAcknowledgedWriteIsReadBack) {
   const auto report = run_load(small(server));
   ASSERT_TRUE(report.has_value());
   EXPECT_GT(report->writes, 0U);
-  EXPECT_EQ(report->reads, 0U);  // the reading back is not part of what is measured
+  EXPECT_EQ(report->reads, 0U);  // the read-back is not measured
   EXPECT_GE(report->checked, report->writes);
   EXPECT_EQ(report->lost, 0U);
   EXPECT_EQ(report->unchecked, 0U);
@@ -147,7 +146,7 @@ TEST(CheckWrites, FindsEveryWriteThatWasForgotten) {
 }
 
 TEST(CheckWrites, AWriteWithoutAnAnswerIsNotAsked) {
-  ForgetfulRedis server(0, 2);  // the second write of the run: neither answered nor done
+  ForgetfulRedis server(0, 2);  // the second write is neither applied nor answered
   const auto report = run_load(small(server));
   ASSERT_TRUE(report.has_value());
   EXPECT_EQ(report->disconnects, 1U);
@@ -179,7 +178,7 @@ TEST(Load, WritesEveryKeyOnceAndReadsWhatIsThere) {
   const auto read = run_load(options);
   ASSERT_TRUE(read.has_value());
   EXPECT_EQ(read->writes, 0U);
-  // Every tenth key was forgotten, and keys are asked for in order.
+  // Every tenth key was lost, and keys are read in order.
   EXPECT_GE(read->absent, read->reads / 10);
   EXPECT_LE(read->absent, read->reads / 10 + 1);
 }
@@ -193,7 +192,7 @@ TEST(Load, AnOpenLoopAccountsForEverythingThatWasDue) {
   ASSERT_TRUE(report.has_value());
   const std::uint64_t known = report->operations + report->unsent;
   EXPECT_LE(known, 700U);
-  EXPECT_GE(known, 700U - options.pipeline);  // what was in flight at the end has no answer
+  EXPECT_GE(known, 700U - options.pipeline);  // requests in flight at the end get no reply
 }
 
 TEST(Load, WithRoomForEverythingNothingIsUnsent) {
@@ -259,7 +258,7 @@ TEST(Load, RequestsAreSpreadByThePolicy) {
     }
     return operations;
   };
-  EXPECT_EQ(shares(), (std::vector<std::uint64_t>{100, 0, 0}));  // a client stays with one
+  EXPECT_EQ(shares(), (std::vector<std::uint64_t>{100, 0, 0}));  // a client keeps its endpoint
   for (const auto policy :
        {base::ChoicePolicy::round_robin, base::ChoicePolicy::least_connections}) {
     options.balance = policy;
@@ -270,7 +269,8 @@ TEST(Load, RequestsAreSpreadByThePolicy) {
   EXPECT_EQ(shares(), (std::vector<std::uint64_t>{60, 20, 20}));
 }
 
-// The connection breaks in the place of an answer: the others go on, and so does it.
+// One connection breaks instead of replying. The other connections continue, and the broken one
+// reconnects.
 TEST(Load, ABalancedLoadOutlivesABrokenConnection) {
   const ForgetfulRedis good(0, 0);
   const ForgetfulRedis drops(0, 20);

@@ -86,7 +86,7 @@ add_custom_target(
   VERBATIM)
 target_sources(ostraka_cli PRIVATE ${version_source})
 
-# Less memory and less time than the allocator of the C library; a sanitizer brings its own.
+# jemalloc uses less memory and CPU than the C library's allocator. Sanitizers have their own.
 add_library(ostraka_allocator INTERFACE)
 find_package(PkgConfig QUIET)
 if(PKG_CONFIG_FOUND AND NOT OSTRAKA_SANITIZE)

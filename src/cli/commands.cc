@@ -12,7 +12,8 @@ namespace ostraka::cli {
 
 namespace {
 
-// Its line in --help; main.cc has handed its command line over before anything is parsed.
+// A placeholder that only provides a line in --help. main.cc runs `ostraka-lab` for these
+// subcommands before parsing.
 class ExternalCommand final : public Command {
  public:
   explicit ExternalCommand(const LaboratoryCommand& command) : command_(command) {}

@@ -1,5 +1,5 @@
-// The subcommands of `ostraka`. Each is one file that defines its factory; the table in commands.cc
-// lists it. Those of the laboratory are in cli/lab.
+// The subcommands of `ostraka`. Each has a factory, which the table in commands.cc lists. The
+// laboratory's subcommands are in cli/lab.
 //
 // Threads: the main thread.
 #pragma once
@@ -39,8 +39,8 @@ class Command {
 
 using CommandFactory = std::unique_ptr<Command> (*)();
 
-// Every subcommand, in the order of --help. Those of the laboratory are named only: they run the
-// other program (laboratory.h).
+// Every subcommand, in the order of --help. The laboratory's subcommands are placeholders that run
+// `ostraka-lab` (laboratory.h).
 [[nodiscard]] std::span<const CommandFactory> program_commands();
 
 // The release and commit of this program, as "0.2.0+1a2b3c4d" (cmake/version_source.cmake).

@@ -17,7 +17,7 @@ bool is_laboratory_command(std::string_view command) {
 void exec_laboratory(char** argv) {
   const std::string own = own_path();
   const std::string folder = own.substr(0, own.rfind('/') + 1);
-  // Beside this program in a build folder, among the programs' programs where it is installed.
+  // In a build directory it is next to this program; in an installation it is in libexec.
   for (const char* place : std::array{"ostraka-lab", "../libexec/ostraka/ostraka-lab"}) {
     ::execv((folder + place).c_str(), argv);
   }

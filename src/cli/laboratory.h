@@ -1,6 +1,6 @@
-// The subcommands of the second program, `ostraka-lab`: simulator, laboratory and judge of
-// histories. A server needs none of them, so `ostraka` is built without them, and without the
-// planted bugs that they can switch on; it runs the other program for them.
+// Delegation to the second program, `ostraka-lab`, which has the simulator, the laboratory and the
+// history checker. A server needs none of them, so `ostraka` is built without them and cannot
+// enable planted bugs.
 //
 // Threads: the main thread.
 #pragma once
@@ -20,10 +20,10 @@ inline constexpr LaboratoryCommand kCheck{
 inline constexpr LaboratoryCommand kLab{
     "lab", "Run, visualize and check distributed protocols under faults"};
 
-// True for the subcommands above, and for `completion` and `manual`, which print the flags of all.
+// True for the subcommands above, and for `completion` and `manual`, which need all declared flags.
 [[nodiscard]] bool is_laboratory_command(std::string_view command);
 
-// Becomes the other program, with the same arguments. Returns only when that program cannot be run.
+// Replaces this process with `ostraka-lab`, with the same arguments. Returns only on failure.
 void exec_laboratory(char** argv);
 
 }  // namespace ostraka::cli

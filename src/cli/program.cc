@@ -25,10 +25,10 @@ std::string choices_of(const CLI::App& app) {
   return names;
 }
 
-// One line about a command line that cannot be understood.
+// Explains a command-line error in one line.
 std::string explain(const CLI::App& root, const CLI::ParseError& error) {
   const CLI::App* named = &root;
-  std::string path;  // of the deepest subcommand that was named: "member add"
+  std::string path;  // the deepest subcommand that was named, such as "member add"
   while (!named->get_subcommands().empty()) {
     named = named->get_subcommands().front();
     path += (path.empty() ? "" : " ") + named->get_name();
@@ -55,8 +55,8 @@ std::string explain(const CLI::App& root, const CLI::ParseError& error) {
   return what + "; see 'ostraka " + path + (path.empty() ? "" : " ") + "--help'";
 }
 
-// Who could not print the answer has failed, however well the rest went. `error`: of an earlier
-// attempt, or 0.
+// A command that could not write its output has failed, whatever its own result. `error` is the
+// errno of an earlier write, or 0.
 int finish(int code, int error = 0) {
   if (std::fflush(stdout) != 0 && error == 0) {
     error = errno;
@@ -72,7 +72,7 @@ int finish(int code, int error = 0) {
 int run(Command& command) {
   try {
     return finish(command.run());
-  } catch (const std::system_error& failed) {  // of fmt::print
+  } catch (const std::system_error& failed) {  // thrown by fmt::print
     if (std::ferror(stdout) == 0) {
       throw;
     }
@@ -83,8 +83,8 @@ int run(Command& command) {
 }  // namespace
 
 int run_program(int argc, char** argv, std::span<const CommandFactory> factories) {
-  // A reader that wants no more ('ostraka lab list | head -1') ends this process as it ends other
-  // tools, quietly, whatever was inherited. Sockets are written with MSG_NOSIGNAL.
+  // A closed pipe ('ostraka lab list | head -1') ends this process quietly, like other tools, even
+  // if it inherited SIG_IGN. Sockets are written with MSG_NOSIGNAL.
   std::signal(SIGPIPE, SIG_DFL);
   CLI::App app{
       "A sharded, replicated, transactional key-value database that uses the Redis protocol."};

@@ -1,5 +1,5 @@
-// What a program of the project does with its command line: find the subcommand, run it, explain
-// what cannot be understood.
+// The shared entry point of both programs: parses the command line, runs the subcommand, and
+// explains usage errors.
 //
 // Threads: the main thread.
 #pragma once

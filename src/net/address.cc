@@ -70,7 +70,7 @@ std::string SocketAddress::to_string() const {
 
 SocketAddress SocketAddress::with_port(std::uint16_t port) const {
   SocketAddress other = *this;
-  // sin_port and sin6_port lie at the same place.
+  // sin_port and sin6_port have the same offset.
   static_assert(offsetof(sockaddr_in, sin_port) == offsetof(sockaddr_in6, sin6_port));
   const in_port_t in_network_order = htons(port);
   std::memcpy(reinterpret_cast<char*>(&other.storage) + offsetof(sockaddr_in, sin_port),

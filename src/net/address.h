@@ -1,7 +1,7 @@
-// Addresses as text: "HOST:PORT", "[IPV6]:PORT", "*:PORT" or ":PORT" (any interface, IPv4 and
-// IPv6).
+// Parsing and resolution of addresses: "HOST:PORT", "[IPV6]:PORT", and "*:PORT" or ":PORT" for all
+// IPv4 and IPv6 interfaces.
 //
-// Threads: none; values. Resolving a host name may block (DNS): see resolve().
+// Threads: none; values. resolve() may block on DNS for a host name.
 #pragma once
 
 #include "base/result.h"
@@ -34,15 +34,15 @@ struct SocketAddress {
   [[nodiscard]] std::uint16_t port() const;
 };
 
-// True when the host is a number (or empty), so that resolve() does not block.
+// True if the host is an IP address or empty, so that resolve() does not block.
 [[nodiscard]] bool is_numeric(const Address& address);
 
 // Every socket address of the host, in the order of getaddrinfo. Errors: invalid_argument.
 [[nodiscard]] base::Result<std::vector<SocketAddress>> resolve(const Address& address);
 
-// Where a listener for the address listens: a number as it is; "localhost" at both loopback
-// addresses; an empty host at any interface of IPv4 and of IPv6; another name at all it stands for.
-// No address twice. Errors as resolve().
+// The distinct addresses that a listener binds: an IP address unchanged, both loopback addresses
+// for "localhost", the IPv4 and IPv6 wildcards for an empty host, and every resolved address for
+// another name. Errors: as for resolve().
 [[nodiscard]] base::Result<std::vector<SocketAddress>> resolve_listening(const Address& address);
 
 // True when the address cannot be reached from other machines (127.0.0.0/8, ::1, "localhost").

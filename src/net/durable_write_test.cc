@@ -1,5 +1,5 @@
-// Durable writes of the real reactor: the contract with io_uring, without it and where a sandbox
-// forbids it, and what the kernel's answers lead to.
+// Tests of the real reactor's durable writes: the contract with io_uring, without it, and in a
+// sandbox that forbids it, and the handling of each kernel result.
 #include "file/posix_file_system.h"
 #include "net/network.h"
 #include "net/reactor.h"
@@ -42,8 +42,7 @@ class RealHarness final : public port::DurableWriteHarness {
     folder_ = ::mkdtemp(pattern.data());
     files_ = file::open_file_system(folder_).value();
     if (ring) {
-      static_cast<void>(
-          reactor_->open_ring());  // a machine may forbid it: the contract is the same
+      static_cast<void>(reactor_->open_ring());  // the contract also holds if io_uring is forbidden
     }
   }
   ~RealHarness() override { std::filesystem::remove_all(folder_); }
@@ -67,7 +66,7 @@ std::unique_ptr<port::DurableWriteHarness> with_threads() {
   return std::make_unique<RealHarness>(false);
 }
 
-// A file that hands out one descriptor and says what the test wants of the kernel's answers.
+// A file with a fixed descriptor, whose interpretation of kernel results is set by the test.
 class ScriptedFile final : public port::File {
  public:
   explicit ScriptedFile(int descriptor) : descriptor_(descriptor) {}
@@ -156,7 +155,7 @@ class RingTest : public ::testing::Test {
 
 TEST_F(RingTest, TheKernelWritesWhatTheFileHandsOut) {
   ScriptedFile file(pipe.ends[1]);
-  for (int i = 1; i <= 200; ++i) {  // more than the ring has places
+  for (int i = 1; i <= 200; ++i) {  // more writes than the ring has entries
     start(file, "hello");
     EXPECT_EQ(ends, i - 1);
     finish();
@@ -175,7 +174,7 @@ class Silent final : public port::StreamHandler {
   void on_closed(const base::Error&) override {}
 };
 
-// The kernel takes "peer" before the disk gets its write, and "client" after it.
+// "peer" must reach the kernel before the disk write starts, and "client" after it.
 TEST_F(RingTest, AWriteBeginsBehindWhatIsSentFirst) {
   const std::unique_ptr<port::Network> network = make_network(*reactor);
   std::vector<std::unique_ptr<port::Stream>> accepted;
@@ -207,7 +206,7 @@ TEST_F(RingTest, AWriteBeginsBehindWhatIsSentFirst) {
 }
 
 TEST_F(RingTest, AnErrorIsWhatTheFileMakesOfTheKernels) {
-  ScriptedFile file(pipe.ends[0]);  // only for reading
+  ScriptedFile file(pipe.ends[0]);  // a read-only descriptor
   file.outcome = base::fail(base::ErrorCode::disk_full);
   start(file, "x");
   finish();
@@ -255,7 +254,7 @@ TEST_F(RingTest, DestroyingTheReactorWaitsForTheKernel) {
   EXPECT_EQ(got, "kept");
 }
 
-// From now on this thread, and those that it starts, get EPERM from a system call.
+// Makes a system call fail with EPERM on this thread and on the threads that it starts.
 bool forbid(int call) {
   std::array<sock_filter, 4> program = {
       {BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),

@@ -1,4 +1,4 @@
-// The reactors' part of /metrics (docs/metrics.md).
+// The reactor metrics of /metrics (docs/reference/metrics.md).
 #pragma once
 
 #include "base/metrics_text.h"
@@ -8,7 +8,7 @@
 
 namespace ostraka::net {
 
-// Label `reactor` = position in `reactors`.
+// The label `reactor` is the index in `reactors`.
 void append_reactor_metrics(std::span<const ReactorStats> reactors, base::MetricsText& out);
 
 }  // namespace ostraka::net

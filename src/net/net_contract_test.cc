@@ -1,3 +1,4 @@
+// Runs the network contract tests on real sockets, with and without io_uring.
 #include "net/network.h"
 #include "net/reactor.h"
 #include "port/network_contract.h"
@@ -16,7 +17,7 @@ namespace {
 class RealHarness final : public port::NetworkHarness {
  public:
   explicit RealHarness(bool ring) {
-    if (ring) {  // a machine may forbid it: the contract is the same
+    if (ring) {  // the contract also holds if io_uring is forbidden
       static_cast<void>(reactor_.open_ring());
     }
   }
@@ -25,7 +26,7 @@ class RealHarness final : public port::NetworkHarness {
   port::Network& client() override { return *network_; }
   std::string listen_address() override { return "127.0.0.1:0"; }
   std::string dead_address() override {
-    // A port that was just ours and is closed now.
+    // Use a port that this process has just closed.
     auto listener = network_->listen("127.0.0.1:0", [](std::unique_ptr<port::Stream>) {});
     return (*listener)->address();
   }
@@ -48,8 +49,8 @@ std::unique_ptr<port::NetworkHarness> without_ring() {
 
 namespace ostraka::port {
 
-// More streams than a reactor takes at a time, all with bytes to read when the first handler is
-// called.
+// There are more streams than a reactor handles in one batch, and all are readable when the first
+// handler runs.
 TEST_P(NetworkContract, AHandlerMayCloseAndPauseOthersThatHaveBytes) {
   constexpr std::size_t kStreams = 300;
   struct End {

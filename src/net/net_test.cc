@@ -1,4 +1,4 @@
-// What only real sockets have: host names, IPv6, descriptors that run out, threads, signals, and
+// Tests specific to real sockets: host names, IPv6, descriptor exhaustion, threads, signals, and
 // the number of turns that a batch costs.
 #include "net/address.h"
 #include "net/internal/output_queue.h"
@@ -100,7 +100,7 @@ class NetTest : public ::testing::Test {
     EXPECT_EQ(error, "");
     return stream;
   }
-  // Our end of a new connection whose other end `handler` has, as `accepted`.
+  // Returns the client end of a new connection. The server end is `accepted`, and uses `handler`.
   std::unique_ptr<port::Stream> connect_to(port::StreamHandler& handler) {
     listening =
         network->listen("127.0.0.1:0", [this, to = &handler](std::unique_ptr<port::Stream> stream) {
@@ -136,7 +136,7 @@ TEST_F(NetTest, HostNamesAndIpv6) {
   }
 }
 
-// Whether a machine has an IPv6 loopback address at all.
+// Whether the machine has an IPv6 loopback address.
 bool has_ipv6() {
   const int fd = ::socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
   const SocketAddress address = resolve({.host = "::1", .port = 0})->front();
@@ -164,8 +164,7 @@ TEST_F(NetTest, ANameListensAtEveryAddressItStandsFor) {
   }
 }
 
-// Seconds of silence after which the kernel asks the peer, of every connected socket of this
-// process.
+// The keepalive idle time, in seconds, of every connected socket of this process.
 std::vector<int> keep_alive_seconds() {
   std::vector<int> all;
   for (int fd = 0; fd < 1024; ++fd) {
@@ -192,7 +191,7 @@ TEST_F(NetTest, IdlePeersAreAskedAfterFiveMinutes) {
   EXPECT_EQ(keep_alive_seconds(), (std::vector<int>{300, 300}));
 }
 
-// Answers when it is told to, not when it is asked.
+// Replies only when the test says so.
 class Slow final : public port::StreamHandler {
  public:
   std::size_t on_bytes(base::ByteView bytes) override { return bytes.size(); }
@@ -213,10 +212,10 @@ TEST_F(NetTest, APeerThatStoppedSendingStillGetsItsAnswers) {
   ASSERT_EQ(::send(client, "ask", 3, 0), 3);
   ASSERT_EQ(::shutdown(client, SHUT_WR), 0);
   ASSERT_TRUE(reactor.run_until([&] { return server.closed; }, kLimit));
-  const std::string answer(std::size_t{8} << 20, 'a');  // more than a socket takes at once
+  const std::string answer(std::size_t{8} << 20, 'a');  // more than the socket buffer holds
   accepted->write(answer);
   std::size_t received = 0;
-  bool ended = false;  // told by a closure of the reactor
+  bool ended = false;  // set by a closure on the reactor
   std::thread reader([&] {
     std::vector<char> buffer(std::size_t{1} << 20);
     ssize_t count = 0;
@@ -252,7 +251,7 @@ TEST_F(NetTest, WrongAddressesAreErrorsNotCrashes) {
 }
 
 TEST_F(NetTest, ADeadlineEndsAnAttempt) {
-  // A listener whose backlog is full answers nothing.
+  // A listener with a full backlog ignores connection attempts.
   const int full = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   SocketAddress address = resolve({.host = "127.0.0.1", .port = 0})->front();
   ASSERT_EQ(::bind(full, reinterpret_cast<sockaddr*>(&address.storage), address.length), 0);
@@ -296,7 +295,7 @@ TEST_F(NetTest, ABatchCostsOneTurn) {
   EXPECT_LE(echoes[0]->reads, kRounds + 5);
 }
 
-// Wants all of a request at once and counts the places where it was while it grew.
+// Consumes only complete requests, and counts how often the buffer moved while a request arrived.
 struct WholeRequests final : port::StreamHandler {
   explicit WholeRequests(std::size_t bytes) : request(bytes) {}
   std::size_t on_bytes(base::ByteView bytes) override {
@@ -325,10 +324,10 @@ TEST_F(NetTest, ALargeRequestLikeTheOneBeforeIsMovedOnce) {
     stream->write(std::string(kBytes, 'x'));
     ASSERT_TRUE(reactor.run_until([&] { return whole.requests == round; }, kLimit));
   }
-  EXPECT_LE(whole.moves, 2);  // into the usual buffer, and out of it
+  EXPECT_LE(whole.moves, 2);  // into the normal buffer, then into the large buffer
 }
 
-// Takes whole requests and leaves the beginning of the next one, as a parser does.
+// Consumes complete requests and leaves a partial request, as a parser does.
 struct ManyRequests final : port::StreamHandler {
   static constexpr std::size_t kRequest = 300;
   std::size_t on_bytes(base::ByteView bytes) override {
@@ -351,7 +350,7 @@ TEST_F(NetTest, AStreamOfSmallRequestsIsReadInLargePieces) {
   EXPECT_LE(many.reads, 200) << "with a buffer of 4 KiB it would be over 700";
 }
 
-// Takes a little in each turn, as the gateway does when others wait as well.
+// Consumes a little in each turn, as the gateway does when other connections are waiting.
 struct LittleByLittle final : port::StreamHandler {
   static constexpr std::size_t kPiece = 1000;
   LittleByLittle(Reactor& reactor_ref, const std::unique_ptr<port::Stream>& stream_ref)
@@ -393,7 +392,7 @@ TEST_F(NetTest, OutOfDescriptorsIsARestNotABusyLoop) {
   ASSERT_TRUE(reactor.run_until([&] { return echoes.size() == 1; }, kLimit));
   rlimit before = {};
   ::getrlimit(RLIMIT_NOFILE, &before);
-  // Fill the table up to the last descriptor: that one is for the client's socket.
+  // Leave exactly one free descriptor, for the client's socket.
   const int next = ::dup(0);
   const rlimit tight = {.rlim_cur = static_cast<rlim_t>(next) + 1, .rlim_max = before.rlim_max};
   ::close(next);
@@ -402,7 +401,7 @@ TEST_F(NetTest, OutOfDescriptorsIsARestNotABusyLoop) {
   const auto second = connect(listener->address(), refused);
   const bool told = reactor.run_until([&] { return !refused.error.empty(); }, kLimit);
   const std::uint64_t turns = reactor.stats().turns;
-  // Still served while the listener rests.
+  // Existing connections are served while the listener pauses.
   first->write("x");
   const bool served = reactor.run_until([&] { return counter.received == 1; }, kLimit);
   const std::uint64_t spent = reactor.stats().turns - turns;
@@ -520,7 +519,7 @@ TEST(ReactorTest, ManyTimersFireInOrder) {
   EXPECT_EQ(fired, expected);
 }
 
-// A socket that takes little at a time: every byte once and in order, whatever the pieces are.
+// With a socket that accepts only partial writes, every byte arrives once and in order.
 TEST(OutputQueueTest, PartialWrites) {
   std::array<int, 2> ends = {};
   ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()), 0);

@@ -1,13 +1,15 @@
 // The real port::Network: TCP on a reactor.
 //
-// Threads: the reactor's. The network outlives its streams, listeners and connection attempts; what
-// is still being sent or tried when it is destroyed is dropped.
+// Each connection is read at most once per turn, into its own buffer, which grows and shrinks with
+// the traffic. resume_reading() presents unconsumed bytes again in the next turn. Everything
+// written in a turn is sent with one sendmsg at the end of the turn. Writability is polled only
+// while the socket buffer is full.
 //
-// Reading: at most one read a turn and connection, into a buffer of the connection that grows with
-// the traffic and shrinks again. Writing: everything queued in a turn leaves with one sendmsg at
-// its end; only when the kernel takes no more is writability waited for. resume_reading() presents
-// unconsumed bytes again in the next turn. After on_closed a peer that has only stopped sending
-// (`nc -N`) still gets what is written; after an error writes are dropped.
+// After on_closed, a peer that has only half-closed (`nc -N`) still receives writes. After an
+// error, writes are dropped.
+//
+// Threads: the reactor's. The network outlives its streams, listeners and connection attempts.
+// Destroying it drops unsent output and pending attempts.
 #pragma once
 
 #include "base/time.h"
@@ -20,17 +22,17 @@
 namespace ostraka::net {
 
 struct NetworkOptions {
-  // Received and not consumed; beyond, the connection is closed with too_large. Lower than the
-  // largest command: that can never arrive.
+  // The limit on unconsumed input; a connection that exceeds it is closed with too_large. A command
+  // larger than this limit can never be received.
   std::size_t unconsumed_bytes_max = 128U << 20;
-  // Stream::on_drained is called when the queue was above this and is empty again. Lower: who
-  // writes much is woken more often; higher: it is held back later.
+  // Stream::on_drained is called when a queue that exceeded this size becomes empty. A lower value
+  // wakes heavy writers more often; a higher value delays backpressure.
   std::size_t high_water_bytes = 256U << 10;
-  // How long a closed stream may take to send what was queued. Shorter: slow readers lose their
-  // last answers; longer: dead ones keep their sockets.
+  // How long a closed stream may take to send its queued output. With a shorter time slow readers
+  // lose their last replies; with a longer time dead peers hold sockets longer.
   base::Duration linger = base::Duration::seconds(5);
-  // After running out of file descriptors: how long a listener waits before it accepts again.
-  // Shorter: the reactor spins; longer: callers wait though there is room again.
+  // How long a listener pauses after running out of file descriptors. A shorter pause makes the
+  // reactor spin; a longer pause delays clients after descriptors are available again.
   base::Duration accept_pause = base::Duration::milliseconds(100);
 };
 

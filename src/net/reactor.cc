@@ -13,8 +13,8 @@
 namespace ostraka::net {
 namespace {
 
-// An end-of-turn closure may ask for another end of the same turn; beyond this many rounds the rest
-// waits for the next turn, so that I/O is not starved.
+// An end-of-turn closure may post another for the same turn. After this many rounds the rest waits
+// for the next turn, so that I/O is not starved.
 constexpr int kEndOfTurnRoundsMax = 8;
 
 std::int64_t read_clock(clockid_t clock) {
@@ -31,7 +31,7 @@ Reactor::~Reactor() {
   signals_.reset();
   pool_.shut_down();
   ring_.reset();
-  // Closures may own streams and timers: they go while everything else is still there.
+  // Closures may own streams and timers, so destroy them while the other members still exist.
   posted_.clear();
   end_of_turn_.clear();
   writes_.clear();
@@ -67,8 +67,8 @@ void Reactor::post_remote(port::Closure closure) {
     const std::lock_guard lock(remote_mutex_);
     remote_.push_back(std::move(closure));
   }
-  // Either the loop sees the flag before it sleeps, or this sees that it sleeps (both are
-  // sequentially consistent).
+  // No wakeup is lost: either the loop sees the flag before it sleeps, or this thread sees that the
+  // loop is sleeping. Both atomics are sequentially consistent.
   remote_pending_.store(true);
   if (sleeping_.exchange(false)) {
     poller_.wake();
@@ -195,7 +195,7 @@ void Reactor::turn(base::Instant wake_at) {
 }
 
 void Reactor::run_resumed() {
-  const std::size_t count = resumed_.size();  // what is added meanwhile waits for the next turn
+  const std::size_t count = resumed_.size();  // handlers added meanwhile wait for the next turn
   for (std::size_t i = 0; i < count; ++i) {
     if (internal::PollHandler* handler = resumed_[i]; handler != nullptr) {
       resumed_[i] = nullptr;
@@ -205,8 +205,8 @@ void Reactor::run_resumed() {
   resumed_.erase(resumed_.begin(), resumed_.begin() + static_cast<std::ptrdiff_t>(count));
 }
 
-// Whether or not the poller has told: the kernel tells of a write's end by interrupting the wait,
-// and another one only to hear of it would cost a system call a write.
+// Runs even if the poller reported no event. The kernel posts a completion by interrupting the
+// wait, and waiting again just for the event would cost one system call per write.
 void Reactor::run_ended_writes() {
   if (ring_ == nullptr) {
     return;
@@ -254,7 +254,8 @@ void Reactor::end_turn() {
     }
     scratch_.clear();
   }
-  // Peers first: their way to a disk is longer than ours. Replies to clients keep no disk waiting.
+  // Peers first, because a follower's path to its disk is longer than the local path. Client
+  // replies go last, so that they do not delay the disk.
   flush_outputs(outputs_[0]);
   begin_writes();
   flush_outputs(outputs_[1]);
@@ -277,7 +278,8 @@ void Reactor::flush_outputs(std::vector<internal::TurnOutput*>& outputs) {
       }
       sent = batch->run();
     }
-    // By index: a broken stream tells its handler, which may write to other streams or close them.
+    // Iterate by index: a broken stream calls its handler, which may write to other streams or
+    // close them.
     for (std::size_t i = 0; i < count; ++i) {
       internal::TurnOutput* const output = std::exchange(outputs[i], nullptr);
       if (output != nullptr && batch != nullptr) {

@@ -1,14 +1,14 @@
-// The real port::Executor: one event loop on one thread, on epoll.
+// The real port::Executor: a single-threaded event loop on epoll.
 //
-// A turn is: wait for I/O (one epoll_pwait2), handle what is ready, durable writes that have ended,
-// closures from other threads, due timers, posted closures, end-of-turn closures (repeated until
-// none is left, up to a bound), then one write to each socket that has output. What is posted
-// during the turn runs in the next one.
+// A turn waits for I/O (one epoll_pwait2) and then runs, in order: ready sockets, completed durable
+// writes, closures from other threads, due timers, posted closures, and end-of-turn closures
+// (repeated until none is left, up to a bound). It ends with one write to each socket that has
+// output. Closures posted by posted closures run in the next turn.
 //
-// Threads: the thread that calls run() owns the reactor; before and after run() any one thread may.
-// Only post_remote() and stop() are for every thread. Destroying the reactor waits for running
-// blocking jobs and for durable writes, then drops every pending closure uncalled. Timers and the
-// network must be gone.
+// Threads: the thread that calls run() owns the reactor; outside run(), any single thread may use
+// it. Only post_remote() and stop() are thread-safe. The destructor waits for running blocking jobs
+// and durable writes, and then drops all pending closures without calling them. Timers and the
+// network must be destroyed first.
 #pragma once
 
 #include "base/time.h"
@@ -34,7 +34,7 @@ namespace internal {
 class FileRing;
 class SocketBatch;
 
-// Something with output that leaves at the end of the turn.
+// An object whose output is flushed at the end of the turn.
 class TurnOutput {
  public:
   TurnOutput() = default;
@@ -42,7 +42,8 @@ class TurnOutput {
   TurnOutput& operator=(const TurnOutput&) = delete;
   virtual ~TurnOutput() = default;
   virtual void flush() = 0;
-  // The same in two steps: adds the write to `batch`, and is told what it gave: bytes, or -errno.
+  // The batched form of flush(): add_send() adds the write to `batch`, and on_sent() receives the
+  // byte count or -errno.
   virtual void add_send(SocketBatch& batch) = 0;
   virtual void on_sent(int result) = 0;
 };
@@ -53,12 +54,12 @@ struct ReactorStats {
   std::uint64_t turns = 0;
   std::uint64_t slow_turns = 0;  // longer than ReactorOptions::slow_turn
   base::Duration longest_turn;
-  base::Duration busy;            // sum of all turns without their waiting
-  std::uint64_t ring_writes = 0;  // durable writes without a thread
+  base::Duration busy;            // total duration of all turns, excluding waits
+  std::uint64_t ring_writes = 0;  // durable writes completed through io_uring
 };
 
 struct ReactorOptions {
-  // What ReactorStats::slow_turns counts; it changes nothing else.
+  // The threshold for ReactorStats::slow_turns. It has no other effect.
   base::Duration slow_turn = base::Duration::milliseconds(1);
 };
 
@@ -73,41 +74,42 @@ class Reactor final : public port::Executor {
   void post_end_of_turn(port::Closure closure) override;
   void post_remote(port::Closure closure) override;
   [[nodiscard]] std::unique_ptr<port::Timer> make_timer(port::Closure on_fire) override;
-  // `lane` < 64; lane 63 is used by the network for host names.
+  // `lane` < 64. The network uses lane 63 to resolve host names.
   void run_blocking(unsigned lane, port::Closure job, port::Closure done) override;
-  // Begins at the end of the turn, behind what streams with send_first() send. By io_uring after
-  // open_ring(), if the file and the kernel take it; else on the lane's thread.
+  // The write starts at the end of the turn, after the output of send_first() streams. It uses
+  // io_uring after open_ring() if the file and the kernel allow it, and otherwise the lane's
+  // thread.
   void write_durably(unsigned lane, port::DurableWrite& write, port::Closure done) override;
-  // Opens io_uring for durable writes, and for the reads and writes of a turn's sockets, which are
-  // two system calls then, however many they are. Errors: unsupported, with the system's reason;
-  // all goes on with threads and with a system call for each socket then.
+  // Enables io_uring for durable writes and for socket I/O, which then takes two system calls per
+  // turn for any number of sockets. Errors: unsupported, with the system's reason. The reactor then
+  // continues with pool threads and one system call per socket.
   [[nodiscard]] base::Status open_ring();
 
-  // Turns until stop().
+  // Runs turns until stop().
   void run();
-  // Turns until `done` returns true (asked after each turn) or `limit` has passed; returns the last
-  // answer of `done`.
+  // Runs turns until `done`, which is checked after each turn, returns true or `limit` has passed.
+  // Returns the last result of `done`.
   bool run_until(const std::function<bool()>& done, base::Duration limit);
-  // Any thread, also a signal-free moment of another reactor: run() returns after the current turn.
+  // Makes run() return after the current turn. Callable from any thread.
   void stop();
 
-  // From now on these signals of the process call `on_signal` in a turn of this reactor. One
-  // reactor of a process may do so, once.
+  // Delivers these process signals to `on_signal` on this reactor. May be called only once, on one
+  // reactor of the process.
   void on_signals(std::vector<int> signals, std::move_only_function<void(int signal)> on_signal);
 
   [[nodiscard]] const ReactorStats& stats() const { return stats_; }
-  // When it last stopped waiting.
+  // When the last wait ended.
   [[nodiscard]] base::Instant turn_began() const { return turn_began_; }
 
   // For the sockets of this module.
   [[nodiscard]] internal::Poller& poller() { return poller_; }
-  // Calls output.flush() once at the end of this turn; `first`: before durable writes begin.
+  // Calls output.flush() once at the end of this turn; with `first`, before durable writes start.
   void flush_at_end(internal::TurnOutput& output, bool first);
   void cancel_flush(internal::TurnOutput& output);
   // Calls handler.on_resumed() once in the next turn.
   void resume_next_turn(internal::PollHandler& handler);
   void cancel_resume(internal::PollHandler& handler);
-  // Destroys the object at the end of the turn, when nothing on the stack can use it any more.
+  // Destroys the object at the end of the turn, when no stack frame can still use it.
   void retire(std::unique_ptr<internal::PollHandler> object);
 
  private:
@@ -120,7 +122,7 @@ class Reactor final : public port::Executor {
   void end_turn();
   void flush_outputs(std::vector<internal::TurnOutput*>& outputs);
   void begin_writes();
-  [[nodiscard]] internal::SocketBatch* socket_batch();  // null: each socket by itself
+  [[nodiscard]] internal::SocketBatch* socket_batch();  // null: one system call per socket
   void assert_owner() const;
 
   struct QueuedWrite {
@@ -134,10 +136,11 @@ class Reactor final : public port::Executor {
   internal::TimerHeap timers_;
   std::vector<port::Closure> posted_;
   std::vector<port::Closure> end_of_turn_;
-  std::vector<port::Closure> scratch_;  // what runs now; capacity is kept
-  // Of this turn: those that leave before durable writes begin, and the others. Null: cancelled.
+  std::vector<port::Closure> scratch_;  // the closures being run; keeps its capacity
+  // The outputs to flush before [0] and after [1] this turn's durable writes start. Null entries
+  // are cancelled.
   std::array<std::vector<internal::TurnOutput*>, 2> outputs_;
-  std::vector<QueuedWrite> writes_;              // begin at the end of the turn
+  std::vector<QueuedWrite> writes_;              // started at the end of the turn
   std::vector<internal::PollHandler*> resumed_;  // null: cancelled
   std::vector<std::unique_ptr<internal::PollHandler>> retired_;
   std::mutex remote_mutex_;
@@ -151,7 +154,7 @@ class Reactor final : public port::Executor {
   base::Instant turn_began_;
   std::unique_ptr<internal::SocketBatch> sockets_;  // null: not opened
   std::unique_ptr<internal::FileRing> ring_;        // null: not opened
-  internal::BlockingPool pool_;                     // last: its threads end before the queues go
+  internal::BlockingPool pool_;  // last, so that its threads stop before the queues are destroyed
 };
 
 }  // namespace ostraka::net

@@ -1,4 +1,4 @@
-// What the kernel answers to socket calls that are made together.
+// Tests of the results of batched socket calls.
 #include "net/internal/socket_batch.h"
 
 #include <gtest/gtest.h>
@@ -48,7 +48,7 @@ class SocketBatchTest : public ::testing::Test {
 };
 
 TEST_F(SocketBatchTest, ResultsAreInTheOrderOfTheCalls) {
-  batch->add_receive(ends[1], room);  // blocking sockets: the calls do not wait all the same
+  batch->add_receive(ends[1], room);  // the calls do not wait, even on blocking sockets
   send(ends[0], {"one"});
   send(ends[0], {" two", " three"});
   EXPECT_EQ(run(), (std::vector<int>{-EAGAIN, 3, 10}));

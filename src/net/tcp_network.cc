@@ -1,3 +1,5 @@
+// The implementation of net/network.h: stream and listener handles, name resolution, and lingering
+// connections.
 #include "base/assert.h"
 #include "net/address.h"
 #include "net/internal/tcp_connection.h"
@@ -20,7 +22,7 @@ using internal::TcpConnection;
 using internal::TcpConnector;
 using internal::TcpListener;
 
-// Any port must be free at every address of the name.
+// An ephemeral port must be free on every address of the name, which can take several attempts.
 constexpr int kAnyPortTries = 16;
 constexpr unsigned kResolverLane = internal::kLanesMax - 1;
 
@@ -76,13 +78,13 @@ class TcpStream final : public port::Stream {
 
 class ListenerHandle final : public port::Listener {
  public:
-  // Of all addresses that the name stands for; not empty.
+  // One listener for each address of the name; never empty.
   ListenerHandle(Reactor& reactor, std::vector<std::unique_ptr<TcpListener>> listeners)
       : reactor_(reactor), listeners_(std::move(listeners)) {}
   ~ListenerHandle() override {
     for (std::unique_ptr<TcpListener>& listener : listeners_) {
       listener->shut();
-      reactor_.retire(std::move(listener));  // it may be on the stack: closed from its own callback
+      reactor_.retire(std::move(listener));  // its own callback may still be on the stack
     }
   }
   [[nodiscard]] std::string address() const override {
@@ -146,11 +148,12 @@ class TcpNetwork final : public port::Network {
   std::map<ConnectorId, std::unique_ptr<TcpConnector>> connectors_;
   ConnectorId next_connector_ = 1;
   std::unique_ptr<port::Timer> sweep_;
-  // Posted closures hold a weak reference: they do nothing once the network is gone.
+  // Posted closures hold a weak reference, and do nothing after the network is destroyed.
   std::shared_ptr<TcpNetwork*> self_ = std::make_shared<TcpNetwork*>(this);
 };
 
-// All at one port. A machine without IPv6 has some of the addresses only: one is enough.
+// Binds all addresses to the same port. A machine without IPv6 lacks some of the addresses, so one
+// available address is enough.
 base::Result<TcpNetwork::Listeners> TcpNetwork::listen_on_all(
     const std::vector<SocketAddress>& locals, const std::string& name,
     const std::shared_ptr<OnAccept>& accept) {
@@ -251,7 +254,7 @@ void TcpNetwork::start_connector(ConnectorId id,
                                  base::Result<std::vector<SocketAddress>> addresses) {
   const auto found = connectors_.find(id);
   if (found == connectors_.end()) {
-    return;  // the deadline was faster than the name server
+    return;  // the deadline passed before the lookup finished
   }
   if (addresses.has_value()) {
     found->second->start(std::move(*addresses));

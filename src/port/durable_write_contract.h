@@ -1,6 +1,7 @@
-// What Executor::write_durably promises, as tests: with and without io_uring, and simulated.
+// Contract tests of Executor::write_durably. They run with io_uring, without it, and in the
+// simulator.
 //
-// Used by one test file per implementation: define a DurableWriteHarness and instantiate
+// Each implementation has one test file that defines a DurableWriteHarness and instantiates
 // DurableWriteContract with a factory for it. No test depends on speed.
 #pragma once
 
@@ -32,7 +33,7 @@ class DurableWriteHarness {
   virtual FileSystem& files() = 0;
   // Runs until `done`; returns done(), false after a generous limit.
   virtual bool run_until(const std::function<bool()>& done) = 0;
-  // And lets all end that ends without it.
+  // Also runs everything that completes without the executor.
   virtual void destroy_executor() = 0;
 };
 
@@ -45,7 +46,7 @@ class DurableWriteContract : public ::testing::TestWithParam<DurableWriteHarness
   static constexpr std::uint64_t kFileBytes = std::uint64_t{2} << 20;
   static constexpr unsigned kLane = 5;
 
-  // A write with what it refers to.
+  // A write together with the file and the bytes that it refers to.
   struct Job {
     std::unique_ptr<File> file;
     std::string bytes;
@@ -53,7 +54,7 @@ class DurableWriteContract : public ::testing::TestWithParam<DurableWriteHarness
     DurableWrite write;
     int ends = 0;
 
-    // The pieces are a byte, nothing, and the rest.
+    // Splits the contents into three pieces: one byte, an empty piece, and the rest.
     void set(std::uint64_t offset, std::string contents) {
       bytes = std::move(contents);
       const base::ByteView all = bytes;
@@ -76,7 +77,7 @@ class DurableWriteContract : public ::testing::TestWithParam<DurableWriteHarness
   void start(unsigned lane, const std::shared_ptr<Job>& job) {
     harness_->executor().write_durably(lane, job->write, [job] { ++job->ends; });
   }
-  // The write has ended; what it gave.
+  // Runs the write to completion and returns its status.
   base::Status finish(const std::shared_ptr<Job>& job) {
     const int before = job->ends;
     start(kLane, job);
@@ -100,7 +101,7 @@ TEST_P(DurableWriteContract, ManyWritesInSequenceAreThere) {
   const auto job = make_job("f");
   std::string expected;
   int left = 200;
-  // Each is begun where the one before it ends.
+  // Each write starts from the completion of the previous write.
   std::function<void()> next = [&] {
     EXPECT_TRUE(job->write.status.has_value());
     if (--left < 0) {
@@ -170,7 +171,7 @@ TEST_P(DurableWriteContract, TheEndOfTheExecutorEndsWritesSilently) {
   job->set(0, std::string(64U << 10, '-'));
   ASSERT_TRUE(finish(job).has_value());
   job->set(0, std::string(64U << 10, 'x'));
-  // The closure is the last that owns the file and the bytes.
+  // The closure is the last owner of the file and the bytes.
   int calls = 0;
   const std::weak_ptr<Job> watched = job;
   DurableWrite& write = job->write;

@@ -1,9 +1,11 @@
-// An ordered map of byte strings with families, atomic batches, snapshots, checkpoints and ingest.
+// The storage engine interface: an ordered map of byte strings with column families, atomic
+// batches, snapshots, checkpoints and table ingestion.
 //
-// Writes go to memory; they are durable after flush() completes, all families together up to one
-// point (the checkpoint). After a crash the engine holds exactly the state of some completed flush.
-// Keys are ordered bytewise. Threads: one reactor, except where a method says "blocking": those run
-// inside Executor::run_blocking jobs.
+// Writes go to the memtable and are durable once flush() completes. A flush covers all families up
+// to the same point, the checkpoint. After a crash the engine holds exactly the state of some
+// completed flush. Keys are ordered bytewise.
+//
+// Threads: one reactor. Methods marked "blocking" run inside Executor::run_blocking jobs.
 #pragma once
 
 #include "base/bytes.h"
@@ -19,21 +21,21 @@
 
 namespace ostraka::port {
 
-// A fixed set, so that one flush covers all.
+// The column families. The set is fixed, so that one flush covers all of them.
 enum class Family : std::uint8_t {
   data = 0,     // current values
-  history = 1,  // elements of collections, and old versions
-  expiry = 2,   // deadline -> key
+  history = 1,  // elements of collections, and old MVCC versions
+  expiry = 2,   // expiry time -> key
   session = 3,  // client sessions and stored replies
   meta = 4,     // applied index and configuration per shard, keyspace generations
 };
 inline constexpr std::size_t kFamilyCount = 5;
 
-// Keys that begin with this many bytes 0xff, or more, are refused: write() answers
-// invalid_argument. So "to the end" has a bound that can be written down.
+// write() rejects keys that begin with at least this many 0xff bytes (invalid_argument). This gives
+// an unbounded range a representable upper bound.
 inline constexpr std::size_t kKeyEndBytes = 32;
 
-// Writes that take effect together. Reused by clear().
+// Writes that are applied atomically. A batch can be reused after clear().
 class WriteBatch {
  public:
   WriteBatch() = default;
@@ -42,14 +44,14 @@ class WriteBatch {
   virtual ~WriteBatch() = default;
   virtual void put(Family family, base::ByteView key, base::ByteView value) = 0;
   virtual void remove(Family family, base::ByteView key) = 0;
-  // Removes every key in [lower, upper); an empty upper means "to the end".
+  // Removes every key in [lower, upper). An empty `upper` means no upper bound.
   virtual void remove_range(Family family, base::ByteView lower, base::ByteView upper) = 0;
   virtual void clear() = 0;
   [[nodiscard]] virtual std::size_t bytes() const = 0;
   [[nodiscard]] virtual bool empty() const = 0;
 };
 
-// A frozen view; released by destruction (before the engine).
+// A point-in-time view, released on destruction. It must be destroyed before the engine.
 class EngineSnapshot {
  public:
   EngineSnapshot() = default;
@@ -58,7 +60,7 @@ class EngineSnapshot {
   virtual ~EngineSnapshot() = default;
 };
 
-// Walks [lower, upper) in order. key() and value() are valid until the next move.
+// Scans [lower, upper) in key order. key() and value() are valid until the iterator moves.
 class EngineIterator {
  public:
   EngineIterator() = default;
@@ -73,24 +75,25 @@ class EngineIterator {
   [[nodiscard]] virtual bool valid() const = 0;
   [[nodiscard]] virtual base::ByteView key() const = 0;
   [[nodiscard]] virtual base::ByteView value() const = 0;
-  // Of a walk with FamilyRange::yields_at_tombstones: it stands where there is no key. key() is a
-  // place behind the last one and in front of the next; there is no value().
+  // Only with FamilyRange::yields_at_tombstones: the iterator has stopped inside a run of
+  // tombstones. key() is then a position between the previous and the next live key, and there is
+  // no value().
   [[nodiscard]] virtual bool is_in_tombstone_run() const { return false; }
-  // An error ended the walk (io_error, corruption).
+  // The error that ended the scan, if any (io_error, corruption).
   [[nodiscard]] virtual base::Status status() const = 0;
 };
 
 struct FamilyRange {
   Family family = Family::data;
   std::string lower;
-  std::string upper;  // exclusive; empty = to the end
-  // For iterate(), forwards. An engine may keep a mark for each removed key until it merges its
-  // files, and one step over a million of them takes a fifth of a second. With this a step ends
-  // after about a thousand, at a gap. Where that is differs between replicas.
+  std::string upper;  // exclusive; empty: no upper bound
+  // For forward scans with iterate(). An engine may keep a tombstone for each removed key until
+  // compaction, and one step over a million tombstones takes 0.2 s. With this option a step stops
+  // after about a thousand tombstones. The stopping position differs between replicas.
   bool yields_at_tombstones = false;
 };
 
-// One exported table: a file in the data directory, relative path.
+// An exported sorted table. The path is relative to the data directory.
 struct TableFile {
   Family family = Family::data;
   std::string path;
@@ -101,34 +104,35 @@ struct EngineStats {
   std::uint64_t memory_bytes = 0;  // not flushed
   std::uint64_t disk_bytes = 0;
   std::uint64_t estimated_keys = 0;
-  bool write_stalled = false;  // the caller holds back proposals
+  bool write_stalled = false;  // the caller must hold back proposals
   std::uint64_t epoch = 1;     // as Engine::epoch()
-  // What of the stored data is known to be damaged, with the name of the file; empty = nothing.
-  // Stays until everything is replaced.
+  // Describes known corruption and names the file; empty if there is none. It stays set until all
+  // data is replaced.
   std::string damage = {};
 };
 
-// Where Engine::verify() goes on.
+// The position at which Engine::verify() resumes.
 struct EnginePosition {
   Family family = Family::data;
   std::string key;
 };
 struct VerifyProgress {
-  std::uint64_t bytes = 0;             // read
-  std::optional<EnginePosition> next;  // none = everything was read
+  std::uint64_t bytes = 0;             // bytes read
+  std::optional<EnginePosition> next;  // nullopt: everything has been read
 };
 
-// A batch on its way into the engine's memory, see Engine::begin_write(). Destroying it takes back
-// what nobody has begun and waits for the end of what somebody has.
+// An asynchronous write of a batch to the memtable; see Engine::begin_write(). Destruction cancels
+// the write if it has not started, and otherwise waits for it.
 class EngineWrite {
  public:
   EngineWrite() = default;
   EngineWrite(const EngineWrite&) = delete;
   EngineWrite& operator=(const EngineWrite&) = delete;
   virtual ~EngineWrite() = default;
-  // Whether finish() only tells.
+  // Whether finish() would return immediately.
   [[nodiscard]] virtual bool done() const = 0;
-  // The outcome, as of write(). Waits for a thread that is at it, or does it here.
+  // Returns the result, as write() does. Waits for the thread that is writing, or performs the
+  // write on this thread.
   [[nodiscard]] virtual base::Status finish() = 0;
 };
 
@@ -143,12 +147,12 @@ class Engine {
 
   [[nodiscard]] virtual std::unique_ptr<WriteBatch> new_batch() = 0;
   [[nodiscard]] virtual base::Status write(WriteBatch& batch) = 0;
-  // The same beside the reactor, which goes on reading: what the batch writes appears at once, at
-  // some time before finish(). The batch stays as it is until the EngineWrite is gone. Its order
-  // against other writes, flushes and ingests is not defined before finish() has returned. The
-  // EngineWrite goes before the engine.
+  // Like write(), but off the reactor, which can continue to read. The batch becomes visible
+  // atomically at some time before finish() returns, and must not change until the EngineWrite is
+  // destroyed. Its order relative to other writes, flushes and ingestions is undefined until
+  // finish() has returned. The EngineWrite must be destroyed before the engine.
   [[nodiscard]] virtual std::unique_ptr<EngineWrite> begin_write(WriteBatch& batch) = 0;
-  // True and `value` filled when present. `snapshot` null = now.
+  // Returns true and fills `value` if the key exists. A null `snapshot` reads the current state.
   [[nodiscard]] virtual base::Result<bool> get(Family family, base::ByteView key,
                                                std::string& value,
                                                const EngineSnapshot* snapshot = nullptr) = 0;
@@ -156,43 +160,42 @@ class Engine {
       const FamilyRange& range, const EngineSnapshot* snapshot = nullptr) = 0;
   [[nodiscard]] virtual std::unique_ptr<EngineSnapshot> snapshot() = 0;
 
-  // Makes everything written so far durable, all families at one point. Calls back on the reactor,
-  // never from within. Errors leave the earlier checkpoint intact; the engine reopens itself after
-  // a background error.
+  // Makes all earlier writes durable, at the same point in all families. Calls back on the reactor,
+  // never synchronously. An error leaves the previous checkpoint intact. The engine reopens itself
+  // after a background error.
   virtual void flush(OnFlushed on_flushed) = 0;
 
   // Blocking. Writes the ranges as seen by `snapshot` into sorted tables below `folder` (created).
   [[nodiscard]] virtual base::Result<std::vector<TableFile>> export_ranges(
       const EngineSnapshot& snapshot, const std::vector<FamilyRange>& ranges,
       const std::string& folder) = 0;
-  // Blocking. The same, no faster than `pace` allows for the keys and values that it reads.
+  // Blocking. Like export_ranges(), with the key and value bytes that it reads limited by `pace`.
   [[nodiscard]] virtual base::Result<std::vector<TableFile>> export_rate_limited(
       const EngineSnapshot& snapshot, const std::vector<FamilyRange>& ranges,
       const std::string& folder, base::RateLimit& /*pace*/) {
     return export_ranges(snapshot, ranges, folder);
   }
-  // Blocking. Atomically and durably: everything in `ranges` is replaced by the tables (which lie
-  // inside the ranges) and by `extra` (the meta record). The files are consumed. Memory written
-  // before is flushed first, so that order is kept.
+  // Blocking. Atomically and durably replaces everything in `ranges` with the tables, which must
+  // lie inside the ranges, and with `extra` (the meta record). Consumes the files. Flushes the
+  // memtable first, to keep the order of writes.
   [[nodiscard]] virtual base::Status ingest_replacing(const std::vector<FamilyRange>& ranges,
                                                       const std::vector<TableFile>& tables,
                                                       WriteBatch& extra) = 0;
-  // For an engine whose files are damaged: all that it holds, whole or not, is replaced by the
-  // tables (which lie inside the ranges), atomically and durably; the files are consumed. Calls
-  // back on the reactor, never from within; the epoch has risen then. Errors leave the engine as it
-  // was.
+  // Repairs an engine with corrupt files: atomically and durably replaces all of its data with the
+  // tables, which must lie inside the ranges. Consumes the files. Calls back on the reactor, never
+  // synchronously, after the epoch has increased. An error leaves the engine unchanged.
   virtual void replace_all(std::vector<FamilyRange> ranges, std::vector<TableFile> tables,
                            OnFlushed on_done) = 0;
-  // Blocking. Reads what is stored from there on, about `bytes_max` bytes of it, with its
+  // Blocking. Reads about `bytes_max` stored bytes starting at `from`, and verifies their
   // checksums. Errors: corruption, with the name of the file.
   [[nodiscard]] virtual base::Result<VerifyProgress> verify(const EnginePosition& from,
                                                             std::uint64_t bytes_max) = 0;
   [[nodiscard]] virtual EngineStats stats() = 0;
-  // What a range takes on disk, about; what is not flushed may be missing. Costs no reading.
+  // Estimates the size of a range on disk without reading it. Unflushed data may be left out.
   [[nodiscard]] virtual std::uint64_t approximate_bytes(const FamilyRange& /*range*/) { return 0; }
-  // Rises when the engine had to be reopened after a background error: what was not flushed is
-  // gone, and the owner loads and replays its shards again before it reads. Batches, snapshots and
-  // iterators of an earlier epoch answer io_error.
+  // Increases when the engine reopens after a background error. Unflushed data is then lost, so the
+  // owner must reload and replay its shards before it reads. Batches, snapshots and iterators of an
+  // earlier epoch return io_error.
   [[nodiscard]] virtual std::uint64_t epoch() const = 0;
 };
 

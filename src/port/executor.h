@@ -1,9 +1,9 @@
-// One reactor: an event loop on one thread, its clock, its timers, and a small pool for work that
-// blocks.
+// The interface of a reactor: a single-threaded event loop with clocks, timers and a small pool for
+// blocking work. A turn is one iteration of the loop.
 //
-// Threads: every method is called on the reactor's own thread, except post_remote. Callbacks run on
-// the reactor's thread. A simulated crash destroys the executor: pending callbacks are destroyed
-// without being called.
+// Threads: every method except post_remote() is called on the reactor's thread, and callbacks run
+// there. A simulated crash destroys the executor, which destroys pending callbacks without calling
+// them.
 #pragma once
 
 #include "base/bytes.h"
@@ -20,8 +20,7 @@ namespace ostraka::port {
 
 using Closure = std::move_only_function<void()>;
 
-// A timer that its owner embeds and arms again and again without allocating. Destroying it disarms
-// it.
+// A timer that can be rearmed without allocating. Destruction disarms it.
 class Timer {
  public:
   Timer() = default;
@@ -33,12 +32,12 @@ class Timer {
   virtual void disarm() = 0;
 };
 
-// A write for Executor::write_durably, and what became of it.
+// The arguments and the result of Executor::write_durably.
 struct DurableWrite {
   File* file = nullptr;
   std::uint64_t offset = 0;
   std::span<const base::ByteView> pieces;
-  base::Status status;  // when it is done
+  base::Status status;  // set on completion
 };
 
 class Executor {
@@ -54,24 +53,24 @@ class Executor {
 
   // Runs `closure` later in this turn or the next, after everything posted before.
   virtual void post(Closure closure) = 0;
-  // Runs `closure` at the end of the current turn, after the I/O events that are ready now were
-  // handled: the place where batches are formed (one append, one write to a socket for all that the
-  // turn brought).
+  // Runs `closure` at the end of the current turn, after all ready I/O events. Callers batch their
+  // work here: one log append or one socket write for everything that arrived in the turn.
   virtual void post_end_of_turn(Closure closure) = 0;
-  // As post, from any thread.
+  // Like post(), but callable from any thread.
   virtual void post_remote(Closure closure) = 0;
 
   // A disarmed timer that calls `on_fire` each time an armed deadline passes.
   [[nodiscard]] virtual std::unique_ptr<Timer> make_timer(Closure on_fire) = 0;
 
-  // Runs `job` on a pool thread (it may block: file writes, fdatasync, ingest), then `done` on the
-  // reactor. Jobs of one `lane` run one after the other in order; lanes run in parallel.
-  // `done` is destroyed after the job, called or not, so what it holds lives as long as the job.
+  // Runs `job` on a pool thread, where it may block (file writes, fdatasync, ingestion), and then
+  // `done` on the reactor. The jobs of a `lane` run in order; different lanes run in parallel.
+  // `done` is destroyed after the job even if it is never called, so its captures outlive the job.
   virtual void run_blocking(unsigned lane, Closure job, Closure done) = 0;
 
-  // As File::write_durably_at, without blocking the reactor; then `done` on it. What `write` refers
-  // to lives as long as `done`, which is destroyed after the write, called or not. A lane with
-  // writes has nothing else, and one write at a time: an executor may do them without its thread.
+  // Performs File::write_durably_at without blocking the reactor, and then calls `done` on the
+  // reactor. Everything that `write` refers to must live as long as `done`, which is destroyed
+  // after the write even if it is never called. A lane used for writes must carry no other jobs and
+  // only one write at a time, because the executor may bypass the lane's thread.
   virtual void write_durably(unsigned lane, DurableWrite& write, Closure done);
 };
 

@@ -8,7 +8,7 @@ base::Status File::write_durably_at(std::uint64_t offset, std::span<const base::
   OSTRAKA_TRY(write_at(offset, pieces));
   base::Status synced = sync();
   if (!synced.has_value() && synced.error().code == base::ErrorCode::disk_full) {
-    // Full at a sync is as unknown as any other failure of it.
+    // After any failed sync the state of the file is unknown, so disk_full must not invite a retry.
     synced.error().code = base::ErrorCode::io_error;
   }
   return synced;

@@ -1,7 +1,7 @@
-// What every port::FileSystem must do, as a gtest suite: the real and the simulated one run it.
+// Contract tests of port::FileSystem, run by the real and the simulated implementation.
 //
-// Use: specialise a factory type with `static std::unique_ptr<FileSystem> make()`-like members (see
-// FileSystemFactory below) and INSTANTIATE_TYPED_TEST_SUITE_P(Name, FileSystemContract, Factory).
+// Define a type that satisfies FileSystemFactory, and use INSTANTIATE_TYPED_TEST_SUITE_P(Name,
+// FileSystemContract, Factory).
 #pragma once
 
 #include "base/bytes.h"
@@ -16,8 +16,8 @@
 
 namespace ostraka::port {
 
-// A factory owns a fresh empty data directory for its life. `open()` gives another FileSystem on
-// the same directory, as another process would see it.
+// A factory owns an empty data directory for its lifetime. Each `open()` returns a new FileSystem
+// on that directory, as another process would see it.
 template <typename T>
 concept FileSystemFactory = requires(T factory) {
   { factory.open() } -> std::same_as<std::unique_ptr<FileSystem>>;
@@ -137,7 +137,7 @@ TYPED_TEST_P(FileSystemContract, FoldersRenameRemove) {
   EXPECT_TRUE(files.exists("a/b/two").value());
   EXPECT_FALSE(files.exists("a/b/one").value());
   ASSERT_TRUE(files.remove("a/b/two").has_value());
-  EXPECT_EQ(this->read(**file, 0, 9), "1");  // an open file lives on
+  EXPECT_EQ(this->read(**file, 0, 9), "1");  // an open file survives its removal
   EXPECT_EQ(files.remove("a/b/two").error().code, base::ErrorCode::not_found);
   ASSERT_TRUE(files.open("a/c", OpenMode::create_new).has_value());
   ASSERT_TRUE(files.remove_tree("a").has_value());

@@ -1,5 +1,6 @@
-// The language that scripts are written in. A gateway knows commands, and who asked; whoever
-// implements this knows the language, and keeps what scripts do within bounds.
+// The interface between a gateway and a script language. The gateway (ScriptHost) knows the
+// commands and the calling user. The Interpreter knows the language and enforces the limits on
+// scripts.
 //
 // Threads: one reactor.
 #pragma once
@@ -15,43 +16,43 @@
 
 namespace ostraka::port {
 
-// Versions of the Redis protocol, which is how replies reach a script and its answer leaves it.
+// The RESP version in which a script receives replies or returns its result.
 enum class ReplyForm : std::uint8_t { resp2 = 2, resp3 = 3 };
 
-// What a script that runs can ask for.
+// The services available to a running script.
 class ScriptHost {
  public:
   ScriptHost() = default;
   ScriptHost(const ScriptHost&) = delete;
   ScriptHost& operator=(const ScriptHost&) = delete;
   virtual ~ScriptHost() = default;
-  // Carries a command out and appends its reply; an error begins with '-'. The words live during
-  // the call only.
+  // Executes a command and appends its reply; an error reply begins with '-'. The arguments are
+  // valid only during the call.
   virtual void call(std::span<const base::ByteView> words, ReplyForm form, std::string& reply) = 0;
-  // The last call has no reply yet. The script pauses, and makes it again when it goes on.
+  // The last call has no reply yet. The script pauses, and repeats the call when it resumes.
   [[nodiscard]] virtual bool is_waiting() const { return false; }
   [[nodiscard]] virtual bool knows(std::span<const base::ByteView> words) = 0;
-  // Of a command that it knows: whether the user of the script has the rights for it.
+  // Whether the script's user has permission to run the command, which must be known.
   [[nodiscard]] virtual bool may_call(std::span<const base::ByteView> words) = 0;
 };
 
 struct ScriptProgram {
   base::ByteView text;
-  base::ByteView digest;         // SHA-1 of what the client sent: 40 hexadecimal digits
-  base::ByteView function = {};  // not empty: the text is a library, and this one of it is called
+  base::ByteView digest;         // SHA-1 of the client's text: 40 hexadecimal digits
+  base::ByteView function = {};  // if set, `text` is a library and this function is called
   std::span<const base::ByteView> keys;
   std::span<const base::ByteView> arguments;
-  ReplyForm form = ReplyForm::resp2;  // of the answer
+  ReplyForm form = ReplyForm::resp2;  // for the script's result
 };
 
-// What a library registers.
+// A function that a library registers.
 struct ScriptFunction {
   std::string name;
   std::string description;
   std::vector<std::string> flags;
 };
 struct ScriptLibrary {
-  std::string error;  // empty: it can be used
+  std::string error;  // empty: the library is valid
   std::vector<ScriptFunction> functions;
 };
 
@@ -61,11 +62,12 @@ class Interpreter {
   Interpreter(const Interpreter&) = delete;
   Interpreter& operator=(const Interpreter&) = delete;
   virtual ~Interpreter() = default;
-  // Why the text is no program; empty: it is one.
+  // Returns the compilation error, or an empty string if the text is valid.
   [[nodiscard]] virtual std::string check(base::ByteView text) = 0;
-  // Runs what the text of a library does when it is loaded.
+  // Runs the top-level code of a library and returns the functions that it registers.
   [[nodiscard]] virtual ScriptLibrary inspect(base::ByteView text) = 0;
-  // The program's views and the host outlive the run. The answer is a reply to the client.
+  // The program's views and the host must outlive the run. The run's result is a reply to the
+  // client.
   [[nodiscard]] virtual std::unique_ptr<ScriptRun> begin(const ScriptProgram& program,
                                                          ScriptHost& host) = 0;
 };

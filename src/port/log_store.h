@@ -1,8 +1,10 @@
-// The durable logs of a node's shards.
+// The write-ahead log interface: one durable replication log for each shard of a node.
 //
-// Threads: one reactor. A log entry written at an index replaces what was there (slot engines
-// overwrite; log engines truncate first). Appends of one shard become durable in order. A failed
-// sync never comes back: the process ends.
+// An entry replaces any earlier entry at its index: slot-based engines overwrite entries, and
+// log-based engines truncate first. The appends of a shard become durable in order. A failed sync
+// is never reported to the caller; the process exits.
+//
+// Threads: one reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -35,13 +37,13 @@ struct LogWrite {
 // A shard's log as found on disk.
 struct RecoveredLog {
   protocol::HardState hard_state;
-  // entries at or before this index were dropped (compaction or snapshot)
+  // Entries at or before this index were dropped by compaction or by a snapshot.
   model::LogIndex start;
   model::Term start_term;         // the term of the entry at `start`
-  std::vector<LogEntry> entries;  // rising; without gaps for log engines
+  std::vector<LogEntry> entries;  // ascending; without gaps for log-based engines
 };
 
-// Told when a LogWrite is durable. An intrusive object, so that an append allocates no callback.
+// Notified when a LogWrite is durable. It is an interface, so that an append allocates no callback.
 // The caller keeps it alive.
 class DurableListener {
  public:
@@ -49,10 +51,11 @@ class DurableListener {
   DurableListener(const DurableListener&) = delete;
   DurableListener& operator=(const DurableListener&) = delete;
   virtual ~DurableListener() = default;
-  // Every append of this shard with a cookie <= `cookie` is durable. Cookies rise with each append.
+  // Every append of this shard with a cookie <= `cookie` is durable. Cookies increase with each
+  // append.
   virtual void on_durable(std::uint64_t cookie) = 0;
-  // The log cannot take writes now (disk full): appended but not durable writes stay queued and are
-  // completed when space is back; `full` = false then.
+  // `full` is true when the disk is full. Pending writes stay queued, and complete once space is
+  // available again, which is reported with `full` false.
   virtual void on_space(bool full) = 0;
 };
 
@@ -73,35 +76,36 @@ class LogStore {
   LogStore& operator=(const LogStore&) = delete;
   virtual ~LogStore() = default;
 
-  // What was found for this shard at start-up (moved out: call once). An unknown shard gives an
-  // empty log.
+  // Moves out the log that was recovered for this shard at startup; call it once. An unknown shard
+  // has an empty log.
   [[nodiscard]] virtual base::Result<RecoveredLog> take_recovered(model::ShardId shard) = 0;
   // Shards that have anything on disk.
   [[nodiscard]] virtual std::vector<model::ShardId> shards() const = 0;
 
-  // Registers who is told. Before the first append.
+  // Registers the shard's listener. Call it before the first append.
   virtual void attach(model::ShardId shard, DurableListener& listener) = 0;
-  // Nobody is told any more, so the listener may be destroyed.
+  // Stops the notifications, so that the listener may be destroyed.
   virtual void remove_listener(model::ShardId shard) = 0;
-  // Queues one atomic write. `cookie` rises per shard. Whatever is queued while a sync runs leaves
-  // as one write and one sync.
+  // Queues one atomic write. `cookie` increases per shard. Group commit: everything queued during a
+  // sync shares the next write and sync.
   virtual void append(model::ShardId shard, std::uint64_t cookie, LogWrite write) = 0;
-  // Reads entries [first, end) from disk, at most max_bytes of payload but at least one. Calls back
-  // never from within.
+  // Reads entries [first, end) from disk, up to `max_bytes` of payload but at least one entry.
+  // Never calls back synchronously.
   virtual void read(model::ShardId shard, model::LogIndex first, model::LogIndex end,
                     std::size_t max_bytes, OnRead on_read) = 0;
   // Entries up to `index` are no longer needed (the checkpoint has them). Space is reclaimed in the
   // background.
   virtual void compact(model::ShardId shard, model::LogIndex index, model::Term term) = 0;
-  // Durable replacement of the whole log by "starts behind index" (snapshot install), with the hard
-  // state. Counts as an append with this cookie.
+  // Durably replaces the whole log with an empty log that starts after `index`, and with the hard
+  // state (snapshot installation). Counts as an append with this cookie.
   virtual void reset(model::ShardId shard, std::uint64_t cookie, model::LogIndex index,
                      model::Term term, const protocol::HardState& hard_state) = 0;
-  // Durable: everything up to `index` is gone, what lies behind it stays (a slot engine's snapshot
-  // install: an acceptor never forgets what it accepted). Counts as an append with this cookie.
+  // Durably drops the entries up to `index` and keeps the later ones. A slot-based engine installs
+  // a snapshot this way, because an acceptor must never forget what it accepted. Counts as an
+  // append with this cookie.
   virtual void start_after(model::ShardId shard, std::uint64_t cookie, model::LogIndex index,
                            model::Term term) = 0;
-  // Bytes of log that a shard's un-compacted entries pin.
+  // The bytes of log that the shard's uncompacted entries keep from being reclaimed.
   [[nodiscard]] virtual std::uint64_t pinned_bytes(model::ShardId shard) const = 0;
   [[nodiscard]] virtual LogStoreStats stats() const = 0;
 };

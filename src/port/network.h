@@ -1,8 +1,9 @@
-// Byte streams between processes.
+// The network interface: listeners and byte streams between processes.
 //
-// Threads: everything on the reactor that owns the Network. Ownership: the user owns the Stream; it
-// calls back into the StreamHandler until close() or on_closed, never after. Destroying a Stream
-// closes it.
+// The user owns a Stream. The stream calls its StreamHandler until close() or on_closed(), and
+// never afterwards. Destroying a Stream closes it.
+//
+// Threads: the reactor that owns the Network.
 #pragma once
 
 #include "base/bytes.h"
@@ -23,13 +24,13 @@ class StreamHandler {
   StreamHandler(const StreamHandler&) = delete;
   StreamHandler& operator=(const StreamHandler&) = delete;
   virtual ~StreamHandler() = default;
-  // Everything received and not consumed yet. Returns how many bytes were consumed; the rest is
-  // presented again with what follows. A handler that cannot take more pauses reading.
+  // Presents all unconsumed input. Returns the number of bytes consumed; the rest is presented
+  // again with the next input. A handler that cannot accept more must pause reading.
   virtual std::size_t on_bytes(base::ByteView bytes) = 0;
   // The output queue went from above its high-water mark to empty.
   virtual void on_drained() {}
-  // The peer closed, or an error broke the stream. Called at most once, never from within a call to
-  // the stream.
+  // The peer closed the stream, or an error broke it. Called at most once, and never from inside a
+  // call to the stream.
   virtual void on_closed(const base::Error& reason) = 0;
 };
 
@@ -42,17 +43,17 @@ class Stream {
 
   // Must be called once, before anything arrives. `handler` outlives the stream or its close().
   virtual void start(StreamHandler& handler) = 0;
-  // Queues a copy of the bytes; they leave in one system call with everything queued in this turn.
+  // Queues a copy of the bytes. Everything queued in a turn is sent with one system call.
   virtual void write(base::ByteView bytes) = 0;
   // Queues without copying; holds the buffer until it is sent.
   virtual void write(base::Buffer buffer) = 0;
-  // Bytes queued and not yet taken by the kernel: the caller bounds this.
+  // Bytes that the kernel has not accepted yet. The caller must bound this queue.
   [[nodiscard]] virtual std::size_t pending_bytes() const = 0;
-  // When some of a queue was taken last without emptying it: while pending_bytes() is not 0, what
-  // tells a peer that reads slowly from one that does not.
+  // When the kernel last accepted part of the queue without emptying it. While pending_bytes() is
+  // nonzero, this distinguishes a slow reader from a stalled reader.
   [[nodiscard]] virtual base::Instant partly_taken_at() const = 0;
-  // What this stream sends leaves before the durable writes of the same turn begin, and before what
-  // other streams send: for peers whose disks are waited for as well.
+  // Sends this stream's output before the turn's durable writes start, and before other streams. It
+  // is meant for replication peers, whose disk writes are also on the commit path.
   virtual void send_first() {}
   virtual void pause_reading() = 0;
   virtual void resume_reading() = 0;
@@ -61,8 +62,8 @@ class Stream {
   // Drops what is queued and resets the connection. No callback follows.
   virtual void abort() = 0;
   [[nodiscard]] virtual std::string peer_address() const = 0;
-  // Whom the peer's certificate is for: host names and addresses, none when it has shown none.
-  // Null: a stream that is not encrypted.
+  // The host names and addresses in the peer's certificate; empty if the peer presented none. Null
+  // if the stream is not encrypted.
   [[nodiscard]] virtual const std::vector<std::string>* certified_names() const { return nullptr; }
 };
 
@@ -89,7 +90,7 @@ class Network {
   // Errors: address_in_use, permission_denied, invalid_argument (context names the address).
   [[nodiscard]] virtual base::Result<std::unique_ptr<Listener>> listen(const std::string& address,
                                                                        OnAccept on_accept) = 0;
-  // Calls back exactly once, never from within the call.
+  // Calls back exactly once, never synchronously.
   virtual void connect(const std::string& address, base::Instant deadline,
                        OnConnect on_connect) = 0;
 };

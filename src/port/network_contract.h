@@ -1,9 +1,8 @@
-// What every Executor and Network promises, as tests: the real ones and the simulated ones run the
-// same suite.
+// Contract tests of Executor and Network, run by the real and the simulated implementations.
 //
-// Used by one test file per implementation: define a NetworkHarness and instantiate NetworkContract
-// with a factory for it. No test depends on speed: each waits for a condition with a generous
-// limit.
+// Each implementation has one test file that defines a NetworkHarness and instantiates
+// NetworkContract with a factory for it. No test depends on speed: each waits for a condition with
+// a generous limit.
 #pragma once
 
 #include "base/bytes.h"
@@ -30,13 +29,13 @@ class NetworkHarness {
   NetworkHarness(const NetworkHarness&) = delete;
   NetworkHarness& operator=(const NetworkHarness&) = delete;
   virtual ~NetworkHarness() = default;
-  // The executor of both networks' callbacks as far as the tests can tell (its clock counts).
+  // The executor that runs the callbacks of both networks. The tests use its clock.
   virtual Executor& executor() = 0;
   virtual Network& server() = 0;
   virtual Network& client() = 0;
-  // Where a server may listen; a port of its own for each call.
+  // An address to listen on, with a different port for each call.
   virtual std::string listen_address() = 0;
-  // Where nobody listens.
+  // An address without a listener.
   virtual std::string dead_address() = 0;
   // Runs until `done` or `limit` (of the executor's time); returns done().
   virtual bool run_until(const std::function<bool()>& done, base::Duration limit) = 0;
@@ -44,7 +43,7 @@ class NetworkHarness {
 
 using NetworkHarnessFactory = std::unique_ptr<NetworkHarness> (*)();
 
-// Keeps what arrives. `limit` = how many bytes it takes in all.
+// Collects received bytes, up to `limit` in total.
 class ContractCollector final : public StreamHandler {
  public:
   std::size_t on_bytes(base::ByteView bytes) override {
@@ -78,7 +77,7 @@ class NetworkContract : public ::testing::TestWithParam<NetworkHarnessFactory> {
  protected:
   static constexpr base::Duration kLimit = base::Duration::seconds(20);
   bool run_until(const std::function<bool()>& done) { return harness->run_until(done, kLimit); }
-  // Lets time pass: only where the test asks that nothing happens.
+  // Lets time pass. Use it only to check that nothing happens.
   void settle(base::Duration span) {
     bool over = false;
     auto timer = harness->executor().make_timer([&over] { over = true; });

@@ -1,8 +1,9 @@
-// Commands whose effects depend on what a script finds. The leader runs the script once, against
-// the state in which its entry will be applied; the log gets what it did, and its answer, not the
-// script. So replicas need no interpreter, and none that agrees with another one.
+// The interfaces for running scripts with effects replication. The leader runs a script once,
+// against the state to which its log entry will be applied. The entry holds the script's writes and
+// its reply, not the script. So followers need no interpreter, and scripts need not be
+// deterministic.
 //
-// Threads: all on the shard's reactor.
+// Threads: the shard's reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -15,31 +16,33 @@
 
 namespace ostraka::port {
 
-// The shard as a script sees it: everything before it in the log, and its own writes. Nobody else
-// sees those before the entry is applied.
+// A script's view of the shard: all earlier log entries plus its own writes. Other readers see
+// those writes only after the entry is applied.
 class ScriptState {
  public:
   ScriptState() = default;
   ScriptState(const ScriptState&) = delete;
   ScriptState& operator=(const ScriptState&) = delete;
   virtual ~ScriptState() = default;
-  // Executes an encoded command (codec::CommandBuilder), a read or a write, and appends its results
-  // (codec::ResultWriter). Errors of operations are results. Errors: io_error, malformed;
-  // too_large: the script has written more than an entry takes. After an error it can only end.
+  // Executes an encoded read or write command (codec::CommandBuilder) and appends its results
+  // (codec::ResultWriter). The failure of an operation is a result. Errors: io_error, malformed,
+  // and too_large if the script's writes exceed the size of an entry. After an error the script
+  // must end.
   [[nodiscard]] virtual base::Status execute(base::ByteView command, std::string& results) = 0;
-  // Of the entry: the same for the whole script.
+  // The log time of the entry. It is constant during the script.
   [[nodiscard]] virtual base::WallTime log_time() const = 0;
-  // Whether execute() has been given a write that was not refused: then it has to run to its end.
+  // Whether execute() has accepted a write. From then on the script must run to completion.
   [[nodiscard]] virtual bool has_written() const = 0;
 
-  // It is not one shard but all of them, as a transaction sees them: only keys that are named.
+  // Whether this is a transaction's view of all shards, in which only named keys are accessible.
   [[nodiscard]] virtual bool is_cross_shard() const { return false; }
-  // There a command takes time: execute() has appended nothing, and the run has to pause. It is
-  // advanced when the results have come, and gets them by giving the same command again.
+  // Cross-shard commands are asynchronous. True means that execute() appended nothing and the run
+  // must pause. The run is advanced when the results have arrived, and fetches them by repeating
+  // the command.
   [[nodiscard]] virtual bool is_waiting() const { return false; }
 };
 
-// A script that has begun. Destroyed before its end, it is gone with all that it did.
+// A running script. Destroying it before it ends discards all of its effects.
 class ScriptRun {
  public:
   ScriptRun() = default;
@@ -48,24 +51,25 @@ class ScriptRun {
   virtual ~ScriptRun() = default;
   // Runs for about a millisecond; true when the script has ended.
   [[nodiscard]] virtual bool advance() = 0;
-  // After its end: the answer, opaque here. The client gets it when the entry is applied.
+  // The script's opaque reply, available after it ends. The client receives the reply when the
+  // entry is applied.
   [[nodiscard]] virtual std::string take_answer() = 0;
 };
 
-// Implemented by a gateway, which knows what a script is.
+// Starts scripts. A gateway implements it, because only a gateway understands their encoding.
 class ScriptRunner {
  public:
   ScriptRunner() = default;
   ScriptRunner(const ScriptRunner&) = delete;
   ScriptRunner& operator=(const ScriptRunner&) = delete;
   virtual ~ScriptRunner() = default;
-  // `script` is the value of the operation codec::OpCode::run_script, `keyspace` its keyspace.
-  // `state` outlives the run. Never fails: a script that cannot begin is one with an error as its
-  // answer.
+  // `script` and `keyspace` come from a codec::OpCode::run_script operation. `state` must outlive
+  // the run. Never fails: a script that cannot start yields a run whose reply is an error.
   [[nodiscard]] virtual std::unique_ptr<ScriptRun> begin(model::KeyspaceId keyspace,
                                                          base::ByteView script,
                                                          ScriptState& state) = 0;
-  // Whether it looks as if it used other keyspaces than its own. One that does not still may.
+  // A heuristic for whether the script uses other keyspaces. It can return false for a script that
+  // does.
   [[nodiscard]] virtual bool names_other_keyspaces(base::ByteView /*script*/) const {
     return false;
   }

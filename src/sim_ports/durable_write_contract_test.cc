@@ -1,3 +1,4 @@
+// Runs the durable write contract tests on the simulated executor and disk.
 #include "port/durable_write_contract.h"
 
 #include "sim_ports/sim_disk.h"
@@ -23,7 +24,7 @@ class SimHarness final : public port::DurableWriteHarness {
   }
   void destroy_executor() override {
     executor_.reset();
-    while (scheduler_.step()) {  // events of the dead are dropped when they are due
+    while (scheduler_.step()) {  // events of a dead owner are dropped when they are due
     }
   }
 

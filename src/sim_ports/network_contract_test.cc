@@ -1,3 +1,4 @@
+// Runs the network contract tests on the simulated network.
 #include "port/network_contract.h"
 
 #include "sim_ports/sim_executor.h"

@@ -19,7 +19,7 @@ std::string parent_of(const std::string& path) {
 
 std::size_t to_size(std::uint64_t bytes) { return static_cast<std::size_t>(bytes); }
 
-// Puts bytes at an offset, extending with zeroes.
+// Writes bytes at an offset, and fills any gap with zeroes.
 void put(std::string& contents, std::uint64_t offset, base::ByteView bytes) {
   if (contents.size() < offset + bytes.size()) {
     contents.resize(to_size(offset) + bytes.size(), '\0');
@@ -109,7 +109,7 @@ Status SimDisk::sync(Inode& inode, const std::string& path) {
 
 void SimDisk::resize(Inode& inode, std::uint64_t bytes) {
   if (bytes < inode.current.size()) {
-    // What is cut reads as zeroes should the file grow again.
+    // The truncated bytes must read as zeroes if the file grows again.
     inode.unsynced.push_back(
         Write{bytes, std::string(inode.current.size() - to_size(bytes), '\0')});
   }
@@ -172,7 +172,7 @@ void SimDisk::lose_unsynced(Inode& inode, base::Prng& prng) {
     settle(inode);
     return;
   }
-  // The writes that touch each sector, in order: the sector shows some prefix of them.
+  // Each sector keeps some prefix of the writes that touched it, in order.
   std::map<std::uint64_t, std::vector<const Write*>> by_sector;
   for (const Write& change : inode.unsynced) {
     if (change.bytes.empty()) {
@@ -196,7 +196,8 @@ void SimDisk::lose_unsynced(Inode& inode, base::Prng& prng) {
               .substr(to_size(from - writes[i]->offset), to_size(to - from)));
     }
   }
-  // The length may be any that the file had; it is known at once when everything was kept.
+  // The file may keep any length that it had since the last sync. If all writes survive, it keeps
+  // the last length.
   if (!inode.sizes.empty()) {
     const std::size_t choice = mode == Mode::keep   ? inode.sizes.size() - 1
                                : mode == Mode::lose ? inode.sizes.size()
@@ -276,7 +277,7 @@ std::vector<std::string> SimDisk::paths() const {
   return out;
 }
 
-// A handle; fails once its process life is over.
+// A file handle. It fails after its process has ended.
 class SimFile final : public port::File {
  public:
   SimFile(SimDisk& disk, std::shared_ptr<SimDisk::Inode> inode, std::string path, bool writable)
@@ -359,7 +360,7 @@ class SimFile final : public port::File {
   }
 
   SimDisk& disk_;
-  std::shared_ptr<SimDisk::Inode> inode_;  // shared with the tree: an unlinked file lives on
+  std::shared_ptr<SimDisk::Inode> inode_;  // shared with the tree: an unlinked file stays open
   std::string path_;
   std::uint64_t life_;
   bool writable_;

@@ -1,10 +1,11 @@
-// A simulated disk with the crash semantics of a machine: what was not synced may be lost.
+// A simulated disk with realistic crash semantics: unsynced data may be lost.
 //
-// Process crash: everything written stays. Power loss: per 512-byte sector, any prefix of the
-// writes since the file's last sync may have reached the disk; directory changes since the last
-// sync of their folder are kept or undone one by one, as far as they make sense without each other.
-// The SimDisk outlives processes; handles of an earlier process fail. Everything random comes from
-// the generator handed in. Threads: one.
+// A process crash keeps everything that was written. After a power loss, each 512-byte sector holds
+// any prefix of the writes since the file's last sync. Each directory change since the last sync of
+// its directory is kept or undone independently, as far as the result is consistent.
+//
+// The SimDisk outlives processes, and the handles of an earlier process fail. All randomness comes
+// from the caller's generator. Threads: one.
 #pragma once
 
 #include "base/bytes.h"
@@ -25,20 +26,20 @@ namespace ostraka::sim_ports {
 struct SimDiskFaults {
   bool fail_reads = false;   // EIO
   bool fail_writes = false;  // EIO
-  // This sync (1 = the next one) fails; what it should have made durable never becomes so, although
-  // it can still be read.
+  // The sync that fails (1 = the next sync). Its data never becomes durable, but stays readable.
   std::optional<std::uint64_t> fail_sync_in;
-  // The next write to a path that contains this is acknowledged and does nothing.
+  // Lost write: the next write to a path that contains this text succeeds without effect.
   std::optional<std::string> lose_write_to;
-  // The next write to a path that contains `path` goes to `offset` of the same file instead.
+  // Misdirected write: the next write to a path that contains `path` goes to `offset` of the same
+  // file.
   struct Misdirect {
     std::string path;
     std::uint64_t offset = 0;
   };
   std::optional<Misdirect> misdirect_write_to;
-  // The next read of a path that contains this sees the file without its last write.
+  // Stale read: the next read of a path that contains this text misses the file's last write.
   std::optional<std::string> stale_read_of;
-  // Every job on this disk takes so much longer; the world adds it to what blocking jobs cost.
+  // Extra latency of every job on this disk. The simulator adds it to the cost of blocking jobs.
   base::Duration extra_latency;
 };
 
@@ -55,30 +56,31 @@ class SimDisk {
   // The file system as a new process sees it. An earlier process must have crashed or ended.
   [[nodiscard]] std::unique_ptr<port::FileSystem> open_process();
 
-  // Ends every process: its handles fail from now on, its lock is free. Contents stay.
+  // Ends every process: its handles fail and its lock is released. The contents are kept.
   void crash_process();
-  // As crash_process, and what was not synced is kept, lost or torn by `prng`.
+  // Like crash_process(), and `prng` decides whether unsynced data is kept, lost or torn.
   void crash_power(base::Prng& prng);
 
-  // Bytes that all files together may have; falls below what is stored without harm.
+  // Limits the total size of all files. The limit may be set below the current usage.
   void set_capacity(std::uint64_t bytes) { capacity_ = bytes; }
   [[nodiscard]] std::uint64_t used_bytes() const;
   SimDiskFaults& faults() { return faults_; }
-  // Flips the lowest bit of one byte, on the disk and in the cache. False: no such byte.
+  // Bit rot: flips the lowest bit of one byte, on disk and in the cache. Returns false if the byte
+  // does not exist.
   bool rot(const std::string& path, std::uint64_t offset);
 
-  // Changes asked of the disk so far (writes, syncs, creations, renames, removals, folder syncs).
+  // The number of disk events so far: writes, syncs, creations, renames, removals, directory syncs.
   [[nodiscard]] std::uint64_t events() const { return events_; }
-  // Preallocated so far with a bound on how fast. That takes no time here.
+  // The bytes preallocated under a rate limit. The limit causes no delay here.
   [[nodiscard]] std::uint64_t paced_bytes() const { return paced_bytes_; }
-  // Event number `event` (counted as events() does; 1 = the first ever) and everything after it
-  // fails without effect, until the next crash call.
+  // Makes event number `event` (counted from 1, as in events()) and all later events fail without
+  // effect, until the next crash_process() or crash_power().
   void crash_at_event(std::uint64_t event) { crash_at_ = event; }
   [[nodiscard]] bool is_dead() const { return dead_; }
 
   // Direct access for tests: a file's contents as a process would read them.
   [[nodiscard]] std::optional<std::string> contents(const std::string& path) const;
-  void set_contents(const std::string& path, std::string bytes);  // durable at once
+  void set_contents(const std::string& path, std::string bytes);  // immediately durable
   [[nodiscard]] std::vector<std::string> paths() const;
 
  private:
@@ -95,16 +97,16 @@ class SimDisk {
     std::string durable;
     std::vector<Write> unsynced;
     std::vector<std::uint64_t> sizes;  // each size since the last sync
-    std::optional<Write> replaced;     // what the last write covered
+    std::optional<Write> replaced;     // the bytes that the last write replaced
   };
   using Tree = std::map<std::string, std::shared_ptr<Inode>>;
   struct NameChange {
     std::string from;              // removed name; empty for a creation
-    std::string to;                // made name; empty for a removal
+    std::string to;                // new name; empty for a removal
     std::shared_ptr<Inode> inode;  // what `to` names
   };
 
-  // Counts an event; an error when the machine is dead.
+  // Counts an event. Fails if the machine has crashed.
   [[nodiscard]] base::Status event(const std::string& what);
   [[nodiscard]] base::Status grow_allowed(std::uint64_t from, std::uint64_t to) const;
   [[nodiscard]] base::Status write(Inode& inode, const std::string& path, std::uint64_t offset,
@@ -128,7 +130,7 @@ class SimDisk {
   std::optional<std::uint64_t> crash_at_;
   bool dead_ = false;
   bool locked_ = false;
-  std::uint64_t life_ = 1;  // handles of another life fail
+  std::uint64_t life_ = 1;  // process incarnation; handles of other incarnations fail
 };
 
 }  // namespace ostraka::sim_ports

@@ -1,3 +1,4 @@
+// Tests of the simulated disk and its crash semantics.
 #include "sim_ports/sim_disk.h"
 
 #include "port/file_system_contract.h"

@@ -28,7 +28,7 @@ base::Instant SimClock::to_true(base::Instant local_time) const {
 }
 
 base::WallTime SimClock::wall(base::Instant true_time) const {
-  // The simulated world begins on 2026-01-01.
+  // Simulated time starts on 2026-01-01.
   constexpr std::int64_t kEpochMs = 1'767'225'600'000;
   return base::WallTime::from_milliseconds(kEpochMs + true_time.as_nanoseconds() / 1'000'000 +
                                            wall_offset_.as_milliseconds());
@@ -41,7 +41,8 @@ void SimClock::set_rate(base::Instant now, std::int64_t rate_per_mille) {
   rate_per_mille_ = rate_per_mille;
 }
 
-// The state outlives the timer object inside scheduled events; a generation tells old deadlines.
+// Scheduled events share the timer's state and may outlive the timer. A generation counter
+// identifies superseded deadlines.
 class SimTimer final : public port::Timer {
  public:
   SimTimer(SimExecutor& executor, port::Closure on_fire)
@@ -120,7 +121,7 @@ void SimExecutor::drain_turn() {
     posted_.pop_front();
     closure();
   }
-  // What end-of-turn work posts again belongs to the next turn.
+  // Closures posted by end-of-turn closures run in the next turn.
   for (port::Closure& closure : std::exchange(end_of_turn_, {})) {
     closure();
   }
@@ -141,7 +142,8 @@ void SimExecutor::run_blocking(unsigned lane, port::Closure job, port::Closure d
   free = std::max(free, scheduler_.now()) + cost;
   scheduler_.schedule(free, owner_, [this, job = std::move(job), done = std::move(done)]() mutable {
     job();
-    // The completion travels separately: a crash may fall between.
+    // The completion is a separate event, so that a crash can occur between the job and its
+    // callback.
     scheduler_.schedule(scheduler_.now() + base::Duration::microseconds(prng_.between(1, 20)),
                         owner_, std::move(done), "job done");
   });

@@ -1,8 +1,8 @@
-// A simulated reactor: port::Executor on virtual time, with a clock of its own (offset, rate) and
-// jobs that take time.
+// A simulated reactor: port::Executor on virtual time, with its own clock (offset and rate) and
+// with latency for blocking jobs.
 //
-// One SimExecutor is one process life. Destroying it is the crash: what was pending is dropped,
-// never called.
+// A SimExecutor is one incarnation of a process. Destroying it simulates a crash: pending callbacks
+// are dropped without being called.
 #pragma once
 
 #include "base/prng.h"
@@ -19,7 +19,7 @@
 
 namespace ostraka::sim_ports {
 
-// The clocks of a simulated machine; survives its processes.
+// The clocks of a simulated machine. They survive process restarts.
 class SimClock {
  public:
   // Monotonic time at a true instant.
@@ -60,7 +60,8 @@ class SimExecutor final : public port::Executor {
 
   [[nodiscard]] OwnerId owner() const { return owner_; }
   [[nodiscard]] SimScheduler& scheduler() { return scheduler_; }
-  // When this process' monotonic clock shows `local_time`, as it runs now.
+  // The true instant at which this process's monotonic clock, at its current rate, shows
+  // `local_time`.
   [[nodiscard]] base::Instant to_true(base::Instant local_time) const {
     return clock_.to_true(local_time);
   }

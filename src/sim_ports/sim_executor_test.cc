@@ -1,3 +1,4 @@
+// Tests of the simulated executor and of virtual time.
 #include "sim_ports/sim_executor.h"
 
 #include <gtest/gtest.h>

@@ -8,10 +8,10 @@
 namespace ostraka::sim_ports {
 namespace {
 
-// As the real network: a queue that was longer than this tells when it is empty again.
+// As in the real network, a queue that exceeded this size calls on_drained when it becomes empty.
 constexpr std::size_t kHighWaterBytes = 256U << 10;
 
-// Bytes in order. Taking small pieces off many megabytes costs no more than the bytes taken.
+// A FIFO of bytes. Taking a small piece from a large queue costs only the bytes taken.
 class ByteQueue {
  public:
   void append(base::ByteView bytes) { bytes_.append(bytes); }
@@ -37,9 +37,8 @@ class ByteQueue {
 
 }  // namespace
 
-// Two sides; side 0 dialled, side 1 accepted. What side s wrote and the network has not taken is in
-// `unsent`, what has
-// arrived at s and its handler has not consumed is in `arrived`.
+// Side 0 dialled and side 1 accepted. A side's `unsent` holds its output that the network has not
+// taken yet, and its `arrived` holds input that its handler has not consumed.
 struct SimFabric::Connection {
   struct Side {
     SimNetwork* network = nullptr;  // null when the process is gone
@@ -52,13 +51,13 @@ struct SimFabric::Connection {
     base::Instant partly_taken_at;
     std::string arrived;
     std::size_t in_flight = 0;   // taken by the network, not yet arrived at the other side
-    base::Instant last_arrival;  // deliveries to this side never overtake
+    base::Instant last_arrival;  // keeps the deliveries to this side in order
     bool paused = false;
     bool flush_posted = false;
     bool want_drained = false;
     bool closing = false;  // close() called: close when unsent is empty
     bool vanished = false;
-    bool peer_closed = false;  // told or to be told by on_closed
+    bool peer_closed = false;  // reported, or about to be reported, by on_closed
   };
   Side sides[2];
   bool reset_pending = false;
@@ -118,7 +117,7 @@ class SimStream final : public port::Stream {
       fabric.pump(connection, side);
     });
   }
-  // Gives what has arrived to the handler, in an event of its own.
+  // Presents the received bytes to the handler, in a separate event.
   void post_offer() {
     mine().executor->post([&fabric = fabric_, connection = connection_, side = side_] {
       fabric.deliver(connection, side, {});
@@ -132,7 +131,7 @@ class SimStream final : public port::Stream {
     mine().handler = nullptr;
     mine().closing = true;
     if (mine().network == nullptr || mine().network->silent_) {
-      mine().unsent.clear();  // a machine without power says nothing
+      mine().unsent.clear();  // a machine without power sends nothing
       return;
     }
     if (reset) {
@@ -251,8 +250,7 @@ base::Duration SimFabric::draw_delay(const std::string& from, const std::string&
   return delay;
 }
 
-// Takes what side `side` wrote and puts it on the wire, as far as the window and the partition
-// allow.
+// Transmits the output of `side`, as far as the window and any partition allow.
 void SimFabric::pump(const std::shared_ptr<Connection>& connection, int side) {
   Connection::Side& from = connection->sides[side];
   Connection::Side& to = connection->sides[1 - side];
@@ -320,7 +318,7 @@ void SimFabric::deliver(const std::shared_ptr<Connection>& connection, int to_si
   }
 }
 
-// Tells side `to_side` that the other end is gone, behind everything sent before.
+// Notifies side `to_side` that the other end has closed, after all data that was sent earlier.
 void SimFabric::close_side(const std::shared_ptr<Connection>& connection, int to_side, bool reset) {
   Connection::Side& to = connection->sides[to_side];
   const Connection::Side& from = connection->sides[1 - to_side];
@@ -336,7 +334,7 @@ void SimFabric::close_side(const std::shared_ptr<Connection>& connection, int to
       return;
     }
     if (is_partitioned(connection->sides[1 - to_side].host, target.host)) {
-      // Nobody hears of it before the partition heals; look again later.
+      // The notification cannot cross the partition. Retry later.
       scheduler_.schedule(
           scheduler_.now() + base::Duration::milliseconds(20), OwnerId{},
           [this, connection, to_side, reset] { close_side(connection, to_side, reset); });
@@ -372,7 +370,7 @@ void SimFabric::connect(SimNetwork& from, const std::string& address, base::Inst
                         port::Network::OnConnect on_connect) {
   const std::string host = address.substr(0, address.rfind(':'));
   if (is_partitioned(from.host_, host) || is_partitioned(host, from.host_)) {
-    // Silence: the caller hears at its deadline.
+    // Packets are dropped silently, so the attempt fails at its deadline.
     from.executor_.run_at(
         from.executor_.to_true(deadline),
         [on_connect = std::move(on_connect)]() mutable {

@@ -1,10 +1,10 @@
 // A simulated network of byte streams between simulated processes.
 //
-// Streams behave as TCP does: bytes arrive in order or not at all, in pieces of any size, after a
-// delay; loss shows as delay;
-// a partition holds bytes until it heals; a process crash resets its connections, a power loss
-// leaves them half open.
-// Everything random comes from the seed. Threads: one.
+// Streams behave like TCP: bytes arrive in order or not at all, in chunks of any size, after a
+// delay. Packet loss appears as delay. A partition holds bytes until it heals. A process crash
+// resets its connections, and a power loss leaves them half-open.
+//
+// All randomness comes from the seed. Threads: one.
 #pragma once
 
 #include "base/bytes.h"
@@ -28,21 +28,21 @@ namespace ostraka::sim_ports {
 struct SimNetworkOptions {
   base::Duration delay_min = base::Duration::microseconds(20);
   base::Duration delay_max = base::Duration::microseconds(300);
-  // One delivery in so many is late by up to `late_max`, as a lost and resent packet would be. 0 =
-  // never.
+  // One in this many deliveries is delayed by up to `late_max`, like a retransmitted packet. 0
+  // means never.
   std::uint32_t late_one_in = 0;
   base::Duration late_max = base::Duration::milliseconds(200);
-  // One delivery in so many has a flipped bit. 0 = never.
+  // One in this many deliveries has a flipped bit. 0 means never.
   std::uint32_t corrupt_one_in = 0;
-  std::size_t chunk_bytes_max = 16U << 10;  // a delivery is cut into pieces of up to this size
+  std::size_t chunk_bytes_max = 16U << 10;  // the largest chunk of a delivery
   std::size_t window_bytes = 256U << 10;    // sent and not consumed, per direction
-  std::uint64_t bytes_per_ms = 0;           // of each connection and direction; 0 = no limit
+  std::uint64_t bytes_per_ms = 0;           // bandwidth per connection and direction; 0 = no limit
 };
 
 class SimStream;
 class SimNetwork;
 
-// The wires of the world. Hosts are the part of an address before the colon.
+// The network that connects all simulated hosts. A host is the part of an address before the colon.
 class SimFabric {
  public:
   SimFabric(SimScheduler& scheduler, std::uint64_t seed, SimNetworkOptions options = {});
@@ -50,7 +50,7 @@ class SimFabric {
   SimFabric(const SimFabric&) = delete;
   SimFabric& operator=(const SimFabric&) = delete;
 
-  // Nothing passes from a to b until healed: connections stall, new ones are not made.
+  // Blocks traffic from `from` to `to` until healed: connections stall and new attempts time out.
   void partition_one_way(const std::string& from, const std::string& to);
   void partition(const std::string& a, const std::string& b);
   void heal_one_way(const std::string& from, const std::string& to);
@@ -59,12 +59,12 @@ class SimFabric {
   [[nodiscard]] bool is_partitioned(const std::string& from, const std::string& to) const;
   // Resets every connection between the two hosts.
   void reset_connections(const std::string& a, const std::string& b);
-  // A firewall answers `from` for `to`: what stands is reset, new connections are refused until
-  // heal_all(), though `to` listens.
+  // Simulates a firewall that rejects traffic from `from` to `to`. Existing connections are reset,
+  // and new connections are refused until heal_all(), even though `to` is listening.
   void reject(const std::string& from, const std::string& to);
-  // Extra delay of everything from a to b (a slow link); zero or heal_all() removes it.
+  // Adds a delay to all traffic from `from` to `to`. A zero delay or heal_all() removes it.
   void slow(const std::string& from, const std::string& to, base::Duration extra);
-  // The distance between two hosts: a delay in both directions that no healing removes.
+  // Sets the base latency between two hosts, in both directions. Healing does not remove it.
   void set_latency(const std::string& a, const std::string& b, base::Duration one_way);
 
   SimNetworkOptions& options() { return options_; }
@@ -102,9 +102,8 @@ class SimFabric {
   std::uint32_t next_port_ = 40'000;
 };
 
-// What one process sees of the fabric. Destroying it is the end of the process: its connections are
-// reset, or left half open
-// when vanish() was called first (power loss).
+// One process's endpoint on the fabric. Destroying it ends the process: its connections are reset,
+// or left half-open if vanish() was called first.
 class SimNetwork final : public port::Network {
  public:
   SimNetwork(SimFabric& fabric, SimExecutor& executor, std::string host);
@@ -113,7 +112,7 @@ class SimNetwork final : public port::Network {
   [[nodiscard]] base::Result<std::unique_ptr<port::Listener>> listen(const std::string& address,
                                                                      OnAccept on_accept) override;
   void connect(const std::string& address, base::Instant deadline, OnConnect on_connect) override;
-  // The machine is gone without a word: peers are not told.
+  // Simulates a power loss: peers are not notified.
   void vanish() { silent_ = true; }
 
   [[nodiscard]] const std::string& host() const { return host_; }

@@ -1,3 +1,4 @@
+// Tests of the simulated network under faults.
 #include "sim_ports/sim_network.h"
 
 #include <gtest/gtest.h>

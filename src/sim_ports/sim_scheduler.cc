@@ -24,8 +24,8 @@ void SimScheduler::pause(OwnerId owner, base::Instant until) {
   if (before <= std::max(until, now_)) {
     return;
   }
-  // The pause ends earlier. Events that wait for its former end must not run after later ones: a
-  // stream would deliver its bytes out of order.
+  // The pause is shortened. Events deferred to its old end must be rescheduled, or later events
+  // would overtake them and a stream would deliver its bytes out of order.
   std::priority_queue<Due> retimed;
   for (; !queue_.empty(); queue_.pop()) {
     Due due = queue_.top();
@@ -115,7 +115,8 @@ bool SimScheduler::step() {
 
 void SimScheduler::run_until(base::Instant until) {
   while (!is_idle() && top().at <= until) {
-    // An event of a paused or dead owner moves or vanishes instead of running, so look again.
+    // An event of a paused or dead owner is deferred or dropped, so check the next event's time
+    // again.
     if (!pass_over()) {
       run_top();
     }

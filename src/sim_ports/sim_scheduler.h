@@ -1,10 +1,8 @@
-// Virtual time and the one event queue of a simulated world.
+// Virtual time and the single event queue of a simulation.
 //
-// Events run in the order (time, sequence of scheduling); the same calls give the same order on
-// every machine. Every event
-// belongs to an owner (a process); events of an owner that has died are dropped, those of a paused
-// owner wait.
-// Threads: one.
+// Events are ordered by time and then by scheduling order, so the same calls give the same order on
+// every machine. Every event has an owner, which is a process. The events of a dead owner are
+// dropped, and those of a paused owner are deferred. Threads: one.
 #pragma once
 
 #include "base/strong_id.h"
@@ -20,13 +18,13 @@
 
 namespace ostraka::sim_ports {
 
-// A process life: a restarted process is another owner. 0 = the world itself (faults, checkers),
-// which never dies.
+// One incarnation of a process; a restarted process is a new owner. Owner 0 is the simulator itself
+// (faults, checkers), and never dies.
 using OwnerId = base::StrongId<struct OwnerIdTag>;
 
 class SimScheduler {
  public:
-  // True time, nanoseconds since the world began.
+  // True time, in nanoseconds since the start of the simulation.
   [[nodiscard]] base::Instant now() const { return now_; }
 
   [[nodiscard]] OwnerId new_owner();
@@ -52,11 +50,11 @@ class SimScheduler {
   [[nodiscard]] std::uint64_t steps() const { return steps_; }
   // A running hash over (time, owner) of every event: equal for equal runs.
   [[nodiscard]] std::uint64_t trace_hash() const { return trace_hash_; }
-  // Mixes something observable into the trace hash.
+  // Mixes an observable value into the trace hash.
   void mix(std::uint64_t value);
 
  private:
-  // What the heap moves about is small; what runs waits in its slot.
+  // A heap entry. It is small because the heap moves it often; the closure stays in its slot.
   struct Due {
     base::Instant at;
     std::uint64_t sequence;
@@ -82,16 +80,17 @@ class SimScheduler {
   }
   [[nodiscard]] Due top() const { return is_next_at_once() ? at_once_.front() : queue_.top(); }
   Due pop();
-  // Drops the event on top when its owner is dead, puts it off when it is paused; true when so.
+  // Drops the top event if its owner is dead, or defers it if its owner is paused. Returns true in
+  // either case.
   bool pass_over();
-  // Takes the top, and its event out of its slot.
+  // Pops the top entry and moves its event out of the slot.
   Event take();
   void run_top();
 
   base::Instant now_;
   std::priority_queue<Due> queue_;
-  // Most events are due when they are scheduled. Those are in order as they come, and each would
-  // rise through the whole heap and sink again.
+  // Most events are due as soon as they are scheduled. They arrive in order, so a FIFO saves
+  // sifting each of them up and down the whole heap.
   std::deque<Due> at_once_;
   std::vector<Event> events_;
   std::vector<std::uint32_t> free_slots_;

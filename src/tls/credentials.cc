@@ -35,8 +35,7 @@ base::Status check_readable(const NamedFile& file) {
   return {};
 }
 
-// Lists of revoked certificates are believed as far as they go: an authority without one, or with
-// one that is out of date, stops no node.
+// Revocation checks are soft-fail: a CA with a missing or expired CRL must not stop a node.
 int judge(int is_good, X509_STORE_CTX* chain) {
   const int error = X509_STORE_CTX_get_error(chain);
   if (is_good == 0 &&
@@ -98,11 +97,11 @@ base::Status use_ca_certificates(SSL_CTX& context, const NamedFile& file) {
     sk_X509_NAME_pop_free(names, &X509_NAME_free);
     return bad(file, "contains no PEM certificate: " + internal::take_openssl_error());
   }
-  SSL_CTX_set_client_CA_list(&context, names);  // so that clients know which of theirs to show
+  SSL_CTX_set_client_CA_list(&context, names);  // helps clients select a certificate
   STACK_OF(X509_OBJECT)* const all = X509_STORE_get0_objects(store);
   for (int i = 0; i < sk_X509_OBJECT_num(all); ++i) {
     if (X509_OBJECT_get_type(sk_X509_OBJECT_value(all, i)) == X509_LU_CRL) {
-      // Of the whole chain: an authority in between may be revoked, too.
+      // Check the whole chain, because an intermediate CA can be revoked too.
       X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
     }
   }
@@ -112,14 +111,14 @@ base::Status use_ca_certificates(SSL_CTX& context, const NamedFile& file) {
 std::shared_ptr<SSL_CTX> make_context() {
   const std::shared_ptr<SSL_CTX> context(SSL_CTX_new(TLS_method()), &SSL_CTX_free);
   OSTRAKA_ASSERT(context != nullptr, "OpenSSL has no memory or no configuration");
-  // The system's policy is in the context already, and may demand more. 0 means no minimum.
+  // The context already has the system's policy, which may be stricter. 0 means no minimum.
   if (SSL_CTX_get_min_proto_version(context.get()) < TLS1_2_VERSION) {
     SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
   }
   SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
   // A connection without traffic holds no buffers.
   SSL_CTX_set_mode(context.get(), SSL_MODE_RELEASE_BUFFERS);
-  // Clients that come again show a ticket instead of signing; nothing is kept here.
+  // Sessions resume with tickets, so the server keeps no session cache.
   SSL_CTX_set_session_cache_mode(context.get(), SSL_SESS_CACHE_OFF);
   constexpr std::array<unsigned char, 7> kName{'o', 's', 't', 'r', 'a', 'k', 'a'};
   SSL_CTX_set_session_id_context(context.get(), kName.data(), kName.size());

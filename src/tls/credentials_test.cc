@@ -1,3 +1,4 @@
+// Tests of loading TLS credentials, and of the messages for invalid files.
 #include "tls/credentials.h"
 
 #include "tls/test_ca.h"
@@ -15,7 +16,7 @@ using ::testing::AllOf;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-// What is said of files that do not do; empty when they do.
+// The error for invalid files, or an empty string for valid files.
 std::string error_message(const Files& files) {
   const base::Result<Credentials> loaded = Credentials::load(files);
   return loaded.has_value() ? std::string() : loaded.error().context;

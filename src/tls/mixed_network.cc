@@ -14,17 +14,17 @@ using internal::PeekedStream;
 using OnAccept = port::Network::OnAccept;
 
 constexpr char kHandshakeRecord = 22;  // the first byte of every TLS connection
-// More than a lost packet takes to come again, less than nodes wait for each other's greeting.
+// Longer than the retransmission of a lost packet, and shorter than the peer handshake timeout.
 constexpr base::Duration kSilence = base::Duration::milliseconds(600);
 constexpr std::size_t kUndecidedMax = 256;
 
-// The plain network as the one with TLS sees it: callers who speak plainly go elsewhere.
+// Wraps the plain network for the TLS network, and diverts plaintext clients away from it.
 class SniffingNetwork final : public port::Network {
  public:
   SniffingNetwork(port::Executor& executor, port::Network& plain)
       : executor_(executor), plain_(plain) {}
 
-  // Where they go, of the listeners that are opened from now on.
+  // Sets the receiver of plaintext clients for listeners that are opened after this call.
   void send_plain_to(std::weak_ptr<OnAccept> taker) { taker_ = std::move(taker); }
 
   [[nodiscard]] base::Result<std::unique_ptr<port::Listener>> listen(const std::string& address,
@@ -49,7 +49,8 @@ class SniffingNetwork final : public port::Network {
   void look_at(std::unique_ptr<port::Stream> stream, const std::weak_ptr<OnAccept>& secure,
                const std::weak_ptr<OnAccept>& plain) {
     if (undecided_.size() >= kUndecidedMax) {
-      decide(undecided_.begin()->first, false);  // dropping it would lose clients in a burst
+      // Dropping the oldest would lose clients in a burst.
+      decide(undecided_.begin()->first, false);
     }
     const std::uint64_t id = ++last_id_;
     Undecided& one = undecided_[id];
@@ -71,7 +72,7 @@ class SniffingNetwork final : public port::Network {
     if (const auto taker = (is_secure ? one.secure : one.plain).lock()) {
       (*taker)(std::move(one.stream));
     } else {
-      // It may be on the stack.
+      // The stream may be on the stack, so destroy it later.
       executor_.post([dropped = std::move(one.stream)] {});
     }
   }
@@ -79,7 +80,7 @@ class SniffingNetwork final : public port::Network {
   port::Executor& executor_;
   port::Network& plain_;
   std::weak_ptr<OnAccept> taker_;
-  std::map<std::uint64_t, Undecided> undecided_;  // by age
+  std::map<std::uint64_t, Undecided> undecided_;  // oldest first
   std::uint64_t last_id_ = 0;
 };
 
@@ -90,7 +91,7 @@ class MixedListener final : public port::Listener {
   [[nodiscard]] std::string address() const override { return listener_->address(); }
 
  private:
-  std::shared_ptr<OnAccept> on_accept_;  // others hold it weakly: no caller comes behind the end
+  std::shared_ptr<OnAccept> on_accept_;  // held weakly elsewhere, so accepts end with the listener
   std::unique_ptr<port::Listener> listener_;
 };
 

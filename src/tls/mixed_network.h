@@ -1,12 +1,12 @@
-// A port::Network that speaks TLS with whoever does, and plainly with the others: for the time in
-// which a cluster moves to TLS, and for Redis Cluster addresses that serve both kinds of client.
+// A port::Network that supports both TLS and plaintext peers. It is used while a cluster migrates
+// to TLS, and for Redis Cluster addresses that serve both kinds of client.
 //
-// A caller whose first byte begins no TLS speaks plainly, and so does one that says nothing for a
-// moment: in the protocol between nodes the one who is called speaks first. Who is dialled and does
-// not understand TLS is dialled again plainly. So whoever can change bytes on their way can keep
-// two nodes from encrypting; only make_network() rules that out.
+// An incoming connection is plaintext if its first byte does not start a TLS handshake, or if it
+// stays silent briefly, because in the peer protocol the accepting side speaks first. An outgoing
+// connection is retried in plaintext if the server does not speak TLS. An active attacker can
+// therefore downgrade a connection; only make_network() prevents that.
 //
-// Threads and ownership as of make_network().
+// Threads and ownership: as for make_network().
 #pragma once
 
 #include "tls/network.h"

@@ -38,11 +38,11 @@ class SecureStream final : public port::Stream {
   }
 
  private:
-  std::shared_ptr<Connection> connection_;  // those on the stack hold it as well
+  std::shared_ptr<Connection> connection_;  // also held by running callbacks
   std::string peer_;
 };
 
-// Who stops listening takes no more callers, those that still shake hands included.
+// Destroying the listener also rejects the clients whose handshakes are still in progress.
 class SecureListener final : public port::Listener {
  public:
   SecureListener(std::unique_ptr<port::Listener> plain,
@@ -95,14 +95,14 @@ class SecureNetwork final : public port::Network {
   }
 
  private:
-  // A connection on which hands are shaken.
+  // A handshake in progress.
   struct Greeting {
     std::string peer;
     OnConnect on_end;
     std::shared_ptr<Connection> connection;
     std::unique_ptr<port::Timer> limit;
   };
-  using Handshakes = std::map<std::uint64_t, Greeting>;  // by age
+  using Handshakes = std::map<std::uint64_t, Greeting>;  // oldest first
   struct Refusals {
     base::Instant logged_at;
     std::uint64_t not_logged = 0;
@@ -122,8 +122,8 @@ class SecureNetwork final : public port::Network {
   Handshakes callers_;
   Handshakes called_;
   std::uint64_t last_id_ = 0;
-  std::map<std::string, Refusals> refusals_;  // by reason, of which there are some dozens
-  // Callbacks of the other network hold a weak reference.
+  std::map<std::string, Refusals> refusals_;  // by reason; there are a few dozen reasons
+  // Callbacks of the underlying network hold a weak reference.
   std::shared_ptr<SecureNetwork*> self_ = std::make_shared<SecureNetwork*>(this);
 };
 
@@ -153,7 +153,7 @@ void SecureNetwork::begin(Handshakes& greetings, std::unique_ptr<port::Stream> s
   greeting.limit->arm(deadline);
   greeting.connection =
       std::make_shared<Connection>(work_, credentials_, std::move(role), std::move(stream));
-  // The greeting may end, and be forgotten, before this returns.
+  // The handshake may finish and erase its entry before this call returns.
   const auto connection = greeting.connection;
   connection->handshake(
       [&greetings, id](const base::Status& status) { finish(greetings, id, status); });
@@ -172,7 +172,7 @@ void SecureNetwork::finish(Handshakes& greetings, std::uint64_t id, const base::
   }
 }
 
-// Who only looks whether anybody listens is not worth a line.
+// Port probes, which only disconnect or time out, are not logged.
 void SecureNetwork::log_refusal(const base::Error& reason) {
   if (options_.log == nullptr || reason.code == base::ErrorCode::connection_closed ||
       reason.code == base::ErrorCode::deadline_exceeded) {

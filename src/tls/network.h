@@ -1,13 +1,13 @@
-// port::Network with TLS 1.2 and 1.3, over another one.
+// A port::Network that adds TLS 1.2 and 1.3 to an underlying network.
 //
-// Streams keep every promise of port/network.h: what is written in a turn leaves at its end, who
-// stops reading holds the other side, close() sends what is queued. A stream is given to its user
-// when both sides know each other; until then it is bounded here, in number and in time, and its
-// work is done on another thread. Who fails is told why, and one line is logged.
+// Streams keep the contract of port/network.h: output is sent at the end of the turn, pausing reads
+// applies backpressure, and close() sends queued output. The user receives a stream only after the
+// handshake. Handshakes run on a pool thread, and are limited in number and duration. A failed
+// handshake sends an alert to the peer and is logged.
 //
-// Threads: the reactor's. The executor, the other network and the credentials outlive this network,
-// and this network its streams and listeners. Credentials that are assigned anew count for
-// connections that begin from then on.
+// Threads: the reactor's. The executor, the underlying network and the credentials outlive this
+// network, which outlives its streams and listeners. Reassigned credentials apply to new
+// connections only.
 #pragma once
 
 #include "port/executor.h"
@@ -22,26 +22,26 @@
 
 namespace ostraka::tls {
 
-// What the other side has to show.
+// The requirement on the peer's certificate.
 enum class PeerVerification : std::uint8_t {
   none,
-  optional,  // a certificate that is shown is judged
+  optional,  // a certificate is verified if it is presented
   required,
-  of_node  // required, and good for a server as for a client
+  of_node  // required, and valid for both server and client authentication
 };
 
 struct NetworkOptions {
   PeerVerification verify_clients = PeerVerification::none;
-  // Of who is dialled: `required` wants a certificate for the host that was dialled; `of_node` for
-  // any, its user compares Stream::certified_names().
+  // For outgoing connections. `required` checks the certificate against the dialled host. `of_node`
+  // accepts any name, and the user checks Stream::certified_names().
   PeerVerification verify_servers = PeerVerification::required;
-  unsigned handshake_lane = 62;  // of the executor; nothing else uses it
-  // Of callers; beyond, the oldest goes. Lower, or a shorter limit: slow callers are dropped when
-  // many come at once. Higher: those that never speak hold more memory and files.
+  unsigned handshake_lane = 62;  // an executor lane reserved for handshakes
+  // The limit on concurrent incoming handshakes; beyond it, the oldest is dropped. Lower limits on
+  // number and time drop slow clients in a burst. Higher limits let silent clients hold more memory
+  // and descriptors.
   std::size_t handshakes_max = 1024;
   base::Duration handshake_limit = base::Duration::seconds(10);
-  // One line about a caller that was refused, for each reason at most one in log_interval. Null:
-  // silent.
+  // Logs a rejected client, at most once per reason in each log_interval. Null disables logging.
   std::function<void(std::string_view)> log = {};
   base::Duration log_interval = base::Duration::seconds(1);
 };

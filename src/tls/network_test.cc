@@ -1,3 +1,5 @@
+// Tests of the TLS and mixed networks: the network contract, certificate verification, and the
+// migration of a cluster to TLS.
 #include "tls/network.h"
 
 #include "net/network.h"
@@ -37,7 +39,7 @@ class SecureHarness final : public port::NetworkHarness {
   port::Network& client() override { return *client_; }
   std::string listen_address() override { return "127.0.0.1:0"; }
   std::string dead_address() override {
-    // A port that was just ours and is closed now.
+    // Use a port that this process has just closed.
     auto listener = plain_->listen("127.0.0.1:0", [](std::unique_ptr<port::Stream>) {});
     return (*listener)->address();
   }
@@ -79,7 +81,7 @@ class TlsNetwork : public ::testing::Test {
     ASSERT_TRUE(opened.has_value()) << opened.error().to_string();
     listener = std::move(*opened);
   }
-  // Null, and `failure` says why.
+  // On failure, returns null and sets `failure`.
   std::unique_ptr<port::Stream> call(const Credentials& credentials,
                                      const NetworkOptions& options = {}) {
     clients.push_back(make_network(reactor, *plain, credentials, options));
@@ -131,7 +133,7 @@ TEST_F(TlsNetwork, AClientMustPresentACertificateOfTheCa) {
   Files foreign = stranger.issue();
   foreign.ca_certificates.path = authority.file();
   for (const Files& files : {nothing, foreign}) {
-    // Of TLS 1.3 a client learns it behind its own part of the greeting.
+    // In TLS 1.3 a client learns of the rejection only after its side of the handshake is complete.
     const auto stream = call(load(files));
     ASSERT_NE(stream, nullptr) << failure.context;
     const int closed = got.closed;
@@ -202,7 +204,7 @@ TEST_F(TlsNetwork, WhoSaysNothingOrSomethingElseIsShownOut) {
   EXPECT_THAT(log, ElementsAre(HasSubstr("does not speak TLS")));
 }
 
-// As `openssl s_client` at the end of its input, or a client that shuts down its writing side.
+// Half-close, as by `openssl s_client` at the end of its input.
 TEST_F(TlsNetwork, WhoHasSaidEverythingStillHearsTheAnswer) {
   serve({});
   const Credentials credentials = load(authority.issue());
@@ -242,7 +244,8 @@ TEST_F(TlsNetwork, WhoHasSaidEverythingStillHearsTheAnswer) {
   EXPECT_EQ(heard, "answer");
 }
 
-// Nodes of a cluster that moves: each is plain, speaks TLS, or both. Who is called speaks first.
+// A cluster that migrates to TLS: each node speaks plaintext, TLS or both. The accepting side
+// speaks first.
 class MigratingCluster : public TlsNetwork {
  protected:
   enum class Speaks { plain, tls, both };
@@ -258,7 +261,7 @@ class MigratingCluster : public TlsNetwork {
                           : make_mixed_network(reactor, *plain, server_credentials, options));
     return *clients.back();
   }
-  // "plain" or "tls" when they understand each other.
+  // Returns "plain" or "tls" if the two sides can communicate.
   std::string talk(Speaks called, Speaks caller) {
     End there;
     End here;
@@ -281,7 +284,7 @@ class MigratingCluster : public TlsNetwork {
       return "nothing";
     }
     here.stream->write("hello");
-    // Behind what it did not understand.
+    // A plaintext side may have received a TLS ClientHello before this text.
     EXPECT_TRUE(run_until([&] { return there.got.received.ends_with("hello"); }));
     return here.stream->certified_names() != nullptr ? "tls" : "plain";
   }

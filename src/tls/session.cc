@@ -14,7 +14,7 @@
 
 namespace ostraka::tls {
 
-// Of the call that is under way.
+// The input and output of the current call.
 struct Session::Wire {
   base::ByteView incoming;
   std::string* outgoing = nullptr;
@@ -44,7 +44,7 @@ int write_wire(BIO* bio, const char* bytes, int size) {
   return size;
 }
 
-// Nothing waits in between.
+// The BIO buffers nothing, so a flush always succeeds.
 long control_wire(BIO* /*bio*/, int command, long /*number*/, void* /*data*/) {
   return command == BIO_CTRL_FLUSH ? 1 : 0;
 }
@@ -92,7 +92,7 @@ int verify_mode(PeerVerification verification) {
   OSTRAKA_UNREACHABLE("every authentication mode is handled");
 }
 
-// Words for what people meet; the library's own for the rest.
+// Explains common errors; other errors keep OpenSSL's text.
 base::Error translate(int reason, const std::string& text) {
   switch (reason) {
     case SSL_R_HTTP_REQUEST:
@@ -183,7 +183,7 @@ base::Status Session::handshake() {
     return SSL_get_error(ssl_.get(), result) == SSL_ERROR_WANT_READ ? base::Status()
                                                                     : std::unexpected(failure());
   }
-  // Every node is a server as well, and what only clients may show opens no door of nodes.
+  // Every node is also a server. A client-only certificate must not give access to the peer port.
   X509* const shown = SSL_get0_peer_certificate(ssl_.get());
   if (between_nodes_ &&
       (shown == nullptr || X509_check_purpose(shown, X509_PURPOSE_SSL_SERVER, 0) != 1)) {
@@ -233,7 +233,7 @@ base::Error Session::failure() const {
 base::Status handshake(Session& session, const std::function<base::Status(std::string_view)>& send,
                        const std::function<base::Status(std::string&)>& receive) {
   std::string received;
-  std::string early;  // nothing: Redis and HTTP wait for a request
+  std::string early;  // stays empty: Redis and HTTP servers wait for a request
   for (;;) {
     std::string cipher;
     const base::Status status = session.receive(received, early, cipher);

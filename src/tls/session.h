@@ -1,7 +1,7 @@
-// One side of a TLS connection without its socket: bytes in, bytes out.
+// One side of a TLS connection without any I/O: it maps input bytes to output bytes.
 //
-// Threads: one at a time. Bytes for the other side are appended to `cipher`, also when a call
-// fails: they tell it why.
+// Bytes for the peer are appended to `cipher`. A failed call also appends bytes: the alert with the
+// reason. Threads: one at a time.
 #pragma once
 
 #include "base/bytes.h"
@@ -21,9 +21,8 @@ namespace ostraka::tls {
 
 struct Role {
   bool is_client = false;
-  PeerVerification verification =
-      PeerVerification::none;  // what the other side's certificate is worth
-  // Of the server, as dialled: its certificate must be for it. Empty: for anybody.
+  PeerVerification verification = PeerVerification::none;  // for the peer's certificate
+  // The dialled host, which the server's certificate must match. Empty accepts any name.
   std::string host = {};
 };
 
@@ -34,23 +33,23 @@ class Session {
   Session& operator=(const Session&) = delete;
   ~Session();
 
-  // Takes what came, all of it; with nothing, a client begins. What was said is appended to
-  // `plain`. Errors: unauthenticated (a certificate is missing or not believed, here or there),
-  // malformed (no TLS, or of an old version), connection_closed.
+  // Consumes all of `bytes` and appends the decrypted data to `plain`. A client starts the
+  // handshake by passing no bytes. Errors: unauthenticated (either side's certificate is missing or
+  // untrusted), malformed (not TLS, or an old version), connection_closed.
   [[nodiscard]] base::Status receive(base::ByteView bytes, std::string& plain, std::string& cipher);
-  // Both sides know each other.
+  // The handshake is complete.
   [[nodiscard]] bool is_established() const { return established_; }
-  // The other side has said that nothing more comes.
+  // The peer has sent close_notify.
   [[nodiscard]] bool has_peer_ended() const { return peer_ended_; }
-  // Requires that it is established.
+  // Requires is_established().
   [[nodiscard]] base::Status send(base::ByteView plain, std::string& cipher);
-  // Says that nothing more comes.
+  // Sends close_notify.
   void end(std::string& cipher);
-  // Whom the other side's certificate is for; empty when it has shown none.
+  // The names in the peer's certificate; empty if it presented none.
   [[nodiscard]] std::vector<std::string> peer_names() const;
 
  private:
-  struct Wire;  // what OpenSSL reads from and writes to
+  struct Wire;  // the buffers that OpenSSL reads and writes
   [[nodiscard]] base::Status handshake();
   [[nodiscard]] base::Error failure() const;
 
@@ -61,8 +60,8 @@ class Session {
   bool between_nodes_ = false;
 };
 
-// Both sides get to know each other, for who may block: `send` sends all of it, `receive` appends
-// what comes. Errors: theirs and those of Session::receive().
+// A blocking handshake. `send` must send all of its bytes, and `receive` appends received bytes.
+// Errors: those of the two callbacks and of Session::receive().
 [[nodiscard]] base::Status handshake(Session& session,
                                      const std::function<base::Status(std::string_view)>& send,
                                      const std::function<base::Status(std::string&)>& receive);

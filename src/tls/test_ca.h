@@ -1,4 +1,4 @@
-// An authority that lives as long as a test, and the files that it issues.
+// A temporary CA for tests, and the certificate files that it issues.
 #pragma once
 
 #include "tls/credentials.h"
@@ -18,14 +18,14 @@ namespace ostraka::tls {
 struct Order {
   std::string name = "node";
   std::string alternative_names = "DNS:localhost,IP:127.0.0.1";
-  std::string purpose = "";  // as "clientAuth"; empty: any
+  std::string purpose = "";  // such as "clientAuth"; empty: any
   long begins_in_seconds = -3600;
   long ends_in_seconds = 3600;
 };
 
 class TestCa {
  public:
-  // Its files are named after it, in a folder that goes with the test's machine.
+  // The files are named after the CA, and are created in the test's temporary directory.
   explicit TestCa(const std::string& name)
       : prefix_(::testing::TempDir() + "ostraka-tls-" +
                 ::testing::UnitTest::GetInstance()->current_test_info()->name() + "-" + name),
@@ -45,7 +45,7 @@ class TestCa {
   TestCa& operator=(const TestCa&) = delete;
 
   [[nodiscard]] std::string file() const { return prefix_ + ".authority"; }
-  // Certificate, key, and this authority.
+  // Returns the files of a new certificate, of its key, and of this CA.
   [[nodiscard]] Files issue(const Order& order = {}) {
     const std::unique_ptr<EVP_PKEY, void (*)(EVP_PKEY*)> key(EVP_EC_gen("P-256"), &EVP_PKEY_free);
     const std::string stem = prefix_ + "." + order.name;

@@ -134,7 +134,7 @@ def plan(root: Path, chosen: set[str], commands: dict[str, tuple[str, ...]]) -> 
         groups.setdefault((name if is_alone else "", commands[name]), []).append(root / name)
     batches = [Batch(flags, tuple(os.path.relpath(each.path, root) for each in batch))
                for (_, flags), paths in groups.items() for batch in batches_of(BATCH_BYTES, paths)]
-    # Largest first, so that no processor idles while the last large batch runs.
+    # Largest first, so that no CPU idles while the last large batch runs.
     return sorted(batches, key=lambda batch: -len(batch.sources))
 
 
@@ -159,7 +159,7 @@ def check(root: Path, batch: Batch, closure: dict[str, set[str]], deadline: floa
     print(done.stdout + done.stderr, flush=True)
     findings = FINDING.findall(done.stdout)
     blamed = {os.path.relpath(path, root) for path, _ in findings}
-    # After a compiler error or a crash, silence about the other files means nothing.
+    # After a compiler error or a crash, the absence of findings in other files proves nothing.
     if not blamed or blamed - seen or any("clang-diagnostic" in kind for _, kind in findings):
         return Outcome(failed=set(batch.sources) | (blamed & seen))
     return Outcome(passed=seen - blamed, failed=blamed)

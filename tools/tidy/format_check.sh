@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Fails when a C++ file differs from what clang-format 19 makes of it. With --fix it rewrites.
+# Fails if a C++ file is not formatted as clang-format 19 would format it. --fix rewrites the files.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 formatter=$(command -v clang-format-19 || true)

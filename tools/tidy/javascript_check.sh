@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# ESLint on the project's JavaScript; TypeScript's checker, strict, on what of it belongs to no test
-# and is not named in untyped_javascript.txt. Ends with 77 when they are not installed.
+# Runs ESLint on all JavaScript, and tsc --strict on the files that are neither tests nor listed in
+# untyped_javascript.txt. Exits with 77 if the tools are not installed.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 bin=tools/tidy/node_modules/.bin
@@ -13,7 +13,7 @@ done
 "$bin/eslint" --config tools/tidy/eslint.config.mjs --max-warnings 0 tests tools web
 mapfile -t typed < <(find tools web -name node_modules -prune -o -regex '.*\.m?js' -print |
   grep -vxFf tools/tidy/untyped_javascript.txt | sort)
-# Only files with this line are checked: those that they import may have no types.
+# tsc checks only files with this line, so that they may import untyped files.
 for file in "${typed[@]}"; do
   grep -qx '// @ts-check' "$file" || {
     echo "$file: the line '// @ts-check' is missing before its code" >&2

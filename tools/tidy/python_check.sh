@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# flake8 on the project's Python, mypy on what of it belongs to no test. Left out is what
-# unchecked_python.txt names.
+# Runs flake8 on all Python, and mypy on the files that are not tests. Files listed in
+# unchecked_python.txt are skipped.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 for tool in flake8 mypy; do
@@ -21,7 +21,7 @@ for file in "${files[@]}"; do
   [[ $file == *_test.py || $file == tests/* ]] || typed+=("$file")
 done
 if ((${#typed[@]} > 0)); then
-  # Each alone: they are scripts, not a package. What they share with older files has no types.
+  # Check each file separately: they are scripts, not a package, and may import untyped files.
   for file in "${typed[@]}"; do
     mypy --strict --ignore-missing-imports --follow-imports=silent --no-error-summary \
       --cache-dir=build/mypy "$file"

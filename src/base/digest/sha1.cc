@@ -11,7 +11,7 @@ namespace {
 constexpr std::size_t kBlockBytes = 64;
 using State = std::array<std::uint32_t, 5>;
 
-// FIPS 180-4, section 6.1.2; names as there.
+// FIPS 180-4, section 6.1.2, with the standard's variable names.
 void compress(State& state, const char* block) {
   std::array<std::uint32_t, 80> w;
   std::memcpy(w.data(), block, kBlockBytes);

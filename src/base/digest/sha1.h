@@ -1,4 +1,4 @@
-// SHA-1 (FIPS 180-4): the names that Redis gives to scripts. No protection against anybody.
+// SHA-1 (FIPS 180-4), which Redis uses to identify scripts. Not for security.
 //
 // Threads: a pure function.
 #pragma once

@@ -1,3 +1,4 @@
+// Tests of SHA-1 against known digests.
 #include "base/digest/sha1.h"
 
 #include <gtest/gtest.h>
@@ -16,7 +17,7 @@ TEST(Sha1, FipsExamples) {
   EXPECT_EQ(sha1_hex(std::string(1'000'000, 'a')), "34aa973cd4c4daa4f61eeb2bdbad27316534016f");
 }
 
-// Around the places where the padding needs another block; checked with sha1sum.
+// Lengths near the point where the padding needs another block. The digests are from sha1sum.
 TEST(Sha1, SizesAroundABlock) {
   EXPECT_EQ(sha1_hex(std::string(55, 'a')), "c1c8bbdc22796e28c0e15163d20899b65621d65a");
   EXPECT_EQ(sha1_hex(std::string(56, 'a')), "c2db330f6083854c99d4b5bfb6e8f29f201be699");

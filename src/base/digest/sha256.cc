@@ -30,7 +30,7 @@ std::uint32_t load_big_endian(const std::uint8_t* at) {
 
 }  // namespace
 
-// FIPS 180-4, section 6.2.2; names as there.
+// FIPS 180-4, section 6.2.2, with the standard's variable names.
 void Sha256::compress(const std::uint8_t* block) {
   std::array<std::uint32_t, 64> w;
   for (std::size_t t = 0; t < 16; ++t) {

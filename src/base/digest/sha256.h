@@ -1,5 +1,5 @@
-// SHA-256 (FIPS 180-4) and HMAC-SHA256 (RFC 2104): the proof that a peer knows the secret. For
-// short inputs; not tuned for throughput.
+// SHA-256 (FIPS 180-4) and HMAC-SHA256 (RFC 2104), with which a peer proves that it knows the
+// shared secret. Meant for short inputs; not tuned for throughput.
 //
 // Threads: values; no sharing.
 #pragma once
@@ -18,7 +18,7 @@ using Digest256 = std::array<std::uint8_t, 32>;
 class Sha256 {
  public:
   void update(ByteView bytes);
-  // Ends the computation; the object is not used again.
+  // Ends the computation. The object must not be used afterwards.
   [[nodiscard]] Digest256 finish();
 
  private:
@@ -33,15 +33,14 @@ class Sha256 {
 
 [[nodiscard]] Digest256 sha256(ByteView bytes);
 
-// Over the concatenation of `pieces`.
+// The HMAC of the concatenation of `pieces`.
 [[nodiscard]] Digest256 hmac_sha256(ByteView key, std::initializer_list<ByteView> pieces);
 
-// The bytes of a digest.
 [[nodiscard]] inline ByteView as_bytes(const Digest256& digest) {
   return {reinterpret_cast<const char*>(digest.data()), digest.size()};
 }
 
-// Compares without a timing that depends on where the difference lies.
+// The running time does not depend on the position of a difference, which prevents timing attacks.
 [[nodiscard]] bool equal_in_constant_time(ByteView a, ByteView b);
 
 }  // namespace ostraka::base

@@ -1,3 +1,4 @@
+// Tests of SHA-256 and HMAC-SHA256 against published test vectors.
 #include "base/digest/sha256.h"
 
 #include "base/hash.h"

@@ -1,6 +1,6 @@
-// Counts the allocations of a test program: replaces its global allocator. To be included by one
-// file of the program only, called allocation_test.cc: under TSan, which replaces the allocator
-// too, such files are not built.
+// Counts the allocations of a test program by replacing the global allocator. Include it in only
+// one file of the program, named allocation_test.cc. Such files are not built under TSan, which
+// also replaces the allocator.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +9,7 @@
 
 namespace ostraka::base::testing {
 
-// Since the program began; compare two readings.
+// Allocations since the program started. Tests compare two readings.
 inline std::size_t g_allocations = 0;
 
 }  // namespace ostraka::base::testing
@@ -21,7 +21,7 @@ void* operator new(std::size_t size) {
   }
   std::abort();
 }
-// As those of the library do, or a block of one allocator comes to the other.
+// Replaced too, or a block from the library's allocator would be freed by this allocator.
 void* operator new(std::size_t size, const std::nothrow_t& /*tag*/) noexcept {
   return operator new(size);
 }

@@ -1,5 +1,5 @@
-// What fuzz targets of incremental readers share: the same bytes in pieces of any size must be
-// understood alike.
+// Helpers for fuzz targets of incremental parsers: the result must not depend on how the input is
+// split into chunks.
 #pragma once
 
 #include "base/assert.h"
@@ -10,10 +10,10 @@
 
 namespace ostraka::base::testing {
 
-// Feeds `input` in pieces of `step` bytes and returns everything that was understood, as text.
-// `take` takes complete units from the front of its view, appends their text to the story and
-// returns false when the stream cannot go on. What it leaves comes again, with more behind it;
-// it may leave at most `held_max` bytes.
+// Feeds `input` in chunks of `step` bytes and returns a transcript of everything parsed. `take`
+// consumes complete units from the front of its view, appends them to the transcript, and returns
+// false when the stream cannot continue. Unconsumed bytes, at most `held_max`, are presented again
+// with the next chunk.
 template <typename Take>
 std::string story_of(ByteView input, std::size_t step, std::size_t held_max, Take take) {
   std::string story;
@@ -30,7 +30,8 @@ std::string story_of(ByteView input, std::size_t step, std::size_t held_max, Tak
   return story + " and " + std::to_string(held.size()) + " bytes";
 }
 
-// `story(step)` for the whole input at once, byte by byte and in pieces of `step`.
+// Asserts that `story(step)` is the same for the whole input, for single bytes and for chunks of
+// `step` bytes.
 template <typename Story>
 void expect_same_in_pieces(std::size_t size, std::size_t step, Story story) {
   const std::string whole = story(size + 1);

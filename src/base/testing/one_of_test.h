@@ -1,4 +1,4 @@
-// What fuzz targets that try several things share: the first byte of the input chooses.
+// Helper for fuzz targets with several entry points: the first input byte selects the entry point.
 #pragma once
 
 #include "base/bytes.h"
@@ -10,7 +10,7 @@
 
 namespace ostraka::base::testing {
 
-// Gives the input behind its first byte to one of `targets`, of which there is at least one.
+// Passes the input after its first byte to one of `targets`, which must not be empty.
 inline int run_one_of(const std::uint8_t* data, std::size_t size,
                       std::initializer_list<void (*)(ByteView)> targets) {
   if (size > 0) {

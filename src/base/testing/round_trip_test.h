@@ -1,6 +1,7 @@
-// For fuzz targets of frames: what is accepted, encoded and decoded again, is the same.
+// Round-trip check for fuzz targets of frames: an accepted input must survive encoding and decoding
+// unchanged.
 //
-// Threads: none. Errors: a difference ends the process.
+// Threads: none. A difference aborts the process.
 #pragma once
 
 #include "base/assert.h"
@@ -11,8 +12,8 @@
 
 namespace ostraka::base::testing {
 
-// `decode` takes a ByteView and gives a Result, `encode` appends to a string. The encoding of what
-// was read; nothing when the input was refused.
+// `decode` maps a ByteView to a Result, and `encode` appends to a string. Returns the re-encoded
+// input, or nullopt if the input was rejected.
 template <typename Decode, typename Encode>
 std::optional<std::string> comes_back(ByteView input, Decode decode, Encode encode) {
   const auto decoded = decode(input);

@@ -1,6 +1,5 @@
-// How many seeds a test of verdicts tries. The first ones reach the same code as all of them, and
-// that is what sanitizers look at; with them a run takes ten times as long. The optimised build
-// tries all.
+// The number of seeds that a randomized test tries. Sanitizer builds are ten times slower and try
+// only the first seeds, which cover the same code. The optimised build tries all seeds.
 #pragma once
 
 #include <algorithm>
@@ -14,7 +13,7 @@ inline constexpr bool kIsSanitized = true;
 inline constexpr bool kIsSanitized = false;
 #endif
 
-// Under sanitizers one of `share`, at least one.
+// Under sanitizers, `all / share` and at least 1.
 constexpr std::uint64_t seeds_tried(std::uint64_t all, std::uint64_t share) {
   return kIsSanitized ? std::max<std::uint64_t>(all / share, 1) : all;
 }

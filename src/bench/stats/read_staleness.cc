@@ -39,13 +39,13 @@ std::uint64_t ReadStaleness::age_of(std::uint64_t key, base::ByteView value,
   std::uint64_t stamp = 0;
   std::from_chars(value.data(), value.data() + std::min(value.size(), kStampBytes), stamp,
                   kStampBase);
-  stamp = stamp > last_stamp_ ? 0 : stamp;  // somebody else's, from before
+  stamp = stamp > last_stamp_ ? 0 : stamp;  // a value from another run
   const std::vector<Write>& writes = of_key->second;
   const auto first = std::ranges::lower_bound(writes, stamp, {}, &Write::acknowledged);
   const auto own =
       stamp == 0 ? writes.end() : std::ranges::find(first, writes.end(), stamp, &Write::stamp);
   if (own == writes.end() && stamp >= known_from_) {
-    return 0;  // under way, or of unknown outcome: it may be the newest
+    return 0;  // in flight or with unknown outcome, so it may be the newest value
   }
   const std::uint64_t done_by = own == writes.end() ? known_from_ : own->acknowledged;
   const auto replacing = std::find_if(own == writes.end() ? first : own, writes.end(),

@@ -1,3 +1,4 @@
+// Tests of the measurement of read staleness.
 #include "bench/stats/read_staleness.h"
 
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
-// What was answered in each second of a run. Pure: time comes in, in nanoseconds since the start of
-// what is measured, and never goes back. Threads: none.
+// Per-second counts and latencies of a run. The caller passes non-decreasing times, in nanoseconds
+// since the start of the measurement. Threads: none.
 #pragma once
 
 #include "base/histogram.h"
@@ -15,7 +15,7 @@ class Timeline {
   void acknowledged(std::uint64_t at, std::uint64_t latency);
   void busy(std::uint64_t at) { ++second(at).busy; }
   void error(std::uint64_t at) { ++second(at).errors; }
-  // Every second up to the last in which something was answered; at most a day.
+  // Returns every second up to the last second with a reply, for at most one day.
   [[nodiscard]] std::vector<SecondReport> finish();
 
  private:
@@ -23,7 +23,7 @@ class Timeline {
   void close();
 
   std::vector<SecondReport> seconds_;
-  base::Histogram latency_;  // of the last of them
+  base::Histogram latency_;  // for the current second
 };
 
 }  // namespace ostraka::bench::internal

@@ -1,4 +1,4 @@
-// One wire protocol of one connection: requests to bytes, bytes to answers. No sockets.
+// The wire protocol of one connection: encodes requests and parses replies, without any I/O.
 #pragma once
 
 #include "base/bytes.h"
@@ -13,13 +13,13 @@
 
 namespace ostraka::bench::internal {
 
-// absent: a read that went well and found nothing
+// `absent` is a successful read that found no value.
 enum class AnswerKind : std::uint8_t { ok, absent, busy, error };
 
 struct Answer {
-  std::uint32_t slot = 0;  // of the request, as given to encode
+  std::uint32_t slot = 0;  // the slot that was passed to the encode call
   AnswerKind kind = AnswerKind::ok;
-  std::string text;  // of an error; where ages are measured also the beginning of a value
+  std::string text;  // the error, or the start of the value if staleness is measured
 };
 
 class Codec {
@@ -28,24 +28,25 @@ class Codec {
   Codec(const Codec&) = delete;
   Codec& operator=(const Codec&) = delete;
   virtual ~Codec() = default;
-  // What is sent first.
+  // Appends the connection handshake.
   virtual void greet(std::string& out) = 0;
-  // The greeting has been answered; requests may follow.
+  // The handshake is complete, so requests may be sent.
   [[nodiscard]] virtual bool is_ready() const = 0;
-  // Set when the greeting was refused, in the server's words; the stream is broken then.
+  // The server's error if it rejected the handshake. The stream is then broken.
   [[nodiscard]] virtual std::optional<base::Error> refusal() const { return std::nullopt; }
   virtual void encode_read(std::uint32_t slot, base::ByteView key, std::string& out) = 0;
   virtual void encode_write(std::uint32_t slot, base::ByteView key, base::ByteView value,
                             std::string& out) = 0;
-  // Loading: a write that also creates the key where that is another operation.
+  // For loading: a write that also creates the key, in protocols that have a separate operation for
+  // that.
   virtual void encode_create(std::uint32_t slot, base::ByteView key, base::ByteView value,
                              std::string& out) {
     encode_write(slot, key, value, out);
   }
-  // The caller has sent a request in the protocol's own words. Redis only.
+  // Registers a request that the caller encoded itself. Redis only.
   virtual void expect_answer(std::uint32_t /*slot*/) {}
-  // Takes apart what has arrived; returns how much was consumed. Anything that has to be sent in
-  // return (acknowledgements, window updates) goes to `out`. SIZE_MAX: the stream is broken.
+  // Parses received bytes and returns the number consumed, or SIZE_MAX if the stream is broken.
+  // Appends required responses (acknowledgements, window updates) to `out`.
   virtual std::size_t parse(base::ByteView in, std::vector<Answer>& answers, std::string& out) = 0;
 };
 

@@ -1,6 +1,6 @@
-// etcd's KV service over a lean HTTP/2 (RFC 9113): one stream per request, the few protobuf fields
-// that Put and Range need. Headers are put into the server's table once (RFC 7541 section 6.2.1)
-// and are one byte each from then on, as from etcd's own client, so that they cost etcd little.
+// The etcd KV service over a minimal HTTP/2 (RFC 9113), with one stream per request and only the
+// protobuf fields that Put and Range need. As with etcd's own client, headers enter the server's
+// HPACK table once (RFC 7541 section 6.2.1) and then take one byte each, so they cost etcd little.
 #include "bench/wire/codec.h"
 
 #include <algorithm>
@@ -23,7 +23,7 @@ constexpr std::uint16_t kInitialWindowSize = 4;
 constexpr std::uint32_t kWindow = 0x7fff0000;
 constexpr std::size_t kFrameHead = 9;
 constexpr std::size_t kFrameMax = 16'384;   // SETTINGS_MAX_FRAME_SIZE unless another was agreed
-constexpr std::uint32_t kTableMin = 1'024;  // of the server's header table; ours needs far less
+constexpr std::uint32_t kTableMin = 1'024;  // minimum server header table; this client needs less
 constexpr std::uint32_t kGrantEvery = 1U << 20;
 constexpr std::size_t kHeldMax = 256;
 
@@ -39,7 +39,7 @@ std::uint32_t get_u32(base::ByteView in) {
   }
   return v;
 }
-// Frames are written in place: the head first, its length when the body is there.
+// Frames are written in place: first the header, whose length is filled in after the body.
 std::size_t begin_frame(std::string& out, std::uint8_t type, std::uint8_t flags,
                         std::uint32_t stream) {
   const std::size_t at = out.size();
@@ -67,10 +67,11 @@ void put_field(std::string& out, std::uint8_t number, base::ByteView bytes) {
   writer.bytes(bytes);
 }
 
-// Whether a RangeResponse has a key: field 2 after field 1, the head, whose length is one byte. The
-// first frame of an answer has that much: only frames of 16 KiB are divided.
+// Whether a RangeResponse contains a key: field 2 follows field 1, the response header, whose
+// length takes one byte. The first frame contains these bytes, because messages are split only at
+// 16 KiB.
 bool has_key(base::ByteView message) {
-  constexpr std::size_t kHead = 5;  // of gRPC
+  constexpr std::size_t kHead = 5;  // the gRPC message prefix
   if (message.size() < kHead + 2 || message[kHead] != '\x0a') {
     return false;
   }
@@ -78,8 +79,8 @@ bool has_key(base::ByteView message) {
   return next < message.size() && message[next] == '\x12';
 }
 
-// The request headers as the server's dynamic table has them. No more than six short entries are
-// ever made, far below the 4096 bytes that a server grants without being asked.
+// Tracks the request headers in the server's HPACK dynamic table. It creates at most six short
+// entries, far below the default table size of 4096 bytes.
 class HeaderTable {
  public:
   explicit HeaderTable(std::string authority) : authority_(std::move(authority)) {}
@@ -98,7 +99,8 @@ class HeaderTable {
     put_header(out, type_entry_, "content-type", "application/grpc");
     put_header(out, te_entry_, "te", "trailers");
   }
-  // `entry`: when it was inserted; the newest entry has the lowest index.
+  // `entry` is the insertion number, or negative before insertion. The newest entry has the lowest
+  // index.
   void put_header(std::string& out, int& entry, base::ByteView name, base::ByteView value) {
     if (entry >= 0) {
       out.push_back(static_cast<char>(0x80 | (kFirstDynamic + inserted_ - 1 - entry)));
@@ -255,7 +257,7 @@ class EtcdCodec final : public Codec {
       call->has_data = true;
     }
     if ((frame.flags & kEndStream) != 0) {
-      // A failed call answers with headers only; a good one with a message and trailers.
+      // A failed call has only headers; a successful call has a message and trailers.
       finish(frame.stream, true, answers);
     }
     return true;
@@ -276,9 +278,9 @@ class EtcdCodec final : public Codec {
     return true;
   }
 
-  // Go's gRPC server measures the round trip with a ping on every request that finds no other ping
-  // under way. Its answer travels with the next request: a packet of its own, twice the number of
-  // packets, would cost etcd and the client what no measurement is about.
+  // Go's gRPC server measures the round trip with a ping whenever a request arrives and no ping is
+  // outstanding. The acknowledgement is sent with the next request: a separate packet would double
+  // the packet count and distort the measurement.
   void take_ping(const Frame& frame, std::string& out) {
     if ((frame.flags & kAck) == 0) {
       put_frame(held_.size() < kHeldMax ? held_ : out, kPing, kAck, 0, frame.body);
@@ -307,9 +309,9 @@ class EtcdCodec final : public Codec {
 
   HeaderTable headers_;
   bool serializable_;
-  std::vector<Call> calls_;  // by slot: few, so that a search is cheaper than a map
-  std::string held_;         // ping acknowledgements
-  std::size_t data_at_ = 0;  // of the DATA frame being written
+  std::vector<Call> calls_;  // by slot; few enough that a search is cheaper than a map
+  std::string held_;         // deferred ping acknowledgements
+  std::size_t data_at_ = 0;  // offset of the DATA frame being written
   std::uint32_t next_stream_ = 1;
   std::uint32_t received_ = 0;
   bool ready_ = false;

@@ -1,3 +1,4 @@
+// The Redis protocol (RESP) codec of the load generator.
 #include "bench/stats/read_staleness.h"
 #include "bench/wire/codec.h"
 #include "bench/workload/command_pattern.h"
@@ -100,7 +101,7 @@ class RedisCodec final : public Codec {
     if_refused_.push_back(std::move(if_refused));
   }
 
-  // False: an answer that nobody asked for, or a greeting that was refused.
+  // Returns false for an unexpected reply or a rejected handshake.
   bool take(base::ByteView line, std::vector<Answer>& answers) {
     if (!if_refused_.empty()) {
       if (line[0] == '-') {
@@ -129,10 +130,10 @@ class RedisCodec final : public Codec {
 
   bool returns_values_;
   std::string greeting_;
-  std::deque<base::Error> if_refused_;  // of each greeting that has no answer yet
+  std::deque<base::Error> if_refused_;  // the error for each unanswered handshake command
   std::optional<base::Error> refusal_;
   std::deque<std::uint32_t> slots_;
-  std::int64_t elements_left_ = 0;  // of the arrays that have begun
+  std::int64_t elements_left_ = 0;  // remaining elements of the open arrays
 };
 
 }  // namespace

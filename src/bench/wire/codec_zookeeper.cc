@@ -1,4 +1,5 @@
-// ZooKeeper's client protocol, as far as a load needs it: connect, create, setData, sync + getData.
+// The part of ZooKeeper's client protocol that the load generator needs: connect, create, setData,
+// and sync with getData.
 #include "bench/wire/codec.h"
 
 #include <deque>
@@ -12,7 +13,7 @@ constexpr std::uint32_t kSetData = 5;
 constexpr std::uint32_t kSync = 9;
 constexpr std::int32_t kNoNode = -101;
 constexpr std::int32_t kNodeExists = -110;
-constexpr std::size_t kAnswerMax = 4U << 20;  // the server's own limit is 1 MiB and some
+constexpr std::size_t kAnswerMax = 4U << 20;  // the server's own limit is slightly over 1 MiB
 
 void put_u32(std::string& out, std::uint32_t v) {
   for (int shift = 24; shift >= 0; shift -= 8) {
@@ -73,7 +74,7 @@ class ZookeeperCodec final : public Codec {
     const std::size_t at = begin(out, kCreate, slot, false);
     put_path(out, key);
     put_bytes(out, value);
-    put_u32(out, 1);  // one access rule: everybody may do everything
+    put_u32(out, 1);  // one ACL entry: all permissions for everyone
     put_u32(out, 31);
     put_bytes(out, "world");
     put_bytes(out, "anyone");
@@ -97,7 +98,7 @@ class ZookeeperCodec final : public Codec {
         connected_ = true;
         continue;
       }
-      // Answers of one session come in the order of its requests.
+      // The replies of a session arrive in request order.
       if (body.size() < 16 || pending_.empty() || get_u32(body, 0) != pending_.front().xid) {
         return SIZE_MAX;
       }
@@ -125,11 +126,11 @@ class ZookeeperCodec final : public Codec {
     return {slot, code == kNoNode ? AnswerKind::absent : AnswerKind::error,
             "zookeeper error " + std::to_string(code)};
   }
-  // Requests are written in place: the head first, its length when the body is there.
+  // Requests are written in place: first the header, whose length is filled in after the body.
   std::size_t begin(std::string& out, std::uint32_t type, std::uint32_t slot, bool first_of_two) {
     const std::size_t at = out.size();
     put_u32(out, 0);
-    xid_ = (xid_ + 1) & INT32_MAX;  // negative ones mean pings and watches
+    xid_ = (xid_ + 1) & INT32_MAX;  // negative xids are reserved for pings and watches
     put_u32(out, xid_);
     put_u32(out, type);
     pending_.push_back({.xid = xid_, .slot = slot, .first_of_two = first_of_two});

@@ -86,7 +86,7 @@ base::Status Connection::connect(const std::string& endpoint, const tls::Credent
   return {};
 }
 
-// Blocks, as connecting does.
+// Blocks, like connect().
 base::Status Connection::handshake(const tls::Credentials& credentials,
                                    const std::string& endpoint) {
   session_ = std::make_unique<tls::Session>(

@@ -22,8 +22,8 @@ class Poll {
   Poll(const Poll&) = delete;
   Poll& operator=(const Poll&) = delete;
   [[nodiscard]] base::Status open();
-  // Handles what is ready, or comes within the time; `woken` is called once before, when anything
-  // is.
+  // Waits up to `nanoseconds` and handles the ready events. If there are any, it first calls
+  // `woken` once.
   void wait(std::uint64_t nanoseconds, const std::function<void()>& woken);
 
  private:
@@ -50,11 +50,11 @@ class Connection {
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  // Blocks until connected (loopback: at once). Errors: connection_refused, invalid_argument; with
-  // TLS (not null) those of tls::Session too.
+  // Blocks until connected. Errors: connection_refused, invalid_argument, and those of tls::Session
+  // if `tls` is not null.
   [[nodiscard]] base::Status connect(const std::string& endpoint, const tls::Credentials* tls);
   [[nodiscard]] Codec& codec() { return *codec_; }
-  // Where requests are encoded; sent by flush().
+  // The buffer for encoded requests, which flush() sends.
   [[nodiscard]] std::string& out() { return out_; }
   void flush();
 
@@ -74,9 +74,9 @@ class Connection {
   bool ready_reported_ = false;
   bool waits_for_writable_ = false;
   std::string out_;
-  std::unique_ptr<tls::Session> session_;  // null: nothing is encrypted
-  std::string cipher_;                     // of out_, to be sent
-  std::string plain_;                      // what was just received
+  std::unique_ptr<tls::Session> session_;  // null: plaintext
+  std::string cipher_;                     // encrypted output that is not sent yet
+  std::string plain_;                      // the most recently decrypted input
   std::string in_;
   std::vector<Answer> answers_;
 };

@@ -41,7 +41,7 @@ CommandPattern::CommandPattern(const std::vector<std::string>& words, std::uint6
 }
 
 void CommandPattern::encode(base::ByteView key, base::ByteView value, std::string& out) {
-  constexpr std::uint64_t kSmallest = 100'000'000'000;  // with twelve digits
+  constexpr std::uint64_t kSmallest = 100'000'000'000;  // the smallest twelve-digit number
   out += head_;
   for (const Segment& piece : segments_) {
     word_ += piece.text;

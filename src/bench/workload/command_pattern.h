@@ -1,5 +1,5 @@
-// A command of Redis whose words have places for what each request brings: __key__, __value__, and
-// __random__, which is twelve digits drawn anew for each place. Threads: one.
+// A Redis command template. Each request fills in the placeholders __key__, __value__ and
+// __random__; every __random__ gets its own twelve random digits. Threads: one.
 #pragma once
 
 #include "base/bytes.h"

@@ -60,7 +60,7 @@ std::uint64_t KeyChooser::zipfian() {
     rank = static_cast<std::uint64_t>(static_cast<double>(keys_) *
                                       std::pow(eta_ * u - eta_ + 1.0, alpha_));
   }
-  // Scattered, so that hot keys are not neighbours.
+  // Scatter the ranks, so that hot keys are not adjacent.
   base::Prng scatter(rank < keys_ ? rank : keys_ - 1);
   return scatter.next() % std::max<std::uint64_t>(keys_, 1);
 }

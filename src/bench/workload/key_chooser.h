@@ -1,4 +1,4 @@
-// Which key comes next.
+// Key distributions: uniform, sequential and Zipfian.
 #pragma once
 
 #include "base/prng.h"

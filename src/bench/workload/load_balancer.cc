@@ -34,7 +34,7 @@ Balance::Ticket Balance::choose(std::uint64_t client) {
   return {.endpoint = endpoint, .presence = endpoints_[endpoint].presence};
 }
 
-// What was under way when an endpoint went is not known to the choice when it comes back.
+// The policy forgets an endpoint's requests when the endpoint disconnects, so ignore older tickets.
 void Balance::done(Ticket ticket, base::Duration latency) {
   if (ticket.presence == endpoints_[ticket.endpoint].presence) {
     choice_.done(ticket.endpoint, latency);

@@ -1,4 +1,5 @@
-// Which endpoint gets the next request, when every client is connected to each of them. No sockets.
+// Chooses the endpoint for each request when every client is connected to all endpoints. It does no
+// I/O.
 #pragma once
 
 #include "base/replica_choice.h"
@@ -12,31 +13,31 @@ namespace ostraka::bench::internal {
 
 class Balance {
  public:
-  // A request that was given to an endpoint.
+  // A request that was assigned to an endpoint.
   struct Ticket {
     std::uint32_t endpoint = 0;
     std::uint32_t presence = 0;
   };
 
-  // Of options with a policy.
+  // `options` must have a balancing policy.
   explicit Balance(const LoadOptions& options);
 
-  // A client's connection to an endpoint serves from now on, or does no longer. Only endpoints that
-  // all clients reach are chosen: so a choice never has to be taken back.
+  // Report that a client's connection to an endpoint became ready or was lost. Only endpoints that
+  // all clients are connected to are chosen, so a choice never has to be undone.
   void connected(std::size_t endpoint);
   void disconnected(std::size_t endpoint);
 
   [[nodiscard]] bool has_endpoint() const { return !present_.empty(); }
   // Requires has_endpoint().
   [[nodiscard]] Ticket choose(std::uint64_t client);
-  // It was answered, or its connection broke.
+  // Reports that the request was answered or that its connection broke.
   void done(Ticket ticket, base::Duration latency = {});
 
  private:
   struct Endpoint {
     std::uint32_t weight = 1;
     std::uint32_t connections = 0;
-    std::uint32_t presence = 0;  // how often it has gone
+    std::uint32_t presence = 0;  // incremented each time the endpoint becomes unavailable
   };
 
   void update();

@@ -1,5 +1,5 @@
-// When the requests of an open loop are due, and how many wait unsent. Pure: time comes in.
-// Units: nanoseconds. Threads: none.
+// The schedule of an open loop: when requests are due, and how many are dropped unsent. The caller
+// passes times in nanoseconds. Threads: none.
 #pragma once
 
 #include "bench/load.h"
@@ -11,17 +11,17 @@ namespace ostraka::bench::internal {
 
 class Pacer {
  public:
-  // The last stage goes on for ever. Without stages nothing is ever due. What has waited for longer
-  // than `backlog` is given up.
+  // The last stage never ends. Without stages, no request is ever due. A request that has waited
+  // longer than `backlog` is dropped.
   Pacer(std::vector<RateStage> stages, std::uint64_t start, std::uint64_t backlog);
 
-  // Of the next request; UINT64_MAX: never.
+  // The due time of the next request, or UINT64_MAX if there is none.
   [[nodiscard]] std::uint64_t due() const { return due_; }
-  // The next request was sent.
+  // Records that the next request was sent.
   void take();
-  // Gives up what has waited too long at `now`; returns how many.
+  // Drops the requests that have waited too long at `now`, and returns their number.
   std::uint64_t give_up(std::uint64_t now);
-  // Gives up everything that was due by `now`.
+  // Drops all requests that are due by `now`.
   std::uint64_t give_up_all(std::uint64_t now);
 
  private:
@@ -31,7 +31,7 @@ class Pacer {
   std::uint64_t backlog_;
   std::size_t stage_ = 0;
   std::uint64_t stage_start_;
-  std::uint64_t taken_ = 0;  // of the stage
+  std::uint64_t taken_ = 0;  // requests of the current stage
   std::uint64_t due_ = UINT64_MAX;
 };
 

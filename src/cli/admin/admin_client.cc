@@ -27,7 +27,7 @@ class NodeRequest {
       : address_(std::move(address)), call_(std::move(call)) {}
 
   Answer run() {
-    // A change may take its time, so it is asked first whether anybody is there.
+    // A change may take a long time, so first check that the node is reachable.
     const bool reads = call_.method == "GET";
     if (!reads) {
       if (const auto alive = get("/health"); !alive.has_value()) {
@@ -47,7 +47,7 @@ class NodeRequest {
         code == base::ErrorCode::connection_refused || code == base::ErrorCode::invalid_argument ||
         code == base::ErrorCode::malformed || code == base::ErrorCode::unauthenticated;
     may_try_next_ = unsent || reads;
-    // The node may be alive and waiting for a leader that is not.
+    // The node may be alive but waiting for a leader that is down.
     const std::string quorum = code == base::ErrorCode::deadline_exceeded && call_.path != "/status"
                                    ? lost_quorum()
                                    : std::string();
@@ -56,7 +56,7 @@ class NodeRequest {
                 quorum.empty() ? error_message(answer.error()) : "request timed out; " + quorum};
   }
 
-  // After run(): it failed, and sending it to another node cannot apply a change twice.
+  // True if run() failed and retrying on another node cannot apply a change twice.
   [[nodiscard]] bool may_try_next() const { return may_try_next_; }
 
  private:
@@ -98,7 +98,7 @@ class NodeRequest {
             .error_message = std::move(text)};
   }
 
-  // Empty unless the node says that it reaches no majority of the voters.
+  // Empty unless the node reports that it cannot reach a majority of the voters.
   [[nodiscard]] std::string lost_quorum() const {
     const auto answer = get("/status");
     const Json status = Json::parse(answer.has_value() ? answer->body : "", nullptr,

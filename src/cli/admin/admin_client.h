@@ -1,6 +1,6 @@
-// How commands ask a cluster over HTTP, and show what it answers.
+// The client of the HTTP admin API, and the formatting of its replies.
 //
-// Blocking; for one thread. Errors are complained about here and come back as exit codes.
+// Calls block. Errors are printed here and returned as exit codes. Threads: one.
 #pragma once
 
 #include "cli/flags/tls_flags.h"
@@ -16,7 +16,7 @@
 namespace ostraka::cli {
 
 struct AdminEndpoint {
-  std::string address = "127.0.0.1:8379";  // as given: perhaps a list, or URLs
+  std::string address = "127.0.0.1:8379";  // as given: may be a list, or URLs
   std::string user;                        // accepted so that one set of flags serves all commands
   std::string password;
   TlsFlags tls;
@@ -26,25 +26,25 @@ struct AdminEndpoint {
 };
 
 struct Answer {
-  int code = 0;  // to exit with
+  int code = 0;  // the exit code
   nlohmann::ordered_json json = {};
-  std::string error_message = {};  // when it is an error
+  std::string error_message = {};  // set on failure
 };
 
 [[nodiscard]] Answer request_quietly(const AdminEndpoint& endpoint, client::HttpCall call);
-// Prints the error and gives its exit code, or fills `out`.
+// Fills `out`, or prints the error and returns its exit code.
 [[nodiscard]] int ask(const AdminEndpoint& endpoint, client::HttpCall call,
                       nlohmann::ordered_json& out);
 
-// About a reply with status 401; `flag` is the one that gives the password.
+// The message for HTTP status 401. `flag` is the flag that sets the password.
 [[nodiscard]] std::string password_error(const std::string& address, bool was_given,
                                          const char* flag);
 
-// Flags may hold any bytes; a body is UTF-8.
+// Serializes a request body as UTF-8, although flags may contain any bytes.
 [[nodiscard]] std::string to_body(const nlohmann::ordered_json& body);
-// For a table: lists become "a,b"; objects "a=1,b=2".
+// Flattens values for a table: lists become "a,b", and objects become "a=1,b=2".
 [[nodiscard]] nlohmann::ordered_json flat(nlohmann::ordered_json rows);
-// A field as text; "-" when there is none.
+// A field as text, or "-" if it is missing.
 [[nodiscard]] std::string cell(const nlohmann::ordered_json& row, const char* key);
 void print_table(const nlohmann::ordered_json& rows, const std::vector<const char*>& columns);
 

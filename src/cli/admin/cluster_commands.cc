@@ -1,4 +1,4 @@
-// status, leader, member: over HTTP to any node.
+// The subcommands `status`, `leader` and `member`, which use the HTTP API of any node.
 #include "cli/admin/admin_client.h"
 #include "cli/admin/placement_summary.h"
 #include "cli/admin/shard_verify.h"
@@ -23,8 +23,8 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// The version in force, and the next one when every node knows it. Nodes that say nothing know the
-// first only.
+// The active cluster version, and the next version if every node supports it. A node that reports
+// no version supports only version 1.
 std::string version_text(const Json& status) {
   const auto number = [](const Json& object, const char* key) {
     const auto at = object.find(key);
@@ -88,7 +88,8 @@ class StatusCommand final : public Command {
   }
 
  private:
-  // Only a leader knows it. The nodes are shown all the same, and most needed, when none answers.
+  // Only a leader knows the placement. Without a leader the nodes are still listed, because that is
+  // when the list matters most.
   [[nodiscard]] Json placement_of(const Json& status) const {
     const bool can_ask =
         cell(status, "leader") != "-" && status.value("cluster_version", Json(1)) >= 2;
@@ -189,7 +190,8 @@ class MemberCommand final : public Command {
   }
 
  private:
-  // Only a person at a terminal is asked: scripts for earlier releases remove dead nodes this way.
+  // Prompts only on a terminal, because scripts written for earlier releases remove dead nodes with
+  // this command.
   [[nodiscard]] bool is_removal_confirmed() const {
     const Json nodes = request_quietly(endpoint_, {.path = "/admin/nodes"}).json;
     const std::string risk = risk_of_removal(nodes, name_);

@@ -18,7 +18,7 @@ std::uint64_t number(const Json& json, const char* key) {
   return at != json.end() && at->is_number_unsigned() ? at->get<std::uint64_t>() : 0;
 }
 
-// "256 MB" of what was given in such units, else "1.3 MB".
+// "256 MB" for a whole number of megabytes, otherwise "1.3 MB".
 std::string size_text(std::uint64_t bytes) {
   constexpr std::uint64_t kMega = std::uint64_t{1} << 20;
   return bytes % kMega == 0 ? fmt::format("{} MB", bytes / kMega)
@@ -33,7 +33,7 @@ std::string list_text(const Json& list) {
   return text;
 }
 
-// Of a keyspace with last-writer-wins.
+// For a leaderless keyspace with last-writer-wins.
 void print_loss_window(const Json& window) {
   const std::string unmeasured = list_text(window.value("unmeasured", Json::array()));
   fmt::print(
@@ -167,7 +167,8 @@ void KeyspaceChanges::declare_alter() {
       ->needs(partition);
   alter_->add_option("--db", database_,
                      "The database number of an existing keyspace cannot be changed");
-  replication_.declare(*alter_, "");  // for the server to say why they stay
+  // Accepted so that the server can explain why they cannot change.
+  replication_.declare(*alter_, "");
   alter_->footer(
       "Omitted settings are unchanged. Replicas are added and removed online, a few at a time.\n"
       "Databases 0 to 15 share one history retention: ostraka keyspace alter 0 --history 1h\n"

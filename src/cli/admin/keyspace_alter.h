@@ -1,5 +1,4 @@
-// `keyspace show` and `keyspace alter`: one keyspace with all that there is to say of it, and what
-// may change while it is there.
+// `keyspace show` and `keyspace alter`: print the settings of a keyspace, and change them online.
 #pragma once
 
 #include "cli/admin/admin_client.h"
@@ -19,7 +18,7 @@ inline constexpr const char* kReadsHelp =
     "the leader), round-robin, weighted, random, least-connections, weighted-least-connections, "
     "source, latency";
 
-// A JSON string if the key is UTF-8, else the list of its bytes: a string would lose them.
+// A JSON string if the key is UTF-8. Otherwise an array of bytes, which a string cannot represent.
 [[nodiscard]] nlohmann::ordered_json key_to_json(const std::string& key);
 [[nodiscard]] nlohmann::ordered_json keys_to_json(const std::vector<std::string>& keys);
 

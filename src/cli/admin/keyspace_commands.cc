@@ -1,4 +1,4 @@
-// keyspace, shard: keyspaces that are cut into shards; over HTTP to any node.
+// The subcommands `keyspace` and `shard`, which use the HTTP API of any node.
 #include "cli/admin/admin_client.h"
 #include "cli/admin/keyspace_alter.h"
 #include "cli/admin/keyspace_retention.h"

@@ -10,7 +10,7 @@
 namespace ostraka::cli {
 namespace {
 
-// Turns the text into milliseconds.
+// Validates a duration or "off", and converts it to milliseconds.
 CLI::Validator span_or_off(std::int64_t longest_ms, const char* examples) {
   const auto longest = base::Duration::milliseconds(longest_ms);
   const auto to_ms = [longest, examples](std::string& text) {

@@ -1,5 +1,4 @@
-// `--history` of a keyspace, and `--commit-wait`, which orders it: the flags, and how they are
-// shown.
+// The keyspace flags `--history` (MVCC retention) and `--commit-wait`, and their display.
 #pragma once
 
 #include <CLI/CLI.hpp>
@@ -14,11 +13,11 @@ namespace ostraka::cli {
 void declare_history(CLI::App& app, std::optional<std::uint64_t>& history_ms);
 void declare_commit_wait(CLI::App& app, std::optional<std::uint64_t>& wait_ms);
 
-// `keyspace`: as a server describes it. "1h", "off".
+// The retention as "1h" or "off". `keyspace` is the server's JSON description.
 [[nodiscard]] std::string history_cell(const nlohmann::ordered_json& keyspace);
-// On a line: for how long, from when on, and whether all shards have it.
+// Prints one line: the retention, the start of the history, and whether all shards have it.
 void print_history(const nlohmann::ordered_json& keyspace);
-// On a line, if there is one.
+// Prints one line if the keyspace has a commit wait.
 void print_commit_wait(const nlohmann::ordered_json& keyspace);
 
 }  // namespace ostraka::cli

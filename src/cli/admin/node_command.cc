@@ -1,4 +1,4 @@
-// node: nodes as holders of shards; over HTTP to any node.
+// The subcommand `node`: lists, labels, drains and removes nodes through the HTTP API of any node.
 #include "cli/admin/admin_client.h"
 #include "cli/admin/placement_summary.h"
 #include "cli/commands.h"
@@ -22,7 +22,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr auto kDrainPollInterval = std::chrono::milliseconds(250);
-// Without an answer: the cluster may be choosing a leader.
+// How long polls may fail. The cluster may be electing a leader.
 constexpr auto kDrainTimeout = std::chrono::seconds(20);
 
 Json in_megabytes(Json nodes) {
@@ -36,8 +36,8 @@ Json in_megabytes(Json nodes) {
   return nodes;
 }
 
-// "zone=a,host=m7" is two labels, as in 'ostraka server --label'. A comma that no LABEL= follows
-// belongs to the value.
+// "zone=a,host=m7" is two labels, as in 'ostraka server --label'. A comma that is not followed by
+// LABEL= belongs to the value.
 std::vector<std::string> split_labels(const std::vector<std::string>& words) {
   std::vector<std::string> labels;
   for (const std::string& word : words) {
@@ -146,7 +146,7 @@ class NodeCommand final : public Command {
     return kExitOk;
   }
 
-  // Before the drain begins, so that a refusal changes nothing.
+  // Runs before the drain starts, so that a refusal changes nothing.
   int check_removal() {
     Json nodes;
     const int code = ask(endpoint_, {.path = "/admin/nodes"}, nodes);
@@ -202,7 +202,7 @@ class NodeCommand final : public Command {
     }
   }
 
-  // The exit code, when there is nothing more to wait for.
+  // Returns the exit code when there is nothing more to wait for.
   std::optional<int> report_progress(const Json& answer) {
     const Json nodes = answer.value("nodes", Json::array());
     const auto node = std::find_if(nodes.begin(), nodes.end(), [this](const Json& each) {
@@ -222,7 +222,7 @@ class NodeCommand final : public Command {
       std::fflush(stdout);
     }
     if (replicas == "0") {
-      // A node that fell silent during the drain was given up, not emptied.
+      // A node that became unreachable during the drain was declared dead, not drained.
       return !remove_->parsed() || accepts_risk(answer) ? kExitOk : kExitFailed;
     }
     if (cell(*node, "irreplaceable") == replicas) {
@@ -239,7 +239,7 @@ class NodeCommand final : public Command {
   bool no_wait_ = false;
   bool force_ = false;
   bool has_warned_ = false;
-  std::string shown_;  // of the progress, last
+  std::string shown_;  // the last progress line
   CLI::App* list_ = nullptr;
   CLI::App* drain_ = nullptr;
   CLI::App* undrain_ = nullptr;

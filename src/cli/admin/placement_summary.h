@@ -1,4 +1,4 @@
-// What an operator has to know of all shards at once.
+// Operator-facing summaries of shard placement, from the reply of /admin/nodes.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -7,13 +7,13 @@
 
 namespace ostraka::cli {
 
-// Lines from the answer of /admin/nodes; none when there are no keyspaces.
+// The lines for `status`; empty if there are no keyspaces.
 [[nodiscard]] std::string placement_summary(const nlohmann::ordered_json& answer);
 
-// Why the copies of a drained node stay, and what helps. `node`: its row in that answer.
+// Explains why replicas remain on a draining node, and what to do. `node` is its row in the reply.
 [[nodiscard]] std::string why_replicas_stay(const nlohmann::ordered_json& node);
 
-// Which writes the removal of that node may lose; empty when none. `answer`: of /admin/nodes.
+// Describes the writes that removing the node may lose; empty if there are none.
 [[nodiscard]] std::string risk_of_removal(const nlohmann::ordered_json& answer,
                                           const std::string& name);
 

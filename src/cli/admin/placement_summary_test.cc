@@ -1,4 +1,4 @@
-// What operators read of shards in `status` and at the end of a drain.
+// Tests of the placement summaries in `status` and at the end of a drain.
 #include "cli/admin/placement_summary.h"
 
 #include <gtest/gtest.h>

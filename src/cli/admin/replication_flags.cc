@@ -8,7 +8,7 @@
 namespace ostraka::cli {
 namespace {
 
-// Turns the text into milliseconds; what is wrong with it, or nothing.
+// Converts the text to milliseconds. Returns an error message, or an empty string.
 std::string alone_after_to_ms(std::string& text) {
   const std::optional<base::Duration> span = codec::parse_span(text);
   if (!span.has_value()) {
@@ -67,7 +67,7 @@ void ReplicationFlags::add_to(nlohmann::ordered_json& body) const {
 }
 
 std::string replication_cell(const nlohmann::ordered_json& keyspace) {
-  // Servers from before the choice do not name it.
+  // Older servers support only consensus, and omit the field.
   std::string text = keyspace.contains("replication") ? cell(keyspace, "replication") : "consensus";
   if (keyspace.contains("mode")) {
     text += fmt::format(" ({})", cell(keyspace, "mode"));

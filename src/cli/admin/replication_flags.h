@@ -1,5 +1,5 @@
-// The flags by which the replication of a keyspace is chosen, and what is printed of the choice.
-// The server judges which of them go together.
+// The flags that select the replication of a keyspace, and the display of that choice. The server
+// validates their combination.
 #pragma once
 
 #include <CLI/CLI.hpp>
@@ -13,9 +13,9 @@ namespace ostraka::cli {
 
 class ReplicationFlags {
  public:
-  // Under that heading of --help; under none they are not shown.
+  // Lists the flags under `heading` in --help. An empty heading hides them.
   void declare(CLI::App& app, const std::string& heading);
-  // Those that were given, as fields of a keyspace.
+  // Adds the flags that were given as fields of a keyspace definition.
   void add_to(nlohmann::ordered_json& body) const;
 
  private:
@@ -31,7 +31,7 @@ class ReplicationFlags {
 // "consensus", "primary-backup (protection)", "leaderless (R=2 W=2, siblings)"
 [[nodiscard]] std::string replication_cell(const nlohmann::ordered_json& keyspace);
 
-// Nothing, when the server has told none.
+// Prints nothing if the server reports no guarantees.
 void print_guarantees(const nlohmann::ordered_json& keyspace);
 
 }  // namespace ostraka::cli

@@ -14,7 +14,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr std::chrono::milliseconds kMovePollInterval{100};
-// Without an answer. An election takes some of them.
+// Consecutive failed polls. An election causes several of them.
 constexpr int kMoveFailedPollsMax = 300;
 
 constexpr const char* kShardingNotice =
@@ -49,7 +49,7 @@ int follow_move(const AdminEndpoint& endpoint, Json keyspace, const std::string&
     }
     std::this_thread::sleep_for(kMovePollInterval);
     Answer answer = look_at(endpoint, number);
-    // Another keyspace may have the number for its name.
+    // Another keyspace may have this number as its name.
     if (answer.code == kExitOk && cell(answer.json, "database") != number) {
       answer = look_at(endpoint, cell(keyspace, "name"));
     }

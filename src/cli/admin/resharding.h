@@ -1,5 +1,5 @@
-// `keyspace alter N --partition …`: what the tool says before one of databases 0 to 15 moves, and
-// while it does.
+// `keyspace alter N --partition ...`: starts the online resharding of one of databases 0 to 15, and
+// shows its progress.
 #pragma once
 
 #include "cli/admin/admin_client.h"
@@ -10,13 +10,13 @@
 
 namespace ostraka::cli {
 
-// How far it is, by a keyspace as the server describes it; empty: it does not move.
+// The progress, from the server's description of the keyspace. Empty if no resharding is running.
 [[nodiscard]] std::string migration_text(const nlohmann::ordered_json& keyspace);
-// Where it lies, in a line.
+// One line that says where the database is stored.
 [[nodiscard]] std::string database_line(const nlohmann::ordered_json& keyspace);
 
-// Gives the order, which has the field `partition`, and follows it to its end if it `waits`.
-// Returns the exit code.
+// Sends the request `order`, which has the field `partition`. With `waits`, polls until the
+// resharding ends. Returns the exit code.
 [[nodiscard]] int migrate_database(const AdminEndpoint& endpoint,
                                    const nlohmann::ordered_json& order, bool waits);
 

@@ -17,7 +17,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr auto kLook = std::chrono::milliseconds(250);
-// The cluster may be choosing a leader; whoever leads then takes the order again.
+// The cluster may be electing a leader. The request is then repeated to the new leader.
 constexpr int kFailedPollsMax = 80;
 constexpr auto kTransferTimeout = std::chrono::seconds(5);
 
@@ -41,10 +41,10 @@ std::string progress_of(const Json& answer) {
   return state;
 }
 
-// What an order meets that comes while leadership changes hands.
+// Whether an error is a transient result of a leadership transfer.
 bool passes_with_a_transfer(std::string_view error) {
   return error == "busy" || error == "membership_pending" || error == "not_leader" ||
-         error == "no_leader" || error == "transfer_failed";  // the heir has not heard it all yet
+         error == "no_leader" || error == "transfer_failed";  // the target is still catching up
 }
 
 }  // namespace
@@ -107,7 +107,7 @@ int ShardMoves::unpin() {
   return code;
 }
 
-// An older program takes the order and overlooks the pin.
+// An older server accepts the request but ignores the pin.
 bool ShardMoves::misses_pin(const Json& answer) const {
   const bool misses = pin_ && cell(answer, "pin") != "yes";
   if (misses) {
@@ -118,7 +118,7 @@ bool ShardMoves::misses_pin(const Json& answer) const {
   return misses;
 }
 
-// One that is under way, as the cluster's own to spread the leaders, is over in a moment.
+// Retries, because a concurrent transfer, such as the cluster's own leader balancing, ends quickly.
 int ShardMoves::transfer() {
   Answer answer;
   bool is_done_anyway = false;
@@ -132,7 +132,7 @@ int ShardMoves::transfer() {
                               .path = "/admin/shard/transfer",
                               .body = to_body({{"shard", shard_}, {"to", to_}, {"pin", pin_}})});
     const std::string error = cell(answer.json, "error");
-    is_done_anyway = !is_first && error == "already_exists";  // the other one went there as well
+    is_done_anyway = !is_first && error == "already_exists";  // a concurrent transfer got there
     if (answer.code == kExitOk || !passes_with_a_transfer(error) ||
         std::chrono::steady_clock::now() >= until) {
       break;

@@ -1,5 +1,5 @@
-// `shard move`, `transfer` and `unpin`: a copy, or the leadership, goes where an operator wants it,
-// and stays there for an hour or while it is pinned.
+// `shard move`, `shard transfer` and `shard unpin`: an operator places a replica or the leadership
+// manually. The placement holds for an hour, or for as long as it is pinned.
 #pragma once
 
 #include "cli/admin/admin_client.h"

@@ -44,7 +44,7 @@ std::string missing_text(const Json& shard) {
   return text;
 }
 
-// False: nothing is left of it.
+// Returns false if no replica of the shard survives.
 bool print_lost(const Json& shard) {
   fmt::print("shard {} ({} {}): unavailable without {}\n", cell(shard, "id"),
              cell(shard, "keyspace"), cell(shard, "range"), missing_text(shard));
@@ -130,7 +130,7 @@ int ShardRecover::run() {
       return kExitFailed;
     }
   }
-  // Those that were shown, not what may have been lost since.
+  // Recover only the shards that were shown, not shards that lost their quorum since then.
   body["shards"] = Json::array();
   for (const Json& shard : lost) {
     body["shards"].push_back(shard["id"]);

@@ -1,4 +1,4 @@
-// `shard recover`: shards that lost the majority of their copies go on from what is left.
+// `shard recover`: unsafe recovery of shards that lost their quorum, from the surviving replicas.
 #pragma once
 
 #include "cli/admin/admin_client.h"

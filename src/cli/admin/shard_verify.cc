@@ -34,7 +34,7 @@ bool is_worth_retrying(const Answer& answer) {
   return error == "not_leader" || error == "no_leader" || error == "busy";
 }
 
-// These would fail the same way for every other shard.
+// These errors would recur for every other shard.
 bool ends_the_run(const Answer& answer) {
   const std::string error = cell(answer.json, "error");
   return answer.code != kExitOk &&
@@ -125,7 +125,7 @@ Answer ShardVerify::check(std::uint64_t shard) const {
     Answer answer = request_quietly(
         endpoint_, {.method = "POST", .path = "/admin/shard/verify", .body = to_body(request)});
     if (answer.code == kExitFailed && !answer.json.is_object()) {
-      // It has listed its shards, so it is a node; an older release answers 404 in plain text.
+      // The endpoint listed its shards, so it is a node. An older release returns a plain-text 404.
       answer.error_message = "the node at " + endpoint_.address +
                              " runs a release without consistency checks: upgrade every node first";
     }
@@ -161,7 +161,7 @@ int ShardVerify::run() {
         continue;
       }
       Answer answer = check(shard);
-      // A snapshot may have taken a replica past the check entry. It applies the next one.
+      // A replica that installed a snapshot may have skipped the check entry, so check again.
       if (answer.code == kExitOk && cell(answer.json, "result") == "incomplete") {
         answer = check(shard);
       }

@@ -1,4 +1,4 @@
-// `shard verify`: compares the checksums of the replicas of shards, one shard after the other.
+// `shard verify`: runs a consistency check on each shard in turn, comparing replica checksums.
 #pragma once
 
 #include "cli/admin/admin_client.h"

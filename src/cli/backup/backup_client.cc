@@ -12,9 +12,9 @@ namespace {
 const base::Duration kBackupAnswerMax = base::Duration::seconds(10);
 constexpr std::chrono::milliseconds kBackupPause{100};
 
-// `busy`: it passes.
+// Maps an error reply to an Error. `busy` means that the error is transient.
 base::Error error_in(const std::string& reply) {
-  // It may last for hours.
+  // Not retried: clock skew may last for hours.
   if (const std::size_t at = reply.find(text_of(base::ErrorCode::clocks_differ));
       at != std::string::npos) {
     return {base::ErrorCode::clocks_differ, reply.substr(at)};
@@ -132,7 +132,7 @@ base::Result<std::vector<codec::SnapshotTimestamp>> BackupClient::hold(
 
 base::Result<std::vector<codec::SnapshotTimestamp>> BackupClient::choose_timestamps(
     std::span<const backup::RetentionHold> holds) {
-  // Until it is renewed, which follows at once. This one cannot be given back.
+  // This retention hold cannot be released, so its lease is short. A renewal follows immediately.
   constexpr std::int64_t kFixedLeaseMs = 15'000;
   const char* const question = options_.allows_clock_skew ? "FORCE" : "FIX";
   return hold({kBackupCommand, question, std::to_string(kFixedLeaseMs)}, holds);
@@ -170,7 +170,7 @@ base::Result<std::string> BackupClient::gather(const backup::Part& part,
   if (reply.has_value()) {
     return std::move(reply->text);
   }
-  // The node has served all the time, and said who did not.
+  // The node itself was reachable throughout, and its error names the members that were not.
   const std::string lead = fmt::format("NOQUORUM {}: ", text_of(base::ErrorCode::no_quorum));
   const std::string& problem = reply.error().context;
   if (const std::size_t at = problem.find(lead); at != std::string::npos) {

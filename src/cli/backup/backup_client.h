@@ -1,8 +1,8 @@
-// The cluster as `ostraka backup` asks it: over the Redis protocol, and again while it does not
-// answer, or says that it cannot just now. Each request may therefore come twice.
+// The cluster client of `ostraka backup`, over the Redis protocol. It retries after timeouts and
+// retryable errors, so the cluster may receive any request twice.
 //
-// Threads: one. Errors: connection_refused (no answer for all of its patience), past_is_gone,
-// not_found (of a keyspace), invalid_argument with what the cluster says, malformed.
+// Threads: one. Errors: connection_refused (no reply within the wait timeout), past_is_gone,
+// not_found (a keyspace), invalid_argument (with the cluster's message), malformed.
 #pragma once
 
 #include "backup/create.h"
@@ -22,16 +22,16 @@ class BackupClient final : public backup::Source {
   struct Options {
     std::chrono::seconds wait_timeout{60};
     std::int64_t lease_ms = 0;
-    bool allows_clock_skew = false;  // a moment is fixed however far it is ahead of a shard
-    bool skips_absent = false;       // leaderless keyspaces are read from the members that answer
+    bool allows_clock_skew = false;  // choose a timestamp however far it is ahead of a shard
+    bool skips_absent = false;       // read leaderless keyspaces from reachable members only
   };
   BackupClient(client::RedisServer server, Options options, console::Progress& progress);
 
-  // A database that the node has not heard of yet is waited for.
+  // Waits if the node does not know the database yet.
   [[nodiscard]] base::Result<client::Reply> call(const std::vector<std::string>& words,
                                                  std::uint32_t database = 0);
-  // Between two attempts at something that has not come about since `since`; the error when the
-  // patience is over.
+  // Pauses between the attempts of an operation that has been failing since `since`. Fails after
+  // the wait timeout.
   [[nodiscard]] base::Status wait(std::chrono::steady_clock::time_point since,
                                   const std::string& problem);
   [[nodiscard]] const client::RedisServer& server() const { return server_; }
@@ -48,7 +48,7 @@ class BackupClient final : public backup::Source {
                      std::span<const backup::RetentionHold> holds) override;
   [[nodiscard]] base::Result<std::string> rows(const backup::Part& part, codec::Timestamp timestamp,
                                                const backup::Place& place) override;
-  // Errors: also no_quorum, with who is missing.
+  // Can also fail with no_quorum, which names the missing members.
   [[nodiscard]] base::Result<std::string> gather(const backup::Part& part,
                                                  const backup::Place& place) override;
 
@@ -62,7 +62,7 @@ class BackupClient final : public backup::Source {
   Options options_;
   console::Progress& progress_;
   std::optional<client::RedisClient> client_;
-  std::uint32_t database_ = 0;  // of the connection
+  std::uint32_t database_ = 0;  // selected on the connection
 };
 
 inline constexpr const char* kBackupCommand = "OSTRAKA.BACKUP";

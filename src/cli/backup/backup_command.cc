@@ -1,4 +1,5 @@
-// backup: the whole cluster as of one moment into a folder, and back.
+// The subcommand `backup`: writes a consistent snapshot of the cluster to a directory, and lists,
+// verifies and restores backups.
 #include "backup/create.h"
 #include "backup/directory.h"
 #include "cli/backup/backup_client.h"
@@ -27,7 +28,7 @@ namespace {
 
 constexpr double kBytesOfMb = 1 << 20;
 
-// Shows how far it is, and keeps the pace.
+// Shows progress and enforces the rate limit.
 class BackupWatcher final : public backup::ProgressListener {
  public:
   BackupWatcher(console::Progress& progress, double mb_per_second)
@@ -50,8 +51,8 @@ class BackupWatcher final : public backup::ProgressListener {
                                  backup_size_text(bytes_)));
     }
     if (mb_per_second_ > 0) {
-      // Time that was lost is not made up for: that would be a burst for the clients. And a large
-      // value must not outlast the lease.
+      // Do not catch up on lost time, because the burst would delay clients. Cap the pause, so that
+      // a large value cannot make the retention lease expire.
       const std::chrono::duration<double> due(
           std::min(static_cast<double>(bytes) / (mb_per_second_ * kBytesOfMb), 2.0));
       std::this_thread::sleep_until(asked_ + due);
@@ -230,7 +231,7 @@ class BackupCommand final : public Command {
     return kExitOk;
   }
 
-  // What is not given for the HTTP port is as for the Redis port.
+  // HTTP settings that are not given default to those of the Redis port.
   int choose_http() {
     RestoreHttp& http = restoring_.http;
     const auto tls =
@@ -247,7 +248,7 @@ class BackupCommand final : public Command {
     return kExitOk;
   }
 
-  // A wrong address is told at once, not after all patience.
+  // Reports a wrong address immediately instead of after the wait timeout.
   int reach() {
     const int code = server_.load();
     client::RedisClient client;
@@ -294,7 +295,7 @@ class BackupCommand final : public Command {
 
   [[nodiscard]] int refuse_creation(const base::Error& error) const {
     if (error.code == base::ErrorCode::no_quorum) {
-      // A member that is there, and cannot give what it has, is not absent.
+      // --skip-absent does not skip a member that is reachable but cannot provide its data.
       const char* const way_out =
           !error.context.contains("away: ")
               ? ", or stop them and use --skip-absent to omit the writes that only they store"

@@ -26,7 +26,7 @@
 namespace ostraka::cli {
 namespace {
 
-// Between two notes of how far it has come; a key counts for some more than it has.
+// The data written between two progress markers. Each key adds a fixed overhead to its size.
 constexpr std::uint64_t kBytesBetweenNotes = std::uint64_t{8} << 20;
 constexpr std::uint64_t kBytesOfAnyKey = 400;
 
@@ -72,7 +72,7 @@ class Restore {
 
   base::Status check_addresses() { return keyspaces_.check(plan_, meta_shard_history_ms()); }
 
-  // Empty, or where this very restore was broken off.
+  // The target must be empty, unless this same restore was interrupted there.
   base::Status check_target() {
     OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
     std::set<std::uint32_t> databases;
@@ -94,7 +94,7 @@ class Restore {
       if (!is_used) {
         continue;
       }
-      if (!goes_on || database > done_.first) {  // the note stands in front of its first key
+      if (!goes_on || database > done_.first) {  // a marker precedes a database's first key
         return base::fail(
             base::ErrorCode::already_exists,
             fmt::format(
@@ -106,7 +106,7 @@ class Restore {
     return {};
   }
 
-  // What is not needed may be damaged.
+  // Verifies only the files that this restore needs; other files may be damaged.
   base::Status verify() {
     std::set<model::KeyspaceId> needed;
     for (const backup::RestoredDatabase& restored : plan_) {
@@ -138,11 +138,12 @@ class Restore {
     if (!with_keys_.empty()) {
       print_error("resuming the interrupted restore");
     }
-    // `status` shows the note. This one names no position, so it lets no later run skip a key.
+    // `status` shows the marker. This marker has no position, so it cannot make a later run skip
+    // keys.
     if (!has_note_) {
       OSTRAKA_TRY(client_.call({kBackupCommand, "RESTORING", "starting"}));
     }
-    // All keyspaces first: one that the cluster refuses must not be found after hours of loading.
+    // Create all keyspaces first, so that a rejection does not come after hours of loading.
     for (const backup::RestoredDatabase& restored : plan_) {
       OSTRAKA_TRY(keyspaces_.make(restored));
     }
@@ -166,7 +167,7 @@ class Restore {
   }
 
  private:
-  // Of one database.
+  // The progress of one database.
   struct Loading {
     std::uint32_t database = 0;
     std::uint64_t keys = 0;
@@ -174,7 +175,8 @@ class Restore {
   };
 
   [[nodiscard]] const backup::Manifest& point() const { return chain_.front(); }
-  // Databases that were not chosen may be in use, and share it.
+  // Databases 0 to 15 share this setting. A partial restore leaves it alone, because the other
+  // databases may be in use.
   [[nodiscard]] std::uint64_t meta_shard_history_ms() const {
     return options_.wish.is_for_all() ? point().parts.front().keyspace.history_ms : 0;
   }
@@ -194,8 +196,8 @@ class Restore {
     return part;
   }
 
-  // The note: the name of the restore, a database, and how many of its keys are written; so are all
-  // of the databases in front of it.
+  // The progress marker holds the restore's identity, a database, and the number of its keys that
+  // are written. All earlier databases are complete.
   bool read_note(std::string_view note) {
     if (!note.starts_with(name_)) {
       return false;
@@ -207,7 +209,7 @@ class Restore {
     return true;
   }
 
-  // What was refused has to be tried again by the next run.
+  // The marker stops advancing after a rejected write, so that the next run retries that write.
   base::Status write_note(std::uint32_t database, std::uint64_t keys) {
     OSTRAKA_TRY(loader_.finish());
     if (refusals_.count() == 0) {
@@ -236,7 +238,7 @@ class Restore {
 
   base::Status load(const backup::RestoredDatabase& restored) {
     Loading loading{.database = restored.database};
-    // Reading the files, and the databases in front of it, may have taken long.
+    // Check again: verifying the files and loading earlier databases may have taken a long time.
     OSTRAKA_ASSIGN(const bool is_used, has_keys(loading.database));
     if (is_used && !with_keys_.contains(loading.database)) {
       return base::fail(
@@ -252,14 +254,15 @@ class Restore {
     return loader_.finish();
   }
 
-  // Counts the next key. False: it need not be written.
+  // Counts the next key. Returns false if it need not be written.
   base::Result<bool> is_due(Loading& loading, std::optional<std::int64_t> expires_ms,
                             std::size_t bytes) {
     const Reached before(loading.database, loading.keys++);
     const bool goes_on = with_keys_.contains(loading.database);
     const bool has_expired = expires_ms.has_value() && *expires_ms <= client::now_ms();
     expired_ += has_expired ? 1 : 0;
-    // The run before may have left a part of one that has expired, with no deadline yet.
+    // When resuming, write expired keys too: the previous run may have left a partial value that
+    // has no TTL yet.
     if (goes_on ? before < done_ : has_expired) {
       return false;
     }
@@ -297,8 +300,8 @@ class Restore {
     return whole.end_key();
   }
 
-  // As new writes: the records that were read would lose to tombstones of keys that were removed
-  // since.
+  // Leaderless keys are restored as new writes. The original records would lose to the tombstones
+  // of keys that were deleted after the backup.
   base::Status load_gathered(const backup::Part& part, Loading& loading) {
     progress_.end();
     warn_of_absent(part);
@@ -349,7 +352,7 @@ class Restore {
     return {};
   }
 
-  using Reached = std::pair<std::uint64_t, std::uint64_t>;  // a database, and keys of it
+  using Reached = std::pair<std::uint64_t, std::uint64_t>;  // a database, and a count of its keys
 
   port::FileSystem& files_;
   BackupClient& client_;
@@ -370,7 +373,7 @@ class Restore {
   OpenPart home_;
   std::vector<backup::RestoredDatabase> plan_;
   std::string name_;
-  // By an earlier run. A database that has no keys was emptied since.
+  // The position that an earlier run reached. If a database has no keys, it was emptied since then.
   Reached done_;
   bool has_note_ = false;
   std::set<std::uint32_t> with_keys_;

@@ -1,6 +1,14 @@
-// `ostraka backup restore`: a point of a folder into a cluster.
+// `ostraka backup restore`: loads a restore point into a cluster with ordinary client writes.
 //
-// Threads: one. Prints, and gives the exit code.
+// The restore verifies the files that it needs, creates the keyspaces, and loads the databases in
+// order. The target databases must be empty, unless the same restore was interrupted there.
+//
+// A progress marker in the cluster (OSTRAKA.BACKUP RESTORING) makes the restore resumable.
+// Invariant: every key before the marker's position has been acknowledged. After a crash or a lost
+// connection, the same command resumes at the marker and rewrites the later keys, which is
+// idempotent. A rejected write stops the marker and fails the restore. Success clears the marker.
+//
+// Prints its results and returns the exit code. Threads: one.
 #pragma once
 
 #include "backup/restore_plan.h"
@@ -16,7 +24,7 @@ namespace ostraka::cli {
 struct RestoreOptions {
   backup::RestoreRequest wish;
   RestoreHttp http;
-  std::string spool;  // a folder, for large values
+  std::string spool;  // a directory for temporary files of large values
 };
 
 [[nodiscard]] int restore_backup(port::FileSystem& files, const backup::Folder& folder,

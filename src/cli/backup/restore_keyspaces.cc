@@ -16,7 +16,7 @@ namespace ostraka::cli {
 namespace {
 
 const base::Duration kKeyspaceAnswerMax = base::Duration::seconds(15);
-// By the numbers of model::ReadRouting.
+// Indexed by model::ReadRouting.
 constexpr std::array<const char*, 8> kReadsNames = {"near",
                                                     "round-robin",
                                                     "weighted",
@@ -25,7 +25,7 @@ constexpr std::array<const char*, 8> kReadsNames = {"near",
                                                     "weighted-least-connections",
                                                     "source",
                                                     "latency"};
-// More come by themselves where the data needs them.
+// Automatic splits add more shards if the data needs them.
 constexpr std::size_t kRestoredShardsMax = 256;
 
 void add_shard_fields(const backup::RestoredDatabase& restored, nlohmann::ordered_json& body) {
@@ -62,7 +62,7 @@ nlohmann::ordered_json definition_of(const backup::RestoredDatabase& restored) {
   } else {
     body["new_name"] = keyspace.name;
   }
-  body["restored"] = true;  // its name may be one that new keyspaces cannot have
+  body["restored"] = true;  // allows a name that is no longer valid for new keyspaces
   return body;
 }
 
@@ -79,7 +79,7 @@ base::Status check_name_is_free(const model::KeyspaceRecord& keyspace,
                   keyspace.name, keyspace.database, other->database, keyspace.database));
 }
 
-// The nodes without which the keyspace serves no request.
+// The minimum number of nodes with which the keyspace can serve requests.
 std::size_t nodes_needed_by(const model::KeyspaceRecord& keyspace) {
   const model::Replication& rules = keyspace.replication;
   if (rules.kind == model::ReplicationKind::leaderless) {
@@ -92,7 +92,7 @@ std::size_t nodes_needed_by(const model::KeyspaceRecord& keyspace) {
   return 1;
 }
 
-// Flags of `keyspace create` for the same kind of keyspace on so many nodes.
+// The `keyspace create` flags for the same kind of keyspace on `nodes` nodes.
 std::string flags_for_fewer_nodes(const model::KeyspaceRecord& keyspace, std::size_t nodes) {
   const model::Replication& rules = keyspace.replication;
   if (rules.kind != model::ReplicationKind::leaderless) {
@@ -107,7 +107,7 @@ std::string flags_for_fewer_nodes(const model::KeyspaceRecord& keyspace, std::si
 
 }  // namespace
 
-// `busy`: it may be asked again.
+// The error `busy` means that the request may be retried.
 base::Result<nlohmann::ordered_json> RestoredKeyspaces::ask(const std::string& what,
                                                             const nlohmann::ordered_json& body) {
   const auto answer =
@@ -189,7 +189,7 @@ base::Status RestoredKeyspaces::check(std::span<const backup::RestoredDatabase> 
                       "to the HTTP address of a node in the same cluster");
   }
   OSTRAKA_ASSIGN(const auto listed, ask("keyspaces", nullptr));
-  // An address that is left over from another cluster is the likely mistake.
+  // The likely mistake is an HTTP address of a different cluster.
   for (const auto& keyspace : listed.value("keyspaces", nlohmann::ordered_json::array())) {
     const std::string name = cell(keyspace, "name");
     if (cell(keyspace, "partition") != "whole" &&
@@ -206,7 +206,7 @@ base::Status RestoredKeyspaces::check(std::span<const backup::RestoredDatabase> 
   return {};
 }
 
-// A guarantee is never lowered unasked: it could not be raised again when the cluster has grown.
+// Never weakens a guarantee implicitly: it could not be raised again after the cluster grows.
 base::Status RestoredKeyspaces::check_node_count(const model::KeyspaceRecord& keyspace) {
   const std::size_t needed = nodes_needed_by(keyspace);
   if (needed <= 1) {
@@ -228,8 +228,8 @@ base::Status RestoredKeyspaces::check_node_count(const model::KeyspaceRecord& ke
                   flags_for_fewer_nodes(keyspace, nodes), http_.address));
 }
 
-// Servers of earlier releases reject fields that they do not know. Such a field is left out when
-// its absence means the same to them.
+// Servers of earlier releases reject unknown fields. Such a field is dropped if omitting it has the
+// same meaning for them.
 base::Result<nlohmann::ordered_json> RestoredKeyspaces::order(
     const std::string& what, const backup::RestoredDatabase& restored) {
   nlohmann::ordered_json body = definition_of(restored);

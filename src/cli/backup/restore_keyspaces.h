@@ -1,6 +1,6 @@
-// Makes the keyspaces of a backup in a cluster, over HTTP. All of it may be done twice.
+// Creates the keyspaces of a backup in a cluster through the HTTP API. Every step is idempotent.
 //
-// Threads: one. Errors: those of the client; invalid_argument with what the cluster says.
+// Threads: one. Errors: those of the client; invalid_argument with the cluster's message.
 #pragma once
 
 #include "backup/restore_plan.h"
@@ -20,7 +20,7 @@ namespace ostraka::cli {
 struct RestoreHttp {
   std::string address;  // empty: not given
   std::string password;
-  std::shared_ptr<const tls::Credentials> tls;  // null: without
+  std::shared_ptr<const tls::Credentials> tls;  // null: plaintext
 };
 
 class RestoredKeyspaces {
@@ -28,16 +28,17 @@ class RestoredKeyspaces {
   RestoredKeyspaces(BackupClient& client, RestoreHttp http)
       : client_(client), http_(std::move(http)) {}
 
-  // Nothing is changed: whether the rest can be done. `meta_shard_history_ms`: 0 leaves it as it
-  // is.
+  // A dry run: checks that the other steps can succeed. A `meta_shard_history_ms` of 0 leaves that
+  // setting unchanged.
   [[nodiscard]] base::Status check(std::span<const backup::RestoredDatabase> plan,
                                    std::uint64_t meta_shard_history_ms);
-  // One that has the number already is taken as it is.
+  // An existing keyspace with the same database number is used unchanged.
   [[nodiscard]] base::Status make(const backup::RestoredDatabase& restored);
-  // Behind the keys, or each of them would leave a former value, and wait.
+  // Call it after loading. Otherwise every write would leave an old MVCC version and pay the commit
+  // wait.
   [[nodiscard]] base::Status set_retention_and_commit_wait(
       std::span<const backup::RestoredDatabase> plan, std::uint64_t meta_shard_history_ms);
-  // As the cluster has it now.
+  // The cluster's current definition of the keyspace.
   [[nodiscard]] base::Result<std::optional<model::KeyspaceRecord>> find(std::uint32_t database);
 
  private:

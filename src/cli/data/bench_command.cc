@@ -128,7 +128,7 @@ nlohmann::json to_json(const LoadReport& report) {
   return all;
 }
 
-// Which share of the operations each endpoint answered.
+// Prints the share of the operations that each endpoint served.
 void print_endpoints(const LoadReport& report) {
   if (report.endpoints.size() < 2) {
     return;
@@ -230,7 +230,7 @@ bool choose_balance(BenchArguments& arguments) {
   return known != kPolicies.end() || arguments.balance.empty();
 }
 
-// "3,1,1": with a policy that asks for them, and only then.
+// Parses weights such as "3,1,1". They are required with a weighted policy, and invalid otherwise.
 bool choose_weights(BenchArguments& arguments) {
   LoadOptions& load = arguments.load;
   for (const std::string& part : split(arguments.weights)) {
@@ -268,7 +268,7 @@ bool choose_consistency(BenchArguments& arguments) {
   return end.ec == std::errc() && end.ptr == text.data() + text.size();
 }
 
-// "5000", or "7000:10,20000:15" with seconds that replace those of --duration.
+// Parses "5000", or stages such as "7000:10,20000:15", whose seconds replace --duration.
 bool choose_rate(BenchArguments& arguments) {
   LoadOptions& load = arguments.load;
   double seconds = 0;
@@ -365,7 +365,7 @@ int run_bench(BenchArguments arguments) {
     print_report(*report);
   }
   if (report->writes > 0) {
-    // Not on the standard output: that is the report's.
+    // Standard output is reserved for the report.
     std::fputs(
         "bench: the benchmark keys remain in the database: 'k' followed by 15 digits, such as "
         "k000000000000042\n",

@@ -15,17 +15,17 @@ struct BenchArguments {
   std::string zookeeper;
   std::string distribution = "uniform";
   std::string consistency = "linearizable";  // or bounded:MILLISECONDSms
-  std::string balance;                       // a policy; empty = a client stays with an endpoint
-  std::string weights;                       // COUNT[,…], of the endpoints
+  std::string balance;                       // a policy; empty = each client keeps its endpoint
+  std::string weights;                       // COUNT[,…], one per endpoint
   std::string rate;                          // RATE, or RATE:SECONDS[,…]; empty = closed loop
   std::string command;                       // empty = SET and GET
   bool json = false;
 };
 
-// Fills `load` from the texts. Errors: invalid_argument.
+// Fills `load` from the string arguments. Errors: invalid_argument.
 [[nodiscard]] base::Status read_bench_arguments(BenchArguments& arguments);
 
-// Exit code: 0 done, 1 errors or nothing done, 2 bad arguments, 3 nobody answers.
+// Exit code: 0 success, 1 errors or no operations, 2 invalid arguments, 3 server unreachable.
 int run_bench(BenchArguments arguments);
 
 }  // namespace ostraka::cli

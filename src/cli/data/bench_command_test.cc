@@ -1,3 +1,4 @@
+// Tests of the argument parsing of `ostraka bench`.
 #include "cli/data/bench_command.h"
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// export: all keys of a cluster into a file that Redis reads.
+// The subcommand `export`: writes the keys of a cluster to an RDB file.
 #include "cli/commands.h"
 #include "cli/flags/redis_flags.h"
 #include "console/progress.h"

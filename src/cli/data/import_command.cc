@@ -1,4 +1,4 @@
-// import: the keys of a Redis, from its files or from itself, into a cluster.
+// The subcommand `import`: copies keys into a cluster from Redis files or from a running Redis.
 #include "cli/commands.h"
 #include "cli/flags/number_validators.h"
 #include "cli/flags/redis_flags.h"
@@ -122,8 +122,8 @@ class ImportCommand final : public Command {
     return all;
   }
 
-  // However it ends, deadlines are released: they are then those that the source had where its
-  // commands end, as on a replica that takes over.
+  // Expiry times are restored even after a failure. They then match the source as of the last
+  // applied command, as on a promoted replica.
   int load_and_apply() {
     migrate::LiveImport::catch_signals();
     print_error(migrate::how_to_release(databases_));
@@ -181,7 +181,7 @@ class ImportCommand final : public Command {
         OSTRAKA_ASSIGN(server.tls, source_tls_.load());
       }
     } else if (source_tls_.is_given()) {
-      // Else the password would go in the clear for whoever thinks that it does not.
+      // Otherwise the password would be sent in plaintext while the user expects TLS.
       return base::fail(base::ErrorCode::invalid_argument,
                         "--source-cacert and --source-cert require a rediss://HOST:PORT source");
     }
@@ -236,7 +236,7 @@ class ImportCommand final : public Command {
     return {};
   }
 
-  // Databases that are there and, unless --replace, have no key.
+  // Checks that the target databases exist and, without --replace, are empty.
   int inspect_target() {
     client::RedisClient client;
     if (const int code = target_.connect(client); code != kExitOk) {
@@ -249,7 +249,7 @@ class ImportCommand final : public Command {
         code != kExitOk) {
       return code;
     }
-    finds_unfinished_ = reply.is_error() || reply.integer != 0;  // in doubt, look at all keys
+    finds_unfinished_ = reply.is_error() || reply.integer != 0;  // if in doubt, scan all keys
     if (reply.integer != 0) {
       print_error(
           fmt::format("an earlier import did not finish: {}", migrate::how_to_release(databases_)));
@@ -261,7 +261,7 @@ class ImportCommand final : public Command {
       if (reply.is_error()) {
         return refuse_database(database, reply);
       }
-      // INCR or RPUSH would build on a key that is there, and FLUSHDB would delete the others.
+      // INCR or RPUSH would build on an existing key, and FLUSHDB would delete unrelated keys.
       if (reply.kind != client::Reply::Kind::nil && (!replaces_ || survey_.commands > 0)) {
         print_error(fmt::format(
             "database {} already has keys, such as '{}': {}", database,
@@ -370,7 +370,7 @@ class ImportCommand final : public Command {
   bool replaces_ = false;
   bool follows_ = false;
   bool finishes_ = false;
-  bool finds_unfinished_ = false;  // kProgressKey, of an earlier run
+  bool finds_unfinished_ = false;  // an earlier run left kProgressKey behind
   std::string spool_;
   client::RedisServer seed_;  // the source, if it is a server
   migrate::SourceTopology topology_;

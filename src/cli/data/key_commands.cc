@@ -1,4 +1,4 @@
-// get, put, del, scan: over the Redis protocol to any node.
+// The subcommands `get`, `put`, `del` and `scan`, which use the Redis protocol of any node.
 #include "cli/commands.h"
 #include "cli/flags/number_validators.h"
 #include "cli/flags/redis_flags.h"
@@ -21,10 +21,11 @@ namespace {
 
 // A node answers every command within five seconds.
 const base::Duration kLimit = base::Duration::seconds(8);
-// The loosest bound that READONLY takes.
+// The largest staleness bound that READONLY accepts.
 constexpr const char* kStaleMilliseconds = "3600000";
 
-// "linearizable", "stale", "bounded:500ms", "bounded:2s": the words of READONLY, or none.
+// Maps "linearizable", "stale", "bounded:500ms" or "bounded:2s" to a READONLY command. The result
+// is empty if no command is needed.
 base::Result<std::vector<std::string>> consistency_arguments(const std::string& text) {
   if (text.empty() || text == "linearizable") {
     return std::vector<std::string>{};
@@ -75,7 +76,7 @@ class DataCommand : public Command {
         ->excludes(consistency);
   }
 
-  // Connects and sets the session up; on failure prints and gives the exit code.
+  // Connects and sets up the session. On failure, prints the error and returns the exit code.
   int open() {
     const auto words =
         any_ ? std::vector<std::string>{"READONLY", "ANY"} : consistency_arguments(consistency_);
@@ -108,7 +109,7 @@ class DataCommand : public Command {
     base::Result<client::Reply> answer = client_.call(words);
     if (!answer.has_value()) {
       server_.print_error(answer.error());
-      // What is no Redis server has done nothing.
+      // A server that does not speak the Redis protocol cannot have applied the write.
       const bool unknown = writes && answer.error().code != base::ErrorCode::malformed;
       return unknown ? kExitUnknown : kExitUnreachable;
     }

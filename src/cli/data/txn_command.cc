@@ -1,4 +1,4 @@
-// txn: one transaction, command by command, from a terminal or standard input.
+// The subcommand `txn`: runs one interactive transaction from a terminal or standard input.
 #include "cli/commands.h"
 #include "cli/flags/redis_flags.h"
 #include "client/redis_client.h"
@@ -63,7 +63,8 @@ void print_reply(const client::Reply& reply) {
   std::ranges::for_each(reply.items, print_reply);
 }
 
-// False at the end of the input. Of a line beyond the limit it has enough to be refused.
+// Returns false at the end of the input. Keeps only enough of an overlong line for the parser to
+// reject it.
 bool read_input_line(std::string& line) {
   line.clear();
   int c = std::getchar();
@@ -78,7 +79,7 @@ bool read_input_line(std::string& line) {
 
 base::Result<std::vector<std::string>> split_line(const std::string& line) {
   codec::RespRequestParser parser(kLineLimits);
-  const std::string request = " " + line + "\n";  // with a '*' in front it would be no line
+  const std::string request = " " + line + "\n";  // a leading '*' would start a RESP array
   if (parser.parse(request) != codec::RespRequestParser::Status::request) {
     return base::fail(base::ErrorCode::malformed, parser.error_text());
   }
@@ -112,7 +113,7 @@ class TxnCommand final : public Command {
     return app;
   }
 
-  // However it ends without a commit: the connection closes, which is the rollback.
+  // Any exit without a commit closes the connection, which rolls the transaction back.
   int run() override {
     if (const int code = begin(); code != kExitOk) {
       return code;
@@ -185,7 +186,8 @@ class TxnCommand final : public Command {
     std::ranges::transform(name, name.begin(),
                            [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
     const bool commits = name == "commit" || name == "ostraka.commit";
-    // Sent, RESET would end the transaction, and the lines behind it be carried out by themselves.
+    // RESET is never forwarded: it would end the transaction, and the remaining lines would run
+    // outside it.
     const bool rolls_back = name == "rollback" || name == "ostraka.rollback" || name == "reset" ||
                             name == "quit" || name == "exit";
     if (name == "hello" || (commits && words->size() > 1)) {

@@ -31,7 +31,7 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-// Distinct free ports: all are bound at the same time before any is given back.
+// Finds distinct free ports by binding all of them before releasing any.
 std::vector<std::uint16_t> free_ports(std::size_t count) {
   std::vector<int> sockets;
   std::vector<std::uint16_t> ports;
@@ -68,7 +68,7 @@ int milliseconds_until(Clock::time_point end) {
   return static_cast<int>(std::max<std::int64_t>(left.count(), 0));
 }
 
-// Reads the child's standard output until the line or the end.
+// Reads the child's standard output until the ready line, the end of output, or the timeout.
 bool wait_for_ready(int fd, std::chrono::seconds limit) {
   std::string out;
   const auto end = Clock::now() + limit;
@@ -87,7 +87,7 @@ bool wait_for_ready(int fd, std::chrono::seconds limit) {
   return false;
 }
 
-// Without reaping it.
+// Does not reap the process.
 bool has_ended_within(pid_t process, std::chrono::seconds limit) {
   const int fd = static_cast<int>(::syscall(SYS_pidfd_open, process, 0));
   pollfd waiting{.fd = fd, .events = POLLIN, .revents = 0};
@@ -176,7 +176,8 @@ base::Status DemoCluster::start(std::size_t index) {
       ::prctl(PR_SET_PDEATHSIG, SIGTERM);
     }
     ::dup2(output[1], STDOUT_FILENO);
-    // What concerns this process only: the nodes have no password, and no service manager waits.
+    // These variables are meant for this process: demo nodes have no password and no service
+    // manager.
     for (const char* name : {"OSTRAKA_REQUIREPASS", "NOTIFY_SOCKET"}) {
       ::unsetenv(name);
     }
@@ -273,7 +274,7 @@ bool DemoCluster::wait_until_healthy(int seconds,
       say(fmt::format("  waiting: {} of {} nodes have caught up", whole, nodes_.size()));
       next_line += std::chrono::seconds(2);
     }
-    // Between two questions: nobody tells when the state of a cluster changes.
+    // Poll, because the cluster does not push state changes.
     std::this_thread::sleep_for(std::chrono::milliseconds(50));
   }
   return false;

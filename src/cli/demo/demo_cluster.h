@@ -1,7 +1,7 @@
-// Real server processes of the demo: this executable, started again, on free loopback ports.
+// The demo's cluster: real server processes of this executable on free loopback ports.
 //
-// Threads: start, kill and stop from the thread that made it (the servers end with that thread
-// unless they are to be kept).
+// Threads: call start(), kill() and stop() on the creating thread. The servers exit with that
+// thread unless `keep` is set.
 #pragma once
 
 #include "base/result.h"
@@ -24,37 +24,37 @@ struct DemoNode {
   std::string redis;
   std::string http;
   pid_t process = -1;  // -1: not running
-  bool joins = false;  // it is none of the first members
+  bool joins = false;  // joins the running cluster instead of being an initial member
 };
 
 class DemoCluster {
  public:
-  // `engine`: of replication, by name.
+  // `engine` is the name of the replication engine.
   DemoCluster(std::string executable, std::string folder, std::string engine, std::size_t nodes,
               bool keep);
-  ~DemoCluster();  // stops what runs, unless it is to be kept
+  ~DemoCluster();  // stops the servers unless `keep` is set
   DemoCluster(const DemoCluster&) = delete;
   DemoCluster& operator=(const DemoCluster&) = delete;
 
   // Starts the node and waits for its line "ready to serve". Errors: io_error.
   [[nodiscard]] base::Status start(std::size_t index);
-  // Starts one more, which enters the running cluster.
+  // Starts an additional node that joins the running cluster.
   [[nodiscard]] base::Status join();
-  // SIGKILL, and waits for the end.
+  // Sends SIGKILL and waits for the process to exit.
   void kill(std::size_t index);
-  // SIGTERM; true when it ended cleanly in time.
+  // Sends SIGTERM. Returns true if the process exited cleanly in time.
   bool stop(std::size_t index);
   [[nodiscard]] const std::vector<DemoNode>& nodes() const { return nodes_; }
-  // The index of the node that leads, from any node's /status, or size() when there is none.
+  // The index of the leader according to any node's /status, or nodes().size() if there is none.
   [[nodiscard]] std::size_t find_leader() const;
-  // Waits until every node is reachable, follows one leader and has applied what it committed; says
-  // every two seconds how many do.
+  // Waits until every node is reachable, follows the same leader and has applied all committed
+  // entries. Reports the number of healthy nodes every two seconds.
   [[nodiscard]] bool wait_until_healthy(int seconds,
                                         const std::function<void(const std::string&)>& say) const;
 
  private:
   [[nodiscard]] std::string member_list() const;
-  // How many nodes are, as the leader sees them.
+  // The number of healthy nodes, as the leader sees them.
   [[nodiscard]] std::size_t count_healthy() const;
 
   [[nodiscard]] DemoNode make_node(std::span<const std::uint16_t> ports) const;

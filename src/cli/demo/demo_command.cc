@@ -1,5 +1,5 @@
-// demo: a cluster in one go, a data set loaded, the leader killed in the middle, nothing lost; then
-// a keyspace in shards, while a node enters and another is lost.
+// The subcommand `demo`. It starts a cluster, kills the leader while loading data, and verifies
+// that no write was lost. It then runs a sharded keyspace while one node joins and another fails.
 #include "cli/commands.h"
 #include "cli/demo/demo_cluster.h"
 #include "cli/demo/demo_data.h"
@@ -51,7 +51,7 @@ class DemoCommand final : public Command {
       return kExitUsage;
     }
     std::string folder = (std::filesystem::temp_directory_path() / "ostraka-demo.000000").string();
-    // mkdtemp wants six times this letter at the end.
+    // mkdtemp requires this letter six times at the end.
     folder.replace(folder.size() - 6, 6, std::string(6, 'X'));
     if (::mkdtemp(folder.data()) == nullptr) {
       print_error("cannot create the temporary directory " + folder);

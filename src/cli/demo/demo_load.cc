@@ -29,7 +29,8 @@ const base::Duration kWriteLimit = base::Duration::seconds(8);
 
 std::string port_of(const std::string& address) { return address.substr(address.rfind(':') + 1); }
 
-// Feeds `input` to the child and collects its output; the pipes are small, so both at once.
+// Writes `input` to the child while reading its output, because the pipes are small and either
+// could block.
 std::string exchange(int to_child, int from_child, std::string_view input) {
   std::string output;
   ::fcntl(to_child, F_SETFL, O_NONBLOCK);
@@ -64,11 +65,12 @@ std::string exchange(int to_child, int from_child, std::string_view input) {
   }
 }
 
-// One run of "redis-cli --pipe": its standard output and errors, and whether it exited with 0.
+// Runs "redis-cli --pipe" once and collects its output and errors. Returns true if it exited with
+// 0.
 bool pipe_through_redis_cli(const std::string& port, std::string_view input, std::string& output) {
   std::array<int, 2> in{};
   std::array<int, 2> out{};
-  // Sockets, as a child that has gone must not end this process by a signal.
+  // A socket allows MSG_NOSIGNAL, so a dead child cannot kill this process with SIGPIPE.
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, in.data()) != 0 ||
       ::pipe2(out.data(), O_CLOEXEC) != 0) {
     return false;

@@ -1,9 +1,11 @@
-// The two writers of the demo and the check of what they wrote.
+// The demo's two writers, and the verification of their writes.
 //
-// BulkLoader hands the records in batches to a stock Redis client (redis-cli --pipe) when one is
-// installed, else to our own; Probe writes one record after the other and notes when each was
-// acknowledged. Both go on with the next node when one fails; a batch or a record counts only when
-// every reply was OK. Threads: one thread each; counters are atomic.
+// BulkLoader sends records in batches through redis-cli --pipe if it is installed, and otherwise
+// through the built-in client. Probe writes one record at a time and records when each is
+// acknowledged. Both fail over to the next node. A batch or record counts only if every reply was
+// OK.
+//
+// Threads: one for each writer; progress counters are synchronized.
 #pragma once
 
 #include "cli/demo/demo_cluster.h"
@@ -25,10 +27,10 @@ class BulkLoader {
  public:
   BulkLoader(const std::vector<DemoNode>& nodes, bool stock_client)
       : nodes_(nodes), stock_client_(stock_client) {}
-  // Loads records [0, count). False when a batch could not be placed within a minute.
+  // Loads records [0, count). Returns false if a batch could not be written within a minute.
   bool run(std::uint32_t count);
   [[nodiscard]] std::uint32_t acknowledged() const;
-  // Waits until there are more than `seen`, or run() has returned; false then.
+  // Waits until more than `seen` records are acknowledged. Returns false if run() ends first.
   [[nodiscard]] bool wait_for_more_than(std::uint32_t seen) const;
   [[nodiscard]] std::uint32_t repeated_batches() const { return repeated_.load(); }
 
@@ -52,7 +54,7 @@ class Probe {
   // Writes until stop().
   void run();
   void stop() { stop_.store(true); }
-  // Reads of the rest only after run() has returned.
+  // Call these accessors only after run() has returned.
   [[nodiscard]] std::uint32_t acknowledged() const { return acknowledged_; }
   [[nodiscard]] double longest_gap_ms() const { return longest_gap_ms_; }
   [[nodiscard]] static std::string key(std::uint32_t number);
@@ -68,10 +70,10 @@ class Probe {
 struct CheckResult {
   std::uint32_t expected = 0;
   std::uint32_t found = 0;  // with exactly the right value
-  std::string problem;      // of talking to the node; empty when there was none
+  std::string problem;      // a communication error; empty if there was none
 };
 
-// Reads every record through this node: linearizable, or from its own copy (READONLY).
+// Reads every record through this node, either linearizably or from its local replica (READONLY).
 [[nodiscard]] CheckResult check_node(const DemoNode& node, std::uint32_t records,
                                      std::uint32_t probes, bool from_local_replica);
 

@@ -45,7 +45,7 @@ void show(const DemoNode& node, const Say& say) {
   }
 }
 
-// Nobody tells when the state of a cluster changes.
+// Polls, because the cluster does not push state changes.
 bool wait_for(const std::function<bool()>& condition) {
   const auto end = Clock::now() + std::chrono::seconds(60);
   while (Clock::now() < end) {
@@ -57,7 +57,7 @@ bool wait_for(const std::function<bool()>& condition) {
   return false;
 }
 
-// Writes the records, or reads them; returns how many were right.
+// Writes or reads the records, and returns the number of correct replies.
 std::uint32_t run_records(const DemoNode& node, std::string_view command) {
   auto client = client::RedisClient::connect(node.redis, {}, kRequestLimit);
   if (!client.has_value() || !client->call({"SELECT", kDatabase}).has_value()) {

@@ -1,7 +1,7 @@
-// The second half of the demo: a keyspace in shards, while a node enters and another is lost for
-// good.
+// The second half of the demo: a sharded keyspace, while one node joins and another fails
+// permanently.
 //
-// Blocking; one thread. What it prints goes through `say`.
+// Blocking; one thread. All output goes through `say`.
 #pragma once
 
 #include "cli/demo/demo_cluster.h"
@@ -11,7 +11,7 @@
 
 namespace ostraka::cli {
 
-// False when something did not come about; said why.
+// Returns false after reporting a step that failed.
 [[nodiscard]] bool run_shard_demo(DemoCluster& cluster,
                                   const std::function<void(const std::string&)>& say);
 

@@ -1,4 +1,4 @@
-// Checks of flags that take a number; what is wrong is said in a few words.
+// Validators for numeric flags, with short error messages.
 #pragma once
 
 #include <CLI/CLI.hpp>

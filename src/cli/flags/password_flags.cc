@@ -12,7 +12,7 @@ void add_secret(CLI::App& app, const char* flag, const std::string& variable,
   app.add_option(std::string("--") + flag, password,
                  what + " (or " + variable + "); visible to other users in the process list")
       ->envname(variable);
-  // Declared behind it, so that its callback has the last word.
+  // Declared after the password flag, so that the file takes precedence.
   app.add_option_function<std::string>(
       std::string("--") + flag + "-file",
       [&password, flag](const std::string& path) {

@@ -1,4 +1,4 @@
-// How the tools get the credentials for a cluster: --password, --password-file, OSTRAKA_PASSWORD.
+// The credential flags of the client commands: --password, --password-file and OSTRAKA_PASSWORD.
 #pragma once
 
 #include <CLI/CLI.hpp>
@@ -7,7 +7,8 @@
 
 namespace ostraka::cli {
 
-// `password` outlives the parsing. A file is read while the flags are, and goes before the rest.
+// `password` must outlive the parsing. The file is read during parsing and overrides the other
+// sources.
 void add_password_flags(CLI::App& app, std::string& password);
 // --http-password, --http-password-file and OSTRAKA_HTTP_PASSWORD, for a tool that uses both ports.
 void add_http_password_flags(CLI::App& app, std::string& password);

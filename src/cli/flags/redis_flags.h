@@ -1,6 +1,7 @@
-// How the tools that speak the Redis protocol reach a cluster: --endpoint, credentials, TLS.
+// The connection flags of the commands that use the Redis protocol: --endpoint, credentials and
+// TLS.
 //
-// Threads: one. Where something is wrong a line is printed, and the exit code returned.
+// On failure, the methods print one line and return the exit code. Threads: one.
 #pragma once
 
 #include "cli/flags/tls_flags.h"
@@ -18,14 +19,14 @@ class RedisFlags {
  public:
   // This object outlives the parsing.
   void declare(CLI::App& app);
-  // What they say, before anything is done.
+  // Validates the flags and loads their files. Call it before connecting.
   [[nodiscard]] int load();
   [[nodiscard]] const TlsFlags& tls() const { return tls_; }
   // After connect(): the endpoint that answered.
   [[nodiscard]] const client::RedisServer& server() const { return server_; }
   // Requires load(). Tries the endpoints in order until one answers.
   [[nodiscard]] int connect(client::RedisClient& client);
-  // About a call that got no answer.
+  // Prints the error of a call that got no reply.
   void print_error(const base::Error& error) const;
 
  private:

@@ -22,7 +22,7 @@ base::Result<std::shared_ptr<const tls::Credentials>> TlsFlags::load_for(
     const client::ListedEndpoint& endpoint) const {
   const bool uses_tls = is_on_ || endpoint.uses_tls.value_or(false);
   if (!uses_tls && (!ca_certificates_.empty() || !certificate_.empty())) {
-    // Otherwise the password would be sent in the clear while the user believes that it is not.
+    // Otherwise the password would be sent in plaintext while the user expects TLS.
     return base::fail(base::ErrorCode::invalid_argument,
                       "--cacert and --cert require --tls, or a rediss:// or https:// endpoint");
   }

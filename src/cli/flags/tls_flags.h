@@ -1,4 +1,4 @@
-// How the tools speak TLS with a cluster: --tls, --cacert, --cert, --key, as redis-cli has them.
+// The TLS flags of the client commands, as in redis-cli: --tls, --cacert, --cert and --key.
 #pragma once
 
 #include "base/result.h"
@@ -16,11 +16,12 @@ class TlsFlags {
  public:
   // This object outlives the parsing.
   void declare(CLI::App& app);
-  // Null: TLS is not asked for. Errors: invalid_argument, with the flag, the file and the reason.
+  // Returns null if TLS is not requested. Errors: invalid_argument, with the flag, the file and the
+  // reason.
   [[nodiscard]] base::Result<std::shared_ptr<const tls::Credentials>> load() const;
-  // With or without TLS, whatever --tls says: for an address whose URL decides.
+  // Ignores --tls, for an address whose URL scheme decides.
   [[nodiscard]] base::Result<std::shared_ptr<const tls::Credentials>> load(bool uses_tls) const;
-  // With TLS if --tls or the URL of the endpoint asks for it.
+  // Uses TLS if --tls or the endpoint's URL requests it.
   [[nodiscard]] base::Result<std::shared_ptr<const tls::Credentials>> load_for(
       const client::ListedEndpoint& endpoint) const;
 
@@ -31,13 +32,13 @@ class TlsFlags {
   std::string key_;
 };
 
-// The same for a second server, of which a URL says whether it speaks TLS.
+// The TLS flags for the source of an import. The source's URL decides whether TLS is used.
 class SourceTlsFlags {
  public:
   // This object outlives the parsing.
   void declare(CLI::App& app);
   [[nodiscard]] bool is_given() const { return !ca_certificates_.empty() || !certificate_.empty(); }
-  // Errors: as above.
+  // Errors: as for TlsFlags::load().
   [[nodiscard]] base::Result<std::shared_ptr<const tls::Credentials>> load() const;
 
  private:

@@ -1,5 +1,5 @@
-// completion: scripts for bash and zsh, made from the flags that the subcommands declare, so that
-// they cannot lag behind them.
+// The subcommand `completion`: generates bash and zsh completion scripts from the declared flags,
+// so that the scripts cannot become outdated.
 #include "cli/commands.h"
 
 #include <CLI/CLI.hpp>

@@ -1,5 +1,5 @@
-// manual: the manual pages and the table of settings, made from the flags that the subcommands
-// declare, so that they cannot lag behind them.
+// The subcommand `manual`: generates the manual pages and the table of settings from the declared
+// flags, so that they cannot become outdated.
 #include "cli/commands.h"
 
 #include <CLI/CLI.hpp>
@@ -37,7 +37,7 @@ std::string shape_of(const CLI::Option& option) {
   return option.get_type_size() == 0 ? names : names + " " + option.get_type_name();
 }
 
-// Text of a page: no character of it is taken for a command.
+// Escapes text so that roff interprets none of it as a command.
 std::string roff(std::string_view text) {
   std::string out;
   for (const char each : text) {
@@ -57,7 +57,7 @@ void add_options(const CLI::App& app, std::string& out) {
   }
 }
 
-// Subcommands of a subcommand have no page of their own: they stand in its page.
+// Nested subcommands are sections of their parent's page.
 void add_levels(const CLI::App& app, const std::string& path, std::string& out) {
   for (const CLI::App* child : children_of(app)) {
     const std::string name = path + " " + child->get_name();
@@ -93,7 +93,7 @@ std::string page_of(const CLI::App& app, const CLI::App& root) {
   return out;
 }
 
-// A cell of a table.
+// Escapes text for a Markdown table cell.
 std::string cell(std::string_view text) {
   std::string out;
   for (const char each : text) {

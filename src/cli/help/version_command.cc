@@ -1,3 +1,4 @@
+// The subcommand `version`.
 #include "cli/commands.h"
 
 #include <CLI/CLI.hpp>

@@ -1,4 +1,4 @@
-// `ostraka check`: judges a recorded history.
+// `ostraka check`: checks a recorded history against a consistency level.
 #pragma once
 
 #include <string>
@@ -15,7 +15,8 @@ struct CheckArguments {
 // Exit code: 0 valid, 1 invalid (or not decided within the budget), 2 bad input.
 int run_check(const CheckArguments& arguments);
 
-// A recorder that wrote nothing must not pass for a correct system. Returns the exit code.
+// Rejects an empty history, so that a broken recorder does not look like a correct system. Returns
+// the exit code.
 [[nodiscard]] int refuse_empty_history(const CheckArguments& arguments);
 
 }  // namespace ostraka::cli

@@ -13,7 +13,7 @@
 namespace ostraka::cli {
 namespace {
 
-// More are there only when the budget has ended the shrinking.
+// A counterexample is longer only if the budget ran out while it was being shrunk.
 constexpr std::size_t kSessionOperationsShownMax = 100;
 
 std::vector<std::string> lines_of_anomaly(const check::SessionReport& report,

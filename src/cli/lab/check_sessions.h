@@ -1,4 +1,5 @@
-// `ostraka check` at the levels of sessions: sequential, causal, the session guarantees, eventual.
+// `ostraka check` for the session-based levels: sequential, causal, the session guarantees and
+// eventual.
 #pragma once
 
 #include "check/sessions.h"
@@ -6,7 +7,7 @@
 
 namespace ostraka::cli {
 
-// Exit code: as run_check().
+// Exit codes: as for run_check().
 int check_session_level(check::SessionLevel level, const CheckArguments& arguments);
 
 }  // namespace ostraka::cli

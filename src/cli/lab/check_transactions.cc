@@ -13,7 +13,7 @@
 namespace ostraka::cli {
 namespace {
 
-// Transactions are given by the lines of their invocations.
+// Transactions are identified by the line numbers of their invocations.
 std::string verdict_as_json(const check::IsolationReport& report,
                             const RecordedTransactions& history, const std::string& level) {
   const auto line = [&history](std::size_t index) { return history.transactions[index].line; };
@@ -48,7 +48,7 @@ std::string verdict_as_text(const check::IsolationReport& report,
   if (report.verdict == check::Verdict::invalid) {
     return "invalid: " + check::explain(report, history.transactions, history.spelling);
   }
-  // So that a run in which nothing was committed does not look like a proof.
+  // Print the counts, so that a run without commits does not look like evidence of correctness.
   const auto count = [&history](check::Outcome outcome) {
     return std::ranges::count(history.transactions, outcome, &check::Transaction::outcome);
   };

@@ -1,4 +1,4 @@
-// `ostraka check` at the levels of transactions: reads the file and prints the verdict.
+// `ostraka check` for transaction isolation levels: reads the history and prints the verdict.
 #pragma once
 
 #include "check/transactions.h"

@@ -1,4 +1,5 @@
-// The subcommands of `ostraka-lab`: those of `ostraka`, with the laboratory's own in their places.
+// The subcommands of `ostraka-lab`: those of `ostraka`, with the laboratory's subcommands in place
+// of their placeholders.
 //
 // Threads: the main thread.
 #pragma once

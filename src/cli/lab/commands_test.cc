@@ -1,3 +1,4 @@
+// Tests of the subcommand and flag declarations of `ostraka-lab`.
 #include "cli/lab/commands.h"
 
 #include "cli/commands.h"
@@ -19,8 +20,8 @@ bool has_flag(const CLI::App& app, const std::string& name) {
   });
 }
 
-// Later versions of CLI11 refuse a word that is called like a flag beside or below it, and with it
-// the whole program.
+// Later versions of CLI11 reject a positional argument that has the name of a flag at the same or a
+// lower level, which would break the whole program.
 void expect_words_unlike_flags(const CLI::App& app) {
   const auto children = app.get_subcommands([](const CLI::App*) { return true; });
   for (const CLI::Option* word : app.get_options()) {

@@ -1,5 +1,5 @@
-// `ostraka check` on arbitrary files: an answer, or an error that names the line or, where there
-// are no lines to count, the encoding.
+// Fuzzes `ostraka check` with arbitrary history files. The result must be a verdict, or an error
+// that names the line or the unsupported encoding.
 #include "base/assert.h"
 #include "base/text_encoding.h"
 #include "check/sessions.h"

@@ -45,7 +45,7 @@ class Parser {
         history_.operations.push_back(std::move(open.operation));
       }
     }
-    // No answer by the end of the file: unknown.
+    // An operation without a reply by the end of the file has an unknown outcome.
     for (auto& [process, open] : open_) {
       history_.operations.push_back(std::move(open.operation));
     }
@@ -63,7 +63,7 @@ class Parser {
                       "line " + std::to_string(history_.lines) + ": " + what);
   }
 
-  // Values are printed recursively: their depth is bounded.
+  // Limits the nesting depth, because values are printed recursively.
   [[nodiscard]] base::Result<json> object_of(const std::string& line) const {
     bool is_deep = false;
     const auto keep = [&is_deep](int depth, json::parse_event_t, const json&) {

@@ -1,4 +1,4 @@
-// Reads a recorded history: one JSON object a line, as `ostraka check --help` describes.
+// Reads a recorded history in JSON Lines format, as described by `ostraka check --help`.
 #pragma once
 
 #include "base/result.h"
@@ -10,7 +10,7 @@
 namespace ostraka::cli {
 
 struct RecordedHistory {
-  std::vector<check::Operation> operations;  // without those that certainly failed
+  std::vector<check::Operation> operations;  // without definite failures
   std::vector<std::string> values;           // by check::ValueId; 0 = null
   std::size_t lines = 0;
 };
@@ -18,7 +18,7 @@ struct RecordedHistory {
 // Errors: invalid_argument with the line number; io_error when the file cannot be read.
 [[nodiscard]] base::Result<RecordedHistory> read_history(const std::string& path,
                                                          check::Model model);
-// The same from text.
+// Like read_history(), from a string.
 [[nodiscard]] base::Result<RecordedHistory> parse_history(const std::string& text,
                                                           check::Model model);
 

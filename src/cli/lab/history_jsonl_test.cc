@@ -1,3 +1,4 @@
+// Tests of the parser for recorded histories.
 #include "cli/lab/history_jsonl.h"
 
 #include "check/linearizability.h"

@@ -1,4 +1,4 @@
-// lab: protocols to play with, on a terminal, into files and in a browser.
+// The subcommand `lab`: runs the laboratory's protocols in a terminal, to files, or in a browser.
 #include "cli/flags/number_validators.h"
 #include "cli/lab/commands.h"
 #include "cli/lab/output_files.h"
@@ -29,7 +29,7 @@ namespace {
 
 constexpr const char* kDefaultAddress = "127.0.0.1:8380";  // loopback only
 
-// The protocols, and the lessons that are played by real nodes.
+// The protocols, and the lessons that run real nodes in the simulator.
 const lab::Catalogue& catalogue() {
   static const lab::Catalogue kAll([] {
     std::vector<lab::Entry> entries = lab::all_protocols().entries();
@@ -91,8 +91,8 @@ void print_entry(const lab::Entry& entry) {
   }
 }
 
-// Of a run as written every verdict must be the scenario's; of a changed one none may be worse than
-// a violation that the scenario promises.
+// An unmodified run must produce exactly the scenario's verdicts. A modified run may have no
+// verdict worse than a violation that the scenario expects.
 bool is_good(const lab::Record& record) {
   if (record.is_as_written()) {
     return record.is_as_expected();
@@ -174,7 +174,7 @@ int export_site(const std::string& folder, const std::vector<std::string>& choic
 int serve(const std::string& address) {
   net::Reactor reactor;
   const std::unique_ptr<port::Network> network = net::make_network(reactor);
-  // A link holds all interventions of a run.
+  // The request head can be large, because a URL encodes all interventions of a run.
   gateway::http::Server server(reactor, *network, {.limits = {.head_bytes_max = 64U << 10}});
   lab::add_site(server, catalogue());
   if (const base::Status started = server.start(address); !started.has_value()) {

@@ -2,9 +2,9 @@
 #include "cli/lab/commands.h"
 #include "cli/program.h"
 
-// Of jemalloc: memory comes in large pages and is kept until the end, the largest pieces too.
-// Simulated machines make and drop big buffers again and again; to give them back to the system and
-// fetch them anew takes half of the time of such a run.
+// jemalloc options: use huge pages and never return memory to the system, even for large blocks.
+// Simulated machines constantly allocate and free large buffers, and returning them would take half
+// of a run's time.
 extern "C" const char* malloc_conf;
 const char* malloc_conf = "dirty_decay_ms:-1,oversize_threshold:0,thp:always";
 

@@ -1,7 +1,7 @@
-// Files that several commands write.
+// Output files shared by the laboratory's subcommands.
 //
-// Threads: none. Errors: told on stderr, named by the option that asked for the file; the exit code
-// of the command is returned.
+// Errors are printed to stderr with the option that requested the file, and the exit code is
+// returned. Threads: none.
 #pragma once
 
 #include "lab/core/record.h"
@@ -13,12 +13,13 @@
 
 namespace ostraka::cli {
 
-// In the form that the ending of `path` names: .html, .json, .ndjson, .svg, .txt.
+// The extension of `path` selects the format: .html, .json, .ndjson, .svg or .txt.
 [[nodiscard]] int write_record(const lab::Record& record, const std::string& path,
                                std::string_view option);
 [[nodiscard]] int write_text(std::string_view text, const std::string& path,
                              std::string_view option);
-// Makes the folder if need be. Writes nothing when it has a file or folder that the site has too.
+// Creates the directory if necessary. Writes nothing if any of the site's files or directories
+// already exists there.
 [[nodiscard]] int write_site(std::span<const lab::SiteFile> files, const std::string& folder,
                              std::string_view option);
 

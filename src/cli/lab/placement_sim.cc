@@ -23,7 +23,7 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 constexpr std::uint64_t kShardBytes = 256U << 20;
-constexpr double kCopySpeed = 50e6;  // bytes a second of each copy; a node gets two at once
+constexpr double kCopySpeed = 50e6;  // bytes per second per transfer; a node receives two at once
 constexpr double kLoadOfNode = 10'000;
 constexpr double kEven = 0.1;
 constexpr std::uint32_t kTurnsMax = 100'000;
@@ -40,7 +40,7 @@ placement::NodeInfo make_node(std::uint32_t id, std::uint32_t zones) {
   return node;
 }
 
-// Which shard is how busy is drawn by the seed.
+// The seed decides which shard gets which load.
 void spread_load(placement::ClusterInfo& cluster_info, const PlacementArguments& arguments) {
   std::vector<double> parts;
   double sum = 0;
@@ -90,13 +90,13 @@ placement::ClusterInfo make_cluster(const PlacementArguments& arguments) {
 }
 
 struct Phase {
-  double whole = 0;  // seconds until every shard had its replicas again
-  double rest = 0;   // until nothing was left to do
+  double whole = 0;  // seconds until every shard was fully replicated again
+  double rest = 0;   // seconds until no work was left
   double plan_ms = 0;
   bool is_done = false;
 };
 
-// Lets the controller run until nothing is left to do.
+// Runs the planner until it has no more work.
 class Controller {
  public:
   // `interval`: simulated seconds between two plans.
@@ -157,7 +157,7 @@ std::uint64_t replicas_of(const placement::ClusterInfo& cluster_info, std::size_
   return replicas;
 }
 
-// One line of the first table. Whether the cluster is as it should be.
+// Prints one row of the first table. Returns whether the cluster is fully replicated and balanced.
 bool tell(const std::string& what, const Phase& phase, const placement::PlacementSimulator& cluster,
           std::uint64_t replicas, std::uint64_t least) {
   const placement::Imbalance even = placement::overview(cluster.cluster_info()).imbalance;
@@ -208,7 +208,7 @@ bool run_demo(const PlacementArguments& arguments) {
   return good;
 }
 
-// How long a cluster needs to make one node good that had 300 copies.
+// The time that a cluster needs to re-replicate the 300 replicas of a lost node.
 double repair_time(std::uint32_t nodes, std::uint32_t replicas, bool has_spare) {
   constexpr std::uint32_t kReplicasPerNode = 300;
   PlacementArguments arguments;
@@ -226,7 +226,8 @@ double repair_time(std::uint32_t nodes, std::uint32_t replicas, bool has_spare) 
 
 void draw_repair(const PlacementArguments& arguments) {
   constexpr double kWidth = 50;
-  // A group of nodes that hold the same shards: only its members can repair it, on one spare node.
+  // The baseline is a fixed group of nodes with identical shards: only its members can repair it,
+  // onto one spare node.
   const double group = repair_time(arguments.replicas, arguments.replicas, /*has_spare=*/true);
   const auto draw = [group](const std::string& what, double seconds) {
     const auto width = static_cast<std::size_t>(std::ceil(kWidth * seconds / group));

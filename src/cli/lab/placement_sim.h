@@ -1,5 +1,4 @@
-// `ostraka sim --placement`: the planner of the product on a cluster on paper, as large as one
-// likes.
+// `ostraka sim --placement`: runs the real placement planner on a model of a cluster of any size.
 //
 // Threads: the main thread.
 #pragma once
@@ -26,8 +25,8 @@ struct PlacementArguments {
 
 void declare_placement(CLI::App& app, PlacementArguments& arguments);
 
-// Exit code: 0 the cluster came to rest after each change, whole and even within 10 %, 1 it did
-// not.
+// Exit code: 0 if after each change the cluster converged, fully replicated and balanced within 10
+// %; otherwise 1.
 int run_placement(const PlacementArguments& arguments);
 
 }  // namespace ostraka::cli

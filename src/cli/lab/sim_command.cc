@@ -38,7 +38,7 @@ struct Totals {
   std::map<std::string, std::uint64_t> marks;
 };
 
-// Whether most of what happens in a run is drawn by its seed.
+// Whether the seed determines most of the events of a run.
 bool is_random(const sim::Scenario& scenario) {
   return scenario.is_swarm || !scenario.random.empty() ||
          scenario.topologies.every != base::Duration{};
@@ -71,7 +71,7 @@ double elapsed_since(Clock::time_point start) {
   return std::chrono::duration<double>(Clock::now() - start).count();
 }
 
-// Such a --trace is a picture of one run, not lines.
+// Whether the --trace file is a laboratory record of one run rather than a text log.
 bool is_record(const std::string& file) {
   const auto ends = [&file](const char* ending) { return file.ends_with(ending); };
   return ends(".json") || ends(".html") || ends(".svg") || ends(".ndjson");
@@ -87,7 +87,7 @@ sim::Recording::Window window_of(const SimArguments& arguments) {
   return {.from = at(arguments.from), .until = at(arguments.until)};
 }
 
-// What the options ask for together that cannot be.
+// Returns a message if the options conflict.
 std::string contradiction(const SimArguments& arguments) {
   if (!is_record(arguments.trace_file)) {
     return arguments.from >= 0 || arguments.until >= 0
@@ -133,7 +133,7 @@ class Campaign {
   }
 
  private:
-  // The engine asked for cannot run it: said once.
+  // Whether the selected engine cannot run the scenario. The reason is printed once.
   bool is_skipped(const sim::Scenario& scenario) {
     if (engine_ == nullptr) {
       return false;
@@ -149,7 +149,7 @@ class Campaign {
   }
 
   int finish(const std::vector<sim::Scenario>& scenarios) {
-    // A handful of runs does not reach every rare path.
+    // Check coverage only for a campaign: a few runs do not reach every rare path.
     const bool campaign = totals_.passed >= 20 * scenarios.size();
     if (campaign && !arguments_.plants_each && arguments_.bug.empty()) {
       check_marks(scenarios);
@@ -158,7 +158,7 @@ class Campaign {
     return totals_.failed == 0 ? 0 : 1;
   }
 
-  // One run. With a planted bug it is good when the bug was caught.
+  // Executes one run. With a planted bug, success means that the bug was caught.
   int one(const sim::Scenario& scenario, std::uint64_t seed) {
     sim::RunOptions options;
     options.seed = seed;
@@ -197,7 +197,7 @@ class Campaign {
     return result->record.has_value() ? keep(scenario, seed, *result) : 0;
   }
 
-  // The record of the first run that fails, else of the last one.
+  // Keeps the record of the first failing run, or else of the last run.
   int keep(const sim::Scenario& scenario, std::uint64_t seed, const sim::RunResult& result) {
     if (has_kept_failure_) {
       return 0;
@@ -214,7 +214,7 @@ class Campaign {
            (arguments_.bug.empty() ? "" : " --plant " + arguments_.bug);
   }
 
-  // Every bug of the scenario, seed by seed until it is caught.
+  // Runs each planted bug of the scenario with successive seeds until it is caught.
   int hunt(const sim::Scenario& scenario) {
     for (const sim::BugToCatch& spec : scenario.bugs) {
       const base::Result<base::PlantedBug> bug = sim::parse_bug(spec.name);
@@ -340,7 +340,7 @@ class Campaign {
   bool has_kept_failure_ = false;
 };
 
-// Several processes, each with its share of the seeds: a run has one thread.
+// A run is single-threaded, so the seeds are divided among several processes.
 int run_jobs(const SimArguments& arguments, const std::vector<sim::Scenario>& scenarios) {
   std::vector<pid_t> children;
   const std::uint32_t share = (arguments.runs + arguments.jobs - 1) / arguments.jobs;

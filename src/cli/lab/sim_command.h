@@ -8,19 +8,20 @@ namespace ostraka::cli {
 
 struct SimArguments {
   std::string scenario = "all";  // a file, the name of a built-in scenario, or all
-  std::string engine;            // runs what can run under it; empty = each as it says, or Raft
+  std::string engine;  // run only compatible scenarios; empty = the scenario's engine, or Raft
   std::uint64_t seed = 1;
-  std::uint32_t runs = 0;  // 0 = one, or with a time limit as many as fit
+  std::uint32_t runs = 0;  // 0 = one run, or as many as fit into the time limit
   std::uint32_t jobs = 1;
   std::string bug;           // plants this bug; the run must then fail
   bool plants_each = false;  // runs every bug that the scenarios name until it is caught
-  // Appends one line an event; with one of the endings of a picture (.json, .html, .svg, .ndjson) a
-  // record of the laboratory.
+  // Receives one line per event, or a laboratory record if the extension is .json, .html, .svg or
+  // .ndjson.
   std::string trace_file;
-  // Of such a record, in milliseconds of virtual time; below 0 = as Recording::Window has it.
+  // The window of a record, in milliseconds of virtual time. Negative values select the defaults of
+  // Recording::Window.
   double from = -1;
   double until = -1;
-  double seconds = 0;  // stops starting runs after so much time; 0 = no limit
+  double seconds = 0;  // no run starts after this time; 0 = no limit
   bool list = false;
   bool json = false;
 };

@@ -1,5 +1,5 @@
-// `ostraka check` on arbitrary files of transactions: a verdict at each level, or an error that
-// names the line or, where there are no lines to count, the encoding.
+// Fuzzes `ostraka check` with arbitrary transaction histories. The result must be a verdict at each
+// level, or an error that names the line or the unsupported encoding.
 #include "base/assert.h"
 #include "base/text_encoding.h"
 #include "check/transactions.h"

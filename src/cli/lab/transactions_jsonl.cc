@@ -24,14 +24,15 @@ using check::Access;
 using check::MicroOperation;
 using nlohmann::json;
 
-// By reference: a copy of JSON is made recursively, and its depth is not bounded here.
+// Returns a reference, because copying JSON is recursive and the depth is unbounded here.
 const json& field_of(const json& object, const char* name) {
   static const json kMissing;
   const auto found = object.find(name);
   return found == object.end() ? kMissing : *found;
 }
 
-// Also as 1.5e9. A fraction is refused: cut off, it would make concurrent what was not.
+// Also accepts forms such as 1.5e9. Rejects fractions: truncation would make ordered events look
+// concurrent.
 std::optional<std::int64_t> whole_number(const json& number) {
   constexpr double kWholeMax = 9.2e18;
   if (number.is_number_float()) {
@@ -54,7 +55,7 @@ class Numbering {
       return std::nullopt;
     }
     std::string text = name.is_number_unsigned() ? std::to_string(name.get<std::uint64_t>())
-                                                 : name.dump();  // which is much slower
+                                                 : name.dump();  // dump() is much slower
     const auto [found, is_fresh] = numbers_.try_emplace(text, names_.size());
     if (is_fresh) {
       names_.push_back(std::move(text));
@@ -138,7 +139,7 @@ class TransactionParser {
     return type == "ok" ? commit(transaction, time, field_of(event, "value")) : base::Status();
   }
 
-  // Numbers of lines among times would order transactions in a way that nobody saw.
+  // Mixing line numbers with times would impose an order that was never observed.
   base::Result<std::int64_t> time_of(const json& event) {
     const json& given = field_of(event, "time");
     if (has_times_.value_or(!given.is_null()) == given.is_null()) {
@@ -261,14 +262,15 @@ class TransactionParser {
   }
 
   std::uint64_t line_ = 0;
-  std::size_t operation_ = 0;  // of the line, from 1
+  std::size_t operation_ = 0;  // position within the line, from 1
   std::optional<bool> has_times_;
   std::vector<check::Transaction> transactions_;
   std::map<std::int64_t, std::size_t> open_;  // by process
   Numbering keys_;
   Numbering values_;
   std::map<std::uint64_t, FirstUse> first_use_;
-  std::map<std::pair<std::uint64_t, std::uint64_t>, std::uint64_t> written_;  // in which line
+  // The line of each write.
+  std::map<std::pair<std::uint64_t, std::uint64_t>, std::uint64_t> written_;
 };
 
 }  // namespace
@@ -284,7 +286,7 @@ base::Result<RecordedTransactions> read_transactions(const std::string& path) {
   if (file == nullptr) {
     return base::fail(base::ErrorCode::io_error, std::strerror(errno));
   }
-  // Piece by piece: a pipe does not tell its size.
+  // Read in chunks, because the size of a pipe is unknown.
   std::string text;
   std::string piece(std::size_t{1} << 16, '\0');
   while (std::feof(file.get()) == 0) {

@@ -1,3 +1,4 @@
+// Tests of the parser for recorded transaction histories.
 #include "cli/lab/transactions_jsonl.h"
 
 #include "cli/lab/check_command.h"

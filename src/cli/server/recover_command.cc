@@ -1,4 +1,5 @@
-// recover: a cluster whose majority is gone for good goes on from one stopped member.
+// The subcommand `recover`: unsafe recovery of a cluster that has permanently lost its quorum, from
+// one stopped member.
 #include "cli/commands.h"
 #include "model/primary_config.h"
 #include "model/replication_descriptor.h"
@@ -118,7 +119,7 @@ void print_losses(const node::SurvivorReport& report) {
 
 void print_survivor(const node::SurvivorReport& report) {
   if (report.contributes) {
-    return;  // recover() refuses, and says why
+    return;  // recover() refuses and reports the reason
   }
   fmt::print("node '{}' of cluster {:016x}, replication engine {}\n", report.name,
              report.cluster.value(), report.engine);

@@ -1,3 +1,4 @@
+// The subcommand `server`: declares the server's flags and runs a node.
 #include "cli/commands.h"
 #include "protocol/engines/engines.h"
 #include "server/flags.h"
@@ -116,7 +117,7 @@ class ServerCommand final : public Command {
       print_error(settings.error().context);
       return kExitUsage;
     }
-    std::signal(SIGPIPE, SIG_IGN);  // it serves whether anybody reads its messages or not
+    std::signal(SIGPIPE, SIG_IGN);  // keep serving even if the log output is closed
     return static_cast<int>(server::run({.settings = *settings,
                                          .version = std::string(version()),
                                          .executable = own_path(),

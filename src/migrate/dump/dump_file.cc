@@ -75,7 +75,7 @@ base::Result<DumpFile> DumpFile::make_temporary(const std::string& folder) {
 base::Result<DumpFile> DumpFile::make(const std::string& path) {
   DumpFile file;
   file.path_ = path;
-  constexpr mode_t kOwnerOnly = 0600;  // it has everybody's data
+  constexpr mode_t kOwnerOnly = 0600;  // the file contains the data of all users
   file.fd_ =
       ::open((path + kUnfinished).c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, kOwnerOnly);
   if (file.fd_ < 0) {

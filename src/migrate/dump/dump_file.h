@@ -1,7 +1,7 @@
-// Files of dumps: mapped into memory to be read, and written beside their name until they are
-// whole.
+// Dump files. They are read through mmap, and written under a temporary name until they are
+// complete.
 //
-// Threads: one. Closes on destruction. Errors: io_error, with the file and the reason.
+// The file is closed on destruction. Errors: io_error, with the file and the reason. Threads: one.
 #pragma once
 
 #include "base/bytes.h"
@@ -21,15 +21,15 @@ class DumpFile {
   DumpFile& operator=(const DumpFile&) = delete;
 
   [[nodiscard]] static base::Result<DumpFile> open(const std::string& path);
-  // In a folder; it has no name, so nothing of it stays.
+  // Creates an unlinked file in `folder`, which disappears when it is closed.
   [[nodiscard]] static base::Result<DumpFile> make_temporary(const std::string& folder);
-  // Beside `path`, under another name until keep().
+  // Creates a file next to `path`, under a temporary name until keep().
   [[nodiscard]] static base::Result<DumpFile> make(const std::string& path);
 
   [[nodiscard]] base::Status write(base::ByteView bytes);
-  // Durable, and under its name.
+  // Syncs the file and renames it to its final name.
   [[nodiscard]] base::Status keep();
-  // All of it, until this object ends.
+  // Maps the whole file. The view is valid until this object is destroyed.
   [[nodiscard]] base::Result<base::ByteView> map();
 
  private:
@@ -37,8 +37,8 @@ class DumpFile {
   [[nodiscard]] std::unexpected<base::Error> failure(const char* what) const;
 
   int fd_ = -1;
-  std::string path_;     // for people, and of keep()
-  std::string written_;  // and not in the file yet
+  std::string path_;     // for messages, and the target of keep()
+  std::string written_;  // buffered output
   bool has_other_name_ = false;
   void* mapped_ = nullptr;
   std::size_t mapped_bytes_ = 0;

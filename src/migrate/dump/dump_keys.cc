@@ -26,11 +26,11 @@ namespace ostraka::migrate {
 namespace {
 
 constexpr std::uint64_t kDatabases = 16;
-// Of a server that does not tell which ones have keys.
+// The limit on probing a server that does not report which databases have keys.
 constexpr std::uint64_t kDatabasesTriedMax = 65'536;
 constexpr std::size_t kFooterBytes = 10;
 constexpr std::string_view kDeadline = "PEXPIRETIME";
-// DBSIZE walks over all keys before it answers.
+// DBSIZE scans all keys before it replies.
 const base::Duration kCountAnswerMax = base::Duration::seconds(600);
 const base::Duration kCopyAnswerMax = base::Duration::seconds(30);
 constexpr int kRecountsMax = 3;
@@ -44,7 +44,7 @@ struct Recount {
 };
 
 struct Listed {
-  int scan = 0;  // the last one that returned the key
+  int scan = 0;  // the last scan that returned the key
   bool is_written = false;
 };
 
@@ -80,7 +80,7 @@ class Copier {
  private:
   [[nodiscard]] bool is_export() const { return options_.purpose == CopyPurpose::export_file; }
 
-  // From lines such as "db20:keys=1,expires=0". Nothing: it does not tell.
+  // Parses lines such as "db20:keys=1,expires=0". Returns nullopt if the server rejects INFO.
   base::Result<std::optional<std::set<std::uint64_t>>> databases_with_keys() {
     OSTRAKA_ASSIGN(const client::Reply info, client_.call({"INFO", "keyspace"}));
     if (info.is_error()) {
@@ -99,12 +99,12 @@ class Copier {
     return databases;
   }
 
-  // Gives how many of them the server has.
+  // Copies the first `databases` databases, and returns how many of them exist.
   base::Result<std::uint64_t> copy_first(std::uint64_t databases) {
     for (std::uint64_t database = 0; database < databases; ++database) {
       OSTRAKA_ASSIGN(const client::Reply selected,
                      client_.call({"SELECT", std::to_string(database)}));
-      // Any other refusal would leave the remaining databases out.
+      // Treating any other error as the last database would silently omit the remaining databases.
       const bool is_absent = selected.text.contains("out of range") ||
                              selected.text.contains("cluster mode") ||
                              (!is_export() && !client::is_retryable(selected.text));
@@ -120,7 +120,7 @@ class Copier {
     return databases;
   }
 
-  // Those of Redis before 7 have none.
+  // Redis before version 7 has no function libraries.
   base::Status copy_libraries() {
     OSTRAKA_ASSIGN(const client::Reply dump, client_.call({"FUNCTION", "DUMP"}));
     if (dump.is_error() && client::is_unknown_command(dump.text)) {
@@ -153,7 +153,7 @@ class Copier {
     return size == written_ ? base::Status() : recount(database);
   }
 
-  // Passes on the keys that are not written yet, page by page. Returns the number of all keys.
+  // Passes the unwritten keys to `on_page`, page by page. Returns the total number of keys.
   base::Result<std::uint64_t> scan(const std::function<base::Status(const Keys&)>& on_page) {
     ++scan_;
     std::uint64_t count = 0;
@@ -187,10 +187,11 @@ class Copier {
     return static_cast<std::uint64_t>(size.integer);
   }
 
-  // Either clients have written meanwhile or the walk was short. A snapshot tells which: SCAN and
-  // DBSIZE must agree there. It lasts a minute at most, so it only lists keys, and those that the
-  // file lacks are read afterwards. If the server has no snapshot for this user, or it expires, the
-  // list must reach the smaller of the counts before and after it.
+  // The counts differ because clients wrote meanwhile or because the scan missed keys. A snapshot
+  // distinguishes the two, since SCAN and DBSIZE must agree in it. A snapshot lasts at most a
+  // minute, so it only lists keys, and the missing keys are read afterwards. If this user cannot
+  // get a snapshot, or it expires, the list must reach the smaller of the counts before and after
+  // it.
   base::Status recount(std::uint64_t database) {
     OSTRAKA_ASSIGN(const client::Reply begun,
                    client_.call({"OSTRAKA.BEGIN", "SNAPSHOT", "READONLY"}));
@@ -251,7 +252,7 @@ class Copier {
       } else if (dump.is_error()) {
         return base::fail(base::ErrorCode::invalid_argument,
                           fmt::format("key '{}': {}", key, dump.text));
-      } else if (dump.text.size() > kFooterBytes) {  // else it has gone since
+      } else if (dump.text.size() > kFooterBytes) {  // otherwise the key was deleted meanwhile
         OSTRAKA_TRY(write_payload(database, key, expires_ms, dump.text));
       }
     }
@@ -264,7 +265,7 @@ class Copier {
     return {};
   }
 
-  // Redis before 7 tells only how much time is left.
+  // Redis before version 7 reports only the remaining TTL.
   [[nodiscard]] std::optional<std::int64_t> deadline(const client::Reply& told) const {
     if (told.kind != client::Reply::Kind::integer || told.integer < 0) {
       return std::nullopt;
@@ -272,7 +273,7 @@ class Copier {
     return reports_expiries_ ? told.integer : client::now_ms() + told.integer;
   }
 
-  // The file is in the dialect of Redis, whatever that of the server.
+  // The file always uses Redis's RDB dialect, whichever dialect the server uses.
   base::Status write_payload(std::uint64_t database, std::string_view key,
                              std::optional<std::int64_t> expires_ms, base::ByteView payload) {
     const base::ByteView value = payload.substr(0, payload.size() - kFooterBytes);
@@ -324,7 +325,7 @@ class Copier {
   rdb::FileWriter& writer_;
   const CopyOptions& options_;
   const OnCopied& on_copied_;
-  // Of the current database. SCAN may return a key twice, and a file must not contain it twice.
+  // The keys of the current database. SCAN may return a key twice, but a file must not repeat it.
   std::map<std::string, Listed, std::less<>> listed_;
   std::uint64_t written_ = 0;
   int scan_ = 0;

@@ -1,5 +1,5 @@
-// Reads all keys of a running server, ours or another, into a dump: by SCAN and DUMP, each as it is
-// when its turn comes.
+// Copies all keys of a running Ostraka or Redis server to an RDB file with SCAN and DUMP. The
+// result is not a snapshot: each key has its value at the time it is read.
 //
 // Threads: one.
 #pragma once
@@ -17,7 +17,7 @@ namespace ostraka::migrate {
 
 struct CopiedKeys {
   std::uint64_t keys = 0;
-  std::uint64_t timed_hashes = 0;  // among them: with fields that expire
+  std::uint64_t timed_hashes = 0;  // hashes with field TTLs; included in `keys`
   std::uint64_t libraries = 0;
 };
 
@@ -30,12 +30,13 @@ enum class CopyPurpose : std::uint8_t {
 
 struct CopyOptions {
   CopyPurpose purpose = CopyPurpose::export_file;
-  // What the reader of an export expects. Nothing: a value that depends on it is an error.
+  // The stream encoding that the reader of an export expects. If unset, a value that depends on it
+  // is an error.
   std::optional<rdb::BackLength> back_length = {};
 };
 
-// Errors: those of the client and of the writer; invalid_argument: a value or a database that the
-// server does not give, named; corruption: it lists fewer keys than it counts.
+// Errors: those of the client and the writer; invalid_argument, naming a key or database that the
+// server does not provide; corruption if SCAN returns fewer keys than DBSIZE counts.
 [[nodiscard]] base::Result<CopiedKeys> copy_keys(client::RedisClient& client,
                                                  rdb::FileWriter& writer,
                                                  const CopyOptions& options,

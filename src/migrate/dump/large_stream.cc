@@ -21,7 +21,7 @@ codec::StreamId id_of(std::string_view text) {
               codec::parse_resp_unsigned(text.substr(std::min(dash + 1, text.size()))).value_or(0)};
 }
 
-// Of an array of names, each with its value behind it.
+// Looks up a name in an array of alternating names and values.
 const client::Reply& value_of(const client::Reply& pairs, std::string_view name) {
   static const client::Reply kNothing;
   for (std::size_t i = 0; i + 1 < pairs.items.size(); i += 2) {
@@ -71,7 +71,7 @@ base::Status read_pending(client::RedisClient& client, std::string_view key,
         return base::fail(base::ErrorCode::malformed, "malformed pending stream entry");
       }
       auto owner = std::ranges::find(group.consumers, item.items[1].text, &rdb::Consumer::name);
-      if (owner == group.consumers.end()) {  // has come meanwhile
+      if (owner == group.consumers.end()) {  // the consumer was created meanwhile
         group.consumers.push_back({.name = item.items[1].text, .seen_ms = client::now_ms()});
         owner = group.consumers.end() - 1;
       }
@@ -110,7 +110,7 @@ base::Result<std::string> read_large_stream(client::RedisClient& client, std::st
   rdb::StreamState state;
   state.last = id_of(value_of(about, "last-generated-id").text);
   if (!entries.empty()) {
-    state.last = std::max(state.last, entries.back().id);  // more may have come since
+    state.last = std::max(state.last, entries.back().id);  // entries may have been added meanwhile
   }
   state.removed = id_of(value_of(about, "max-deleted-entry-id").text);
   state.added = std::max<std::uint64_t>(

@@ -1,5 +1,5 @@
-// A stream with more in it than one command may look at, read in parts: entries first, then who has
-// which of them.
+// Reads a stream that is too large for DUMP in pages: first the entries, then the consumer groups
+// and their pending entries.
 //
 // Threads: one.
 #pragma once
@@ -12,8 +12,8 @@
 
 namespace ostraka::migrate {
 
-// With its form in front, as rdb::write_stream() gives it. Errors: those of the client; the
-// server's own, as invalid_argument.
+// Returns the RDB value with its type byte, as rdb::write_stream() does. Errors: those of the
+// client; invalid_argument for an error reply.
 [[nodiscard]] base::Result<std::string> read_large_stream(client::RedisClient& client,
                                                           std::string_view key);
 

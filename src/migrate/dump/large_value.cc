@@ -26,7 +26,7 @@ std::string write(DataType type, const std::vector<std::string>& items) {
              : rdb::write_value(type, std::vector<base::ByteView>(items.begin(), items.end()));
 }
 
-// By their places.
+// Reads a list or a sorted set by index ranges.
 base::Result<std::string> read_ordered(client::RedisClient& client, std::string_view key,
                                        bool has_scores) {
   std::vector<std::string> items;
@@ -62,8 +62,8 @@ struct Member {
 };
 using Members = std::unordered_map<std::string, Member>;
 
-// A page of HSCAN, with the deadlines that its fields have now. Who has expired since is left out:
-// in the file it would stay for ever.
+// Adds a page of HSCAN results with the fields' current expiry times. A field that has expired
+// meanwhile is omitted, because in the file it would never expire.
 base::Status add_fields(client::RedisClient& client, std::string_view key,
                         std::vector<client::Reply>& page, Members& fields) {
   const std::size_t count = page.size() / 2;
@@ -87,7 +87,7 @@ base::Status add_fields(client::RedisClient& client, std::string_view key,
   return {};
 }
 
-// A walk may give an element twice.
+// Reads a hash or a set. A scan may return an element twice, so elements are deduplicated.
 base::Result<std::string> read_unordered(client::RedisClient& client, std::string_view key,
                                          bool has_pairs) {
   Members members;

@@ -1,5 +1,5 @@
-// Collections with more in them than one command may look at, read in parts. What is changed
-// meanwhile is in it as it was before or after.
+// Reads a collection that is too large for DUMP in pages. The result is not a snapshot: it may or
+// may not include concurrent changes.
 //
 // Threads: one.
 #pragma once
@@ -12,8 +12,8 @@
 
 namespace ostraka::migrate {
 
-// With its form in front, as rdb::write_value() gives it; empty: it has gone. Errors: those
-// of the client; the server's own, as invalid_argument.
+// Returns the RDB value with its type byte, as rdb::write_value() does, or an empty string if the
+// key no longer exists. Errors: those of the client; invalid_argument for an error reply.
 [[nodiscard]] base::Result<std::string> read_large_value(client::RedisClient& client,
                                                          std::string_view key);
 

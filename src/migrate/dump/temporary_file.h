@@ -1,4 +1,4 @@
-// Files for what is needed only as long as this process runs.
+// Temporary files that disappear when the process exits.
 //
 // Threads: one.
 #pragma once
@@ -9,8 +9,8 @@
 
 namespace ostraka::migrate {
 
-// The descriptor of a new file in this folder, open for reading and writing. It has no name, so
-// nothing of it stays. Errors: io_error, with the folder and the reason.
+// Creates an unlinked file in `folder`, and returns a descriptor for reading and writing.
+// Errors: io_error, with the directory and the reason.
 [[nodiscard]] base::Result<int> make_anonymous_file(const std::string& folder);
 
 }  // namespace ostraka::migrate

@@ -1,10 +1,12 @@
-// While a source is followed only its DEL and HDEL may remove what expires, as on a replica of
-// Redis: a command that renews a deadline may still be on its way. So deadlines are held back, by
-// writing them some 1,600 years later, and released at the end (deadline_release.h).
+// Deferred expiry. While an import applies commands, only the source's DEL and HDEL may remove
+// expired data, as on a Redis replica, because a command that extends a TTL may still be in
+// transit. The import therefore shifts expiry times about 1,600 years into the future, and restores
+// them at the end (expiry_release.h).
 //
-// Kept in the importer instead, they would be lost with it, and it would have to know what RENAME,
-// COPY, SWAPDB and every overwriting command do to them. Shifted ones travel with their keys, and
-// tell by their size alone that they are held: anybody can release them, any number of times.
+// Keeping the times in the importer would lose them in a crash, and would require modelling RENAME,
+// COPY, SWAPDB and every overwriting command. Shifted times move with their keys and are
+// recognizable by their value alone, so any process can restore them, idempotently.
+//
 // Threads: one.
 #pragma once
 
@@ -15,8 +17,9 @@
 
 namespace ostraka::migrate {
 
-// Deadlines before the year 2286 are held, in the years 3554 to 3871: a span that ways to say
-// "never" (powers of two or ten, the year 9999) miss, and that HPEXPIREAT takes (below 2^46).
+// Expiry times before the year 2286 are shifted into the years 3554 to 3871. That range avoids
+// common values for "never" (powers of two or ten, the year 9999), and is valid for HPEXPIREAT
+// (below 2^46).
 inline constexpr std::int64_t kDeferredFromMs = 50'000'000'000'000;
 inline constexpr std::int64_t kDeferredSpanMs = 10'000'000'000'000;
 
@@ -24,11 +27,11 @@ inline constexpr std::int64_t kDeferredSpanMs = 10'000'000'000'000;
   return ms > kDeferredFromMs && ms < kDeferredFromMs + kDeferredSpanMs;
 }
 
-// Shifts deadlines, in ms since 1970, and remembers of which kinds there are any to release.
+// Shifts expiry times (Unix milliseconds), and records whether any key or field needs restoring.
 struct DeferredExpiries {
   bool of_keys = false;
   bool of_fields = false;
-  TargetDatabases databases = {};  // deadlines are held in those that take commands
+  TargetDatabases databases = {};  // expiry is deferred in the databases that receive commands
 
   [[nodiscard]] std::int64_t defer_key(std::int64_t ms) {
     of_keys = true;
@@ -40,7 +43,8 @@ struct DeferredExpiries {
   }
 
  private:
-  // One that only looks held leaves the span, or its release would remove the key.
+  // A real time inside the shifted range is moved to its end. Otherwise restoring it would expire
+  // the key.
   static std::int64_t shifted(std::int64_t ms) {
     if (ms < kDeferredSpanMs) {
       return kDeferredFromMs + std::max<std::int64_t>(ms, 1);

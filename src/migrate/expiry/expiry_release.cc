@@ -16,8 +16,9 @@
 namespace ostraka::migrate {
 namespace {
 
-// Reading and writing are one step, so a deadline that a client has given meanwhile stays. ARGV:
-// the span, and a cursor for each key. Gives the next cursors, and how many it has released.
+// The script reads and writes atomically, so it preserves an expiry time that a client has set
+// meanwhile. ARGV: the start and length of the shifted range, and a field cursor for each key.
+// Returns the next cursors and the number of restored times.
 constexpr std::string_view kReleaseScript = R"(
 local from, span, told, count = tonumber(ARGV[1]), tonumber(ARGV[2]), {}, 0
 local function release(command, key, ms, ...)
@@ -40,7 +41,7 @@ for i, key in ipairs(KEYS) do
 end
 told[#KEYS + 1] = count
 return told)";
-// Other writes of the shard wait for a script.
+// A script blocks the other writes of its shard, so keep it short.
 constexpr std::size_t kKeysInScriptMax = 50;
 
 struct Pipeline {
@@ -56,7 +57,7 @@ struct Pipeline {
   }
 };
 
-// For requests that do no harm when they come twice: asks until all of them are answered.
+// A client for idempotent requests. It retries a pipeline for up to a minute, until all succeed.
 class RetryingClient {
  public:
   RetryingClient(const client::RedisServer& server, std::uint64_t database)
@@ -141,10 +142,10 @@ class ReleaseScan {
  private:
   struct Suspect {
     std::string_view key;
-    std::string cursor;  // in its fields; empty: they are not looked at
+    std::string cursor;  // the HSCAN cursor; empty: fields are not scanned
   };
 
-  // By reads, which cost far less than a script for every key.
+  // Filters with plain reads, which are much cheaper than running the script on every key.
   base::Result<std::vector<Suspect>> find_suspects(RetryingClient& client,
                                                    const std::vector<client::Reply>& keys) const {
     Pipeline requests;
@@ -188,7 +189,7 @@ class ReleaseScan {
     return requests;
   }
 
-  // Gives the hashes that have more fields.
+  // Returns the hashes that have more fields to scan.
   base::Result<std::vector<Suspect>> release(RetryingClient& client,
                                              const std::vector<Suspect>& suspects) {
     OSTRAKA_ASSIGN(const std::vector<client::Reply> replies, client.ask_all(scripts_for(suspects)));

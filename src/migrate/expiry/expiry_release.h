@@ -1,7 +1,7 @@
-// The two ends of the time in which a cluster has held deadlines (held_expiries.h). kProgressKey is
-// there all that time, so whoever finds it knows what is left to do.
+// Starts and ends the period of deferred expiry (deferred_expiry.h). kProgressKey exists for the
+// whole period, so after an interrupted import it shows that expiry times must still be restored.
 //
-// Threads: one. Errors: the cluster takes nothing for a minute; its own refusals.
+// Threads: one. Errors: the cluster accepts no request for a minute, or rejects a request.
 #pragma once
 
 #include "base/result.h"
@@ -14,7 +14,7 @@
 
 namespace ostraka::migrate {
 
-// In TargetDatabases::home().
+// Stored in TargetDatabases::marker_database().
 inline constexpr std::string_view kProgressKey = "ostraka:import";
 
 [[nodiscard]] std::string release_command(const TargetDatabases& databases);
@@ -24,8 +24,8 @@ inline constexpr std::string_view kProgressKey = "ostraka:import";
 
 [[nodiscard]] base::Status announce_deferral(const client::RedisServer& target,
                                              const TargetDatabases& databases);
-// Walks through all keys, with progress on standard error, and then removes kProgressKey. What has
-// expired meanwhile goes. Gives the number of deadlines.
+// Scans all keys and restores their expiry times, with progress on standard error, and then removes
+// kProgressKey. Data whose time has passed expires. Returns the number of restored times.
 [[nodiscard]] base::Result<std::uint64_t> release_expiries(const client::RedisServer& target,
                                                            DeferredExpiries held);
 

@@ -55,7 +55,7 @@ class AofCommands final : public CommandSource {
   }
 
  private:
-  std::span<const SourcePart> parts_;  // those that are not finished
+  std::span<const SourcePart> parts_;  // the unfinished parts
   std::optional<rdb::AofReader> reader_;
 };
 

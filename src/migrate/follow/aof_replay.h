@@ -1,6 +1,6 @@
 // Applies the commands of an append-only file to the cluster, each exactly once.
 //
-// Threads: one. Prints, and returns the exit code.
+// Prints its results and returns the exit code. Threads: one.
 #pragma once
 
 #include "client/redis_server.h"
@@ -12,8 +12,8 @@
 
 namespace ostraka::migrate {
 
-// `parts` have been surveyed and their snapshot is loaded. `databases` are those of the cluster
-// that the file writes to: a FLUSHALL in the file empties no other.
+// `parts` must have been surveyed, and their snapshot loaded. `databases` are the target databases
+// that the file writes to; a FLUSHALL in the file empties only these.
 [[nodiscard]] int replay_commands(const SourceParts& parts, const client::RedisServer& target,
                                   const std::set<std::uint64_t>& databases, DeferredExpiries& held);
 

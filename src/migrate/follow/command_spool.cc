@@ -14,7 +14,7 @@ namespace ostraka::migrate {
 namespace {
 
 constexpr std::size_t kReadMax = std::size_t{1} << 20;
-// Room is given back in pieces of this size.
+// Disk space is freed in chunks of this size.
 constexpr std::uint64_t kFreedAtOnce = std::uint64_t{64} << 20;
 
 std::unexpected<base::Error> failure(const char* what) {
@@ -85,7 +85,7 @@ base::Result<std::size_t> CommandSpool::read(std::string& out) {
   const std::scoped_lock lock(mutex_);
   read_ += wanted;
   if (read_ - freed_ >= kFreedAtOnce) {
-    // Where a file system cannot do this, the file grows until the end.
+    // If the file system cannot punch holes, the file grows until the import ends.
     static_cast<void>(::fallocate(fd_, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
                                   static_cast<off_t>(freed_), static_cast<off_t>(read_ - freed_)));
     freed_ = read_;

@@ -1,7 +1,7 @@
-// What a running Redis goes on to write, kept in a file until it is applied: a source must never
-// wait for whoever follows it. What was read takes no room any more.
+// Buffers a replication stream in a file until it is applied, so that the source never waits for
+// the importer. The space of bytes that have been read is freed.
 //
-// Threads: one appends, one reads.
+// Threads: one appends and one reads.
 #pragma once
 
 #include "base/bytes.h"
@@ -18,13 +18,13 @@ namespace ostraka::migrate {
 
 class CommandSpool final : public CommandSource {
  public:
-  // A file without a name in this folder. Errors: io_error.
+  // Uses an unlinked file in `folder`. Errors: io_error.
   [[nodiscard]] static base::Result<std::unique_ptr<CommandSpool>> make(const std::string& folder);
   explicit CommandSpool(int fd) : fd_(fd) {}
   ~CommandSpool() override;
 
   [[nodiscard]] base::Status append(base::ByteView bytes);
-  // Nothing more comes.
+  // Marks the end of the stream.
   void end(base::Error reason);
 
   // Errors: io_error, and the reason given to end() after the last byte.

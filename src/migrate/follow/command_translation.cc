@@ -29,7 +29,7 @@ constexpr std::string_view kAcknowledgeAndDelete =
     "for i=2,#ARGV do if redis.call('XACK',KEYS[1],ARGV[1],ARGV[i])==1 then "
     "redis.call('XDEL',KEYS[1],ARGV[i]) end end";
 
-// A way to give a deadline, and the words that choose it.
+// One way to express an expiry time, with the option and the commands that use it.
 struct TimeForm {
   std::string_view option;
   std::string_view for_key;
@@ -112,7 +112,7 @@ class Translator {
     if (form == nullptr) {
       translate_options(words_, 2, Owner::field);
     } else {
-      // A condition stays: it may have been met by some of the fields only.
+      // Keep the condition, because only some of the fields may have met it.
       const auto time = std::find_if(words_.begin() + 2, words_.end(), [](const std::string& word) {
         return codec::parse_resp_integer(word).has_value();
       });
@@ -137,7 +137,7 @@ class Translator {
     }
   }
 
-  // Libraries are written outside of transactions, and so perhaps twice.
+  // Library commands run outside transactions and may be repeated, so make them idempotent.
   void translate_for_code(std::string_view name) {
     if (name == "EVAL" || name == "EVALSHA") {
       out_.caveat = kCaveatScripts;
@@ -150,7 +150,8 @@ class Translator {
     }
   }
 
-  // Makes a held deadline in ms of it. False: it is no time, and stays.
+  // Rewrites `word` as a deferred expiry time in milliseconds. Returns false, and leaves it
+  // unchanged, if it is not a valid time.
   bool hold(std::string& word, const TimeForm& form, Owner owner) {
     const std::optional<std::int64_t> number = codec::parse_resp_integer(word);
     std::int64_t ms = 0;
@@ -165,7 +166,7 @@ class Translator {
     return true;
   }
 
-  // Those of SET and its kind, from `at` to the end.
+  // Translates the options of SET and similar commands, from `at` to the end.
   void translate_options(CommandArguments& words, std::size_t at, Owner owner) {
     while (at < words.size()) {
       const auto word = words.begin() + static_cast<std::ptrdiff_t>(at);
@@ -227,7 +228,8 @@ class Translator {
     }
   }
 
-  // Takes `label`, the count behind it and what that counts out of the command. Empty: not there.
+  // Removes `label`, the count after it and the counted arguments from the command, and returns
+  // them. The result is empty if they are missing.
   CommandArguments take_counted(std::string_view label, std::size_t arguments_each) {
     const auto first = std::find_if(words_.begin() + 2, words_.end(),
                                     [label](const auto& word) { return is_keyword(word, label); });
@@ -242,8 +244,8 @@ class Translator {
     return taken;
   }
 
-  // Those of XADD and XTRIM. A source turns `~` into the exact threshold that it has reached, and
-  // leaves the LIMIT that goes only with `~`.
+  // Translates the options of XADD and XTRIM. The source replaces `~` with the exact threshold that
+  // it reached, but keeps LIMIT, which is valid only with `~`.
   void translate_stream_options() {
     for (auto word = words_.begin() + 2; word != words_.end();) {
       const std::ptrdiff_t left = words_.end() - word;
@@ -259,12 +261,13 @@ class Translator {
         out_.caveat = kCaveatProducers;
         word = words_.erase(word, word + (is_keyword(*word, "IDMP") ? 3 : 2));
       } else {
-        return;  // the id: fields follow
+        return;  // this is the id, and fields follow
       }
     }
   }
 
-  // From `at` on: IDS count id ..., and KEEPREF in front or behind. Other modes have no equal.
+  // Expects "IDS count id ..." at `at`, optionally with KEEPREF before or after. Other modes have
+  // no equivalent.
   void delete_entries(CommandArguments command, std::size_t at) {
     std::span<const std::string> rest = std::span(words_).subspan(at);
     if (!rest.empty() && is_keyword(rest.front(), "KEEPREF")) {
@@ -279,7 +282,7 @@ class Translator {
     }
   }
 
-  CommandArguments words_;  // empty: out_ has all that it became
+  CommandArguments words_;  // empty if out_ already has the whole translation
   std::int64_t now_ms_;
   DeferredExpiries& held_;
   Translation out_;

@@ -1,9 +1,9 @@
-// What a source sends to its replicas, as commands that a client may send to a cluster and that do
-// the same there, with deadlines held (held_expiries.h).
+// Translates the commands of a replication stream into equivalent client commands for the cluster,
+// with deferred expiry times (deferred_expiry.h).
 //
-// A source sends only what it has done, so conditions of whole commands are met and can go. What
-// has no exact equal, or is not understood, stays as it is, for the cluster to refuse by name.
-// Threads: one.
+// A source replicates only commands that took effect, so conditions on a whole command are met and
+// can be dropped. A command that has no exact equivalent or is not understood stays unchanged, so
+// that the cluster rejects it by name. Threads: one.
 #pragma once
 
 #include "migrate/expiry/deferred_expiry.h"
@@ -19,21 +19,21 @@ namespace ostraka::migrate {
 using CommandArguments = std::vector<std::string>;
 
 struct Translation {
-  std::vector<CommandArguments> commands = {};  // their names in capitals; perhaps none
-  std::string_view caveat = {};                 // static: what people have to know about the result
+  std::vector<CommandArguments> commands = {};  // with upper-case names; may be empty
+  std::string_view caveat = {};                 // a static warning for the user
 };
 
-// `words` has a name at least. A time to live counts from `now_ms`.
+// `words` must contain at least the command name. A relative TTL counts from `now_ms`.
 [[nodiscard]] Translation translate_command(CommandArguments words, std::int64_t now_ms,
                                             DeferredExpiries& held);
 
-// Whether the command does the same whichever database is selected.
+// Whether the command's effect is independent of the selected database.
 [[nodiscard]] bool is_database_independent(std::string_view name);
 // The databases in the arguments of SWAPDB, MOVE and COPY.
 [[nodiscard]] std::vector<std::uint64_t> databases_named_by(
     std::span<const std::string_view> words);
 
-// `name` is in capitals, `word` in any case.
+// Case-insensitive comparison. `name` must be in upper case.
 [[nodiscard]] bool is_keyword(std::string_view word, std::string_view name);
 
 }  // namespace ostraka::migrate

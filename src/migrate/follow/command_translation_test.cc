@@ -1,4 +1,4 @@
-// Commands as Redis 5 to 8.8 and Valkey 9 send them to replicas, and what becomes of them.
+// Tests of the translation of commands as Redis 5 to 8.8 and Valkey 9 replicate them.
 #include "migrate/follow/command_translation.h"
 
 #include "rdb/encoding.h"
@@ -24,7 +24,7 @@ CommandArguments words_of(const std::string& line) {
   return {std::istream_iterator<std::string>(in), {}};
 }
 
-// A held deadline is shown as @ms.
+// A deferred expiry time is shown as @ms.
 std::string translated(const std::string& line) {
   DeferredExpiries held;
   std::vector<std::string> lines;

@@ -29,7 +29,8 @@ class OffsetReader {
  public:
   explicit OffsetReader(const client::RedisServer& server) : server_(server) {}
 
-  // `stream_id`: offsets of another stream are an error. Empty: any.
+  // Fails if the source's replication ID does not match `stream_id`. An empty `stream_id` matches
+  // any ID.
   base::Result<std::uint64_t> read(std::string_view stream_id) {
     base::Result<std::uint64_t> offset = ask_server(stream_id);
     if (!offset.has_value()) {
@@ -74,7 +75,8 @@ FinalOffset confirm_final_offset(const ReplicationSource& source) {
   std::uint64_t smallest_gap = std::numeric_limits<std::uint64_t>::max();
   auto limit = std::chrono::steady_clock::now() + kGapTimeout;
   for (;; std::this_thread::sleep_for(kBetweenComparisons)) {
-    // In this order: equality then shows that the source wrote nothing in between.
+    // Read the received offset first. Equality then proves that the source wrote nothing in
+    // between.
     const ReplicationSource::Contact seen = source.contact();
     const base::Result<std::uint64_t> offset = reader.read(seen.id);
     FinalOffset result{.received = seen.received, .missing = {}, .problem = {}};

@@ -1,7 +1,7 @@
-// Proves at the end of `import --follow` that all writes of the source have arrived. A quiet
-// connection proves nothing: it looks the same when a proxy drops the bytes.
+// Verifies at the end of `import --follow` that all writes of the source have arrived. An idle
+// connection is no proof: it looks the same when a proxy drops the bytes.
 //
-// Threads: one, beside the thread that receives.
+// Threads: one, concurrent with the receiving thread.
 #pragma once
 
 #include "base/result.h"
@@ -16,15 +16,16 @@ namespace ostraka::migrate {
 
 struct FinalOffset {
   std::uint64_t received = 0;            // bytes of the stream after the dump
-  std::optional<std::uint64_t> missing;  // bytes that the source is ahead; nothing: unknown
-  std::string problem;                   // empty: the source has written nothing else
+  std::optional<std::uint64_t> missing;  // bytes by which the source is ahead; nullopt: unknown
+  std::string problem;                   // empty: all writes have arrived
 };
 
 // Errors: unsupported if this user may not read the replication offset; those of the connection.
 [[nodiscard]] base::Status check_offset_is_readable(const client::RedisServer& source);
 
-// Waits until the received offset equals the source's, and gives up when the gap has not shrunk for
-// five seconds. Reaching an earlier offset is not enough: later bytes would cover up lost ones.
+// Waits until the received offset equals the source's current offset, and gives up when the gap has
+// not shrunk for five seconds. Reaching an earlier offset is not enough, because later bytes could
+// mask lost bytes.
 [[nodiscard]] FinalOffset confirm_final_offset(const ReplicationSource& source);
 
 }  // namespace ostraka::migrate

@@ -20,13 +20,13 @@
 namespace ostraka::migrate {
 namespace {
 
-// So little is on its way when a source is written all the time.
+// A lag below this many bytes counts as caught up, because a busy source never reaches zero lag.
 constexpr std::uint64_t kInStep = std::uint64_t{64} << 10;
 constexpr std::chrono::milliseconds kIdlePause{5};
 
 volatile std::sig_atomic_t is_asked_to_end = 0;
 
-// The next one ends the process at once.
+// A second signal ends the process immediately.
 extern "C" void note_signal(int number) {
   is_asked_to_end = 1;
   std::signal(number, SIG_DFL);
@@ -66,7 +66,7 @@ class FollowedStreams {
     std::optional<FinalOffset> end = {};
   };
 
-  // A stream that ends inside a command is at rest before it reaches its last byte.
+  // A stream that ends inside a command becomes idle before its last byte is executed.
   static bool has_applied_all(const Stream& stream) {
     return stream.follower->executed() >= stream.end->received ||
            (!stream.end->problem.empty() && stream.follower->is_idle() &&
@@ -92,7 +92,8 @@ class FollowedStreams {
     return {};
   }
 
-  // Reports each change at once. Returns why contact with a source is lost, or nothing.
+  // Reports each loss or recovery of a connection immediately. Returns the reason for a lost
+  // connection, or an empty string.
   std::string watch_contact() {
     std::string lost;
     for (Stream& stream : streams_) {
@@ -185,7 +186,7 @@ class FollowedStreams {
 
 }  // namespace
 
-// All at once, so that they end side by side.
+// Requests all stops before joining any receiver, so that they shut down in parallel.
 LiveImport::~LiveImport() {
   for (Link& link : links_) {
     link.receiver.request_stop();

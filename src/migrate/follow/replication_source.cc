@@ -14,11 +14,11 @@ namespace ostraka::migrate {
 namespace {
 
 const base::Duration kSourceAnswerMax = base::Duration::seconds(10);
-// While it writes the dump it sends a line feed every second, or every ten.
+// While the source writes its dump, it sends a line feed every one to ten seconds.
 const base::Duration kSilenceWhileSaving = base::Duration::seconds(60);
 const base::Duration kSourcePollInterval = base::Duration::milliseconds(200);
-// A master sends PING every ten seconds unless it is configured otherwise. If it is, reconnecting
-// does no harm.
+// By default a master sends PING every ten seconds. With a longer interval the import reconnects
+// needlessly, which is harmless.
 constexpr std::chrono::seconds kSilenceOfLostSource{25};
 constexpr std::string_view kDisklessHead = "$EOF:";
 constexpr std::size_t kDisklessDelimiterBytes = 40;
@@ -43,7 +43,7 @@ base::Result<std::string> ReplicationSource::line() {
     if (found.ends_with('\r')) {
       found.pop_back();
     }
-    if (!found.empty()) {  // else a sign of life
+    if (!found.empty()) {  // an empty line is a keepalive
       return found;
     }
   }
@@ -71,8 +71,8 @@ base::Result<std::string> ReplicationSource::ask_for(const std::string& id, cons
       return base::fail(base::ErrorCode::unauthenticated, answer);
     }
   }
-  // Without "eof" the source writes the dump to its disk first, also if it must never save. Without
-  // "psync2" it does not tell its new id after a failover. A refusal leaves it at that.
+  // Without "eof", the source first writes the dump to its disk, even if it must never save.
+  // Without "psync2", it does not report its new ID after a failover. A rejection is ignored.
   OSTRAKA_TRY(
       exchange(std::array<std::string_view, 5>{"REPLCONF", "capa", "eof", "capa", "psync2"}));
   socket_.set_limit(limit);
@@ -152,7 +152,8 @@ void ReplicationSource::publish(std::string problem) {
               .problem = std::move(problem)};
 }
 
-// Without it the source takes this for dead after a while, and keeps what it sent for ever.
+// Without acknowledgements the source eventually considers this replica dead, and retains the sent
+// data indefinitely.
 base::Status ReplicationSource::acknowledge() {
   std::string request;
   const std::string offset = std::to_string(offset_);
@@ -160,7 +161,7 @@ base::Status ReplicationSource::acknowledge() {
   return socket_.write(request);
 }
 
-// +CONTINUE, perhaps with another id: it has led a replica's stream since.
+// Partial resynchronization. +CONTINUE carries a new replication ID if there was a failover.
 base::Status ReplicationSource::resume(const std::stop_token& stop) {
   constexpr int kAttempts = 60;
   std::string last = "no answer";

@@ -1,5 +1,5 @@
-// A running Redis, asked for its dump as a replica asks: all keys as they are at one moment, and,
-// if wanted, what it writes from then on.
+// A Redis replication client (PSYNC). It fetches a point-in-time dump from a running server and,
+// optionally, the stream of later writes.
 //
 // Threads: one at a time, but any thread may call server() and contact().
 #pragma once
@@ -26,18 +26,20 @@ class ReplicationSource {
   // A diskless transfer does not announce its size.
   using OnReceived = std::function<void(std::uint64_t bytes, std::optional<std::uint64_t> of)>;
   struct Contact {
-    std::string id;              // of the replication stream
-    std::uint64_t offset = 0;    // in that stream, up to which everything is in the spool
+    std::string id;              // the replication ID
+    std::uint64_t offset = 0;    // the replication offset up to which the stream is spooled
     std::uint64_t received = 0;  // bytes since the dump
     std::string problem;         // why the connection is lost; empty while it works
   };
 
-  // Errors: unsupported: it gives none to this user, or to nobody; else those of the connection.
+  // Errors: unsupported if the server refuses replication, for this user or for all; otherwise
+  // those of the connection.
   [[nodiscard]] base::Status begin(const client::RedisServer& server);
-  // Hands the whole dump over.
+  // Passes the whole dump to `write`.
   [[nodiscard]] base::Status receive(const Write& write, const OnReceived& on_received);
-  // Behind receive(): hands over what comes until `stop`. A lost connection is made again, and goes
-  // on where the other ended. Ends `spool` with the reason when that cannot be.
+  // Call after receive(). Appends the replication stream to `spool` until `stop`. After a lost
+  // connection it reconnects and resumes at the same offset. If that fails, it ends `spool` with
+  // the error.
   void follow(const std::stop_token& stop, CommandSpool& spool);
 
   [[nodiscard]] const client::RedisServer& server() const { return server_; }
@@ -49,7 +51,7 @@ class ReplicationSource {
                                            const OnReceived& on_received);
   void publish(std::string problem);
   [[nodiscard]] base::Result<std::string> line();
-  // Connects, and gives the answer to PSYNC.
+  // Connects and returns the reply to PSYNC.
   [[nodiscard]] base::Result<std::string> ask_for(const std::string& id, const std::string& from,
                                                   base::Duration limit);
   [[nodiscard]] base::Status resume(const std::stop_token& stop);
@@ -57,9 +59,9 @@ class ReplicationSource {
 
   client::RedisServer server_;
   client::Socket socket_;
-  std::string in_;            // received, and not handed over
-  std::string id_;            // of its stream
-  std::uint64_t offset_ = 0;  // up to where that has come
+  std::string in_;            // received bytes that are not yet passed on
+  std::string id_;            // the replication ID
+  std::uint64_t offset_ = 0;  // the replication offset received so far
   std::uint64_t offset_of_dump_ = 0;
   mutable std::mutex mutex_;
   Contact contact_;  // guarded by mutex_

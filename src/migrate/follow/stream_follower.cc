@@ -24,7 +24,7 @@ const base::Duration kTargetAnswerMax = base::Duration::seconds(10);
 constexpr std::chrono::milliseconds kRetryPause{200};
 constexpr std::size_t kNobody = std::numeric_limits<std::size_t>::max();
 
-// In front of the reason why a transaction was not begun.
+// The prefix of the error for a transaction that did not start.
 constexpr std::string_view kDiscarded = "EXECABORT Transaction discarded because of: ";
 
 constexpr std::string_view kLibraryIsGone = "ERR Library not found";
@@ -94,10 +94,10 @@ base::Result<StreamFollower::Group> StreamFollower::take() {
   codec::RespRequestParser parser(rdb::kLoggedCommandLimits);
   Group group;
   std::size_t bytes = 0;
-  std::size_t taken = 0;     // of the buffer, in whole transactions
-  std::size_t complete = 0;  // commands of the group up to there
+  std::size_t taken = 0;     // buffer bytes that hold only complete source transactions
+  std::size_t complete = 0;  // commands of the group within those bytes
   std::uint64_t database = database_;
-  bool is_open = false;  // in a transaction of the source
+  bool is_open = false;  // inside a MULTI of the source
   for (std::size_t at = 0; is_open || (group.size() < kCommandsMax && bytes < kFollowedBytesMax);) {
     const auto status = parser.parse(base::ByteView(buffer_).substr(at));
     if (status == codec::RespRequestParser::Status::error) {
@@ -133,7 +133,8 @@ base::Result<StreamFollower::Group> StreamFollower::take() {
 
 base::Status StreamFollower::add(std::span<const base::ByteView> words, std::uint64_t database,
                                  Group& group) {
-  // The streams of two masters have no common order, and one master's keys cannot be told apart.
+  // The streams of two masters have no common order, and the target cannot tell which keys belong
+  // to which master.
   if (scope_.is_one_of_several && is_keyword(words[0], "RESTORE-ASKING")) {
     return base::fail(base::ErrorCode::unsupported, "a slot is being migrated to this master");
   }
@@ -247,7 +248,8 @@ StreamFollower::Outcome StreamFollower::send_alone(const Command& command) {
 
 StreamFollower::Outcome StreamFollower::send_transaction(const Group& group) {
   if (is_in_doubt_) {
-    // It may still be on its way: then the key changes, and what follows is not carried out.
+    // The previous attempt may still be in flight. If it commits, the watched key changes and this
+    // attempt aborts.
     const auto watched = client_->call({"WATCH", kProgressKey});
     const auto last = watched.has_value() ? client_->call({"GET", kProgressKey}) : watched;
     if (!last.has_value() || last->is_error()) {
@@ -260,14 +262,14 @@ StreamFollower::Outcome StreamFollower::send_transaction(const Group& group) {
     }
   }
   std::string request;
-  std::vector<std::size_t> owners;  // of each answer of the transaction
+  std::vector<std::size_t> owners;  // the command index of each result of the transaction
   const auto select = [&](std::uint64_t database) {
     client::append_request(request,
                            std::array<std::string_view, 2>{"SELECT", std::to_string(database)});
     owners.push_back(kNobody);
   };
   client::append_request(request, std::array<std::string_view, 1>{"MULTI"});
-  if (std::ranges::any_of(group, &Command::swaps_databases)) {  // it would go to the other one
+  if (std::ranges::any_of(group, &Command::swaps_databases)) {  // SWAPDB would move the key
     client::append_request(request, std::array<std::string_view, 2>{"DEL", kProgressKey});
     owners.push_back(kNobody);
   }
@@ -324,9 +326,10 @@ StreamFollower::Outcome StreamFollower::classify_reply(const Group& group,
   }
   if (answer.kind == client::Reply::Kind::nil || client::is_retryable(reason)) {
     problem_ = answer.text;
-    return Outcome::again;  // still in doubt: an earlier try may be under way
+    return Outcome::again;  // still in doubt: an earlier attempt may be in flight
   }
-  // Something in it is refused before anything is done.
+  // The transaction was rejected without effect. Retry its commands singly to find the invalid
+  // command.
   is_in_doubt_ = false;
   if (group.size() > 1) {
     return Outcome::apart;

@@ -1,9 +1,17 @@
-// Applies the commands of a replication stream or an append-only file to a cluster, each command
-// once.
+// Applies the commands of a replication stream or an append-only file to a cluster, exactly once.
 //
-// Commands go in transactions, and each of them writes its number into a key, kProgressKey:
-// when the answer to one is lost, that key tells whether it was carried out. Those about
-// libraries and scripts, which no transaction takes, go alone and do no harm when they come twice.
+// Commands are batched into MULTI/EXEC transactions, each of which also writes its sequence number
+// to kProgressKey. Invariant: a batch is applied if and only if its number is written.
+//
+// Failures:
+// - After a lost reply or a retryable error, the follower watches and reads kProgressKey. If the
+//   key has the batch's number, the batch was applied. Otherwise the batch is sent again, and WATCH
+//   aborts the retry if the earlier attempt commits first.
+// - If the cluster rejects a whole batch, its commands are retried one at a time, and each rejected
+//   command is reported and skipped.
+// - FUNCTION commands and SCRIPT FLUSH cannot run in a transaction. They are sent alone and are
+//   idempotent.
+//
 // Threads: one.
 #pragma once
 
@@ -26,26 +34,26 @@
 namespace ostraka::migrate {
 
 struct StreamScope {
-  std::uint64_t first_database = 0;  // of the source, until the first SELECT
+  std::uint64_t first_database = 0;  // the source's database until the first SELECT
   bool is_one_of_several = false;    // other masters of a Redis Cluster write to the same database
-  // The databases of the cluster that a FLUSHALL empties. Nothing: all that take commands.
+  // The target databases that FLUSHALL empties. If unset, all databases that receive commands.
   std::optional<std::set<std::uint64_t>> flushed_databases = {};
 };
 
 class StreamFollower {
  public:
-  // `source`, `held` and `refusals` outlive this.
+  // `source`, `held` and `refusals` must outlive this object.
   StreamFollower(client::RedisServer target, CommandSource& source, StreamScope scope,
                  DeferredExpiries& held, Rejections& refusals);
 
-  // Applies the next commands, if there are any, or waits a moment for the cluster. Errors: those
-  // of the source; malformed; unauthenticated; unsupported if the import cannot be kept exact.
+  // Applies the next batch, if there is one, or pauses briefly before a retry. Errors: those of the
+  // source; malformed; unauthenticated; unsupported if an exact import is impossible.
   [[nodiscard]] base::Status step();
 
   [[nodiscard]] std::uint64_t applied() const { return applied_; }  // commands
   // The last step found no complete command.
   [[nodiscard]] bool is_idle() const { return is_idle_; }
-  // Bytes of the stream whose commands are carried out, and of those that have come behind them.
+  // The stream bytes that have been applied, and the later bytes that have been received.
   [[nodiscard]] std::uint64_t executed() const { return executed_; }
   [[nodiscard]] std::uint64_t behind() { return unread() + buffer_.size() + (taken_ - executed_); }
   [[nodiscard]] std::uint64_t unread() { return source_.left(); }
@@ -56,26 +64,26 @@ class StreamFollower {
  private:
   struct Command {
     std::uint64_t database = 0;
-    std::string name;   // its first words, for people
-    std::string bytes;  // the request
+    std::string name;   // the command name and first argument, for messages
+    std::string bytes;  // the encoded request
     bool goes_alone = false;
     bool swaps_databases = false;
-    std::string refusal = {};  // why it is not sent at all
+    std::string refusal = {};  // if set, the reason why the command is not sent
   };
   using Group = std::vector<Command>;
   enum class Outcome : std::uint8_t { done, apart, again };
 
-  // The next commands that go together: transactions of the source are whole. Empty: they have not
-  // come yet.
+  // Parses the next batch, without splitting a transaction of the source. Empty if no complete
+  // command has arrived.
   [[nodiscard]] base::Result<Group> take();
   [[nodiscard]] base::Status add(std::span<const base::ByteView> words, std::uint64_t database,
                                  Group& group);
-  // Why a command to that database of the source cannot be applied. Empty: it can.
+  // Why a command for this source database cannot be applied; empty if it can.
   [[nodiscard]] std::string rejection_reason(std::span<const std::string_view> words,
                                              std::uint64_t database) const;
   static void add_translated(const CommandArguments& words, std::uint64_t database, Command command,
                              Group& group);
-  // In groups that can be carried out, without what cannot be sent.
+  // Splits the commands into executable batches, and reports those that cannot be sent.
   void enqueue(Group taken);
   [[nodiscard]] base::Result<Outcome> carry_out(const Group& group);
   [[nodiscard]] Outcome send_alone(const Command& command);
@@ -90,15 +98,15 @@ class StreamFollower {
   StreamScope scope_;
   DeferredExpiries& held_;
   Rejections& refusals_;
-  std::optional<client::RedisClient> client_;  // in the database of kProgressKey
-  std::string buffer_;                         // read, and not taken
+  std::optional<client::RedisClient> client_;  // has the database of kProgressKey selected
+  std::string buffer_;                         // read from the source, but not parsed into a batch
   std::uint64_t database_;
-  std::deque<Group> groups_;  // taken, and not carried out
-  std::string id_;            // of this run
-  std::uint64_t number_ = 1;  // of the next transaction
+  std::deque<Group> groups_;  // batches that are not applied yet
+  std::string id_;            // identifies this run
+  std::uint64_t number_ = 1;  // the sequence number of the next transaction
   std::uint64_t applied_ = 0;
   bool is_idle_ = false;
-  std::uint64_t taken_ = 0;  // bytes of the stream, out of the buffer
+  std::uint64_t taken_ = 0;  // stream bytes parsed into batches
   std::uint64_t executed_ = 0;
   bool is_in_doubt_ = false;
   bool must_retry_ = false;

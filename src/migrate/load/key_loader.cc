@@ -19,30 +19,30 @@ namespace ostraka::migrate {
 namespace {
 
 constexpr std::size_t kUnchunkedBytesMax = std::size_t{1} << 20;
-// On their way together.
+// The limits of one pipeline.
 constexpr std::size_t kRequestsMax = 500;
 constexpr std::size_t kBytesMax = std::size_t{1} << 20;
-// Of a large collection in one command.
+// The limits of one command for a large collection.
 constexpr std::size_t kChunkItems = 1000;
 constexpr std::size_t kChunkBytes = std::size_t{256} << 10;
 const base::Duration kAnswerMax = base::Duration::seconds(10);
 constexpr std::chrono::seconds kTimeout{60};
 constexpr std::chrono::milliseconds kPause{100};
-// Longer than a request to a leaderless keyspace lasts. One whose answer was lost may still be at
-// work, and would replace the siblings that are sent again.
+// Longer than any request to a leaderless keyspace lasts. A request whose reply was lost may still
+// be running, and would overwrite the siblings that are sent again.
 constexpr std::chrono::seconds kUntilLeaderlessEnds{6};
 
-// Items of a list, unless they are there already; 0: some in front of them are missing.
+// Appends list items unless they are already present. Returns 0 if earlier items are missing.
 constexpr std::string_view kPushOnce =
     "local n=redis.call('LLEN',KEYS[1]) local b=tonumber(ARGV[1]) if n<b then return 0 end "
     "if n==b then redis.call('RPUSH',KEYS[1],unpack(ARGV,2)) end return 1";
-// The same of the bytes of a string; a script has 64 MB.
+// The same for the bytes of a string. A script's memory is limited to 64 MB.
 constexpr std::size_t kAppendedBytes = std::size_t{16} << 20;
 constexpr std::string_view kAppendOnce =
     "local n=redis.call('STRLEN',KEYS[1]) local b=tonumber(ARGV[1]) if n<b then return 0 end "
     "if n==b then redis.call('APPEND',KEYS[1],ARGV[2]) end return 1";
-// And of the entries of a stream, each behind the number of its words. Sent one by one, an entry
-// that was refused could not follow the next one any more.
+// The same for stream entries, each preceded by its argument count. With separate XADD commands, a
+// rejected entry could not be retried once a later entry had been added.
 constexpr std::string_view kAddOnce =
     "local n=redis.call('XLEN',KEYS[1]) local b=tonumber(ARGV[1]) if n<b then return 0 end "
     "local i=2 while n==b and i<=#ARGV do local m=tonumber(ARGV[i]) "
@@ -50,7 +50,7 @@ constexpr std::string_view kAddOnce =
 
 }  // namespace
 
-// A large collection in commands of its type.
+// Writes a large value in chunks, with the commands of its type.
 class KeyLoader::Pieces final : public rdb::Visitor {
  public:
   Pieces(KeyLoader& loader, const rdb::FileItem& piece, codec::DataType type)
@@ -58,7 +58,7 @@ class KeyLoader::Pieces final : public rdb::Visitor {
 
   void on_item(std::string item) override {
     if (type_ == codec::DataType::string) {
-      // APPEND makes strings that are longer than an argument may be.
+      // APPEND can build a string that exceeds the limit of an argument.
       const std::string_view value = item;
       push_arguments({"SET", piece_.key, value.substr(0, client::kArgumentBytesMax)});
       for (std::size_t at = client::kArgumentBytesMax; at < value.size(); at += kAppendedBytes) {
@@ -67,7 +67,8 @@ class KeyLoader::Pieces final : public rdb::Visitor {
       }
       return;
     }
-    if (type_ == codec::DataType::sorted_set && words_.size() % 2 != 0) {  // in front of its member
+    // ZADD takes the score first.
+    if (type_ == codec::DataType::sorted_set && words_.size() % 2 != 0) {
       words_.insert(words_.end() - 1, fmt::format("{}", codec::decode_score(item)));
     } else {
       bytes_ += item.size();
@@ -80,7 +81,7 @@ class KeyLoader::Pieces final : public rdb::Visitor {
     }
   }
 
-  // A command has one deadline for its fields.
+  // One command sets a single expiry time for all of its fields.
   void on_expiry(std::int64_t ms) override {
     const std::int64_t written = ms == 0 ? 0 : loader_.field_expiry(piece_, ms);
     if (written != expiry_ms_) {
@@ -97,7 +98,7 @@ class KeyLoader::Pieces final : public rdb::Visitor {
     for (const std::string_view word : words) {
       bytes += word.size();
     }
-    if (words.size() > kChunkItems || bytes > kChunkBytes) {  // too much for a script
+    if (words.size() > kChunkItems || bytes > kChunkBytes) {  // too large for a script
       finish();
       push_arguments(words, "ERR The ID specified in XADD is equal or smaller");
       items_ +=
@@ -163,7 +164,7 @@ class KeyLoader::Pieces final : public rdb::Visitor {
   [[nodiscard]] const base::Status& status() const { return status_; }
 
  private:
-  // What follows cannot overtake anything.
+  // Waits for all pending requests, so that later requests cannot overtake them.
   void finish() {
     flush();
     if (status_.has_value()) {
@@ -195,9 +196,9 @@ class KeyLoader::Pieces final : public rdb::Visitor {
   codec::DataType type_;
   std::vector<std::string> words_;
   std::size_t bytes_ = 0;
-  std::uint64_t items_ = 0;     // in front of these
-  std::uint64_t entries_ = 0;   // among these, of a stream
-  std::int64_t expiry_ms_ = 0;  // of these, if they are fields
+  std::uint64_t items_ = 0;     // items sent before the current chunk
+  std::uint64_t entries_ = 0;   // stream entries in the current chunk
+  std::int64_t expiry_ms_ = 0;  // the expiry time of the current chunk's hash fields
   base::Status status_;
 };
 
@@ -256,7 +257,7 @@ base::Status KeyLoader::add(const rdb::FileItem& piece) {
                                       : base::Status();
 }
 
-// SET replaces what an earlier attempt has left, if it has read every copy.
+// SET replaces any siblings left by an earlier attempt, provided that it reads all replicas.
 base::Status KeyLoader::add(std::uint64_t database, std::string_view key,
                             const codec::MergedKey& gathered) {
   Request request{.database = database,
@@ -363,7 +364,8 @@ base::Result<std::size_t> KeyLoader::send(std::size_t first) {
         lose(reply.error());
         return settled;
       }
-      // Behind one that has to come again the others do, too: pieces of one value have an order.
+      // Everything after a request that must be retried is retried too, because the chunks of a
+      // value are ordered.
       goes_on = goes_on && classify_reply(request, *reply) != Outcome::again;
     }
     settled += goes_on ? 1 : 0;
@@ -371,7 +373,7 @@ base::Result<std::size_t> KeyLoader::send(std::size_t first) {
   return settled;
 }
 
-// By itself: what follows would be written into another database.
+// SELECT is not pipelined: if it failed, the following requests would write to the wrong database.
 base::Result<bool> KeyLoader::select(const Request& next) {
   if (next.database == database_) {
     return true;

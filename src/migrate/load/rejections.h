@@ -1,4 +1,4 @@
-// What a cluster did not take of much that it was given: the first ones are told, all are counted.
+// Counts the writes that the cluster rejects during a bulk load, and prints the first few.
 //
 // Threads: one.
 #pragma once
@@ -18,7 +18,7 @@ class Rejections {
   explicit Rejections(console::Progress& progress) : progress_(progress) {}
 
   void add(const std::string& what, const std::string& reason);
-  // Prints each different caveat once. It does not count as a refusal.
+  // Prints each distinct warning once. A warning does not count as a rejection.
   void warn(std::string_view caveat);
   [[nodiscard]] std::uint64_t count() const { return count_; }
 

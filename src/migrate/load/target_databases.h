@@ -1,4 +1,4 @@
-// Which database of the cluster receives each database of the source.
+// Maps the databases of the source to the databases of the cluster.
 //
 // Threads: a value.
 #pragma once
@@ -9,16 +9,17 @@
 
 namespace ostraka::migrate {
 
-// Without --db, the commands of a source are applied only to the databases below this one.
+// Without --db, commands are applied only to databases below this number.
 inline constexpr std::uint64_t kFollowedDatabases = 16;
 
 struct TargetDatabases {
-  // --db: receives database 0 of the source, which must use no other. Nothing: numbers are kept.
+  // --db: the target for database 0 of the source, which must use no other database. If unset,
+  // database numbers are kept.
   std::optional<std::uint64_t> only = {};
 
-  // Holds the key that marks a running import.
+  // The database of the key that marks a running import.
   [[nodiscard]] std::uint64_t marker_database() const { return only.value_or(0); }
-  // Nothing: that database has no place here.
+  // Returns nullopt if the source database has no target.
   [[nodiscard]] std::optional<std::uint64_t> of(std::uint64_t source) const {
     if (!only.has_value()) {
       return source;
@@ -29,7 +30,7 @@ struct TargetDatabases {
   [[nodiscard]] bool takes_commands(std::uint64_t target) const {
     return only.has_value() ? target == *only : target < kFollowedDatabases;
   }
-  // Why commands to that database of the source cannot be applied. Empty: they can.
+  // Why commands for this source database cannot be applied; empty if they can.
   [[nodiscard]] std::string unsupported_reason(std::uint64_t source) const {
     if (const auto target = of(source); target.has_value() && takes_commands(*target)) {
       return {};

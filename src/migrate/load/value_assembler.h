@@ -1,4 +1,5 @@
-// Puts together values that come in parts. A large one lies in a file without a name meanwhile.
+// Reassembles values that arrive in chunks. A large value is buffered in an unlinked temporary
+// file.
 //
 // Threads: one.
 #pragma once
@@ -21,7 +22,7 @@ class ValueAssembler final : public rdb::KeySink {
 
   [[nodiscard]] base::Status add_key(const rdb::FileItem& key) override;
   [[nodiscard]] base::Status add_to_value(base::ByteView bytes) override;
-  // The last key has all of its value.
+  // Completes the current key and passes it on.
   [[nodiscard]] base::Status end_key();
 
  private:
@@ -29,7 +30,7 @@ class ValueAssembler final : public rdb::KeySink {
   OnKey on_key_;
   std::optional<rdb::FileItem> key_;
   std::string value_;
-  std::optional<DumpFile> spool_;  // has the value instead
+  std::optional<DumpFile> spool_;  // if set, holds the value instead of value_
 };
 
 }  // namespace ostraka::migrate

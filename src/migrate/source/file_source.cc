@@ -26,8 +26,8 @@ base::Result<SourcePart> open_source_file(const std::string& path) {
   return part;
 }
 
-// Redis lists an incremental file before it writes to it. So a later one with data shows that the
-// manifest is cut short or older than the files beside it.
+// Redis lists an incremental file in the manifest before writing to it. A later, unlisted file with
+// data therefore shows that the manifest is truncated or stale.
 base::Status check_none_is_newer(const std::filesystem::path& manifest,
                                  const std::vector<std::string>& names) {
   constexpr std::string_view kSuffix = ".incr.aof";

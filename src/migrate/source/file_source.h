@@ -1,4 +1,4 @@
-// Opens the files that a path stands for.
+// Opens the RDB or append-only files that a path refers to.
 //
 // Threads: one.
 #pragma once
@@ -10,8 +10,8 @@
 
 namespace ostraka::migrate {
 
-// `path` is an RDB file, an append-only file, or the folder of a multi-part append-only file. Its
-// manifest, or any file that the manifest lists, also stands for the whole folder: one part alone
+// `path` is an RDB file, an append-only file, or the directory of a multi-part append-only file.
+// The manifest, or any file that it lists, also selects the whole directory, because a single part
 // is stale data. Errors name the file and the remedy.
 [[nodiscard]] base::Result<SourceParts> open_source_files(const std::string& path);
 

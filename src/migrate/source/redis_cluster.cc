@@ -61,7 +61,7 @@ void read_address(std::string_view word, ClusterMaster& master) {
   }
 }
 
-// Nothing: the server is no node of a Redis Cluster.
+// Returns nullopt if the server is not a node of a Redis Cluster.
 base::Result<std::optional<std::vector<ClusterMaster>>> ask_for_masters(
     const client::RedisServer& server) {
   OSTRAKA_ASSIGN(client::RedisClient client, server.connect(kTopologyAnswerMax));
@@ -73,7 +73,7 @@ base::Result<std::optional<std::vector<ClusterMaster>>> ask_for_masters(
     return base::fail(base::ErrorCode::unauthenticated,
                       nodes.text + " Put the password in the URL or in OSTRAKA_SOURCE_PASSWORD");
   }
-  // The command may be denied or renamed. No ACL can deny HELLO, which tells the mode.
+  // The command may be denied or renamed. No ACL can deny HELLO, which reports the mode.
   OSTRAKA_ASSIGN(const client::Reply hello, client.call({"HELLO", "2"}));
   const auto mode = std::ranges::find(hello.items, "mode", &client::Reply::text);
   if (hello.items.end() - mode >= 2 && mode[1].text == "cluster") {

@@ -1,4 +1,5 @@
-// Finds the servers that hold the keys of a source: itself, or all masters of its Redis Cluster.
+// Discovers the servers that hold a source's keys: a single server, or all masters of its Redis
+// Cluster.
 //
 // Threads: one.
 #pragma once
@@ -37,8 +38,8 @@ struct SourceTopology {
 // belongs to a failed master, because the import would then miss keys.
 [[nodiscard]] base::Result<SourceTopology> discover_topology(const client::RedisServer& seed);
 
-// Fails if the slot map is no longer that of `before`: a key that moved between the dumps of two
-// masters may be in neither.
+// Fails if the slot map differs from `before`: a key that moved between the dumps of two masters
+// may be in neither dump.
 [[nodiscard]] base::Status confirm_topology(const client::RedisServer& seed,
                                             const SourceTopology& before);
 

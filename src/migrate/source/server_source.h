@@ -13,8 +13,8 @@
 
 namespace ostraka::migrate {
 
-// The dumps are kept in nameless files in the folder `spool`. If `following` is not null, it takes
-// over each server's replication stream, in the order of the parts. Errors name the server.
+// The dumps are stored in unlinked files in the directory `spool`. If `following` is not null, it
+// takes over each server's replication stream, in the order of the parts. Errors name the server.
 [[nodiscard]] base::Result<SourceParts> fetch_dumps(std::span<const client::RedisServer> servers,
                                                     const std::string& spool,
                                                     LiveImport* following);

@@ -1,4 +1,4 @@
-// What an import reads: snapshots, and the commands of an append-only file that follow them.
+// The input of an import: snapshots, and the append-only commands that follow them.
 //
 // Threads: one.
 #pragma once

@@ -16,7 +16,7 @@ void BlockingPool::submit(unsigned lane, port::Closure job) {
   }
   if (lanes_[lane] == nullptr) {
     lanes_[lane] = std::make_unique<Lane>();
-    // Signals are for the reactor's thread; a new thread inherits the mask of its creator.
+    // Only the reactor's thread handles signals. A new thread inherits its creator's signal mask.
     sigset_t all;
     sigset_t before;
     sigfillset(&all);

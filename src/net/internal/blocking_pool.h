@@ -1,8 +1,8 @@
-// Threads for jobs that block: one thread a lane, started with the lane's first job, so that the
-// jobs of a lane keep their order and lanes do not wait for each other.
+// The thread pool for blocking jobs. Each lane has one thread, started by its first job, so the
+// jobs of a lane run in order and lanes do not block each other.
 //
-// Threads: submit() and the destructor on the reactor's thread. The destructor waits for the jobs
-// that run and drops those that wait.
+// Threads: submit() and the destructor run on the reactor's thread. The destructor waits for
+// running jobs and drops queued jobs.
 #pragma once
 
 #include "port/executor.h"
@@ -27,7 +27,7 @@ class BlockingPool {
   ~BlockingPool();
 
   void submit(unsigned lane, port::Closure job);
-  // No job starts after this; waits for those that run.
+  // Waits for running jobs. No job starts afterwards.
   void shut_down();
 
  private:

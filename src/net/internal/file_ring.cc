@@ -12,13 +12,13 @@ namespace ostraka::net::internal {
 
 base::Result<std::unique_ptr<FileRing>> FileRing::open(Poller& poller) {
   io_uring ring = {};
-  // No deferred task work: the end of a write has to end epoll_wait.
+  // No IORING_SETUP_DEFER_TASKRUN: with it, a completion would not wake epoll_wait.
   const int result = io_uring_queue_init(kLanesMax, &ring, 0);
   if (result < 0) {
     return base::fail(base::ErrorCode::unsupported,
                       std::error_code(-result, std::generic_category()).message());
   }
-  if ((ring.features & IORING_FEAT_RW_CUR_POS) == 0) {  // of the kernel that has plain writes, too
+  if ((ring.features & IORING_FEAT_RW_CUR_POS) == 0) {  // implies IORING_OP_WRITE
     io_uring_queue_exit(&ring);
     return base::fail(base::ErrorCode::unsupported, "it needs Linux 5.6");
   }
@@ -58,8 +58,8 @@ bool FileRing::submit(unsigned lane, port::DurableWrite& write, port::Closure& d
                       static_cast<unsigned>(direct->bytes), direct->offset);
   io_uring_sqe_set_data64(entry, lane);
   static_cast<void>(io_uring_submit(&ring_));
-  // What the kernel has left in the queue (no memory, a sandbox) it has not looked at, and never
-  // will: nothing is submitted after it.
+  // The kernel has not seen an entry that it left in the queue (out of memory, or a sandbox). It
+  // never will, because nothing more is submitted to this ring.
   if (io_uring_sq_ready(&ring_) > 0) {
     refused_ = true;
     return false;

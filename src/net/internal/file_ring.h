@@ -1,9 +1,19 @@
-// io_uring for durable writes: the reactor's thread hands a write to the kernel and finds its end
-// in memory, where a pool thread would cost a wake-up and two changes of thread.
+// Durable writes through io_uring. The reactor submits a write with one system call and reads the
+// completion from shared memory; a pool thread would cost a wakeup and two context switches. With
+// three processes on two cores, each with one write in flight, the ring reaches 5,190 writes/s at
+// 57 CPU-microseconds each, against 4,080 at 78. A single process with an idle core does better
+// with the thread.
 //
-// Threads: the reactor's. At most one write a lane is in flight; its buffer belongs to the ring.
-// The destructor waits for what the kernel still works on and drops the closures uncalled. The
-// descriptor is in the poller only to end its wait: the reactor takes what has ended in every turn.
+// The ring takes only writes that File::prepare_direct can prepare (direct I/O, at most 128 KiB).
+// The lane's thread handles the rest: other files and sizes, the first write of each file (which
+// opens the descriptor), inconclusive completions (a short write, EINTR, EAGAIN, EINVAL), and all
+// writes once the kernel or a sandbox has refused an io_uring call.
+//
+// Each lane has at most one write in flight, and the ring owns its buffer. The destructor waits for
+// writes in flight and drops their closures without calling them. The descriptor is registered with
+// the poller only to end its wait; the reactor collects completions in every turn.
+//
+// Threads: the reactor's.
 #pragma once
 
 #include "base/result.h"
@@ -26,17 +36,17 @@ class FileRing final : public PollHandler {
   [[nodiscard]] static base::Result<std::unique_ptr<FileRing>> open(Poller& poller);
   ~FileRing() override;
 
-  // False: the write is not one for the ring; `done` is left as it was.
+  // Returns false, and leaves `done` untouched, if the ring cannot take this write.
   [[nodiscard]] bool submit(unsigned lane, port::DurableWrite& write, port::Closure& done);
   [[nodiscard]] bool is_busy(unsigned lane) const { return flights_[lane].has_value(); }
 
   struct Ended {
     unsigned lane = 0;
     port::DurableWrite* write = nullptr;
-    bool has_status = false;  // else it has to be written again, by other means
+    bool has_status = false;  // false: the write must be repeated on the lane's thread
     port::Closure done;
   };
-  // How many take_ended() can give now.
+  // The number of completions available to take_ended().
   [[nodiscard]] unsigned ended() const { return io_uring_cq_ready(&ring_); }
   [[nodiscard]] Ended take_ended();
 
@@ -55,7 +65,7 @@ class FileRing final : public PollHandler {
   io_uring ring_;
   std::array<std::optional<Flight>, kLanesMax> flights_;
   unsigned in_flight_ = 0;
-  bool refused_ = false;  // the kernel takes no more writes
+  bool refused_ = false;  // the kernel accepts no more submissions
 };
 
 }  // namespace ostraka::net::internal

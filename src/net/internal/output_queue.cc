@@ -11,7 +11,7 @@ namespace ostraka::net::internal {
 namespace {
 
 constexpr std::size_t kIovMax = 128;
-// Up to here copying is cheaper than another entry of the gather list and a reference count.
+// Up to this size, copying is cheaper than another iovec and a reference count.
 constexpr std::size_t kCopyMax = 512;
 constexpr std::size_t kArenaKept = 256U << 10;
 
@@ -65,7 +65,7 @@ std::size_t OutputQueue::gather(std::span<iovec> room) const {
     } else {
       data = piece.buffer.view().data() + skip;
     }
-    // Sending only reads; iovec has no const form.
+    // sendmsg only reads the data, but iovec has no const form.
     room[count++] = iovec{.iov_base = const_cast<char*>(data), .iov_len = left};
   }
   return count;
@@ -103,7 +103,7 @@ void OutputQueue::consume(std::size_t count) {
       pop_chunk();
     }
   }
-  // A reader that is slow for long: give back what was sent.
+  // With a persistently slow reader the queue never empties, so reclaim the sent prefix.
   if (arena_sent_ > kArenaKept && arena_sent_ > arena_.size() / 2) {
     arena_.erase(0, arena_sent_);
     arena_sent_ = 0;

@@ -1,7 +1,7 @@
-// The bytes a stream has to send: copied bytes in one growing arena, attached buffers in between,
-// all in order. Sent with one gathering system call.
+// The output queue of a stream: copied bytes in one growing arena, interleaved in order with shared
+// buffers. It is sent with one scatter-gather system call.
 //
-// Threads: the reactor's. Steady state: the arena keeps its capacity, nothing is allocated.
+// The arena keeps its capacity, so the steady state allocates nothing. Threads: the reactor's.
 #pragma once
 
 #include "base/bytes.h"
@@ -23,12 +23,12 @@ class OutputQueue {
   [[nodiscard]] bool empty() const { return bytes_ == 0; }
   void clear();
 
-  // Fills `room` (not empty) with the first pieces to send; returns how many.
+  // Fills `room`, which must not be empty, with the first pieces to send. Returns their number.
   [[nodiscard]] std::size_t gather(std::span<iovec> room) const;
-  // `count` bytes have been sent.
+  // Removes `count` bytes that have been sent.
   void consume(std::size_t count);
-  // One sendmsg. Returns 0 when all is well (also when the kernel took only a part or nothing), or
-  // errno.
+  // Calls sendmsg once. Returns errno on failure, and otherwise 0, even if the kernel accepted only
+  // some of the bytes or none.
   [[nodiscard]] int send(int fd);
 
  private:
@@ -42,9 +42,9 @@ class OutputQueue {
 
   std::string arena_;
   std::vector<Segment> segments_;
-  std::size_t arena_sent_ = 0;   // arena bytes before the first piece's unsent bytes
-  std::size_t first_chunk_ = 0;  // pieces before it are sent
-  std::size_t chunk_sent_ = 0;   // bytes of the first piece that are sent
+  std::size_t arena_sent_ = 0;   // arena bytes that have been sent
+  std::size_t first_chunk_ = 0;  // the first segment that is not fully sent
+  std::size_t chunk_sent_ = 0;   // bytes of that segment that have been sent
   std::size_t bytes_ = 0;
 };
 

@@ -1,8 +1,8 @@
-// epoll, level-triggered: one system call a turn, and a read that was shorter than its buffer needs
-// no second one to find the end.
+// A level-triggered epoll wrapper. A turn needs one wait call, and a short read needs no second
+// read to detect that the socket is drained.
 //
-// Threads: the reactor's, except wake(). A descriptor is forgotten with remove(): events of this
-// batch that were not handed out yet are dropped, so a handler may destroy any other handler.
+// remove() also drops the descriptor's undelivered events of the current batch, so a handler may
+// destroy any other handler. Threads: the reactor's, except wake().
 #pragma once
 
 #include "base/time.h"
@@ -43,13 +43,13 @@ class PollHandler {
   virtual ~PollHandler() = default;
   // `events` as epoll reports them (EPOLLIN, EPOLLOUT, EPOLLERR, EPOLLHUP).
   virtual void on_ready(std::uint32_t events) = 0;
-  // Adds its read to `batch` instead of on_ready(events), if that is all there is to do; then
-  // on_received() follows with what it gave: bytes, or -errno.
+  // If `events` require only a read, adds that read to `batch` and returns true. on_received() then
+  // replaces on_ready(), and gets the byte count or -errno.
   [[nodiscard]] virtual bool add_receive(std::uint32_t /*events*/, SocketBatch& /*batch*/) {
     return false;
   }
   virtual void on_received(int /*result*/) {}
-  // Asked for with Reactor::resume_next_turn().
+  // Requested with Reactor::resume_next_turn().
   virtual void on_resumed() {}
 };
 
@@ -61,12 +61,13 @@ class Poller {
   void modify(int fd, std::uint32_t events, PollHandler& handler);
   void remove(int fd, PollHandler& handler);
 
-  // Waits until something is ready, wake() was called or `timeout` has passed (negative: no limit),
-  // and takes what is ready. Returns the number of events.
+  // Waits for an event, a call to wake(), or `timeout` (negative: no limit). Collects the ready
+  // events and returns their number.
   int wait(base::Duration timeout);
-  // Hands out what wait() took. With a `batch` (else null) the reads are made together first.
+  // Delivers the events that wait() collected. If `batch` is not null, performs the reads as one
+  // batch first.
   void dispatch(SocketBatch* batch);
-  // Any thread: ends a wait() that runs now, or the next one.
+  // Ends the current or the next wait(). Callable from any thread.
   void wake();
 
  private:
@@ -75,7 +76,8 @@ class Poller {
 
   Descriptor epoll_;
   Descriptor wake_;
-  std::array<epoll_event, kBatch> ready_ = {};  // no events: its read was made, see received_
+  // An entry without events means that its read was batched; the result is in received_.
+  std::array<epoll_event, kBatch> ready_ = {};
   std::array<int, kBatch> received_ = {};
   int ready_count_ = 0;
   int next_ = 0;

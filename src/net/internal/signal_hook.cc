@@ -14,14 +14,14 @@
 namespace ostraka::net::internal {
 namespace {
 
-// Signal handlers have no argument of ours: the one global of this module.
+// A signal handler takes no user argument, so this is the module's only global variable.
 std::atomic<int> signal_pipe = -1;
 static_assert(std::atomic<int>::is_always_lock_free);
 
 extern "C" void ostraka_forward_signal(int signal) {
   const int saved = errno;
   const char byte = static_cast<char>(signal);
-  // A full pipe means that enough signals are waiting.
+  // A failed write is ignored: a full pipe means that enough signals are pending.
   if (::write(signal_pipe.load(), &byte, 1) < 0) {
     errno = saved;
   }

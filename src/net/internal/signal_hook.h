@@ -1,8 +1,7 @@
-// Signals as events of a reactor (self-pipe: the only thing a signal handler may safely
-// do is write).
+// Delivers signals as reactor events. It uses a self-pipe, because write() is async-signal-safe.
 //
-// Threads: the reactor's. At most one hook per process at a time; destruction restores the default
-// actions.
+// A process has at most one hook at a time. Destruction restores the default actions.
+// Threads: the reactor's.
 #pragma once
 
 #include "net/internal/poller.h"

@@ -15,7 +15,7 @@ base::Result<std::unique_ptr<SocketBatch>> SocketBatch::open() {
     return base::fail(base::ErrorCode::unsupported,
                       std::error_code(-result, std::generic_category()).message());
   }
-  if ((ring.features & IORING_FEAT_RW_CUR_POS) == 0) {  // of the kernel that has send, too
+  if ((ring.features & IORING_FEAT_RW_CUR_POS) == 0) {  // implies IORING_OP_SEND
     io_uring_queue_exit(&ring);
     return base::fail(base::ErrorCode::unsupported, "it needs Linux 5.6");
   }
@@ -38,7 +38,7 @@ void SocketBatch::add_receive(int fd, std::span<char> room) {
 }
 
 std::span<iovec> SocketBatch::pieces() {
-  // Each later call keeps a place for one piece.
+  // Reserve one iovec for each call that may still be added.
   const std::size_t kept = kCallsMax - calls_ - 1;
   return std::span(pieces_).subspan(pieces_used_, pieces_.size() - pieces_used_ - kept);
 }
@@ -47,7 +47,7 @@ void SocketBatch::add_send(int fd, std::size_t count) {
   constexpr int kFlags = MSG_DONTWAIT | MSG_NOSIGNAL;
   io_uring_sqe* const entry = next_entry();
   iovec* const first = &pieces_[pieces_used_];
-  if (count == 1) {  // cheaper than a message
+  if (count == 1) {  // send is cheaper than sendmsg
     io_uring_prep_send(entry, fd, first->iov_base, first->iov_len, kFlags);
   } else {
     msghdr& message = messages_[calls_];
@@ -65,13 +65,13 @@ std::span<const int> SocketBatch::run() {
   pieces_used_ = 0;
   std::fill_n(results_.begin(), calls, -EAGAIN);
   static_cast<void>(io_uring_submit_and_wait(&ring_, static_cast<unsigned>(calls)));
-  // What the kernel has left in the queue (no memory, a sandbox) it has not looked at, and never
-  // will: nothing is submitted after it.
+  // The kernel has not seen an entry that it left in the queue (out of memory, or a sandbox). It
+  // never will, because nothing more is submitted to this ring.
   const std::size_t left = io_uring_sq_ready(&ring_);
   refused_ = left > 0;
   for (std::size_t ended = 0; ended < calls - left;) {
     io_uring_cqe* entry = nullptr;
-    const int result = io_uring_wait_cqe(&ring_, &entry);  // a system call only after a signal
+    const int result = io_uring_wait_cqe(&ring_, &entry);  // enters the kernel only after a signal
     OSTRAKA_ASSERT(result == 0 || result == -EINTR, "io_uring_wait_cqe failed");
     if (result == 0) {
       results_[io_uring_cqe_get_data64(entry)] = entry->res;

@@ -17,10 +17,12 @@ namespace ostraka::net::internal {
 namespace {
 
 constexpr std::size_t kBufferMin = 4U << 10;
-constexpr std::size_t kBufferMax = 256U << 10;  // only unconsumed bytes exceed it
-// Reads that fill the buffer double it up to this: thousands of clients may send without a pause.
+constexpr std::size_t kBufferMax = 256U << 10;  // exceeded only to hold unconsumed bytes
+// Reads that fill the buffer double it only up to this size, because thousands of clients may be
+// streaming at once.
 constexpr std::size_t kStreamBufferMax = 64U << 10;
-// A request larger than kBufferMax gets at once what the one before it needed, up to this.
+// A request larger than kBufferMax immediately gets the capacity that the previous large request
+// needed, up to this size.
 constexpr std::size_t kGuessMax = 8U << 20;
 constexpr std::uint16_t kSmallReadsBeforeShrinking = 256;
 
@@ -115,7 +117,7 @@ void TcpConnection::on_sent(int result) {
   after_send(result >= 0 || result == -EAGAIN || result == -EINTR ? 0 : -result, sent);
 }
 
-// `code`: errno, 0 when all is well.
+// `code` is errno, or 0 on success.
 void TcpConnection::after_send(int code, std::size_t sent) {
   OSTRAKA_ASSERT(fd_.is_open(), "a connection that has sent data has a socket");
   if (code != 0) {
@@ -138,7 +140,7 @@ void TcpConnection::after_send(int code, std::size_t sent) {
     if (paused_) {
       shut(false);
     } else {
-      ::shutdown(fd_.get(), SHUT_WR);  // and read on until the peer has seen it
+      ::shutdown(fd_.get(), SHUT_WR);  // keep reading until the peer closes too
     }
   } else if (above_high_water_) {
     above_high_water_ = false;
@@ -171,8 +173,7 @@ void TcpConnection::update_interest() {
   }
   std::uint32_t wanted = wants_write_ ? std::uint32_t{EPOLLOUT} : 0U;
   if (state_ == State::answering && wanted == 0) {
-    // Whatever is watched, the poller tells of a connection that both sides have closed, again and
-    // again.
+    // epoll keeps reporting a connection that both sides have closed, whatever the event mask.
     forget();
     return;
   }
@@ -212,7 +213,8 @@ void TcpConnection::on_ready(std::uint32_t events) {
   if (!paused_ && (events & (EPOLLIN | EPOLLERR | EPOLLHUP)) != 0) {
     read_some();
   } else if ((events & (EPOLLERR | EPOLLHUP)) != 0) {
-    // Not reading, and the connection broke: without this the poller would report it for ever.
+    // The connection broke while reading was paused. Unless it fails here, epoll reports it
+    // forever.
     int code = 0;
     socklen_t length = sizeof(code);
     ::getsockopt(fd_.get(), SOL_SOCKET, SO_ERROR, &code, &length);
@@ -243,7 +245,7 @@ void TcpConnection::read_some() {
   on_received(received < 0 ? -errno : static_cast<int>(received));
 }
 
-// A handler that was called since the read may have closed this connection or paused it.
+// A handler that ran after the batched read may have closed or paused this connection.
 void TcpConnection::on_received(int result) {
   if (state_ != State::open) {
     return;
@@ -255,7 +257,7 @@ void TcpConnection::on_received(int result) {
     return;
   }
   if (result == 0) {
-    if (!paused_) {  // else the poller tells it again
+    if (!paused_) {  // if paused, epoll reports the end of input again later
       end_input();
     }
     return;
@@ -272,7 +274,7 @@ void TcpConnection::on_received(int result) {
 void TcpConnection::deliver() {
   const std::size_t consumed = handler_->on_bytes(unconsumed());
   if (state_ != State::open) {
-    return;  // closed from within
+    return;  // the handler closed the stream
   }
   OSTRAKA_ASSERT(consumed <= end_ - begin_, "more bytes consumed than presented");
   begin_ += consumed;
@@ -290,13 +292,13 @@ void TcpConnection::make_room() {
   if (!more_waits && (capacity_ - end_ >= kBufferMin || (capacity_ > 0 && end_ == 0))) {
     return;
   }
-  // Everything behind the unconsumed bytes is used up: move them to the front, in a larger buffer
-  // when they fill more than half of this one or when the last read filled it.
+  // There is no room after the unconsumed bytes, so move them to the front. Use a larger buffer if
+  // they fill more than half of the current buffer, or if the last read filled it.
   std::size_t wanted = std::max(capacity_, kBufferMin);
   if (held > wanted / 2) {
     wanted = std::max(wanted * 2, held + kBufferMin);
     if (wanted > kBufferMax) {
-      wanted = std::max(wanted, last_large_);  // each step to it would copy what is held
+      wanted = std::max(wanted, last_large_);  // growing in steps would copy the data each time
     }
   } else if (more_waits) {
     wanted *= 2;
@@ -315,7 +317,7 @@ void TcpConnection::make_room() {
   end_ = held;
 }
 
-// Gives a buffer back that is larger than what reads bring. Only while it is empty.
+// Frees an empty buffer that is much larger than recent reads need.
 void TcpConnection::recycle_buffer(std::size_t received) {
   small_reads_ = received * 8 < capacity_ ? static_cast<std::uint16_t>(small_reads_ + 1) : 0;
   if (end_ != 0) {
@@ -343,7 +345,7 @@ void TcpConnection::fail(const base::Error& reason) {
   }
 }
 
-// What is queued, and what the user still writes, goes out: the peer may only have stopped sending.
+// The peer may only have half-closed, so queued output and later writes are still sent.
 void TcpConnection::end_input() {
   port::StreamHandler* const handler = std::exchange(handler_, nullptr);
   state_ = State::answering;
@@ -362,7 +364,7 @@ bool TcpConnection::begin_linger() {
     return false;
   }
   state_ = State::lingering;
-  paused_ = peer_ended;  // nothing more to read and to throw away
+  paused_ = peer_ended;  // after the peer's end of input there is nothing to discard
   buffer_.reset();
   capacity_ = begin_ = end_ = 0;
   update_interest();
@@ -383,12 +385,12 @@ void TcpConnection::linger_ready(std::uint32_t events) {
   if ((events & EPOLLIN) == 0) {
     return;
   }
-  // What still arrives is thrown away: closing with unread bytes would reset the connection and
-  // could destroy the last answer on its way.
+  // Discard further input. Closing with unread bytes would reset the connection, which could
+  // destroy the last reply in transit.
   std::array<char, 4096> waste;
   const ssize_t received = ::recv(fd_.get(), waste.data(), waste.size(), MSG_DONTWAIT);
   if (received == 0 && !output_.empty()) {
-    paused_ = true;  // half closed by the peer, which may still read
+    paused_ = true;  // the peer has half-closed and may still read
     update_interest();
   } else if (received == 0 || (received < 0 && errno != EAGAIN && errno != EINTR)) {
     shut(false);
@@ -410,7 +412,7 @@ void TcpConnection::shut(bool reset) {
   }
   reactor_.cancel_resume(*this);
   if (reset) {
-    output_.clear();  // memory is what the user may reset it for
+    output_.clear();  // the user may be aborting in order to free this memory
     const linger now = {.l_onoff = 1, .l_linger = 0};
     ::setsockopt(fd_.get(), SOL_SOCKET, SO_LINGER, &now, sizeof(now));
   }

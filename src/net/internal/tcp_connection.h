@@ -1,9 +1,8 @@
-// One TCP connection: input buffer, output queue, and what remains to be done after its stream was
-// closed.
+// One TCP connection: its input buffer, its output queue, and the lingering close.
 //
-// The stream handle owns it while the user holds the stream; then the network does, until the
-// queued output has left (linger), or the reactor until the end of the turn. A null handler means
-// that nobody wants to hear of it any more.
+// The stream handle owns the connection while the user holds the stream. Afterwards the network
+// owns it until the queued output is sent (linger), or the reactor owns it until the end of the
+// turn. A null handler means that no more callbacks are delivered.
 #pragma once
 
 #include "base/bytes.h"
@@ -22,11 +21,11 @@
 
 namespace ostraka::net::internal {
 
-// A connection error as the table has it: reset, refused, timed out.
+// Maps a socket errno (reset, refused, timed out) to an Error.
 [[nodiscard]] base::Error socket_error(int code, const std::string& context);
 
-// Asks an idle peer after five minutes, as Redis does, whether it is still there. Translating
-// routers forget connections that are silent for longer, and a peer that is gone is noticed.
+// Enables TCP keepalive after five idle minutes, as Redis does. This detects dead peers and keeps
+// NAT gateways from dropping idle connections.
 void keep_alive(int fd);
 
 class TcpConnection final : public PollHandler, public TurnOutput {
@@ -45,11 +44,11 @@ class TcpConnection final : public PollHandler, public TurnOutput {
   void resume_reading();
   [[nodiscard]] std::string peer_address() const { return peer_.to_string(); }
 
-  // The user is gone: no callback follows. True when output is left to send and can be sent: the
-  // network keeps the connection then until is_finished().
+  // Detaches the user; no callback follows. Returns true if output remains and can be sent. The
+  // network then keeps the connection until is_finished().
   [[nodiscard]] bool begin_linger();
   [[nodiscard]] bool is_finished() const { return !fd_.is_open(); }
-  // Closes at once; `reset` drops what the peer has not got yet and tells it so.
+  // Closes immediately. With `reset`, drops unsent data and sends RST.
   void shut(bool reset);
 
   void on_ready(std::uint32_t events) override;
@@ -64,16 +63,16 @@ class TcpConnection final : public PollHandler, public TurnOutput {
   enum class State : std::uint8_t {
     created,  // start() not called yet
     open,
-    answering,  // the peer has sent its last byte, told by on_closed; it may still read
+    answering,  // the peer has half-closed (reported by on_closed) and may still read
     ended,      // broken or closed
-    lingering   // closed by the user, output left
+    lingering   // closed by the user, with output left to send
   };
   [[nodiscard]] bool can_write() const {
     return state_ == State::open || state_ == State::created || state_ == State::answering;
   }
   void schedule_flush();
   void update_interest();
-  void forget();  // the poller watches it no longer
+  void forget();  // removes the socket from the poller
   void after_send(int code, std::size_t sent);
   void read_some();
   void deliver();
@@ -96,20 +95,20 @@ class TcpConnection final : public PollHandler, public TurnOutput {
   std::size_t capacity_ = 0;
   std::size_t begin_ = 0;  // unconsumed bytes are [begin_, end_)
   std::size_t end_ = 0;
-  std::size_t last_large_ = 0;  // capacity that the last request beyond the usual one needed
+  std::size_t last_large_ = 0;  // capacity that the last oversized request needed
   base::Instant partly_taken_at_;
-  std::uint32_t interest_ = 0;  // what the poller watches
+  std::uint32_t interest_ = 0;  // the registered epoll event mask
   std::uint16_t small_reads_ = 0;
   State state_ = State::created;
   bool registered_ = false;
   bool paused_ = false;
-  // What is held is presented again in the next turn; until then the rest stays in the socket,
-  // where it is bounded and holds the peer back.
+  // Buffered input will be presented again in the next turn. Until then further input stays in the
+  // socket, where it is bounded and applies backpressure.
   bool resuming_ = false;
-  bool filled_ = false;  // the last read brought as much as the buffer had room for
+  bool filled_ = false;  // the last read filled the buffer
   bool flush_scheduled_ = false;
   bool sends_first_ = false;
-  bool wants_write_ = false;  // the kernel takes no more; wait until it does
+  bool wants_write_ = false;  // the socket buffer is full; waiting for EPOLLOUT
   bool above_high_water_ = false;
 };
 

@@ -24,7 +24,8 @@ TcpConnector::TcpConnector(Reactor& reactor, std::string name, base::Instant dea
         needs_lookup && addresses_.empty() ? ": the DNS lookup of its name timed out" : "";
     finish(base::fail(base::ErrorCode::deadline_exceeded, "connecting to " + name_ + cause));
   });
-  // A caller's own timer for the same deadline must not fire first and hide that cause.
+  // A lookup times out 1 ms early, so that the caller's own timer for the same deadline does not
+  // fire first and hide the cause.
   deadline_->arm(needs_lookup ? deadline - base::Duration::milliseconds(1) : deadline);
 }
 

@@ -1,7 +1,7 @@
-// One attempt to connect: the addresses of a host one after the other, until one answers or the
-// deadline passes.
+// One connection attempt. It tries the addresses of a host in order until a connection succeeds or
+// the deadline passes.
 //
-// Threads: the reactor's. Calls back exactly once, from an event, never from within start().
+// Calls back exactly once, from an event and never from inside start(). Threads: the reactor's.
 #pragma once
 
 #include "base/result.h"
@@ -30,7 +30,7 @@ class TcpConnector final : public PollHandler {
   TcpConnector(Reactor& reactor, std::string name, base::Instant deadline, OnResult on_result);
   ~TcpConnector() override;
 
-  // With the addresses of the name, once they are known.
+  // Called with the resolved addresses of the name.
   void start(std::vector<SocketAddress> addresses);
   void finish(base::Result<ConnectedSocket> result);
   void on_ready(std::uint32_t events) override;

@@ -14,7 +14,8 @@
 namespace ostraka::net::internal {
 namespace {
 
-// The rest waits for the next turn, so that a storm of clients does not starve those that are in.
+// Further connections wait for the next turn, so that a connection storm does not starve
+// established clients.
 constexpr int kAcceptsPerTurn = 64;
 constexpr int kBacklog = 4096;
 
@@ -95,7 +96,7 @@ bool TcpListener::accept_one() {
     out_of_descriptors();
     return false;
   }
-  // A client that gave up between the handshake and now is no reason to stop.
+  // A client that disconnected after the TCP handshake does not stop the accept loop.
   return code == ECONNABORTED || code == EINTR;
 }
 

@@ -1,5 +1,5 @@
-// A listening socket. Running out of file descriptors closes the newest client at once (from a
-// reserve descriptor) and then pauses accepting, instead of spinning on a readable listener.
+// A listening socket. When the process runs out of file descriptors, it uses a reserve descriptor
+// to accept and close one client, and then pauses instead of spinning on a readable socket.
 //
 // Threads: the reactor's.
 #pragma once
@@ -21,7 +21,7 @@ class TcpListener final : public PollHandler {
  public:
   using OnSocket = std::move_only_function<void(Descriptor fd, const SocketAddress& peer)>;
 
-  // Binds and listens. Errors as port::Network::listen; `name` is the address as it was asked for.
+  // Binds and listens. Errors: as for port::Network::listen. `name` is the requested address.
   [[nodiscard]] static base::Result<std::unique_ptr<TcpListener>> open(
       Reactor& reactor, const NetworkOptions& options, const SocketAddress& local,
       const std::string& name, OnSocket on_socket);
@@ -40,7 +40,7 @@ class TcpListener final : public PollHandler {
   Reactor& reactor_;
   const NetworkOptions& options_;
   Descriptor fd_;
-  Descriptor reserve_;  // given up to accept and refuse one client when there is no descriptor left
+  Descriptor reserve_;  // closed to accept and reject a client when descriptors run out
   OnSocket on_socket_;
   SocketAddress address_;
   std::unique_ptr<port::Timer> pause_;

@@ -49,7 +49,7 @@ void TimerHeap::fire_due(base::Instant now) {
       return;
     }
     disarm(*timer);
-    // The callback may destroy its own timer, and with it the closure: it runs from here.
+    // The callback may destroy its own timer, so the closure is moved out before it runs.
     port::Closure on_fire = std::move(timer->on_fire_);
     firing_ = timer;
     on_fire();

@@ -1,5 +1,5 @@
-// The timers of a reactor: a binary heap in which each timer knows its place, so that arming again
-// costs O(log n) and allocates nothing. Equal deadlines fire in the order of arming.
+// The timers of a reactor, in a binary heap. Each timer stores its heap position, so rearming costs
+// O(log n) and allocates nothing. Equal deadlines fire in the order in which they were armed.
 //
 // Threads: the reactor's. The heap outlives its timers.
 #pragma once
@@ -26,8 +26,7 @@ class TimerHeap {
   [[nodiscard]] std::unique_ptr<port::Timer> make(port::Closure on_fire);
   // Instant::never() when nothing is armed.
   [[nodiscard]] base::Instant next_deadline() const;
-  // Fires what was due at `now` when the call began; what is armed meanwhile waits for the next
-  // call.
+  // Fires the timers that are due at `now`. Timers armed during the call wait for the next call.
   void fire_due(base::Instant now);
 
  private:
@@ -40,7 +39,7 @@ class TimerHeap {
   void sift_down(std::size_t slot);
 
   std::vector<HeapTimer*> heap_;
-  HeapTimer* firing_ = nullptr;  // null again when the timer is destroyed by its own callback
+  HeapTimer* firing_ = nullptr;  // reset to null if the timer's own callback destroys it
   std::uint64_t sequence_ = 0;
   std::size_t timers_ = 0;
 };

@@ -11,7 +11,7 @@
 namespace ostraka::tls::internal {
 namespace {
 
-// Four or sixteen bytes; others are no address.
+// An IP address has 4 or 16 bytes; any other length is invalid.
 std::string address_text(const ASN1_OCTET_STRING& bytes) {
   const int length = ASN1_STRING_length(&bytes);
   const int family = length == 4 ? AF_INET : AF_INET6;

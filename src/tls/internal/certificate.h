@@ -1,6 +1,6 @@
-// What is read from certificates, and what OpenSSL says about errors.
+// Helpers that read certificate fields and OpenSSL errors.
 //
-// Threads: none; errors are those of the calling thread.
+// Threads: none. The error queue is that of the calling thread.
 #pragma once
 
 #include "base/time.h"
@@ -12,10 +12,10 @@
 
 namespace ostraka::tls::internal {
 
-// Its alternative names: host names, and addresses as text. The common name does not count.
+// The subject alternative names: host names, and addresses as text. The common name is ignored.
 [[nodiscard]] std::vector<std::string> names_of(const X509& certificate);
 [[nodiscard]] base::WallTime time_of(const ASN1_TIME& time);
-// Of the oldest error that is not told yet; forgets all.
+// Returns the text of the oldest queued error, and clears the queue.
 [[nodiscard]] std::string take_openssl_error();
 
 }  // namespace ostraka::tls::internal

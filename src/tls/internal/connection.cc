@@ -9,14 +9,14 @@
 namespace ostraka::tls::internal {
 namespace {
 
-// As of a plain stream (net/network.h): beyond, nobody takes what comes.
+// The limit on unconsumed input, as for a plain stream (net/network.h).
 constexpr std::size_t kUnconsumedMax = 128U << 20;
-// So much is encrypted ahead of what the kernel takes. The other network tells when a queue is
-// empty that was above its high-water mark, so each batch is above it, the last one too.
+// How far encryption runs ahead of the kernel. The underlying stream calls on_drained only for a
+// queue that exceeded its high-water mark, so every batch, including the last, must exceed it.
 constexpr std::size_t kWindow = 512U << 10;
 constexpr std::size_t kLastBatch = 256U << 10;
 constexpr std::size_t kStep = 64U << 10;
-// Shared room that is larger is given back.
+// Shared scratch buffers larger than this are freed.
 constexpr std::size_t kRoomKept = 1U << 20;
 
 void give_back(std::string& room, std::string used) {
@@ -56,7 +56,8 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
   return bytes.size();
 }
 
-// A signature takes up to some milliseconds, in which clients would wait.
+// Handshake steps run on a pool thread: a signature takes up to a few milliseconds, which would
+// stall other clients.
 void Connection::greet(base::ByteView bytes) {
   if (session_ == nullptr) {
     session_ = std::make_shared<Session>(credentials_, role_);
@@ -97,7 +98,7 @@ void Connection::end_step(Step& step) {
 
 void Connection::refuse(const base::Error& reason) {
   state_ = State::ended;
-  stream_.reset();  // what says why still leaves
+  stream_.reset();  // the alert with the reason is still sent
   std::exchange(on_handshake_, nullptr)(std::unexpected(reason));
 }
 
@@ -114,7 +115,7 @@ void Connection::start(port::StreamHandler& handler) {
 void Connection::receive(base::ByteView bytes) {
   std::string plain;
   plain.swap(held_.empty() ? work_.plain : held_);
-  std::string cipher;  // an answer to a change of keys: rare
+  std::string cipher;  // output is rare here: the response to a key update
   const base::Status status = session_->receive(bytes, plain, cipher);
   if (!cipher.empty()) {
     stream_->write(base::ByteView(cipher));
@@ -135,7 +136,7 @@ void Connection::present(std::string plain) {
     OSTRAKA_ASSERT(consumed <= plain.size(), "more bytes consumed than presented");
   }
   if (handler_ == nullptr) {
-    return;  // closed from within
+    return;  // the handler closed the stream
   }
   const std::size_t left = plain.size() - consumed;
   if (left >= plain.capacity() / 2) {
@@ -249,11 +250,11 @@ void Connection::on_closed(const base::Error& reason) {
   }
 }
 
-// What is queued, and what the user still writes, goes out: the peer may only have stopped sending.
+// The peer may only have half-closed, so queued output and later writes are still sent.
 void Connection::end_input(const base::Error& reason) {
   state_ = State::ended;
   // NOLINTNEXTLINE(performance-unnecessary-copy-initialization)
-  const base::Error told = reason;  // it may lie in this connection, which the user may drop
+  const base::Error told = reason;  // copied: the handler may destroy its owner
   std::exchange(handler_, nullptr)->on_closed(told);
 }
 
@@ -283,7 +284,7 @@ void Connection::close() {
     session_->end(cipher);
     stream_->write(base::ByteView(cipher));
   }
-  stream_.reset();  // closes it when everything has left
+  stream_.reset();  // the stream closes after sending its queued output
 }
 
 void Connection::abort() {

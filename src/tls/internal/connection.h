@@ -1,7 +1,7 @@
-// A stream of the other network with a TLS session on it.
+// A TLS session on top of a stream of the underlying network.
 //
-// Ownership: the network while hands are shaken, then the stream handle of the user; whoever is on
-// the stack holds a reference of its own, so a handler may drop its stream from within.
+// The network owns the connection during the handshake, and the user's stream handle owns it
+// afterwards. Each callback holds its own reference, so a handler may destroy its stream.
 #pragma once
 
 #include "base/bytes.h"
@@ -32,10 +32,10 @@ class Connection final : public port::StreamHandler,
              std::unique_ptr<port::Stream> stream);
   ~Connection() override;
 
-  // Calls back once, from an event, unless close() comes before.
+  // Calls back once, from an event, unless close() is called first.
   void handshake(OnHandshake on_greeted);
 
-  // As port::Stream.
+  // These methods mirror port::Stream.
   void start(port::StreamHandler& handler);
   void write(base::ByteView bytes);
   void write(base::Buffer buffer);
@@ -59,9 +59,9 @@ class Connection final : public port::StreamHandler,
     greeting,
     greeted,  // start() not called yet
     open,
-    ended  // on_closed was called, or close()
+    ended  // on_closed or close() was called
   };
-  // A step of the handshake, on another thread.
+  // One handshake step, which runs on a pool thread.
   struct Step {
     std::string received;
     std::string plain;
@@ -83,17 +83,18 @@ class Connection final : public port::StreamHandler,
   const Credentials& credentials_;
   Role role_;
   std::unique_ptr<port::Stream> stream_;  // null: closed
-  std::shared_ptr<Session> session_;      // another thread has it while greeting; null: not begun
+  // Used by a pool thread during the handshake; null: not started.
+  std::shared_ptr<Session> session_;
   std::vector<std::string> peer_names_;
   OnHandshake on_handshake_;
   port::StreamHandler* handler_ = nullptr;
   SendQueue queue_;
   std::string held_;                // received and not consumed
-  std::optional<base::Error> end_;  // nothing more comes; told when what came before was presented
+  std::optional<base::Error> end_;  // end of input, reported after earlier input is presented
   base::Instant partly_taken_at_;
   State state_ = State::greeting;
   bool paused_ = false;
-  bool scheduled_ = false;  // to encrypt at the end of the turn
+  bool scheduled_ = false;  // encryption is scheduled for the end of the turn
 };
 
 }  // namespace ostraka::tls::internal

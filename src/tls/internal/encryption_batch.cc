@@ -23,7 +23,7 @@ void EncryptionBatch::cancel(Connection& connection) {
 }
 
 void EncryptionBatch::encrypt_all() {
-  // One that ends may cancel others, and others may write.
+  // Iterate by index: a connection that fails may cancel other connections or make them write.
   for (std::size_t i = 0; i < writers_.size(); ++i) {
     if (Connection* const writer = std::exchange(writers_[i], nullptr); writer != nullptr) {
       writer->encrypt();

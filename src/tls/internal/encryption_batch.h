@@ -1,5 +1,5 @@
-// What the connections of a network do together: they encrypt at the end of a turn, what was
-// written in it as one, and share room to work in.
+// State shared by the TLS connections of a network. It encrypts each connection's output of a turn
+// as one batch at the end of the turn, and provides scratch buffers.
 //
 // Threads: the reactor's.
 #pragma once
@@ -16,7 +16,7 @@ class Connection;
 
 class EncryptionBatch {
  public:
-  // Hands are shaken in the executor's `lane`.
+  // Handshakes run on the executor's `lane`.
   EncryptionBatch(port::Executor& executor, unsigned lane) : executor_(executor), lane_(lane) {}
 
   [[nodiscard]] port::Executor& executor() { return executor_; }
@@ -25,7 +25,7 @@ class EncryptionBatch {
   void encrypt_at_end(Connection& connection);
   void cancel(Connection& connection);
 
-  // Empty between two uses; whoever takes one gives it back.
+  // Scratch buffers, empty between uses. A connection that takes a buffer must return it.
   std::string plain;
   std::string cipher;
 
@@ -35,7 +35,7 @@ class EncryptionBatch {
   port::Executor& executor_;
   unsigned lane_;
   std::vector<Connection*> writers_;  // null: cancelled
-  // Posted closures hold a weak reference: they do nothing once this is gone.
+  // Posted closures hold a weak reference, and do nothing after this object is destroyed.
   std::shared_ptr<EncryptionBatch*> self_ = std::make_shared<EncryptionBatch*>(this);
 };
 

@@ -1,4 +1,4 @@
-// A stream whose first bytes were looked at before its user has started it. They stay in it.
+// A stream whose first bytes are inspected, but not consumed, before its user starts it.
 //
 // Threads: the reactor's.
 #pragma once
@@ -14,7 +14,7 @@ namespace ostraka::tls::internal {
 
 class PeekedStream final : public port::Stream, public port::StreamHandler {
  public:
-  // With the first bytes, or with none when the stream has ended before any came.
+  // Receives the first bytes, or an empty view if the stream ended without data.
   using OnFirst = std::move_only_function<void(base::ByteView)>;
 
   PeekedStream(std::unique_ptr<port::Stream> stream, OnFirst on_first)
@@ -22,7 +22,7 @@ class PeekedStream final : public port::Stream, public port::StreamHandler {
     stream_->start(*this);
   }
 
-  // on_first is called no more.
+  // on_first is not called after this.
   void start(port::StreamHandler& handler) override {
     on_first_ = nullptr;
     handler_ = &handler;
@@ -41,7 +41,7 @@ class PeekedStream final : public port::Stream, public port::StreamHandler {
   void abort() override { stream_->abort(); }
   [[nodiscard]] std::string peer_address() const override { return stream_->peer_address(); }
 
-  // The handler may drop this stream: nothing is touched behind the calls.
+  // The handler may destroy this stream, so no member is used after a callback.
   std::size_t on_bytes(base::ByteView bytes) override {
     if (handler_ != nullptr) {
       return handler_->on_bytes(bytes);

@@ -1,4 +1,4 @@
-// What a connection has to encrypt: copied bytes and shared buffers, in order.
+// The plaintext that a connection has yet to encrypt: copied bytes and shared buffers, in order.
 #pragma once
 
 #include "base/bytes.h"
@@ -30,11 +30,11 @@ class SendQueue {
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   [[nodiscard]] bool empty() const { return bytes_ == 0; }
 
-  // The first bytes that lie together; not empty while the queue is not.
+  // The first contiguous bytes. Empty only if the queue is empty.
   [[nodiscard]] base::ByteView front() const {
     return (first_ < pieces_.size() ? pieces_[first_].view() : copied_).substr(taken_);
   }
-  // Of front().
+  // Removes `count` bytes, at most front().size().
   void consume(std::size_t count) {
     bytes_ -= count;
     taken_ += count;
@@ -56,12 +56,12 @@ class SendQueue {
 
  private:
   static constexpr std::size_t kCopyMax = 4U << 10;
-  static constexpr std::size_t kKeptMax = 16U << 10;  // by a connection that says nothing
+  static constexpr std::size_t kKeptMax = 16U << 10;  // capacity kept by an idle connection
 
-  std::vector<base::Buffer> pieces_;  // before copied_
+  std::vector<base::Buffer> pieces_;  // sent before copied_
   std::string copied_;
-  std::size_t first_ = 0;  // of pieces_; those before it are gone
-  std::size_t taken_ = 0;  // of front()
+  std::size_t first_ = 0;  // the first unconsumed element of pieces_
+  std::size_t taken_ = 0;  // bytes consumed of the front piece
   std::size_t bytes_ = 0;
 };
 
