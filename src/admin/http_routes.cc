@@ -36,7 +36,7 @@ void respond_error(Responder& responder, const base::Error& error) {
                 std::string(base::name_of(error.code)), error.to_string());
 }
 
-// Compares without telling by its duration where the first difference is.
+// Compares in constant time, so that timing does not reveal the first differing byte.
 bool is_authorised(const Request& request, const std::string& password) {
   if (password.empty()) {
     return true;
@@ -51,7 +51,7 @@ bool is_authorised(const Request& request, const std::string& password) {
   return difference == 0;
 }
 
-// Answers with the text of the administrative request when it is done.
+// Returns a callback that sends the result of an administrative request as the HTTP response.
 cluster::AdminService::OnReply replying(Responder responder) {
   return [responder = std::move(responder)](base::Result<std::string> result) mutable {
     if (result.has_value()) {
@@ -77,15 +77,15 @@ std::string member_of(const Json& body, const char* key) {
   return at != body.end() && at->is_string() ? at->get<std::string>() : std::string();
 }
 
-// False: it has been answered.
+// If it returns false, it has already sent an error response.
 bool may_administer(const RouteTargets& node, const Request& request, Responder& responder) {
   if (!is_authorised(request, node.password)) {
     respond_error(responder, 401, "unauthenticated",
                   "send 'Authorization: Bearer' with the password of --requirepass");
     return false;
   }
-  // A page of any web site can make its reader's browser send this to a node that the browser
-  // reaches. Browsers name the page; without a password nothing else keeps it out.
+  // Prevents cross-site request forgery: any web page can make a browser send this request to a
+  // reachable node. Browsers add an Origin header, and without a password nothing else stops it.
   if (node.password.empty() && request.method == "POST" && !request.header("Origin").empty()) {
     respond_error(responder, 403, "permission_denied",
                   "requests from web pages are accepted only with a password (--requirepass-file)");
@@ -116,7 +116,7 @@ void handle_admin(const RouteTargets& node, cluster::AdminOp op, const Request& 
   node.admin.execute(std::move(order), replying(std::move(responder)));
 }
 
-// Keyspaces, shards and nodes: the body goes to the leader of the home shard as it is.
+// Keyspaces, shards and nodes: the body is forwarded unchanged to the meta shard's leader.
 void add_keyspace_routes(gateway::http::Server& server, const RouteTargets& node) {
   struct Route {
     const char* method;

@@ -1,8 +1,9 @@
-// The HTTP face of a node: health, readiness, metrics, status, administration.
+// A node's HTTP routes: health, readiness, metrics, status and administration.
 //
 // POST /admin/leader/transfer {"to":NAME}, POST /admin/member/{add,promote,remove}
-// {"name":NAME,"address":HOST:PORT}, GET /admin/members. Any node answers: what the leader must do
-// is forwarded. With a password, every path below /admin wants "Authorization: Bearer PASSWORD".
+// {"name":NAME,"address":HOST:PORT}, GET /admin/members. Any node accepts a request and forwards it
+// to the leader if necessary. If a password is set, every path under /admin requires
+// "Authorization: Bearer PASSWORD".
 #pragma once
 
 #include "base/metrics_text.h"

@@ -1,5 +1,5 @@
-// Fields of what nodes say to each other about copies of shards, as JSON. A field that is not
-// there, or is something else, reads as false, 0 or nothing.
+// Lenient readers for the JSON fields that nodes exchange about replicas. A field that is missing
+// or has the wrong type reads as false, 0 or empty.
 //
 // Threads: pure functions.
 #pragma once

@@ -1,5 +1,5 @@
-// JSON with what peers said in it. A peer is authenticated, not right: its texts may be any bytes,
-// its objects of any depth, and neither may end this process.
+// Safe handling of JSON that contains data from peers. An authenticated peer can still send strings
+// with arbitrary bytes or deeply nested objects, and neither may crash this process.
 //
 // Threads: pure functions.
 #pragma once
@@ -12,14 +12,14 @@
 
 namespace ostraka::cluster {
 
-// On one line. Bytes that are no UTF-8 are shown as U+FFFD; the library would throw. Requires a
-// value that is not deep.
+// Serialises to one line. Invalid UTF-8, on which the library would throw, becomes U+FFFD. Requires
+// a value that is not deeply nested.
 [[nodiscard]] inline std::string to_text(const nlohmann::ordered_json& value) {
   return value.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
 }
 
-// An object of scalars: deeper values are left out, so that nobody walks them recursively.
-// Discarded when the text is no JSON.
+// Parses an object of scalars. Nested values are dropped, so that no caller recurses into them. The
+// result is `discarded` if the text is not JSON.
 [[nodiscard]] inline nlohmann::ordered_json parse_flat(base::ByteView text) {
   using Parser = nlohmann::ordered_json;
   const auto keep = [](int depth, Parser::parse_event_t event, const Parser&) {

@@ -10,11 +10,11 @@ namespace ostraka::cluster {
 struct ProcessUsage {
   std::uint64_t process_id = 0;
   std::uint64_t resident_bytes = 0;
-  std::uint64_t peak_bytes = 0;  // the most that was resident
+  std::uint64_t peak_bytes = 0;  // peak resident memory
   std::uint64_t machine_bytes = 0;
   double cpu_user_seconds = 0;
   double cpu_system_seconds = 0;
-  double reactor_user_seconds = 0;  // of these
+  double reactor_user_seconds = 0;  // the reactor thread's share
   double reactor_system_seconds = 0;
   std::uint64_t open_files = 0;
   std::uint64_t threads = 0;
@@ -27,9 +27,10 @@ class ProcessInfo {
   ProcessInfo& operator=(const ProcessInfo&) = delete;
   virtual ~ProcessInfo() = default;
   [[nodiscard]] virtual ProcessUsage sample() = 0;
-  // Memory and processor time at least: to count open files takes long with many clients.
+  // Samples at least memory and CPU time. May skip open files, which are slow to count with many
+  // clients.
   [[nodiscard]] virtual ProcessUsage sample_load() { return sample(); }
-  // What the machine itself adds to /metrics (docs/metrics.md): its event loops.
+  // Appends the event loop metrics to /metrics (docs/reference/metrics.md).
   virtual void append_metrics(base::MetricsText& out) { static_cast<void>(out); }
 };
 

@@ -1,7 +1,8 @@
-// Keeps a line that a loop repeats from filling the log: each text is written once, and while it
-// goes on it comes again after ten seconds, then ever more rarely, with the number left out.
+// Rate limiting for repeated log lines. A line is written once. While it keeps recurring, it is
+// written again after ten seconds and then at growing intervals, with the number of suppressed
+// repeats.
 //
-// Threads: one reactor. Bound: the last kTexts texts are known.
+// Threads: one reactor. Bound: remembers the last kTexts lines.
 #pragma once
 
 #include "base/time.h"
@@ -21,20 +22,20 @@ class LogRateLimiter {
  public:
   static constexpr std::size_t kTexts = 64;
 
-  // What to write instead of `line`; nothing when it was written lately.
+  // Returns the text to write for `line`, or nothing if the line was written recently.
   [[nodiscard]] std::optional<std::string> admit(base::Instant now, std::string_view line);
 
  private:
   struct Text {
     std::uint64_t hash = 0;
-    base::Instant next;  // not written again before
+    base::Instant next;  // suppressed until this time
     base::Duration pause;
     std::uint64_t suppressed = 0;
   };
-  std::deque<Text> texts_;  // the newest last
+  std::deque<Text> texts_;  // oldest first
 };
 
-// Another log behind such a guard.
+// Wraps another log and rate-limits its lines.
 class RateLimitedLog final : public Log {
  public:
   RateLimitedLog(port::Executor& executor, Log& log) : executor_(executor), log_(log) {}

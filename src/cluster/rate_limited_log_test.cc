@@ -1,3 +1,4 @@
+// Tests the rate limiting of repeated log lines.
 #include "cluster/rate_limited_log.h"
 
 #include <gtest/gtest.h>

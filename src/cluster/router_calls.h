@@ -1,5 +1,6 @@
-// Commands that the node itself gives, to whichever shard has their keys. They go side by side, and
-// each is answered in a turn of its own. Threads: one reactor.
+// Sends the node's own commands through the router to the shards that own their keys. Commands run
+// concurrently, and each reply is delivered in its own reactor turn.
+// Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -18,7 +19,7 @@ class RouterCalls {
   using OnAnswer = std::move_only_function<void(const base::Result<std::string>&)>;
 
   RouterCalls(port::Executor& executor, router::Router& router);
-  // Nobody is answered any more.
+  // Pending callbacks are never called.
   ~RouterCalls();
   RouterCalls(const RouterCalls&) = delete;
   RouterCalls& operator=(const RouterCalls&) = delete;

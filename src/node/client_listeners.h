@@ -1,4 +1,4 @@
-// Opens the plain and the TLS listener of a server for clients.
+// Opens a client-facing server's plaintext and TLS listeners.
 #pragma once
 
 #include "base/assert.h"

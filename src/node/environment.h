@@ -1,4 +1,4 @@
-// What a node is given by the program that runs it: the real machine or a simulated one.
+// The ports that a node receives from its host program: the real machine or a simulated one.
 //
 // Threads: everything is called on the node's reactor. Ownership: all of it outlives the node.
 #pragma once
@@ -22,7 +22,7 @@ using cluster::LogLevel;
 using cluster::ProcessInfo;
 using cluster::ProcessUsage;
 
-// Opens the engine of the data directory. Blocking.
+// Opens the storage engine in the data directory. Blocks.
 using EngineFactory = std::move_only_function<base::Result<std::unique_ptr<port::Engine>>(
     port::FileSystem&, port::Executor&)>;
 
@@ -33,10 +33,10 @@ struct Environment {
   EngineFactory open_engine;
   ProcessInfo& process;
   Log& log;
-  port::Interpreter* interpreter = nullptr;        // of clients' scripts; null: none are run
-  port::Network* secure_network = nullptr;         // encrypted, for clients; null: there is none
+  port::Interpreter* interpreter = nullptr;        // for client scripts; null: scripts are disabled
+  port::Network* secure_network = nullptr;         // TLS for clients; null: no TLS
   port::Network* peer_network = nullptr;           // to the other nodes; null: `network`
-  port::Network* redis_cluster_network = nullptr;  // of Options::redis_cluster; null: `network`
+  port::Network* redis_cluster_network = nullptr;  // for Options::redis_cluster; null: `network`
   [[nodiscard]] port::Network& to_peers() const {
     return peer_network == nullptr ? network : *peer_network;
   }

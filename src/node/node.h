@@ -1,11 +1,12 @@
-// One node, assembled from ports: data directory, log, engine, peers, the shard, the router, the
-// Redis and HTTP front ends. The same class runs in the server and in the simulator.
+// One node, assembled from ports: data directory, log, storage engine, peers, shards, router, and
+// the Redis and HTTP front ends. The same class runs in the server and in the simulator.
 //
-// Order of starting: lock and identity of the directory; log; engine; the shard from checkpoint and
-// log; listeners. Order of stopping: leadership is handed over while clients are served; the Redis
-// front end takes no new connection, answers what is in flight and refuses what comes
-// (drain_limit); checkpoint; peers. Threads: one reactor. Ownership: Environment outlives the node.
-// Destroying a node that was not stopped is a crash.
+// Start order: directory lock and identity; log; storage engine; the meta shard from its checkpoint
+// and log; listeners. Stop order: leadership is transferred while clients are still served; the
+// Redis front end stops accepting connections, answers requests in flight and rejects new ones
+// (drain_limit); checkpoint; peers.
+// Threads: one reactor. Ownership: Environment outlives the node. Destroying a node that was not
+// stopped is equivalent to a crash.
 #pragma once
 
 #include "base/result.h"
@@ -37,39 +38,38 @@ inline constexpr const char* kPeerListen = "127.0.0.1:7379";
 struct Options {
   std::string name = "n1";
   std::string version = "0";
-  // Empty = this node's address in the membership of its data directory; of a fresh one
-  // kPeerListen.
+  // Empty: this node's address in the stored membership, or kPeerListen for a fresh directory.
   std::string peer_listen;
-  // May it listen at that address, which nobody gave at this start? Null = yes.
+  // Checks a listen address that was not configured explicitly for this start. Null: allowed.
   std::function<base::Status(const std::string&)> may_listen;
-  std::string advertise;  // where peers reach this node; empty = peer_listen, or as before
-  // Empty: nowhere.
+  std::string advertise;  // where peers reach this node; empty: peer_listen, or the stored address
+  // Empty: no listener.
   std::string redis_listen = "127.0.0.1:6379";
   std::string http_listen = "127.0.0.1:8379";
   // The same on Environment::secure_network.
   std::string redis_tls_listen;
   std::string http_tls_listen;
-  std::vector<cluster::InitialMember> cluster;  // sorted by name; empty = a cluster of one
-  std::string engine;  // of replication, by name; empty = as stored, told, Raft
-  std::string join;    // peer address of any member; empty = do not join
+  std::vector<cluster::InitialMember> cluster;  // sorted by name; empty: a single-node cluster
+  std::string engine;  // replication engine; empty: the stored one, the cluster's, or Raft
+  std::string join;    // peer address of any member; empty: do not join
   std::string peer_secret;
-  // The highest cluster version that this program knows.
+  // The highest cluster version that this binary supports.
   model::ClusterVersion version_known = model::kClusterVersionNewest;
-  // How long every member must have known a new cluster version before it is raised, and the way
-  // back to the release before ends; none: held back. A cluster that began with this program has
-  // no release before, and does not wait.
+  // How long all members must have supported a new cluster version before it is raised, which ends
+  // the option to downgrade. None: never raise it. A cluster created by this release has nothing to
+  // downgrade to, and does not wait.
   std::optional<base::Duration> raise_version_after = base::Duration::seconds(3600);
-  // A node that is silent for so long is given up: its copies of shards are made good on others.
-  // Shorter: a mere reboot has its data copied; longer: shards lack a copy for longer.
+  // A node that is silent for this long is declared dead, and its shards are re-replicated.
+  // Shorter: a reboot causes data to be copied. Longer: shards stay under-replicated for longer.
   base::Duration dead_after = base::Duration::seconds(300);
-  // Neighbouring shards that were small and quiet for so long become one. Shorter: load that comes
-  // and goes splits and merges them again and again; longer: more shards stay.
+  // Adjacent shards that have been small and lightly loaded for this long are merged. Shorter:
+  // fluctuating load splits and merges them repeatedly. Longer: more shards remain.
   base::Duration merge_after = base::Duration::seconds(600);
-  // Where it stands; empty: as the directory has it.
+  // The node's placement labels; empty: keep those stored in the directory.
   std::map<std::string, std::string> labels;
-  // Keyspace by name -> HOST:PORT where clients of Redis Cluster are served.
+  // Keyspace name -> HOST:PORT on which Redis Cluster clients are served.
   std::map<std::string, std::string> redis_cluster;
-  // The same keyspaces -> what those clients are told to connect to; absent: where it listens.
+  // Keyspace name -> the address advertised to those clients; absent: the listen address.
   std::map<std::string, std::string> advertise_redis_cluster;
   std::string config_file;  // for INFO
   std::string executable;   // for INFO
@@ -81,8 +81,9 @@ struct Options {
   router::RouterOptions router;
   leaderless::Options leaderless;
   cluster::ConsistencyOptions consistency;
-  // For handing over and draining, and of it for commands in flight. Shorter: more commands end as
-  // unknown, and the others may have to elect. Longer: a node whose disk hangs ends later.
+  // The time limit for a graceful stop, and the part of it for commands in flight. Shorter: more
+  // commands end with an unknown outcome, and the other nodes may need an election. Longer: a node
+  // with a hung disk exits later.
   base::Duration stop_limit = base::Duration::seconds(5);
   base::Duration drain_limit = base::Duration::seconds(2);
 };
@@ -103,10 +104,10 @@ class NodeListener {
   virtual ~NodeListener() = default;
   // Serving: every listener is open.
   virtual void on_ready(const Addresses& addresses) = 0;
-  // The node cannot go on (failed sync, damaged data, refused by its cluster). The program prints
-  // the reason and ends.
+  // The node cannot continue (failed sync, corruption, rejection by its cluster). The program
+  // prints the reason and exits.
   virtual void on_fatal(const base::Error& reason) = 0;
-  // What Replica::request_state_hash() asked for: every replica has the same hash at that entry.
+  // The result of Replica::request_state_hash(). All replicas have the same hash at that entry.
   virtual void on_state_hash(model::ShardId /*shard*/, model::LogIndex /*index*/,
                              std::uint64_t /*hash*/) {}
   // A consistency check that this node ran as the shard's leader has ended. `text`: its log line.
@@ -122,17 +123,17 @@ class Node final {
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
 
-  // Blocking work of starting; a joining node goes on after it returned. Errors: identity_mismatch,
-  // busy (locked directory), corruption, address_in_use, … with what to do in the context.
+  // Does the blocking part of startup; a joining node continues after this returns. Errors:
+  // identity_mismatch, busy (locked directory), corruption, address_in_use, …, with the remedy in
+  // the error's context.
   [[nodiscard]] base::Status start();
-  // Hands over, drains, writes the last checkpoint, then calls back; within options.stop_limit.
+  // Transfers leadership, drains, writes a last checkpoint and calls back, within `stop_limit`.
   void stop(std::move_only_function<void()> on_stopped);
 
-  // The password of clients and the secret of peers, for greetings from now on: who is connected
-  // stays.
+  // Changes the client password and the peer secret for new connections. Existing ones stay open.
   void change_secrets(std::string password, std::string peer_secret);
-  // Who may log in beside the default user, and what each may do, in the words of a Redis ACL file.
-  // Error: invalid_argument, which names the line; then all is as it was.
+  // Loads users and their permissions from the text of a Redis ACL file. Errors: invalid_argument,
+  // which names the line; nothing changes in that case.
   [[nodiscard]] base::Status load_users(base::ByteView text);
 
   [[nodiscard]] model::NodeId id() const;

@@ -1,5 +1,5 @@
-// What a node is told by other nodes and by its data directory above the log, on arbitrary bytes:
-// administrative frames, the status of others, the file `origin`.
+// Fuzzes the input that a node reads from peers and from its data directory, above the log layer:
+// administrative frames, peer statuses and the `origin` file.
 #include "admin/status/node_status.h"
 #include "base/assert.h"
 #include "base/hash.h"
@@ -72,7 +72,7 @@ void read_file(std::string contents) {
 
 void raw_file(base::ByteView input) { read_file(std::string(input)); }
 
-// With magic, version and checksum as they should be.
+// Wraps the input in a valid magic number, version and checksum.
 void file(base::ByteView input) {
   std::string contents = "OSTRKORG";
   base::Writer writer(contents);

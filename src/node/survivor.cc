@@ -44,8 +44,8 @@ class Survivor::Impl {
   wal::Identity next_;
   cluster::Origin origin_;
   SurvivorReport report_;
-  model::Member self_;           // as it will be
-  bool has_leaderless_ = false;  // in the log
+  model::Member self_;           // this node in the new cluster
+  bool has_leaderless_ = false;  // the log has leaderless records
   std::unique_ptr<port::Engine> engine_;
   std::unique_ptr<store::Salvage> salvage_;
   std::unique_ptr<store::KeyspaceShardSalvage> pieces_;
@@ -56,7 +56,7 @@ base::Status Survivor::Impl::open(EngineFactory open_engine, const std::string& 
   OSTRAKA_ASSIGN(const std::optional<wal::DirectoryState> state,
                  wal::examine_data_directory(files_));
   OSTRAKA_ASSIGN(const bool is_progress_updated, files_.exists(kContributionMarker));
-  // With an identity and no change under way, the marker is left over from a completed join.
+  // With an identity and no pending identity change, the marker is left over from a completed join.
   report_.contributes = is_progress_updated && (!state.has_value() || state->next.has_value());
   if (report_.contributes && !state.has_value()) {
     OSTRAKA_ASSIGN(origin_, cluster::read_origin(files_));
@@ -189,9 +189,9 @@ void Survivor::Impl::salvage_keyspaces(OnDone on_done) {
   pieces_->carry_out(std::move(on_done));
 }
 
-// The node will receive the home shard of the cluster that it joins.
+// The node will receive the meta shard of the cluster that it joins.
 void Survivor::Impl::give_up_meta_shard(OnDone on_done) {
-  if (salvage_ == nullptr) {  // an earlier run has dropped the identity already
+  if (salvage_ == nullptr) {  // an earlier run has already dropped the identity
     on_done(wal::drop_identity(files_));
     return;
   }
@@ -215,7 +215,7 @@ base::Status Survivor::Impl::salvage_leaderless() {
   return leaderless::salvage(*log, *engine_);
 }
 
-// The engine's checkpoint holds everything.
+// The log can be removed, because the storage engine's checkpoint holds everything.
 base::Status Survivor::Impl::finish() {
   OSTRAKA_TRY(files_.remove_tree(wal::Options{}.folder));
   origin_.joined = false;

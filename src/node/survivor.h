@@ -1,18 +1,19 @@
-// A new cluster out of what one stopped member has, for when the majority of its cluster is gone
-// for good (`ostraka recover`).
+// Unsafe recovery of a cluster that has permanently lost its quorum: builds a new cluster from the
+// data directory of one stopped member (`ostraka recover`, docs/design/0029).
 //
-// The members that are left behind are strangers to it: another cluster identity, another
-// incarnation, and a membership with this node alone. Each durable step may be interrupted, and the
-// whole is begun again then:
-//   1. IDENTITY.next holds the new identity, and the directory is barred for every server
-//   2. the logs of the keyspaces are applied, and their replicas are marked as salvaged
-//   3. the engine gets the home shard's log, then the new membership, in one checkpoint
-//   4. the log is removed, and `origin` names the new members
-//   5. IDENTITY.next becomes IDENTITY, and the bar is removed
-// Another stopped member can contribute its replicas to that cluster. After steps 1 and 2 it marks
-// the directory (internal/contribution.h) and gives up its home shard, its log and its identity.
+// Invariant: the old members can never talk to the new cluster. It has a new cluster identity, a
+// new incarnation, and this node as its only member. The procedure can be interrupted after any
+// durable step, and is then run again from the start:
+// 1. IDENTITY.next stores the new identity, and the directory is barred to servers.
+// 2. The keyspace logs are applied, and their replicas are marked as salvaged.
+// 3. The storage engine gets the meta shard's log and then the new membership, in one checkpoint.
+// 4. The log is removed, and `origin` lists the new members.
+// 5. IDENTITY.next becomes IDENTITY, and the bar is removed.
 //
-// Threads: one reactor. Ownership: executor and files outlive the object. Blocking, but for the
+// Another stopped member can contribute its replicas to the new cluster. After steps 1 and 2 it
+// marks the directory (recovery/contribution.h) and discards its meta shard, log and identity.
+//
+// Threads: one reactor. Ownership: executor and files outlive the object. Blocks, except for the
 // checkpoint.
 #pragma once
 
@@ -33,35 +34,35 @@
 
 namespace ostraka::node {
 
-// What the node has of one keyspace.
+// What the node stores of one keyspace.
 struct KeyspaceSurvey {
   std::string name;
   std::uint32_t database = 0;
   model::Replication replication;
   std::size_t parts = 0;  // shards, or partitions of a leaderless keyspace
   std::size_t local_shards = 0;
-  base::WallTime written;           // log time of the newest write here; 0 = unknown
-  std::vector<std::string> others;  // nodes that held the parts which are not here
+  base::WallTime written;           // log time of the newest local write; 0: unknown
+  std::vector<std::string> others;  // nodes that held the missing parts
 };
 
 struct SurvivorReport {
   std::string name;
-  std::string engine;  // of replication
+  std::string engine;  // the replication engine
   model::ClusterId cluster;
-  std::string barred;        // why no server opens the directory; empty when one would
+  std::string barred;        // why a server would reject the directory; empty: it would not
   bool begun = false;        // an earlier recovery was interrupted
-  bool applied = false;      // … behind step 3: `found` is empty
-  bool contributes = false;  // an earlier contribution has marked the directory: `found` is empty
+  bool applied = false;      // it was interrupted after step 3: `found` is empty
+  bool contributes = false;  // an earlier contribution marked the directory: `found` is empty
   store::SalvageReport found;
   std::vector<KeyspaceSurvey> keyspaces;
 };
 
 class Survivor final {
  public:
-  // Takes the directory and reads it; nothing in it changes. `engine`: demanded, may be empty.
-  // `seed`: drawn for each run. Errors, with what to do in the context: not_found (no member's
-  // data), busy (a server uses it), invalid_argument (this node needs no recovery),
-  // identity_mismatch (another replication engine), corruption, format_unknown, io_error.
+  // Locks and reads the directory without changing it. `engine`: the required replication engine;
+  // may be empty. `seed`: new for each run. Errors, with the remedy in the context: not_found (no
+  // member's data), busy (a server is using it), invalid_argument (this node needs no recovery),
+  // identity_mismatch (a different replication engine), corruption, format_unknown, io_error.
   [[nodiscard]] static base::Result<std::unique_ptr<Survivor>> open(port::Executor& executor,
                                                                     port::FileSystem& files,
                                                                     EngineFactory open_engine,
@@ -72,10 +73,10 @@ class Survivor final {
   Survivor& operator=(const Survivor&) = delete;
 
   [[nodiscard]] const SurvivorReport& report() const;
-  // Once. Calls back on the reactor; the object may be destroyed then, and a server started.
+  // Call once. Calls back on the reactor; the object may then be destroyed and a server started.
   void recover(std::move_only_function<void(base::Status)> on_done);
-  // Instead of recover(). Afterwards a server can only join a cluster with the directory.
-  // Both refuse (invalid_argument) to continue what the other one has left half done.
+  // The alternative to recover(). Afterwards a server can use the directory only to join a cluster.
+  // Neither method continues the other's unfinished work (invalid_argument).
   void contribute(std::move_only_function<void(base::Status)> on_done);
 
  private:

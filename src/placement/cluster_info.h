@@ -1,8 +1,8 @@
-// The cluster as its controller sees it, put together from the reports of the nodes and the
+// The planner's input: the controller's view of the cluster, built from the nodes' reports and the
 // directory. Values only.
 //
-// A picture may be some seconds old, and parts of it older than others: no step relies on it for
-// safety, since the shard's leader refuses what was judged by another configuration.
+// The view may be seconds old, and some parts older than others. Safety does not depend on it,
+// because a shard's leader rejects a step that was planned for another configuration.
 #pragma once
 
 #include "model/directory.h"
@@ -19,12 +19,13 @@ namespace ostraka::placement {
 struct NodeInfo {
   model::NodeId id;
   std::map<std::string, std::string> labels = {};  // zone=a, host=m7
-  double capacity = 1;  // its share of copies, leaders and load, compared with other nodes
-  bool alive = true;    // was heard lately
-  bool away = false;    // silent for longer than a restart takes: copies it was to get go elsewhere
-  bool declared_dead = false;  // silent for so long that its copies are made good elsewhere
-  bool draining = false;       // everything is moved away from it
-  double cpu = 0;              // how much of its processors is busy, 0 to 1
+  double capacity = 1;  // its relative share of replicas, leaders and load
+  bool alive = true;    // heard from recently
+  // Silent for longer than a restart takes. Replicas planned for it go to other nodes.
+  bool away = false;
+  bool declared_dead = false;  // silent for so long that its shards are re-replicated
+  bool draining = false;       // all its replicas are being moved away
+  double cpu = 0;              // CPU utilisation, 0 to 1
   std::uint64_t disk_used = 0;
   std::uint64_t disk_free = 0;  // both 0: unknown
   friend bool operator==(const NodeInfo&, const NodeInfo&) = default;
@@ -32,50 +33,50 @@ struct NodeInfo {
 
 struct ReplicaInfo {
   model::NodeId node;
-  bool voter = true;      // else a learner
-  bool caught_up = true;  // has what is committed, but for the last moments
-  bool fit = true;        // to lead: one whose disk hangs would give the leadership up again
+  bool voter = true;      // otherwise a learner
+  bool caught_up = true;  // has all but the most recent committed entries
+  bool fit = true;        // fit to lead; a node with a hung disk would resign at once
   friend bool operator==(const ReplicaInfo&, const ReplicaInfo&) = default;
 };
 
-// The copy of one node is to be on another one instead.
+// A request to move a replica from one node to another.
 struct ReplicaMove {
   model::NodeId from;
   model::NodeId to;
   friend bool operator==(const ReplicaMove&, const ReplicaMove&) = default;
 };
 
-// As the shard's leader reports it.
+// A shard as its leader reports it.
 struct ShardInfo {
   model::ShardId id;
   model::KeyspaceId keyspace;
-  model::LogIndex configuration;  // of the group's newest configuration: a step names it
+  model::LogIndex configuration;  // index of the newest configuration; steps carry it
   std::vector<ReplicaInfo> replicas;
-  model::NodeId leader;  // none: nobody leads, and nothing can be done
+  model::NodeId leader;  // none: no leader, so no step is possible
   std::uint64_t bytes = 0;
-  double reads = 0;  // a second, as a mean over some time
+  double reads = 0;  // per second, averaged
   double writes = 0;
-  // The membership, the leader or the bounds are being changed. A learner that is still being
-  // copied is no change: its entry is committed.
+  // The membership, leader or bounds are changing. A learner that is still receiving its snapshot
+  // does not count, because its configuration entry is committed.
   bool changing = false;
   std::optional<std::string> split_at;  // the position that halves its load, or else its bytes
-  // What an operator wants, and what was just done by hand: that stays, whatever evenness and
-  // spread would rather have, unless a node is lost or drained.
+  // An operator's order, and the cooldowns after manual changes. Balancing and spreading leave such
+  // a placement alone, unless a node is dead or draining.
   std::optional<ReplicaMove> ordered = {};
   bool replicas_in_cooldown = false;
   bool leader_in_cooldown = false;
-  model::NodeId pinned_leader = {};  // leads again whenever it can
-  bool recently_busy = false;        // was large or busy a while ago: not to be merged
-  bool joins = false;                // to be merged with its left neighbour whatever it is
+  model::NodeId pinned_leader = {};  // regains leadership whenever it can
+  bool recently_busy = false;        // recently large or busy: not merged
+  bool joins = false;                // ordered to merge into its left neighbour
   friend bool operator==(const ShardInfo&, const ShardInfo&) = default;
 };
 
-// The home shard is not in it: its members are the members of the cluster.
+// Excludes the meta shard, which is on every member of the cluster.
 struct ClusterInfo {
-  std::vector<NodeInfo> nodes;                   // a replica elsewhere counts as lost
-  std::vector<model::KeyspaceRecord> keyspaces;  // shards of others are left alone
-  std::vector<ShardInfo> shards;                 // as in the directory: neighbours side by side
-  // Plan::balancing of the plan before; false for a controller that begins.
+  std::vector<NodeInfo> nodes;                   // a replica on any other node counts as lost
+  std::vector<model::KeyspaceRecord> keyspaces;  // shards of other keyspaces are ignored
+  std::vector<ShardInfo> shards;                 // in directory order: neighbours are adjacent
+  // Plan::balancing of the previous plan; false for a new controller.
   bool balancing = false;
   friend bool operator==(const ClusterInfo&, const ClusterInfo&) = default;
 };

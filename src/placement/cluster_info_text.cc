@@ -90,7 +90,7 @@ void print_shard(const ShardInfo& shard, std::string& out) {
   out += "\n";
 }
 
-// The words of one line. Every take fails with what was expected.
+// The tokens of one line. A failed read reports what was expected.
 class Words {
  public:
   explicit Words(std::string_view line) : rest_(line.substr(0, line.find('#'))) {}
@@ -152,7 +152,7 @@ bool unescape(std::string_view text, std::string& out) {
   return true;
 }
 
-// "@name=value" and "@name"; the value is empty then.
+// Parses "@name=value", or "@name" with an empty value.
 std::pair<std::string_view, std::string_view> attribute(std::string_view word) {
   const std::size_t equals = std::min(word.find('='), word.size());
   return {word.substr(0, equals), word.substr(std::min(equals + 1, word.size()))};

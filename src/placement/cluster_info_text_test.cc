@@ -1,3 +1,4 @@
+// Tests the text format of ClusterInfo.
 #include "placement/cluster_info_text.h"
 
 #include <gtest/gtest.h>

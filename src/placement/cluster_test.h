@@ -1,4 +1,4 @@
-// Pictures for the planner's tests, and a controller that drives it.
+// Test fixtures for the planner: sample clusters, and a controller loop that drives them.
 #pragma once
 
 #include "base/prng.h"
@@ -34,7 +34,7 @@ inline model::KeyspaceRecord orders(std::uint8_t replicas, std::vector<std::stri
           .spread = std::move(spread)};
 }
 
-// Nodes 1 to `nodes`, and shards that place() put there, each with 100 reads and writes a second.
+// Nodes 1 to `nodes`, and shards placed by place(), each with 100 reads and writes per second.
 inline ClusterInfo new_cluster(std::uint32_t nodes, std::size_t shards,
                                const model::KeyspaceRecord& keyspace, std::uint32_t zones = 0) {
   ClusterInfo cluster_info;
@@ -60,7 +60,7 @@ inline ClusterInfo new_cluster(std::uint32_t nodes, std::size_t shards,
   return cluster_info;
 }
 
-// One turn of the controller: plans, checks that no step harms, carries out, waits a second.
+// One controller round: plans, checks that every step is safe, executes, and waits a second.
 inline std::size_t turn(PlacementSimulator& cluster, const Limits& limits = {}) {
   const Plan next = plan(cluster.cluster_info(), limits);
   for (const Step& step : next.steps) {
@@ -73,7 +73,7 @@ inline std::size_t turn(PlacementSimulator& cluster, const Limits& limits = {}) 
   return next.steps.size();
 }
 
-// Turns until nothing is left to do; how many. A failure after `turns_max`.
+// Runs rounds until the plan is empty, and returns their number. Fails after `turns_max`.
 inline std::size_t settle(PlacementSimulator& cluster, std::size_t turns_max,
                           const Limits& limits = {}) {
   for (std::size_t turns = 0; turns < turns_max; ++turns) {

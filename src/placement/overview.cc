@@ -99,7 +99,7 @@ void add_shared(const ClusterInfo& cluster_info, Cluster& cluster, const Policy&
       continue;
     }
     NodeLoads voters = voting_places(shard, cluster);
-    // An even number votes while one takes the place of another, often of its own zone.
+    // The number of voters is even while one replaces another, often in the same zone.
     const bool is_changing = voters.size() % 2 == 0 && voters.size() != policy.voters;
     std::erase_if(voters, [](const NodeLoad* place) { return place->node->declared_dead; });
     if (!is_changing && share(voters, label)) {
@@ -122,7 +122,7 @@ SpareCapacity spare_capacity_for(const ShardInfo& shard, std::size_t replicas,
   SpareCapacity room;
   for (auto node = cluster_info.nodes.begin(); node != cluster_info.nodes.end() && replicas > 0;
        ++node) {
-    // Without the bytes that are under way: nobody is told to give up for what passes.
+    // Ignores bytes in transit, so that a temporary shortage is not reported as permanent.
     NodeLoad place;
     place.node = &*node;
     const auto copy = std::ranges::find(shard.replicas, node->id, &ReplicaInfo::node);

@@ -1,4 +1,5 @@
-// The cluster at a glance, for people: how even it is, what is being made good, what cannot be had.
+// A summary of the cluster for operators: its balance, re-replication in progress, and placement
+// requirements that cannot be met.
 //
 // Threads: pure functions.
 #pragma once
@@ -14,7 +15,7 @@
 
 namespace ostraka::placement {
 
-// The largest distance of a node from its due, as a part of it: 0.08 = 8 %.
+// The largest deviation of a node from its fair share, as a fraction: 0.08 is 8 %.
 struct Imbalance {
   double replicas = 0;
   double leaders = 0;
@@ -24,17 +25,17 @@ struct Imbalance {
 struct Overview {
   std::uint64_t shards = 0;
   std::uint64_t without_leader = 0;
-  std::uint64_t under_replicated = 0;  // fewer living voters than the keyspace wants
-  std::uint64_t copying = 0;           // copies under way
-  Imbalance imbalance;                 // over the nodes that are neither draining nor given up
+  std::uint64_t under_replicated = 0;  // fewer live voters than the replication factor
+  std::uint64_t copying = 0;           // replicas being copied
+  Imbalance imbalance;                 // over the nodes that are neither draining nor declared dead
 };
 
 [[nodiscard]] Overview overview(const ClusterInfo& cluster_info);
 
 enum class Shortage : std::uint8_t {
-  nodes,   // fewer than the keyspace wants replicas
+  nodes,   // fewer nodes than the replication factor
   spread,  // two replicas of each shard share the value of a label
-  room,    // shards need copies, and the nodes that could have them are too full
+  room,    // shards need replicas, and the eligible nodes are too full
   shared,  // two replicas of these shards share the value of a label now, avoidable or not
 };
 
@@ -45,23 +46,23 @@ struct PlacementProblem {
   friend bool operator==(const PlacementProblem&, const PlacementProblem&) = default;
 };
 
-// What people call a node; an empty one says "node 4".
+// Returns a node's display name. An empty function gives "node 4".
 using NodeNames = std::function<std::string(model::NodeId)>;
 
-// What cannot be had with the present nodes, whatever is moved, and which shards are not spread.
+// The requirements that no move can satisfy with the current nodes, and the shards not spread.
 [[nodiscard]] std::vector<PlacementProblem> placement_problems(const ClusterInfo& cluster_info,
                                                                const NodeNames& names = {});
 
-// Whether nodes that stay, and do not vote in a shard, can take `copies` more of it.
+// Whether the remaining nodes that do not vote in a shard can take `replicas` more of its replicas.
 struct SpareCapacity {
   bool is_there = false;
-  std::vector<model::NodeId> too_full;  // when it is not: those that lack nothing but disk
+  std::vector<model::NodeId> too_full;  // if not: the nodes that lack only disk space
 };
 
 [[nodiscard]] SpareCapacity spare_capacity_for(const ShardInfo& shard, std::size_t replicas,
                                                const ClusterInfo& cluster_info);
 
-// "the disk of n4 is too full (over 85 % with another copy)". Requires a node.
+// Names the nodes whose disks are too full for another replica. Requires at least one node.
 [[nodiscard]] std::string too_full_text(const std::vector<model::NodeId>& nodes,
                                         const NodeNames& names);
 

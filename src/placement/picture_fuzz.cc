@@ -1,5 +1,4 @@
-// Pictures from arbitrary text: what is accepted comes back from what is printed, and is planned
-// for without harm.
+// Fuzzes the ClusterInfo text format: accepted input must round-trip, and its plan must be safe.
 #include "base/assert.h"
 #include "placement/cluster_info_text.h"
 #include "placement/overview.h"

@@ -1,4 +1,4 @@
-// Founders of new shards.
+// Chooses the initial replicas (founders) of new shards.
 #include "base/prng.h"
 #include "placement/internal/cluster_model.h"
 #include "placement/placement.h"
@@ -12,8 +12,8 @@
 namespace ostraka::placement {
 namespace {
 
-// Nodes by how many copies they have. Among equals chance decides: in the order of their numbers,
-// the same nodes would always stand together, and only they could repair each other.
+// Nodes ordered by replica count. Ties are broken pseudo-randomly: in identifier order the same
+// nodes would always share shards, and only they could re-replicate each other's data.
 class Emptiest {
  public:
   Emptiest(Cluster& cluster, std::uint64_t seed) : cluster_(cluster), prng_(seed) {
@@ -26,7 +26,7 @@ class Emptiest {
 
   [[nodiscard]] std::size_t size() const { return order_.size(); }
 
-  // Takes out the first that adds at most `accepted`, else the one that adds least.
+  // Removes and returns the first node that adds at most `accepted`, else the one that adds least.
   NodeLoad& take(const Policy& policy, const NodeLoads& chosen, Misplacement accepted) {
     auto best = order_.begin();
     Misplacement least = std::numeric_limits<Misplacement>::max();
@@ -58,7 +58,7 @@ class Emptiest {
   std::set<std::tuple<double, std::uint64_t, std::size_t>> order_;
 };
 
-// The one that shall lead: preferred, then with the fewest leaders.
+// Puts the intended leader first: a preferred node, then the node with the fewest leaders.
 void put_leader_first(const Policy& policy, NodeLoads& chosen) {
   const auto rank = [&policy](const NodeLoad* place) {
     return std::pair(!policy.prefers(*place), place->level[1]);
@@ -66,8 +66,7 @@ void put_leader_first(const Policy& policy, NodeLoads& chosen) {
   std::iter_swap(chosen.begin(), std::ranges::min_element(chosen, {}, rank));
 }
 
-// The choice for one shard after the other leaves some nodes with more: a second look at each evens
-// that out.
+// Choosing shard by shard leaves some nodes with more leaders; a second pass evens that out.
 void spread_leaders(Cluster& cluster, const Policy& policy,
                     std::vector<std::vector<model::NodeId>>& all) {
   constexpr Amounts kLeader = {0, 1, 0};
@@ -85,8 +84,8 @@ void spread_leaders(Cluster& cluster, const Policy& policy,
   }
 }
 
-// Drained nodes fill in where the others are too few. A drain never lowers the number of replicas
-// of an existing shard either.
+// Draining nodes fill in if there are too few others. Likewise, a drain never reduces the number of
+// replicas of an existing shard.
 ClusterInfo with_enough_nodes(const ClusterInfo& cluster_info,
                               const model::KeyspaceRecord& record) {
   ClusterInfo usable = cluster_info;
@@ -113,7 +112,7 @@ std::vector<std::vector<model::NodeId>> place(const ClusterInfo& cluster_info,
   const Policy& policy = *cluster.policy_of(record.id);
   Emptiest emptiest(cluster, record.id.value());
   const std::size_t initial_members = voters_of(std::min(policy.voters, emptiest.size()), record);
-  // What each one must add at least, with the present labels.
+  // The least misplacement that each replica must add, given the current labels.
   std::vector<Misplacement> accepted;
   const NodeLoads spread = cluster.best_spread(policy, initial_members);
   accepted.reserve(spread.size());

@@ -1,12 +1,13 @@
-// Who shall hold and lead which shard: from a picture of the cluster to the next steps.
+// The placement planner: from a ClusterInfo to the next steps that change which nodes hold and lead
+// each shard (docs/design/0010).
 //
-// Every step leaves a shard with one, three or five voters of which a majority is alive, and takes
-// no copy away before another one votes in its place. Steps of one plan are for different shards
-// and may be carried out side by side; whatever is not done comes again with the next plan. A plan
-// of a balanced cluster is empty.
+// Every step leaves a consensus shard with one, three or five voters, a majority of them alive, and
+// removes no voter before its replacement votes. The steps of one plan are for different shards and
+// may run concurrently; a step that does not complete reappears in the next plan. The plan for a
+// balanced cluster is empty.
 //
-// Threads: pure functions; the same picture gives the same plan. Time: one pass over the shards,
-// and for each step one over the nodes.
+// Threads: pure functions; the same input gives the same plan. Time: one pass over the shards, and
+// one pass over the nodes per step.
 #pragma once
 
 #include "model/directory.h"
@@ -21,10 +22,10 @@
 namespace ostraka::placement {
 
 enum class StepKind : std::uint8_t {
-  add_learner,     // `node` begins a copy, without a vote
-  change_voters,   // `voters` vote from now on, by joint consensus; voters outside it leave
-  remove_learner,  // `node` gives up its copy, which never voted
-  transfer,        // `node` leads
+  add_learner,     // `node` gets a non-voting replica
+  change_voters,   // `voters` become the voters, by joint consensus; other voters leave
+  remove_learner,  // removes the learner on `node`
+  transfer,        // transfers leadership to `node`
   split,           // at `position`
   merge,           // with its right neighbour `other`, which has the same replicas and leader
 };
@@ -32,51 +33,51 @@ enum class StepKind : std::uint8_t {
 struct Step {
   StepKind kind = StepKind::add_learner;
   model::ShardId shard;
-  // What it was judged by: the shard's leader refuses the step when its group has another one.
+  // The configuration that the step was planned for. The leader rejects the step if it differs.
   model::LogIndex configuration;
   model::NodeId node;
   std::vector<model::NodeId> voters;  // sorted
   std::string position;
   model::ShardId other;
-  std::string reason;  // for people
+  std::string reason;  // for the log
   friend bool operator==(const Step&, const Step&) = default;
 };
 
-// What a keyspace is cut into at first, and keeps when nobody uses it. With one for each node, the
-// load of a node that is lost would all go to one other.
+// The initial number of shards per node, which an idle keyspace also keeps. With only one, all the
+// load of a failed node would go to a single other node.
 inline constexpr std::size_t kShardsPerNode = 2;
 
 struct Limits {
-  std::size_t steps = 1'000;           // of one plan that copy nothing
-  std::size_t replica_copies = 4'096;  // being copied at once in the cluster,
+  std::size_t steps = 1'000;           // per plan, of steps that copy no data
+  std::size_t replica_copies = 4'096;  // concurrent copies in the cluster,
   std::size_t copies_to_node = 2;      // to one node,
-  std::size_t copies_from_node = 2;    // and from one, by the leaders that it has
-  std::size_t transfers = 10;          // of one plan, to or from one node
-  bool split = false;                  // whether the nodes can carry it out
+  std::size_t copies_from_node = 2;    // and from the leaders on one node
+  std::size_t transfers = 10;          // leadership transfers per plan, to or from one node
+  bool split = false;                  // whether the cluster can execute such a step
   bool merge = false;
 };
 
 struct Plan {
   std::vector<Step> steps;  // the most endangered shards first
-  // Balancing begins when something is far from even and goes on until it is close to it: the next
-  // picture tells which of the two holds.
+  // Hysteresis: balancing starts at a large imbalance and continues until it is small. Pass this
+  // flag in the next ClusterInfo.
   bool balancing = false;
 };
 
 [[nodiscard]] Plan plan(const ClusterInfo& cluster_info, const Limits& limits);
 
-// Whether a shard would not hinder a merge with a neighbour, by its size and load.
+// Whether a shard's size and load are low enough for a merge.
 [[nodiscard]] bool is_small(const ShardInfo& shard, const model::KeyspaceRecord& keyspace);
 
-// Founders of new shards, spread over the nodes; the first of each list leads. Fewer than the
-// keyspace wants when there are too few nodes, never two; empty lists when there is none. Drained
-// nodes are used only where the others are too few. `record` need not be in the picture.
+// Chooses the founders of new shards, spread over the nodes; the first in each list leads. With too
+// few nodes, a list is shorter than the replication factor (under consensus never two), or empty.
+// Draining nodes are used only if there are too few others. `record` need not be in `cluster_info`.
 [[nodiscard]] std::vector<std::vector<model::NodeId>> place(const ClusterInfo& cluster_info,
                                                             const model::KeyspaceRecord& record,
                                                             std::size_t shards);
 
-// Why a step would harm the shard as it is now; empty when it would not. The planner never needs
-// it: it is for whoever carries out what may be old, and for tests.
+// Why a step would be unsafe for the shard in its current state; empty if it is safe. The planner
+// does not use it: it is for callers that execute possibly stale steps, and for tests.
 [[nodiscard]] std::string rejection_reason(const Step& step, const ClusterInfo& cluster_info,
                                            const ShardInfo& shard);
 

@@ -50,7 +50,7 @@ std::size_t PlacementSimulator::healthy_voters(const ShardInfo& shard) const {
 }
 
 void PlacementSimulator::carry_out(const std::vector<Step>& steps) {
-  index_nodes();  // some may have joined
+  index_nodes();  // nodes may have joined
   for (const Step& step : steps) {
     ShardInfo* shard = find(step.shard);
     const bool is_done = shard != nullptr && !shard->leader.is_none() &&
@@ -168,7 +168,7 @@ void PlacementSimulator::advance(double seconds) {
       return true;
     }
     if (!cluster_info_.nodes[node_at_[copy.node.value()]].alive || shard->leader.is_none()) {
-      return false;  // goes on when they are back
+      return false;  // resumes when the nodes are back
     }
     copy.bytes -= copy_speed_ * seconds;
     replica->caught_up = copy.bytes <= 0;
@@ -186,8 +186,8 @@ void PlacementSimulator::set_alive(model::NodeId node, bool alive) {
   }
 }
 
-// A sound voter, when there is a majority of them; not always the first, or one node would inherit
-// all that another one led.
+// Elects a healthy voter if they form a majority. The choice varies, or one node would inherit all
+// of a failed node's leaderships.
 void PlacementSimulator::elect(ShardInfo& shard) {
   std::vector<model::NodeId> able;
   std::size_t voters = 0;

@@ -1,10 +1,10 @@
-// A cluster on paper that carries out steps in time: what the planner is tried on, by tests and by
-// `ostraka sim --placement`.
+// A model of a cluster that executes steps over time. Tests and `ostraka sim --placement` run the
+// planner against it.
 //
-// A leader refuses what was judged by another configuration, as in a real cluster, and does all
-// else that it can: whether that was wise is what harm() tells. Elections take no time.
+// As in a real cluster, a leader rejects a step planned for another configuration. It executes
+// every other step that it can, and violation() reports unsafe ones. Elections take no time.
 //
-// Threads: none. A value; time goes on in advance() only.
+// Threads: none. A value type; time passes only in advance().
 #pragma once
 
 #include "model/ids.h"
@@ -19,7 +19,7 @@
 namespace ostraka::placement {
 
 struct PlacementSimulatorCounts {
-  std::uint64_t replica_copies = 0;  // begun
+  std::uint64_t replica_copies = 0;  // copies started
   std::uint64_t transfers = 0;
   std::uint64_t splits = 0;
   std::uint64_t merges = 0;
@@ -28,29 +28,29 @@ struct PlacementSimulatorCounts {
 
 class PlacementSimulator {
  public:
-  // Each copy under way gets so many bytes a second.
+  // `copy_speed`: bytes per second for each replica being copied.
   PlacementSimulator(ClusterInfo cluster_info, double copy_speed);
 
-  // What the controller sees. Loads, labels and marks of nodes may be changed at any time.
+  // The controller's view. Loads, labels and node flags may be changed at any time.
   [[nodiscard]] ClusterInfo& cluster_info() { return cluster_info_; }
   [[nodiscard]] const ClusterInfo& cluster_info() const { return cluster_info_; }
 
   void carry_out(const std::vector<Step>& steps);
-  // Copies go on. Requires seconds >= 0.
+  // Advances the copies in progress. Requires seconds >= 0.
   void advance(double seconds);
-  // The node dies, or is back with what it has. Shards elect other leaders where they can.
+  // Fails a node, or restarts it with its data. Shards with a quorum elect new leaders.
   void set_alive(model::NodeId node, bool alive);
 
   [[nodiscard]] const PlacementSimulatorCounts& counts() const { return counts_; }
   [[nodiscard]] std::size_t copies_under_way() const { return copying_.size(); }
-  // The first thing that a step did and no step may do; empty when there was none.
+  // The first safety violation by a step; empty if there was none.
   [[nodiscard]] const std::string& violation() const { return violation_; }
 
  private:
   struct ReplicaTransfer {
     model::ShardId shard;
     model::NodeId node;
-    double bytes = 0;  // still to come
+    double bytes = 0;  // remaining
   };
 
   [[nodiscard]] ShardInfo* find(model::ShardId id);
@@ -66,8 +66,8 @@ class PlacementSimulator {
 
   ClusterInfo cluster_info_;
   double copy_speed_;
-  std::vector<std::size_t> node_at_;   // by number
-  std::vector<std::size_t> shard_at_;  // by number; the number of shards for none
+  std::vector<std::size_t> node_at_;   // by node identifier
+  std::vector<std::size_t> shard_at_;  // by shard identifier; the shard count means none
   std::vector<ReplicaTransfer> copying_;
   PlacementSimulatorCounts counts_;
   std::string violation_;

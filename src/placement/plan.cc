@@ -1,5 +1,4 @@
-// The planner: one pass over the shards, then copies for those that need them most, then what makes
-// the cluster even.
+// The planner: one pass over the shards, then new replicas in order of urgency, then balancing.
 #include "placement/internal/balance.h"
 #include "placement/internal/cluster_model.h"
 #include "placement/internal/merges.h"
@@ -19,12 +18,12 @@
 namespace ostraka::placement {
 namespace {
 
-// How far from even two nodes are before anything moves, and while it moves. What lies between is
-// room for loads that come and go.
+// The imbalance between two nodes at which balancing starts, and down to which it continues. The
+// gap absorbs load fluctuations.
 constexpr double kBegin = 0.17;
 constexpr double kGoOn = 0.04;
 
-// Looks at a node in vain that one plan may spend: some hundredths of a second.
+// The number of fruitless node evaluations allowed per plan: tens of milliseconds.
 constexpr std::size_t kCandidatesMax = 2'000'000;
 
 constexpr std::size_t kVotersMax = 5;
@@ -36,7 +35,7 @@ bool needs_split(const ShardInfo& shard, const model::KeyspaceRecord& keyspace) 
            shard.reads + shard.writes > static_cast<double>(keyspace.split_ops)));
 }
 
-// Of a shard whose voters are all there.
+// Requires that all voters of the shard are present.
 bool goes_back_to_its_leader(const ShardInfo& shard) {
   if (shard.pinned_leader.is_none() || shard.pinned_leader == shard.leader) {
     return false;
@@ -87,7 +86,7 @@ class Planner {
   void select_shard(std::size_t i) {
     const ShardInfo& shard = cluster_info_.shards[i];
     Policy* policy = cluster_.policy_of(shard.keyspace);
-    // Only its leader can change a shard, one thing at a time.
+    // Only its leader can change a shard, and only one change at a time.
     if (policy == nullptr || shard.changing || !is_led(shard)) {
       return;
     }
@@ -119,7 +118,7 @@ class Planner {
     }
   }
 
-  // False when the shard needs something else first.
+  // Plans the operator's order. Returns false if the shard needs something else first.
   bool obey(std::size_t i, Policy& policy) {
     const ShardInfo& shard = cluster_info_.shards[i];
     evaluator_.select_shard(shard, policy, nullptr);
@@ -139,7 +138,7 @@ class Planner {
            });
   }
 
-  // Exactly what is wanted, in the best places: true of nearly all shards, nearly always.
+  // Whether the shard has exactly the required replicas, optimally placed. This is the common case.
   bool is_whole(const ShardInfo& shard, Policy& policy, Voters& voters) {
     if (shard.replicas.size() != policy.voters) {
       return false;
@@ -184,7 +183,7 @@ class Planner {
     }
   }
 
-  // When the replicas of both stand together; their leaders may not.
+  // Requires that the replicas of both shards are co-located; their leaders may differ.
   void merge(std::size_t right) {
     const ShardInfo& shard = cluster_info_.shards[right];
     const ShardInfo& left = cluster_info_.shards[right - 1];
@@ -207,7 +206,7 @@ class Planner {
     change(left, std::move(step));
   }
 
-  // A step that copies nothing.
+  // Adds a step that copies no data.
   void change(const ShardInfo& shard, Step step) {
     if (changes_.size() >= limits_.steps) {
       return;
@@ -268,7 +267,7 @@ class Planner {
       NodeLoad* to = evaluator_.replacement_node(*surplus.from, limits_);
       const bool leads = &cluster_.at(shard.leader) == surplus.from;
       const Amounts amounts = replica_amounts(shard, leads);
-      // Since it was found, other steps have been planned.
+      // Other steps have been planned since this surplus was found.
       if (to == nullptr || cluster_.gain(*surplus.from, *to, amounts, threshold()) <= 0) {
         continue;
       }
@@ -322,11 +321,12 @@ class Planner {
   Cluster cluster_;
   ShardPlanner evaluator_;
   Balance balance_;
-  std::vector<Merging> merging_;                              // empty: none
-  std::array<std::vector<std::size_t>, kUrgencies> waiting_;  // for a copy; in Picture::shards
-  std::vector<std::size_t> ordered_;                          // need a copy for an operator's order
-  std::vector<bool> has_step_;                                // by shard: one step each
-  std::vector<Step> changes_;                                 // that copy nothing
+  std::vector<Merging> merging_;  // empty: none
+  // Shards that need a replica, by urgency, as indexes into ClusterInfo::shards.
+  std::array<std::vector<std::size_t>, kUrgencies> waiting_;
+  std::vector<std::size_t> ordered_;  // need a replica for an operator's order
+  std::vector<bool> has_step_;        // by shard: at most one step each
+  std::vector<Step> changes_;         // steps that copy no data
   Plan plan_;
 };
 

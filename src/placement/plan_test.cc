@@ -1,3 +1,4 @@
+// Tests the planner on specific cluster scenarios.
 #include "base/plant_bug.h"
 #include "placement/cluster_test.h"
 
@@ -11,7 +12,7 @@ using testing::new_cluster;
 using testing::orders;
 using testing::settle;
 
-constexpr double kSpeed = 32e6;  // two turns a shard
+constexpr double kSpeed = 32e6;  // two rounds per shard
 
 std::size_t replicas_on(const ClusterInfo& cluster_info, std::uint32_t node) {
   return static_cast<std::size_t>(
@@ -46,7 +47,7 @@ TEST(Plan, ANodeThatJoinsTakesItsShare) {
   EXPECT_LE(now.imbalance.leaders, 0.1);
   EXPECT_LE(now.imbalance.load, 0.1);
   EXPECT_EQ(cluster.violation(), "");
-  // 270 copies over four nodes: none was moved in vain.
+  // 270 replicas over four nodes: no move was wasted.
   EXPECT_LE(cluster.counts().replica_copies, 68U);
 }
 
@@ -77,7 +78,7 @@ TEST(Plan, ALostNodeIsMadeGood) {
   EXPECT_EQ(cluster.violation(), "");
 }
 
-// Its node may be given up much later: nobody needs to wait for that, since the copy never voted.
+// The node may be declared dead much later. There is no need to wait: the replica never voted.
 TEST(Plan, AReplicaPlannedForADeadNodeIsCreatedElsewhere) {
   PlacementSimulator cluster(new_cluster(6, 60, orders(3)), kSpeed);
   lose(cluster, 1);
@@ -112,8 +113,8 @@ TEST(Plan, WhereNoNodeIsFreeTheDeadReplicaStays) {
   EXPECT_EQ(placement_problems(cluster.cluster_info()).size(), 1U);
 }
 
-// Ten leaders on three nodes: one has more than the others, and loads that come and go make it seem
-// now this one, now that.
+// With ten leaders on three nodes, one node has more than the others, and fluctuating load makes a
+// different node look overloaded each time.
 TEST(Plan, LeadersRestThoughLoadsComeAndGo) {
   PlacementSimulator cluster(new_cluster(5, 10, orders(3)), kSpeed);
   lose(cluster, 4);
@@ -131,7 +132,7 @@ TEST(Plan, LeadersRestThoughLoadsComeAndGo) {
   EXPECT_EQ(cluster.counts().transfers, before);
 }
 
-// It would give the leadership up again at once.
+// It would resign immediately.
 TEST(Plan, WhoIsNotFitToLeadIsNotAskedTo) {
   PlacementSimulator cluster(new_cluster(3, 30, orders(3)), kSpeed);
   for (ShardInfo& shard : cluster.cluster_info().shards) {
@@ -169,7 +170,7 @@ TEST(Plan, ADrainedNodeIsEmptiedLeadersFirst) {
 TEST(Plan, WhatAnOperatorMovesIsMovedSafelyAndStays) {
   PlacementSimulator cluster(new_cluster(4, 12, orders(3)), kSpeed);
   ShardInfo& shard = cluster.cluster_info().shards[0];
-  const model::NodeId from = shard.leader;  // the hardest: it has to hand over first
+  const model::NodeId from = shard.leader;  // the hardest case: it must transfer first
   model::NodeId to;
   for (const NodeInfo& node : cluster.cluster_info().nodes) {
     if (std::ranges::find(shard.replicas, node.id, &ReplicaInfo::node) == shard.replicas.end()) {
@@ -215,7 +216,7 @@ void remove_node(ClusterInfo& cluster_info, std::uint32_t node) {
                 [node](const NodeInfo& each) { return each.id.value() == node; });
 }
 
-// One shard on nodes 1 to 5, led by node 1, in a cluster of so many.
+// One shard on nodes 1 to 5, led by node 1, in a cluster of `nodes` nodes.
 ClusterInfo five_replicas_among(std::uint32_t nodes) {
   ClusterInfo cluster_info = new_cluster(5, 1, orders(5));
   cluster_info.shards[0].leader = model::NodeId(1);

@@ -1,4 +1,4 @@
-// What holds in every cluster, whatever happens to its nodes: seeded, small, many.
+// Property tests of the planner, on many small seeded clusters with random node events.
 #include "placement/cluster_test.h"
 
 #include <algorithm>
@@ -8,7 +8,7 @@ namespace ostraka::placement {
 namespace {
 
 constexpr std::uint64_t kSeeds = 6;
-constexpr double kSpeed = 64e6;  // a shard in two turns
+constexpr double kSpeed = 64e6;  // two rounds per shard
 
 // Some shards are a hundred times as busy as others.
 void make_busy(ClusterInfo& cluster_info, base::Prng& prng) {
@@ -31,7 +31,7 @@ ClusterInfo random_cluster(base::Prng& prng) {
   return cluster_info;
 }
 
-// An operator wants a copy elsewhere, sensible or not, and what is done by hand to stay.
+// Orders a random, possibly senseless move, and sets cooldowns for manual changes.
 void order(PlacementSimulator& cluster, base::Prng& prng) {
   ClusterInfo& cluster_info = cluster.cluster_info();
   ShardInfo& shard = cluster_info.shards[prng.below(cluster_info.shards.size())];
@@ -41,7 +41,7 @@ void order(PlacementSimulator& cluster, base::Prng& prng) {
   shard.leader_in_cooldown = prng.chance(1, 2);
 }
 
-// A node is lost, comes back, is drained or not any more; a node joins; other replicas are wanted.
+// Fails, restarts, drains, undrains or adds a node, or changes the replication factor.
 void disturb(PlacementSimulator& cluster, base::Prng& prng) {
   ClusterInfo& cluster_info = cluster.cluster_info();
   NodeInfo& node = cluster_info.nodes[prng.below(cluster_info.nodes.size())];
@@ -138,7 +138,7 @@ TEST(Planning, ALeadershipTooManyIsNotHandedRound) {
   EXPECT_EQ(cluster.counts().transfers, 0U);
 }
 
-// A node that joins gets its share and hardly any copy moves between the others.
+// A new node gets its share, and hardly any replica moves between the other nodes.
 TEST(Planning, MovesLittleMoreThanItMust) {
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));

@@ -1,5 +1,5 @@
-// Pictures of testdata and what is planned for them. OSTRAKA_GOLDEN=update writes the plans anew;
-// read the difference before it is committed.
+// Golden tests: the plans for the clusters in testdata. OSTRAKA_GOLDEN=update rewrites the plans;
+// review the diff before committing it.
 #include "placement/cluster_info_text.h"
 #include "placement/overview.h"
 #include "placement/placement.h"

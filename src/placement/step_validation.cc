@@ -1,4 +1,4 @@
-// What no step may do, judged without the planner's own code.
+// Safety checks for steps, independent of the planner's code.
 #include "placement/placement.h"
 
 #include <algorithm>
@@ -16,7 +16,7 @@ bool is_alive(const ClusterInfo& cluster_info, model::NodeId node) {
   return found != cluster_info.nodes.end() && found->alive && !found->declared_dead;
 }
 
-// Has what is committed and would answer.
+// Whether the replica has caught up and its node is alive.
 bool is_healthy(const ClusterInfo& cluster_info, const ShardInfo& shard, model::NodeId node) {
   const ReplicaInfo* replica = replica_on(shard, node);
   return replica != nullptr && replica->caught_up && is_alive(cluster_info, node);

@@ -1,3 +1,4 @@
+// Parses the TOML configuration file into Flags.
 #include "base/text_encoding.h"
 #include "server/flags.h"
 
@@ -27,7 +28,7 @@ class Table {
       return out.has_value();
     });
   }
-  // A number as its digits.
+  // A number is converted to its decimal text.
   void text_or_number(std::string_view key, std::optional<std::string>& out) {
     take(key, "a string or a number", [&out](const toml::node& node) {
       out = node.value_exact<std::string>();
@@ -55,7 +56,7 @@ class Table {
     }
     return alias;
   }
-  // The first key that nothing asked for is an error as well.
+  // A key that no setting has read is also an error.
   [[nodiscard]] std::string problem() const {
     if (!problem_.empty()) {
       return problem_;

@@ -1,5 +1,4 @@
-// Configuration files on arbitrary bytes: settings without contradiction, or an error
-// that says what to do.
+// Fuzzes configuration files: the result must be consistent settings or an actionable error.
 #include "base/assert.h"
 #include "server/flags.h"
 

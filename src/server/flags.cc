@@ -118,7 +118,7 @@ base::Status resolve_membership(const Flags& flags, Settings& out) {
   return {};
 }
 
-// How long the way back to the release before stays open.
+// Parses how long a downgrade to the previous release stays possible.
 base::Result<std::optional<base::Duration>> parse_timeout(std::string_view text) {
   if (text == "never") {
     return std::optional<base::Duration>();
@@ -180,8 +180,8 @@ base::Result<base::Duration> parse_silence(std::string_view text) {
 }
 
 base::Result<base::Duration> check_clock_offset(std::int64_t ms) {
-  // Less cannot be told by clocks that are read in milliseconds; with twice as much between two
-  // shards, transactions over them have no moment.
+  // Clocks read in milliseconds cannot resolve less than the minimum. With twice the maximum
+  // between two shards, a transaction across them cannot get a timestamp.
   constexpr std::int64_t kOffsetMsMin = 10;
   constexpr std::int64_t kOffsetMsMax = 5000;
   if (ms != 0 && (ms < kOffsetMsMin || ms > kOffsetMsMax)) {
@@ -229,7 +229,7 @@ base::Status resolve_placement(const Flags& flags, Settings& out) {
 }
 
 base::Status resolve_amounts(const Flags& flags, Settings& out) {
-  constexpr std::int64_t kCacheMbMax = 32 << 10;  // what a record cache can point to
+  constexpr std::int64_t kCacheMbMax = 32 << 10;  // the most that a record cache can address
   OSTRAKA_ASSIGN(out.cache_bytes, mebibytes("cache-mb", flags.cache_mb, 0, kCacheMbMax));
   // One client's replies may take 256 MiB.
   OSTRAKA_ASSIGN(out.client_memory_bytes,

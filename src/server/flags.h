@@ -1,5 +1,5 @@
-// The settings of `ostraka server`: from flags, from a TOML file with the same names, and what
-// follows from them.
+// The settings of `ostraka server`: parsed from flags and from a TOML file with the same names,
+// then validated and completed with defaults.
 //
 // Threads: values.
 #pragma once
@@ -17,7 +17,7 @@
 
 namespace ostraka::server {
 
-// As given; absent = not given.
+// The raw values; absent: not given.
 struct Flags {
   std::optional<std::string> name = {};
   std::optional<std::string> data_dir = {};
@@ -58,15 +58,15 @@ struct Flags {
   std::optional<std::string> advertise_redis_cluster = {};
 };
 
-// Whether an address speaks TLS: the one for peers, or those for clients of Redis Cluster.
+// Whether a listener uses TLS. Applies to the peer listener and the Redis Cluster listeners.
 enum class TlsMode : std::uint8_t {
   off,
-  both,  // with whoever does: while a cluster moves
+  both,  // accepts TLS and plaintext, while a cluster migrates to TLS
   on
 };
 
 struct TlsSettings {
-  std::string redis;  // HOST:PORT; empty: nowhere
+  std::string redis;  // HOST:PORT; empty: no listener
   std::string http;
   std::string cert_file;
   std::string key_file;
@@ -81,59 +81,59 @@ struct TlsSettings {
   }
 };
 
-// Complete and without contradiction.
+// Validated settings, with defaults filled in.
 struct Settings {
   std::string name;
   std::string data_dir;
   std::string peer;
-  bool peer_given = false;  // by --peer or --cluster; else a directory's own address counts
+  bool peer_given = false;  // by --peer or --cluster; otherwise the stored address applies
   std::string advertise;
   std::vector<cluster::InitialMember> cluster;
-  std::string engine;  // empty = not given
+  std::string engine;  // empty: not given
   std::string join;
   std::string redis;  // empty: only with TLS
   std::string http;
   TlsSettings tls;
   std::string requirepass;
-  std::string requirepass_file;  // empty = not given; else requirepass is
+  std::string requirepass_file;  // empty: not given; otherwise it replaces requirepass
   std::string aclfile;           // empty: only the default user
   std::string peer_secret_file;
   std::string log_level;
   std::string log_io;                              // auto or thread
   bool lease_reads = true;                         // false: linearizable reads always ask a quorum
-  std::optional<std::size_t> cache_bytes;          // for records; absent = the default
-  std::optional<std::size_t> client_memory_bytes;  // for half-done work; absent = the default
-  // Stored data that is read in a second to find damage; absent = the default, 0 = none.
+  std::optional<std::size_t> cache_bytes;          // record cache; absent: the default
+  std::optional<std::size_t> client_memory_bytes;  // client buffers; absent: the default
+  // Bytes read per second to detect corruption; absent: the default; 0: no scrubbing.
   std::optional<std::size_t> scrub_bytes;
-  // Between background consistency checks of a shard; absent = the default, zero = none.
+  // The interval of a shard's background consistency checks; absent: the default; zero: no checks.
   std::optional<base::Duration> verify_interval;
-  // Sent in a second to new copies of shards; absent = the default, 0 = no bound.
+  // Bytes sent per second to new replicas; absent: the default; 0: unlimited.
   std::optional<std::size_t> replica_copy_bytes;
-  std::optional<base::Duration> raise_version_after;  // absent = never
+  std::optional<base::Duration> raise_version_after;  // absent: never
   std::map<std::string, std::string> labels;
-  std::optional<base::Duration> clock_offset_max;  // absent = the default
-  std::optional<base::Duration> dead_after;        // absent = the default
+  std::optional<base::Duration> clock_offset_max;  // absent: the default
+  std::optional<base::Duration> dead_after;        // absent: the default
   std::map<std::string, std::string> redis_cluster;
   std::map<std::string, std::string> advertise_redis_cluster = {};
   bool insecure = false;
 };
 
-// An address that a node listens at, and the flag that says it; the one for peers is first.
+// A listen address and the flag that sets it. In a list, the peer address comes first.
 struct Listening {
   const char* flag;
   const std::string* address;
 };
 [[nodiscard]] std::vector<Listening> listening(const Settings& settings);
 
-// Keys of a configuration file. Errors: invalid_argument; the context names file, line and key.
+// Parses a configuration file. Errors: invalid_argument; the context names file, line and key.
 [[nodiscard]] base::Result<Flags> parse_config(const std::string& text,
                                                const std::string& file_name);
-// `given` where present, else `otherwise`: a flag overrides the file. A password that is given, in
-// whatever form, hides one in another form.
+// Takes each value from `given` if present, else from `otherwise`: a flag overrides the file. A
+// password in `given` overrides one in `otherwise`, whether either is inline or a file.
 [[nodiscard]] Flags merge(const Flags& given, const Flags& otherwise);
-// The part of settle() about TLS; the other addresses are settled.
+// The TLS part of resolve_flags(). Requires that the other addresses are resolved.
 [[nodiscard]] base::Status resolve_tls(const Flags& flags, Settings& out);
-// Defaults and checks. Errors: invalid_argument with the flag's name and what to do.
+// Applies defaults and validates. Errors: invalid_argument, with the flag's name and the remedy.
 [[nodiscard]] base::Result<Settings> resolve_flags(const Flags& flags);
 
 }  // namespace ostraka::server

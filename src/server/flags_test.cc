@@ -1,3 +1,4 @@
+// Tests the parsing and validation of server flags and configuration files.
 #include "server/flags.h"
 
 #include <gtest/gtest.h>
@@ -124,7 +125,7 @@ TEST(Flags, CertificatesAreRequiredWhenACaIsGiven) {
             std::string::npos);
 }
 
-// Who has to show a certificate needs no other secret to come from another machine.
+// A listener that requires client certificates needs no other secret for remote clients.
 TEST(Flags, CertificatesGuardAddressesBeyondThisMachine) {
   Flags flags{.peer = "10.0.0.1:1",
               .redis_tls = "10.0.0.1:2",
@@ -208,7 +209,7 @@ TEST(Flags, ListeningBeyondLoopbackNeedsSecrets) {
 TEST(Flags, APasswordIsEnoughWhenOnlyClientsComeFromElsewhere) {
   EXPECT_EQ(refusal({.redis = "0.0.0.0:6379", .http = "0.0.0.0:8379", .requirepass = "p"}),
             "accepted");
-  // What is missing is said at once, not one after the other.
+  // All missing flags are reported in one message.
   EXPECT_NE(refusal({.peer = "0.0.0.0:7379", .redis = "0.0.0.0:6379"}).find("--peer-secret"),
             std::string::npos);
 }

@@ -1,4 +1,4 @@
-// Jobs that block run one after the other within a lane: which of them may wait for which.
+// Tests the assignment of blocking jobs to lanes, which determines which jobs can delay each other.
 #include "engine_rocksdb/engine_rocksdb.h"
 #include "node/node.h"
 
@@ -9,7 +9,8 @@
 namespace ostraka::server {
 namespace {
 
-// The export of a snapshot takes minutes; a log that grows meanwhile ends in refused writes.
+// A snapshot export takes minutes. Without checkpoints the log would grow until writes are
+// rejected.
 TEST(Lanes, ACheckpointWaitsForNoSnapshot) {
   const node::Options node;
   const engine_rocksdb::Options engine;

@@ -42,7 +42,7 @@ base::Error explained(const std::string& data_dir, base::Error error) {
 
 base::Result<bool> recover(const RecoverOptions& options,
                            const std::function<bool(const node::SurvivorReport&)>& confirm) {
-  if (!is_folder(options.data_dir)) {  // opening would make it
+  if (!is_folder(options.data_dir)) {  // opening would create it
     return std::unexpected(
         explained(options.data_dir, {base::ErrorCode::not_found, "no such directory"}));
   }

@@ -1,5 +1,5 @@
-// Makes a new cluster out of a stopped member's data directory on the real machine: RocksDB and
-// real files under node::Survivor. docs/operations.md tells operators when.
+// Runs `ostraka recover` on the real machine: node::Survivor with RocksDB and real files.
+// docs/guides/recovery.md explains when to use it.
 //
 // Threads: the calling thread becomes the reactor until it returns.
 #pragma once
@@ -14,12 +14,12 @@ namespace ostraka::server {
 
 struct RecoverOptions {
   std::string data_dir;
-  std::string engine;       // of replication, demanded; may be empty
+  std::string engine;       // the required replication engine; may be empty
   bool contribute = false;  // prepare the directory to join a cluster that was recovered already
 };
 
-// `agrees` is shown what is there before anything is changed. False: it did not agree, and nothing
-// was changed. Errors: as node::Survivor, with what to do in the context.
+// Shows the survey to `agrees` before changing anything. Returns false, with nothing changed, if
+// `agrees` declines. Errors: as node::Survivor, with the remedy in the context.
 [[nodiscard]] base::Result<bool> recover(
     const RecoverOptions& options, const std::function<bool(const node::SurvivorReport&)>& confirm);
 

@@ -34,7 +34,7 @@ namespace ostraka::server {
 
 namespace {
 
-// Whether anybody reads it is all one: the process is judged by what it served.
+// Write errors are ignored: the server does not depend on anyone reading this output.
 void notify(std::FILE* stream, const std::string& text) {
   static_cast<void>(std::fputs(text.c_str(), stream));
   static_cast<void>(std::fflush(stream));
@@ -51,10 +51,10 @@ struct Advice {
   const char* text;
 };
 
-// As node::Options::stop_limit, for what that cannot end: a call to the disk that does not return.
+// Like node::Options::stop_limit, for what that limit cannot interrupt: a hung disk call.
 constexpr unsigned kStopSeconds = 5;
 
-// What to do about an error; the error's own text says what is wrong.
+// The remedy for each error. The error's own text describes the problem.
 constexpr std::array kAdvice{
     Advice{base::ErrorCode::address_in_use, "; stop the other process or choose another port"},
     Advice{base::ErrorCode::busy, "; stop the other process or choose another --data-dir"},
@@ -74,8 +74,8 @@ const char* advice_for(base::ErrorCode code) {
   return at == kAdvice.end() ? "" : at->text;
 }
 
-// Where the context says it better than the table's text: a locked directory is "busy", which
-// speaks of queues; a line about a flag.
+// Prefers the error's context where the generic text misleads: a locked directory is "busy", whose
+// text is about queues. The same applies to an error about a flag.
 std::string start_line(const base::Error& error) {
   const bool is_context_sufficient = error.context.starts_with("--") ||
                                      error.code == base::ErrorCode::busy ||
@@ -84,10 +84,10 @@ std::string start_line(const base::Error& error) {
   return (is_context_sufficient ? error.context : error.to_string()) + advice_for(error.code);
 }
 
-// Opens and gives back what will be listened on, before the data directory is touched: a taken port
-// leaves no trace in it. Where an old directory listens for peers is in the directory.
+// Binds and releases each listen address before the data directory is touched, so that a port in
+// use leaves no trace there. An existing directory stores its own peer address.
 std::string problem_of_addresses(const Settings& settings, port::Network& network) {
-  std::error_code unreadable;  // then opening it tells why
+  std::error_code unreadable;  // opening the directory reports the cause
   const bool is_old = std::filesystem::exists(settings.data_dir + "/IDENTITY", unreadable);
   std::vector<std::unique_ptr<port::Listener>> opened;
   for (const auto& [flag, address] : listening(settings)) {
@@ -110,7 +110,7 @@ std::string problem_of_addresses(const Settings& settings, port::Network& networ
 }
 
 void warn_of_few_files(std::uint64_t limit, node::Log& log) {
-  // Beside clients: tables of the engine, segments of the log, peers.
+  // Files needed in addition to clients: storage engine tables, log segments and peers.
   constexpr std::uint64_t kOwnFiles = 512;
   const std::uint64_t wanted = node::Options{}.redis.clients_max + kOwnFiles;
   if (limit < wanted) {
@@ -121,7 +121,7 @@ void warn_of_few_files(std::uint64_t limit, node::Log& log) {
   }
 }
 
-// As the flags give them, or else the defaults for this much memory.
+// The sizes from the flags, or else the defaults for this memory limit.
 MemorySizes memory_sizes(const Settings& settings, const MemoryLimit& memory) {
   const node::Options full;
   const MemorySizes defaults = scale_defaults(
@@ -145,7 +145,7 @@ void report_memory(const Settings& settings, const MemoryLimit& memory, node::Lo
                                  : std::string()));
 }
 
-// A server that may not use io_uring serves as well, with a thread for the log.
+// If io_uring is not permitted, the server writes its log on a thread instead.
 void choose_log_io(const std::string& log_io, net::Reactor& reactor, node::Log& log) {
   if (log_io == "thread") {
     log.write(node::LogLevel::info, "the write-ahead log uses a writer thread (--log-io thread)");
@@ -168,7 +168,7 @@ const char* directory_advice(const base::Error& error) {
                                                           : "; choose another --data-dir";
 }
 
-// Null, and the last line says why.
+// On failure, logs the reason and returns null.
 std::unique_ptr<port::FileSystem> check_addresses_and_open_directory(const Settings& settings,
                                                                      port::Network& network) {
   if (const std::string problem = problem_of_addresses(settings, network); !problem.empty()) {
@@ -213,7 +213,7 @@ class Listener final : public node::NodeListener {
   }
   [[nodiscard]] const std::optional<base::Error>& fatal() const { return fatal_; }
   [[nodiscard]] bool was_ready() const { return ready_; }
-  // After ServiceManager::reloading().
+  // Call after ServiceManager::reloading().
   void ready_again() {
     if (ready_) {
       manager_.ready(serving_);
@@ -229,7 +229,7 @@ class Listener final : public node::NodeListener {
   bool ready_ = false;
 };
 
-// Of bytes that nobody can guess.
+// Generates an unpredictable secret.
 std::string generate_secret(std::size_t bytes) {
   std::string secret;
   while (secret.size() < bytes) {
@@ -274,7 +274,7 @@ node::Options node_options(const RunOptions& options, Secrets secrets, const Mem
   const MemorySizes sizes = memory_sizes(settings, memory);
   out.redis.memory_bytes_max = sizes.client_bytes;
   if (!settings.lease_reads) {
-    // A clock that may be wrong by anything: this node keeps its promises and relies on none.
+    // Assume unbounded clock drift: this node honours the leases that it grants but relies on none.
     out.store.protocol.clock_drift_per_mille = 1000;
   }
   out.state.cache_bytes = sizes.cache_bytes;
@@ -293,19 +293,19 @@ ExitCode exit_code_of(const base::Error& fatal, bool was_ready) {
   return was_ready ? ExitCode::storage_failed : ExitCode::failed;
 }
 
-// Does not return when the node could not go on.
+// Does not return if the node had a fatal error.
 void end_at_fatal(const Listener& listener) {
   const std::optional<base::Error>& fatal = listener.fatal();
   if (fatal.has_value()) {
     const bool refused = fatal->code == base::ErrorCode::identity_mismatch;
     last_line(refused ? fatal->context : start_line(*fatal));
-    // Nothing more may be written by destructors: the state of the files is unknown.
+    // Skips destructors, which could write: the state of the files is unknown.
     std::fflush(nullptr);
     std::_Exit(static_cast<int>(exit_code_of(*fatal, listener.was_ready())));
   }
 }
 
-// False, and the last line says why.
+// On failure, logs the reason and returns false.
 bool open_encryption(Encryption& encryption, std::size_t client_bytes, port::Network& plain) {
   if (const base::Status read = encryption.read_files(); !read.has_value()) {
     last_line(read.error().context);
@@ -321,7 +321,7 @@ void log_warnings(const std::vector<std::string>& warnings, node::Log& log) {
   }
 }
 
-// With the secrets and users that files hold. None, and the last line says why.
+// Includes the secrets and users read from files. On failure, logs the reason and returns none.
 std::optional<node::Options> read_options(const RunOptions& options, const MemoryLimit& memory,
                                           node::Log& log) {
   base::Result<Secrets> secrets = read_secrets(options.settings);
@@ -343,7 +343,7 @@ std::optional<node::Options> read_options(const RunOptions& options, const Memor
   return out;
 }
 
-// SIGHUP, after the files with secrets were replaced. Files that are wrong change nothing.
+// Handles SIGHUP by rereading the secret files. Invalid files change nothing.
 void read_files_again(const Settings& settings, Encryption& encryption, node::Node& node,
                       node::Log& log) {
   if (const base::Status read = encryption.read_files(); !read.has_value()) {
@@ -369,8 +369,7 @@ void read_files_again(const Settings& settings, Encryption& encryption, node::No
   log.write(node::LogLevel::info, "SIGHUP: the secret files were reloaded");
 }
 
-// Signals that a tool or a closed terminal may send, and that must not end a server, not even while
-// it starts.
+// Signals that a tool or a closed terminal may send must not end the server, even during startup.
 void ignore_harmless_signals() {
   for (const int signal : {SIGHUP, SIGUSR1, SIGUSR2}) {
     std::signal(signal, SIG_IGN);

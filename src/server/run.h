@@ -10,13 +10,13 @@
 
 namespace ostraka::server {
 
-// Exit codes of `ostraka server`; docs/operations.md tells them to operators.
+// Exit codes of `ostraka server`, documented in docs/reference/cli.md.
 enum class ExitCode : int {
   stopped = 0,         // cleanly, by SIGTERM or SIGINT
   failed = 1,          // could not start; the last line says why
-  usage = 2,           // flags or configuration file
+  usage = 2,           // invalid flags or configuration file
   storage_failed = 5,  // a write or sync of the data directory failed
-  refused = 6,         // the cluster does not take this node or its data directory
+  refused = 6,         // the cluster rejects this node or its data directory
   out_of_memory = 7,   // an allocation failed
 };
 

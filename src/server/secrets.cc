@@ -30,7 +30,7 @@ base::Result<std::string> read_file(const char* flag, const std::string& path) {
   return text;
 }
 
-// Without the line's end that editors add.
+// Strips the line ending that editors add.
 std::string line_of(std::string text) {
   while (!text.empty() && (text.back() == '\n' || text.back() == '\r')) {
     text.pop_back();
@@ -53,7 +53,7 @@ std::string white_space_warning(const char* flag, const std::string& path,
   return {};
 }
 
-// People type it elsewhere, so it must be what they see in the file.
+// Users type the password elsewhere, so it must match what they see in the file.
 base::Result<std::string> read_password(const char* flag, const std::string& path) {
   OSTRAKA_ASSIGN(const std::string bytes, read_file(flag, path));
   base::Result<std::string> text = base::to_utf8(bytes);
@@ -85,7 +85,7 @@ base::Result<Secrets> read_secrets(const Settings& settings) {
   }
   if (!settings.peer_secret_file.empty()) {
     OSTRAKA_ASSIGN(std::string text, read_file("peer-secret", settings.peer_secret_file));
-    out.peer = line_of(std::move(text));  // as it is: every node must read the same
+    out.peer = line_of(std::move(text));  // otherwise unchanged: all nodes must agree
     if (out.peer.size() < kPeerSecretMin) {
       return bad("peer-secret", settings.peer_secret_file,
                  "the secret has fewer than 16 characters");

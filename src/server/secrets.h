@@ -1,4 +1,4 @@
-// The secrets of a node, from the files that its settings name.
+// Reads a node's secrets from the files that its settings name.
 //
 // Threads: none. Blocking: reads small files.
 #pragma once
@@ -12,7 +12,7 @@
 namespace ostraka::server {
 
 struct Secrets {
-  std::string password;  // of clients; empty: none is asked for
+  std::string password;  // for clients; empty: no password is required
   std::string peer;      // shared by the nodes; empty: none
   std::string users;     // the text of --aclfile; empty: none is given
   std::vector<std::string> warnings;
@@ -23,8 +23,8 @@ struct Secrets {
 [[nodiscard]] std::string white_space_warning(const char* flag, const std::string& path,
                                               const std::string& secret);
 
-// Errors: invalid_argument; the context names the flag, the file and what is wrong with it.
-// The one line of a file that `flag` (without dashes) names.
+// Reads the single line of the file that `flag` (without dashes) names. Errors: invalid_argument;
+// the context names the flag, the file and the problem.
 [[nodiscard]] base::Result<std::string> read_password(const char* flag, const std::string& path);
 [[nodiscard]] base::Result<Secrets> read_secrets(const Settings& settings);
 

@@ -1,3 +1,4 @@
+// Tests the reading of secret files.
 #include "server/secrets.h"
 
 #include <gtest/gtest.h>
@@ -19,7 +20,7 @@ class SecretsTest : public ::testing::Test {
   }
   void TearDown() override { std::filesystem::remove_all(folder_); }
 
-  // The password that a file with this content gives, or what is wrong with it.
+  // The password read from a file with this content, or the error text.
   [[nodiscard]] std::string password_of(const std::string& content) const {
     const std::string path = folder_ / "password";
     std::ofstream(path, std::ios::binary) << content;

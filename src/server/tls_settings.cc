@@ -1,4 +1,4 @@
-// What the flags say about TLS.
+// Resolves and validates the TLS flags.
 #include "server/flags.h"
 
 #include <fmt/format.h>
@@ -16,7 +16,7 @@ std::unexpected<base::Error> bad(std::string context) {
   return base::fail(base::ErrorCode::invalid_argument, std::move(context));
 }
 
-// "off" leaves nothing but the address with TLS.
+// "off" leaves only the TLS listener.
 base::Status resolve_plaintext_address(const char* flag, std::string& plain,
                                        const std::string& secure) {
   if (plain.empty()) {
@@ -57,7 +57,7 @@ base::Result<TlsMode> parse_tls_mode(const char* flag, const std::string& asked)
   return asked == "on" ? TlsMode::on : asked == "both" ? TlsMode::both : TlsMode::off;
 }
 
-// Nodes show each other certificates, always.
+// TLS between nodes is always mutual.
 base::Status resolve_peer_tls(const Flags& flags, TlsSettings& out) {
   const std::string asked = flags.peer_tls.value_or("off");
   OSTRAKA_ASSIGN(out.peers, parse_tls_mode("peer-tls", asked));

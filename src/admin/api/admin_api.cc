@@ -6,7 +6,7 @@
 namespace ostraka::admin {
 namespace {
 
-// A new cluster has raised its version by then.
+// A new cluster raises its version within this time.
 constexpr base::Duration kDeferLimit = base::Duration::seconds(3);
 
 }  // namespace

@@ -21,7 +21,8 @@ std::unexpected<base::Error> wrong_order(std::string text) {
   return base::fail(base::ErrorCode::invalid_argument, std::move(text));
 }
 
-// Of a database that has a record, and is to lie as `wanted` says. The same order again is none.
+// Directs a database that already has a record towards the partitioning `wanted`. Repeating the
+// current order has no effect.
 base::Status turn_to(const std::string& wanted, model::KeyspaceRecord& record) {
   const bool wants_meta_shard = wanted == "whole";
   if (!wants_meta_shard && wanted != text_of(record.partition)) {
@@ -47,7 +48,7 @@ base::Status turn_to(const std::string& wanted, model::KeyspaceRecord& record) {
   return {};
 }
 
-// As `keyspace create` would get it.
+// Builds the definition as `keyspace create` would.
 base::Result<cluster::KeyspaceDefinition> definition_for(Json order, std::uint32_t database,
                                                          std::size_t nodes) {
   order["name"] =

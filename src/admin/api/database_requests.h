@@ -13,7 +13,7 @@
 
 namespace ostraka::admin {
 
-// Which of databases 0 to 15 is meant: by the name of its keyspace, or by its number.
+// Resolves a keyspace name or a number to one of databases 0 to 15.
 [[nodiscard]] std::optional<std::uint32_t> default_database_named(const model::Directory& directory,
                                                                   const std::string& name);
 

@@ -13,13 +13,13 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// A new keyspace may have waited five seconds for its leaders, and all has ten.
+// A new keyspace may already have waited five seconds for leaders, and the whole request has ten.
 constexpr base::Duration kInForceLimit = base::Duration::seconds(3);
 constexpr base::Duration kShowLimit = base::Duration::seconds(1);
 constexpr base::Duration kAskShardAgain = base::Duration::milliseconds(20);
 constexpr model::KeyspaceId kOfMetaShard{1};
 
-// Of "0" to "15".
+// Accepts "0" to "15".
 std::optional<std::uint32_t> unsharded_database_named(const Json& name) {
   for (std::uint32_t number = 0; number < router::kDefaultDatabases; ++number) {
     if (name == std::to_string(number)) {
@@ -98,7 +98,7 @@ void HistoryRequests::handle(const std::string& what, const std::string& body, O
   });
 }
 
-// Older members could read neither the record nor the entry.
+// Older members could decode neither the directory record nor the log entry.
 base::Status HistoryRequests::check_version(const Request& request) const {
   if (!request.sets_history() ||
       parts_.store.find(model::kMetaShard)->cluster_version() >= model::kClusterVersionMvcc) {
@@ -160,7 +160,7 @@ void HistoryRequests::answer_of_meta_shard(Request request) {
              .keyspace = kOfMetaShard});
   if (!request.changes()) {
     if (*retention_ms == 0) {
-      survey->end(true);  // also where the cluster version knows no such question
+      survey->end(true);  // also if the cluster version lacks this query
     } else {
       proceed(survey);
     }
@@ -176,13 +176,13 @@ void HistoryRequests::answer_of_meta_shard(Request request) {
                 if (results.has_value()) {
                   on_status(survey, results);
                 } else {
-                  survey->on_reply(results);  // nobody would try again
+                  survey->on_reply(results);  // nothing would retry it
                 }
               });
 }
 
 void HistoryRequests::proceed(const std::shared_ptr<Survey>& survey) {
-  if (survey->keyspace.is_none()) {  // the router hears of a new one a little later
+  if (survey->keyspace.is_none()) {  // the router learns of a new keyspace a little later
     const auto database = parts_.router.database(survey->answer.value("database", 0U));
     survey->keyspace = database.value_or(router::Database()).keyspace;
   }
@@ -204,7 +204,7 @@ void HistoryRequests::on_status(const std::shared_ptr<Survey>& survey,
       results.has_value() ? codec::read_mvcc_status(*results) : std::nullopt;
   const bool has_it = status.has_value() && status->retention_ms == survey->retention_ms();
   if (has_it) {
-    // A shard that is idle still has what its next write will drop.
+    // An idle shard still holds old versions that its next write will drop.
     const std::int64_t oldest_ms =
         parts_.router.log_time_now().as_milliseconds() - status->retention_ms;
     survey->since_ms =

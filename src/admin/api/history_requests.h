@@ -1,8 +1,8 @@
-// What operators ask about the history of keyspaces. It stands in front of RequestDispatcher: adds
-// to its answers how far the shards are, and sets the one policy of the home shard, which is in
-// that shard's state and not in the directory.
+// Administrative requests about MVCC retention (`history`). This class wraps RequestDispatcher and
+// adds the shards' progress to its replies. It also sets the meta shard's single retention policy,
+// which is stored in that shard's state instead of the directory.
 //
-// Threads: one reactor. Every request ends, within three seconds more than it would without.
+// Threads: one reactor. It adds at most three seconds to a request.
 #pragma once
 
 #include "admin/api/request_dispatcher.h"
@@ -36,8 +36,8 @@ class HistoryRequests {
   };
   explicit HistoryRequests(const Parts& parts);
 
-  // As RequestDispatcher::handle(). An answer about a keyspace that has a history, or whose history
-  // was named, also has "history_in_force" and "history_since_ms" (null unless it is in force).
+  // As RequestDispatcher::handle(). If the keyspace has retention, or the request sets it, the
+  // reply also has "history_in_force" and "history_since_ms" (null unless in force).
   void handle(const std::string& what, const std::string& body, OnReply on_reply);
 
  private:
@@ -48,7 +48,7 @@ class HistoryRequests {
   void take(Request request, const model::Directory& directory);
   void forward(Request request);
   void answer_of_meta_shard(Request request);
-  // Asks one shard after the other, each until it has the policy.
+  // Polls the shards one at a time, each until it has the policy.
   void proceed(const std::shared_ptr<Survey>& survey);
   void on_status(const std::shared_ptr<Survey>& survey, const base::Result<std::string>& results);
 

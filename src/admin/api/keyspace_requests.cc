@@ -135,7 +135,7 @@ void KeyspaceRequests::write_and_await(const cluster::DirectoryChange& change,
                           });
 }
 
-// The answer comes when clients can use it.
+// The reply is sent once clients can use the keyspace.
 void KeyspaceRequests::await_leaders() {
   const base::Instant now = parts_.executor.now();
   std::vector<PendingCreation> done;
@@ -208,7 +208,7 @@ void KeyspaceRequests::show(const std::string& body, cluster::ReadDirectory now,
   on_reply(cluster::to_text(view));
 }
 
-// The answer is the keyspace as it is now, and what of it cannot be had with the nodes there are.
+// Replies with the updated keyspace and the settings that the current nodes cannot satisfy.
 void KeyspaceRequests::alter(const std::string& body, cluster::ReadDirectory now,
                              OnReply on_reply) {
   const std::string name = name_in(body);

@@ -29,13 +29,13 @@ class KeyspaceRequests {
   void stop();
 
  private:
-  // Created, and not all of its shards have a leader yet.
+  // A created keyspace whose shards do not all have a leader yet.
   struct PendingCreation {
     std::vector<model::ShardId> shards;
     base::Instant deadline;
     std::string answer;
     OnReply on_reply;
-    model::KeyspaceId on_ring = {};  // a leaderless one, which not all nodes know yet
+    model::KeyspaceId on_ring = {};  // a leaderless keyspace that not all nodes know yet
   };
 
   void create_on_ring(model::KeyspaceRecord record, cluster::ReadDirectory now, OnReply on_reply);

@@ -14,7 +14,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// What is given replaces what was. False when it is no object of strings.
+// Replaces `out` if the field is present. Returns false if it is not an object of strings.
 bool read_texts(const Json& json, const char* key, std::map<std::string, std::string>& out) {
   const auto given = json.find(key);
   if (given == json.end()) {
@@ -35,7 +35,7 @@ bool read_texts(const Json& json, const char* key, std::map<std::string, std::st
 
 }  // namespace
 
-// {"name":NODE, "labels":{…}, "draining":BOOL}: what is given replaces what was.
+// {"name":NODE, "labels":{…}, "draining":BOOL}: each field present replaces the stored value.
 void NodeRequests::change_node(const std::string& body, cluster::ReadDirectory now,
                                OnReply on_reply) {
   const std::string name = name_in(body);

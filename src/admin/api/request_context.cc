@@ -15,8 +15,8 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// With the time for its write, a request ends before the client stops waiting. Else it could take
-// effect behind a later command that was meant to undo it.
+// Including its write, a request must end before the client times out. Otherwise it could take
+// effect after a later command that was meant to undo it.
 constexpr base::Duration kAttemptsLimit = base::Duration::seconds(5);
 
 }  // namespace
@@ -32,8 +32,8 @@ std::unexpected<base::Error> not_found_error(const char* what, const std::string
   return base::fail(base::ErrorCode::not_found, fmt::format("no {} is named '{}'", what, name));
 }
 
-// The directory may change between reading and writing: nodes say there where they are, and the
-// controller corrects it.
+// The directory can change between the read and the write, because nodes register themselves in it
+// and the controller corrects it.
 void RequestContext::attempt(const Handler& handler, const std::string& body, OnReply on_reply) {
   attempt_until(parts_.executor.now() + kAttemptsLimit, handler, body, std::move(on_reply));
 }
@@ -89,7 +89,7 @@ base::Status RequestContext::adapt_to_version(model::KeyspaceRecord& keyspace, b
                           "--raise-version-after");
 }
 
-// Answered when it would outlive this controller, which goes on with it at once.
+// Replies once the change is committed and so survives this controller, which starts on it at once.
 void RequestContext::write(const cluster::DirectoryChange& change,
                            const cluster::ReadDirectory& now, std::string answer,
                            OnReply on_reply) {

@@ -45,7 +45,7 @@ void ShardRequests::list_shards(const std::string& /*body*/, cluster::ReadDirect
                                 OnReply on_reply) {
   Json list = Json::array();
   for (const model::ShardRecord& shard : now.directory.shards) {
-    if (shard.expected && !list.empty()) {  // its parent stands before it
+    if (shard.expected && !list.empty()) {  // its parent precedes it
       list.back()["doing"] = fmt::format("split, gives {}", shard.id.value());
     }
     if (shard.expected || shard.merged) {
@@ -83,7 +83,7 @@ void ShardRequests::list_shards(const std::string& /*body*/, cluster::ReadDirect
   on_reply(cluster::to_text(Json{{"shards", std::move(list)}}));
 }
 
-// {"shard":ID, "at":KEY or slot}: where its load is halved when nothing is said.
+// {"shard":ID, "at":KEY or slot}. Without "at", splits where the load is halved.
 void ShardRequests::split(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
   const Json json = Json::parse(body, nullptr, /*allow_exceptions=*/false);
   const auto refuse = [&on_reply](base::ErrorCode code, std::string text) {
@@ -152,7 +152,7 @@ void ShardRequests::split(const std::string& body, cluster::ReadDirectory now, O
                  std::move(on_reply));
 }
 
-// Older members could not read what the directory keeps of it.
+// Older members could not decode the order's directory record.
 base::Status ShardRequests::check_orders() const {
   return parts_.store.find(model::kMetaShard)->cluster_version() >=
                  model::kClusterVersionManualPlacement
@@ -227,7 +227,7 @@ void ShardRequests::transfer(const std::string& body, cluster::ReadDirectory now
           : std::unexpected(can.error());
   if (!step.has_value() && step.error().code == base::ErrorCode::already_exists &&
       cluster::bool_field_or_false(cluster::parse_flat(body), "pin")) {
-    pin_leader(body, std::move(now), std::move(on_reply));  // pinned as it is
+    pin_leader(body, std::move(now), std::move(on_reply));  // pins the current placement
     return;
   }
   if (!step.has_value()) {
@@ -245,7 +245,7 @@ void ShardRequests::transfer(const std::string& body, cluster::ReadDirectory now
   });
 }
 
-// Of a transfer that is done: the leadership stays there.
+// Records a completed transfer, so that balancing leaves the leadership in place.
 void ShardRequests::pin_leader(const std::string& body, cluster::ReadDirectory now,
                                OnReply on_reply) {
   const Json json = cluster::parse_flat(body);

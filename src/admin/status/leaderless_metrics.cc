@@ -44,7 +44,7 @@ constexpr LeaderlessCounter kLeaderlessCounters[] = {
 
 struct LeaderlessGauge {
   base::MetricFamily family;
-  std::optional<double> (*value)(const KeyspaceStatus&);  // none: not of this keyspace
+  std::optional<double> (*value)(const KeyspaceStatus&);  // none: not applicable
 };
 constexpr LeaderlessGauge kLeaderlessGauges[] = {
     {{"ostraka_leaderless_unrepaired_seconds",

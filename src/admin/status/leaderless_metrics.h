@@ -1,4 +1,5 @@
-// What /metrics says of leaderless keyspaces (docs/leaderless.md): nothing while there are none.
+// The metrics of leaderless keyspaces (docs/reference/metrics.md). Adds nothing if there are no
+// such keyspaces.
 //
 // Threads: a pure function.
 #pragma once

@@ -31,7 +31,7 @@ const char* disk_text(const replica::Status& status) {
   return status.leader_health.slow ? "slow" : "ok";
 }
 
-// "differs": from more than half of the others', so that it is probably this node's that is wrong.
+// "differs": the clock disagrees with more than half of the peers, so it is probably the wrong one.
 const char* clock_text(const replica::Status& status) {
   const auto differing = std::ranges::count_if(status.clocks, &replica::PeerClock::differs);
   return 2 * static_cast<std::size_t>(differing) > status.clocks.size() ? "differs" : "ok";
@@ -326,7 +326,7 @@ std::string role_text(const replica::Status& status) {
   return "unknown";
 }
 
-// How much of the stored data the pass that is under way has read: 0 to 1.
+// The fraction of the stored data that the current scrub pass has read, from 0 to 1.
 static double scrub_progress(const store::StoreStatus& status) {
   const auto all = static_cast<double>(std::max(status.engine.disk_bytes, std::uint64_t{1}));
   const double part = static_cast<double>(status.scrub.pass_bytes) / all;

@@ -1,5 +1,5 @@
-// What a node says of itself: one object of /status, the whole of /status from all nodes' objects,
-// and the page of /metrics.
+// Renders a node's status: its own object in /status, the combined /status of all nodes, and the
+// /metrics page.
 #pragma once
 
 #include "admin/status/replica_counters.h"
@@ -23,39 +23,40 @@
 
 namespace ostraka::admin {
 
-// A sample of everything; pointers are null while the part does not exist.
+// A sample of the node's state. A pointer is null while that part does not exist.
 struct NodeFacts {
   std::string name;
   model::NodeId id;
   std::string version;
   model::ClusterVersion cluster_version = model::kClusterVersionFirst;  // as applied here
-  model::ClusterVersion version_known = model::kClusterVersionFirst;    // by this program
-  std::string engine;                                                   // of replication
+  // The highest that this binary supports.
+  model::ClusterVersion version_known = model::kClusterVersionFirst;
+  std::string engine;  // the replication engine
   std::string leader_name;
-  std::string waiting_for;  // while there is no leader: for whom
+  std::string waiting_for;  // without a leader: the members being waited for
   std::string redis_address;
   std::string http_address;
-  std::string redis_tls_address;  // empty: nowhere
+  std::string redis_tls_address;  // empty: no TLS listener
   std::string http_tls_address;
   double uptime_seconds = 0;
-  std::optional<replica::Status> replica;  // of the home shard
-  std::optional<ReplicaCounters> counts;   // of all copies that are or were here
+  std::optional<replica::Status> replica;  // of the meta shard
+  std::optional<ReplicaCounters> counts;   // of all current and former local replicas
   std::optional<store::StoreStatus> store;
   cluster::ConsistencyFacts consistency;
   std::optional<port::LogStoreStats> log;
   std::optional<router::RouterStatus> router;
   const gateway::resp::Statistics* redis = nullptr;
   gateway::ClientMemory::Status client_memory;
-  // Of keyspaces that are cut; without the home shard.
+  // The shards of keyspaces, excluding the meta shard.
   struct Shards {
     std::uint64_t replicas = 0;
     std::uint64_t led = 0;
     std::uint64_t quiesced = 0;
-    // Of the whole cluster, as this node hears of it.
+    // Cluster-wide, according to the reports received here.
     std::uint64_t without_leader = 0;
     std::uint64_t under_replicated = 0;
     std::uint64_t shards_lacking_backups = 0;
-    std::uint64_t lost_writes = 0;  // answered here, since the start
+    std::uint64_t lost_writes = 0;  // acknowledged here, since the process started
   } shards;
   std::map<model::ShardId, std::string> kept;  // as ReplicaManager::kept()
   std::vector<peer::PeerConnectionStatus> peers;
@@ -70,12 +71,12 @@ struct NodeFacts {
 struct NodeAnswer {
   model::Member member;
   bool learner = false;
-  std::optional<std::string> json;  // none: it did not answer
+  std::optional<std::string> json;  // none: the node did not answer
 };
-// {"leader":…,"engine":…,"nodes":[…],"cluster_version":…}: lag is counted from the highest commit
-// index that any node told; the version is the highest told, 1 of nodes that know of none.
-// "warnings", if there are any, lists too few voters and replicas that nodes keep.
-// `waiting_for`: as the node that is asked sees it; empty while there is a leader.
+// {"leader":…,"engine":…,"nodes":[…],"cluster_version":…}. Lag is relative to the highest commit
+// index reported. The version is the highest reported; a node that reports none counts as 1.
+// "warnings", if present, lists a shortage of voters and retained replicas. `waiting_for`: the
+// queried node's view; empty while there is a leader.
 [[nodiscard]] std::string cluster_status_json(const std::string& leader,
                                               const std::vector<NodeAnswer>& answers,
                                               const std::string& waiting_for = {});

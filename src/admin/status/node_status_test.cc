@@ -1,4 +1,4 @@
-// What peers say about themselves ends in JSON; it may be anything.
+// Tests the combined cluster status, including peers that report arbitrary data.
 #include "admin/status/node_status.h"
 
 #include "cluster/json_text.h"

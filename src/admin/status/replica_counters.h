@@ -1,5 +1,5 @@
-// What copies of shards have counted, added up. A node keeps one for those that it has closed, so
-// that no counter of its metrics falls when a copy leaves.
+// Sums of replica counters. A node keeps the sum of its closed replicas, so that its counter
+// metrics do not decrease when a replica is removed.
 //
 // Threads: values.
 #pragma once

@@ -9,8 +9,8 @@
 
 namespace ostraka::admin {
 
-// Returns `status`, a JSON object, with "unfinished_restore": true if this node's replica of the
-// home shard has the note of a restore. The read is local, so it works without a quorum.
+// Returns `status`, a JSON object, with "unfinished_restore": true if the local replica of the meta
+// shard has a restore marker. The read is local, so it works without a quorum.
 [[nodiscard]] std::string with_restore_status(store::Store& store, std::string status);
 
 }  // namespace ostraka::admin

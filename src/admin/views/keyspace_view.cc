@@ -52,7 +52,7 @@ Json view_of_move(const model::KeyspaceRecord& keyspace, const codec::MigrationP
           {"bytes", progress.bytes}};
 }
 
-// None of a keyspace without a ring.
+// None for a keyspace without a ring.
 std::optional<int> replicas_on_ring(const model::KeyspaceRecord& keyspace) {
   const base::Result<leaderless::Layout> layout = leaderless::decode_layout(keyspace.ring);
   if (!layout.has_value()) {
@@ -62,9 +62,8 @@ std::optional<int> replicas_on_ring(const model::KeyspaceRecord& keyspace) {
   return static_cast<int>(std::min<std::size_t>(nodes, keyspace.replicas));
 }
 
-// Links that are down between an appointed leader and its replicas. From a third node both ends
-// look healthy and the replica seems to lag, so its lag is taken out of `shard`. `report` may be
-// null.
+// Links that are down between a primary and its replicas. From a third node both ends look healthy
+// and the replica seems to lag, so its lag is removed from `shard`. `report` may be null.
 std::vector<std::string> take_broken_links(placement::ShardInfo& shard,
                                            const model::ShardRecord& record,
                                            const cluster::ShardReport* report,
@@ -177,7 +176,7 @@ std::vector<std::string> problems_of(const placement::ShardInfo& shard,
   if (!behind.empty()) {
     troubles.push_back(joined(behind) + (behind.size() == 1 ? " is behind" : " are behind"));
   }
-  if (voters < keyspace.replicas) {  // else one is only on its way to a better place
+  if (voters < keyspace.replicas) {  // otherwise a replica is only being rebalanced
     troubles.push_back(fmt::format("{} of {} replicas{}", voters, keyspace.replicas,
                                    coming.empty() ? "" : ", being copied to " + joined(coming)));
   }

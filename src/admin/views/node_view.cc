@@ -19,8 +19,8 @@ using Json = nlohmann::ordered_json;
 
 struct NodeTotals {
   std::size_t replicas = 0;
-  std::size_t irreplaceable = 0;     // no node is left that could take them
-  std::set<model::NodeId> too_full;  // but for their disks these could
+  std::size_t irreplaceable = 0;     // replicas that no other node could take
+  std::set<model::NodeId> too_full;  // nodes that could take them if they had disk space
   std::size_t leads = 0;
   double operations = 0;
 };
@@ -40,7 +40,7 @@ std::map<model::NodeId, NodeTotals> holdings_of(const model::Directory& director
     ++all[shard.leader].leads;
     all[shard.leader].operations += shard.reads + shard.writes;
     const placement::SpareCapacity room = placement::spare_capacity_for(shard, 1, cluster_info);
-    // An even number votes while one takes the place of another.
+    // The number of voters is even while one replica replaces another.
     const bool is_changing =
         std::ranges::count(shard.replicas, true, &placement::ReplicaInfo::voter) % 2 == 0;
     for (const placement::ReplicaInfo& copy : shard.replicas) {

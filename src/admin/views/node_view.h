@@ -1,4 +1,4 @@
-// Nodes as holders of shards, for operators: what each has and does, and whether it may go.
+// Renders nodes for operators: their replicas, their load, and whether they can be removed.
 //
 // Threads: pure functions.
 #pragma once
@@ -15,7 +15,7 @@
 
 namespace ostraka::admin {
 
-// The answer to /admin/nodes. The picture has the nodes in the order of `members`.
+// The reply to /admin/nodes. The ClusterInfo lists the nodes in the order of `members`.
 [[nodiscard]] nlohmann::ordered_json view_of_nodes(const std::vector<model::Member>& members,
                                                    const model::Directory& directory,
                                                    const placement::ClusterInfo& cluster_info,

@@ -17,7 +17,7 @@ constexpr const char* kFailover =
     "it, have recorded the change";
 constexpr const char* kNoHeir = "; the shards that it served alone, until it is back";
 
-// "1 copy", "2 copies"
+// A count with its noun in singular or plural.
 std::string describe_replica_count(int replicas) {
   return fmt::format("{} {}", replicas, replicas == 1 ? "copy" : "copies");
 }
@@ -160,7 +160,7 @@ Guarantees guarantees_of(const model::KeyspaceRecord& keyspace, int voters) {
   }
   model::KeyspaceRecord as_it_is = keyspace;
   as_it_is.replicas = static_cast<std::uint8_t>(voters);
-  // A lone copy is the same under every kind with a log.
+  // A single replica gives the same guarantees under every log-based replication kind.
   const bool has_log = model::descriptor_of(keyspace.replication).has_shards;
   Guarantees promises = has_log && voters <= 1 ? promises_of_consensus(1) : guarantees_of(as_it_is);
   promises.write += fmt::format(" ({} wanted)", keyspace.replicas);

@@ -1,4 +1,4 @@
-// What the replication of a keyspace promises, in words for its operator.
+// Describes the guarantees of a keyspace's replication settings for operators.
 //
 // Threads: pure functions.
 #pragma once
@@ -10,17 +10,17 @@
 namespace ostraka::admin {
 
 struct Guarantees {
-  std::string write;   // when it is answered
-  std::string read;    // what it may return
-  std::string loss;    // of answered writes, when a node dies
-  std::string outage;  // who waits then, and for what
+  std::string write;   // when a write is acknowledged
+  std::string read;    // what a read may return
+  std::string loss;    // which acknowledged writes a node failure can lose
+  std::string outage;  // which clients wait after a node failure, and for what
 };
 
-// Of a keyspace that has all of its copies.
+// For a fully replicated keyspace.
 [[nodiscard]] Guarantees guarantees_of(const model::KeyspaceRecord& keyspace);
-// Of one with a shard that has only so many voters, or a ring that has only so many nodes.
+// For a keyspace with a shard that has only `voters` voters, or a ring with only that many nodes.
 [[nodiscard]] Guarantees guarantees_of(const model::KeyspaceRecord& keyspace, int voters);
-// What a client gets after OSTRAKA.SESSION.
+// The guarantee that a client gets after OSTRAKA.SESSION.
 [[nodiscard]] std::string session_guarantee(const model::KeyspaceRecord& keyspace);
 
 }  // namespace ostraka::admin

@@ -1,3 +1,4 @@
+// Tests the replication fields of keyspace definitions, and the guarantees shown for them.
 #include "admin/views/replication_guarantees.h"
 
 #include "admin/views/keyspace_view.h"

@@ -11,11 +11,11 @@
 namespace ostraka::cluster {
 namespace {
 
-constexpr std::size_t kLostWritesChunkBytes = 256U << 10;  // of the log, in one turn
+constexpr std::size_t kLostWritesChunkBytes = 256U << 10;  // log bytes read per turn
 constexpr base::Duration kDivergedRetryDelay = base::Duration::seconds(1);
 constexpr const char* kLostFolder = "lost";
 
-// Durable, with its name. An earlier attempt has written the same.
+// Makes the data and the file's name durable. Idempotent: a retry writes the same bytes.
 base::Status write_lost_chunk(port::FileSystem& files, const std::string& path,
                               std::uint64_t offset, base::ByteView lines) {
   OSTRAKA_ASSIGN(const bool has_folder, files.exists(kLostFolder));
@@ -38,9 +38,9 @@ base::Status write_lost_chunk(port::FileSystem& files, const std::string& path,
 struct DivergedReplicas::Work {
   model::ShardId shard;
   model::LostWrites lost;
-  model::LogIndex next;  // to be read
+  model::LogIndex next;  // the next entry to read
   model::LogIndex end;
-  std::uint64_t bytes = 0;  // of the file
+  std::uint64_t bytes = 0;  // file size so far
 };
 
 DivergedReplicas::DivergedReplicas(const Parts& parts, std::function<void()> on_deleted)
@@ -68,7 +68,7 @@ void DivergedReplicas::check_shards(const std::vector<model::ShardId>& shards) {
     if (!status.diverged_after.has_value() || !has_other_primary(shard)) {
       continue;
     }
-    // Of what came by a snapshot there is no log here: the node that answered it has one.
+    // Entries received in a snapshot are not in this log. The node that acknowledged them has them.
     const model::LogIndex from = std::max(status.diverged_after->next(), status.first_index);
     work_ = std::make_shared<Work>(
         Work{.shard = shard,
@@ -80,7 +80,7 @@ void DivergedReplicas::check_shards(const std::vector<model::ShardId>& shards) {
   }
 }
 
-// If the new primary is gone as well, the replica here may be the last one.
+// If the new primary is also gone, the local replica may be the last one.
 bool DivergedReplicas::has_other_primary(model::ShardId shard) const {
   const ReceivedShardReport* heard = parts_.reports.recent_report(shard);
   return heard != nullptr && heard->leader != parts_.self;
@@ -149,7 +149,7 @@ void DivergedReplicas::report() {
     next.lost = lost;
     DirectoryChange change;
     change.put(next);
-    // Whatever became of it, the next reading tells.
+    // The result is ignored: the next directory read shows whether the change was committed.
     parts_.directory.change(*now, change, while_working([this](const base::Status&) { report(); }));
   }));
 }
@@ -158,7 +158,7 @@ void DivergedReplicas::finish() {
   const Work work = *std::exchange(work_, nullptr);
   const replica::Replica* copy = parts_.store.find(work.shard);
   if (copy == nullptr || !copy->protocol().status().diverged_after.has_value()) {
-    return;  // moved away meanwhile
+    return;  // the replica has moved away
   }
   if (!has_other_primary(work.shard)) {
     return;

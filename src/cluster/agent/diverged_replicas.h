@@ -1,6 +1,9 @@
-// Copies here that hold writes which a takeover has lost (docs/design/0021-appointed.md). One after
-// the other: the writes go into a file, the directory is told, and only then the copy is deleted,
-// so that it is begun anew and gets a whole one. After a crash or an error all of it is done again.
+// Handles local primary-backup replicas that have diverged: they hold acknowledged writes that a
+// failover lost (docs/design/0021).
+//
+// One replica is handled at a time. Its lost writes are saved to a file, the loss is recorded in
+// the directory, and only then is the replica deleted, to be recreated from a snapshot. After a
+// crash or an error, the whole sequence is repeated.
 //
 // Threads: one reactor; the file is written through Executor::run_blocking.
 #pragma once
@@ -40,13 +43,13 @@ class DivergedReplicas {
   DivergedReplicas(const Parts& parts, std::function<void()> on_deleted);
 
   void check_shards(const std::vector<model::ShardId>& shards);
-  // Since the start.
+  // Counted since the process started.
   [[nodiscard]] std::uint64_t lost_writes() const { return lost_writes_; }
   void stop() { work_.reset(); }
 
  private:
   struct Work;
-  // Calls back unless the work has ended meanwhile.
+  // Wraps a callback so that it is skipped if the current work has ended.
   template <typename Then>
   [[nodiscard]] auto while_working(Then then);
 

@@ -11,10 +11,10 @@ namespace ostraka::cluster {
 namespace {
 
 constexpr base::Duration kFrozenCheckInterval = base::Duration::milliseconds(500);
-// A merge that is under way takes some hundredths of a second.
+// A normal merge takes tens of milliseconds.
 constexpr base::Duration kFrozenMax = base::Duration::milliseconds(1500);
 
-// Who ends where the frozen shard begins, or has its keys by now.
+// The shard that ends where the frozen shard begins, or that has absorbed its keys.
 const model::ShardRecord* neighbour_of(model::ShardId shard, const model::ShardBounds& bounds,
                                        const model::Directory& directory) {
   const model::ShardRecord* found = nullptr;
@@ -69,7 +69,7 @@ void FrozenShards::ask(model::ShardId shard, const model::ShardFreeze& freeze,
   const model::NodeId leader =
       neighbour == nullptr ? model::NodeId() : parts_.reports.leader_of(neighbour->id);
   if (leader.is_none()) {
-    return;  // asked again
+    return;  // retried on the next tick
   }
   ShardStep step{.kind = ShardStepKind::merge,
                  .shard = neighbour->id,
@@ -89,7 +89,7 @@ void FrozenShards::ask(model::ShardId shard, const model::ShardFreeze& freeze,
 void FrozenShards::thaw(model::ShardId shard, const model::ShardFreeze& freeze) {
   replica::Replica* replica = parts_.store.find(shard);
   if (replica != nullptr && replica->state_machine().freeze() == std::optional(freeze)) {
-    // Refused or lost: asked again.
+    // If the proposal is rejected or lost, the next tick retries.
     static_cast<void>(replica->merge({.step = codec::MergeStep::thaw,
                                       .other = freeze.left,
                                       .epoch = freeze.left_epoch,

@@ -1,5 +1,8 @@
-// Sees to it that no shard stays frozen: when a merge was begun and whoever ordered it is gone, the
-// leader of the right shard asks whether it still can come about, and thaws when it cannot.
+// Thaws shards that an abandoned merge has left frozen (see controller/merge_controller.h).
+//
+// If the right shard stays frozen for too long, its leader asks the left shard to renounce the
+// merge. It thaws only after that answer, because otherwise a delayed absorb step could make both
+// shards serve the same keys. Without an answer it stays frozen and asks again.
 //
 // Threads: one reactor.
 #pragma once
@@ -24,7 +27,7 @@ class FrozenShards {
     port::Executor& executor;
     store::Store& store;
     const ShardReports& reports;
-    std::function<const model::Directory&()> directory;  // as clients are routed by
+    std::function<const model::Directory&()> directory;  // the directory used for routing
   };
 
   explicit FrozenShards(Parts parts);
@@ -40,7 +43,7 @@ class FrozenShards {
 
   Parts parts_;
   AdminService* admin_ = nullptr;
-  std::map<model::ShardId, base::Instant> since_;  // those that are led here, as it was first seen
+  std::map<model::ShardId, base::Instant> since_;  // when each shard led here was first seen frozen
   std::unique_ptr<port::Timer> timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -1,4 +1,4 @@
-// The store, as leaderless keyspaces need it.
+// Adapts the store to the interface that leaderless keyspaces use.
 //
 // Threads: one reactor.
 #pragma once

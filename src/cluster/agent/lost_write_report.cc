@@ -17,10 +17,10 @@ nlohmann::ordered_json lost_operations_of(base::ByteView command) {
   codec::CommandReader reader(command);
   for (codec::Operation operation; reader.next(operation).value_or(false);) {
     if (operation.code == codec::OpCode::touch || operation.code == codec::OpCode::follows) {
-      continue;  // the router's own
+      continue;  // internal to the router
     }
     if (codec::is_txn_step(operation.code)) {
-      return nlohmann::ordered_json::array();  // nobody was answered: it waited for the backups
+      return nlohmann::ordered_json::array();  // never acknowledged: it waited for the backups
     }
     nlohmann::ordered_json row{{"code", static_cast<unsigned>(operation.code)}};
     for (const auto& [name, bytes] :
@@ -47,7 +47,7 @@ nlohmann::ordered_json lost_operations_of(base::ByteView command) {
 std::uint64_t append_lost_writes(const port::LogEntry& entry, std::string& out) {
   codec::EntryReader reader(entry.payload.view());
   const base::Result<codec::EntryHeader> header = reader.header();
-  // Without a session it is the shard's own: keys whose time was over.
+  // An entry without a session is internal to the shard: it deletes expired keys.
   if (entry.meta.kind != protocol::EntryKind::data || !header.has_value() ||
       header->type != codec::EntryType::commands || header->session.is_none()) {
     return 0;

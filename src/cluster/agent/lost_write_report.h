@@ -1,4 +1,4 @@
-// Writes that a takeover has lost, as lines for people and programs (docs/formats/lost_writes.md).
+// Formats the writes that a failover lost, one line each (docs/formats/lost_writes.md).
 // Threads: pure functions.
 #pragma once
 
@@ -9,7 +9,7 @@
 
 namespace ostraka::cluster {
 
-// Appends a line for each command of a client in the entry. Returns how many there are.
+// Appends a line for each client command in the entry. Returns the number of commands.
 [[nodiscard]] std::uint64_t append_lost_writes(const port::LogEntry& entry, std::string& out);
 
 }  // namespace ostraka::cluster

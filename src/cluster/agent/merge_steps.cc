@@ -11,7 +11,7 @@ namespace {
 
 constexpr base::Duration kLimit = base::Duration::seconds(2);
 constexpr base::Duration kLook = base::Duration::milliseconds(1);
-// What goes on all the time under load.
+// Normal replication lag under load, in entries.
 constexpr std::uint64_t kLagMax = 2'000;
 
 using Answer = std::optional<base::Result<std::string>>;
@@ -20,7 +20,7 @@ Answer refuse(base::ErrorCode code, std::string text) {
   return base::Result<std::string>(base::fail(code, std::move(text)));
 }
 
-// As it was applied; none while it is being changed, or somebody has no vote yet.
+// The applied voters; none during a membership change or while the shard has a learner.
 std::optional<std::vector<model::ReplicaNode>> stable_members(replica::Replica& replica) {
   const auto applied = replica.state_machine().configuration();
   const model::Configuration& newest = replica.protocol().configuration();
@@ -36,7 +36,7 @@ std::optional<std::vector<model::ReplicaNode>> stable_members(replica::Replica& 
 }
 
 bool all_have(const replica::Replica& replica, model::LogIndex index) {
-  const protocol::ProtocolStatus status = replica.status().protocol;  // right in its sleep, too
+  const protocol::ProtocolStatus status = replica.status().protocol;  // also valid when quiesced
   return std::ranges::all_of(
       replica.protocol().configuration().voters, [&](const model::Member& voter) {
         const auto peer = std::ranges::find(status.peers, voter.id, &protocol::PeerStatus::id);
@@ -87,7 +87,7 @@ MergeSteps::Answer MergeSteps::advance(Waiting& waiting) {
   if (replica == nullptr || !replica->leads() || !replica->state_machine().bounds().has_value()) {
     return refuse(base::ErrorCode::not_leader, {});
   }
-  // The shard follows the home shard in this, each with its own log.
+  // Each shard raises its cluster version through its own log, after the meta shard.
   if (replica->cluster_version() < store_.find(model::kMetaShard)->cluster_version() ||
       replica->cluster_version() < model::kClusterVersionMerges) {
     return refuse(base::ErrorCode::unsupported, "the shard is not at the cluster's version yet");
@@ -112,13 +112,13 @@ base::Result<bool> MergeSteps::is_decided(Waiting& waiting, replica::Replica& re
     waiting.proposed = true;
     return false;
   }
-  if (waiting.decided_at.is_none()) {  // the turn that proposed it is over
+  if (waiting.decided_at.is_none()) {  // the turn that proposed the entry has ended
     waiting.decided_at = replica.protocol().status().last_index;
   }
   return replica.applied() >= waiting.decided_at;
 }
 
-// Nobody is served from the freeze on: only what can be absorbed at once is frozen.
+// A frozen shard serves no client, so it is frozen only if it can be absorbed immediately.
 MergeSteps::Answer MergeSteps::freeze(Waiting& waiting, replica::Replica& replica) {
   const codec::ShardMerge& order = *waiting.step.merge;
   kv::StateMachine& state = replica.state_machine();
@@ -160,7 +160,7 @@ MergeSteps::Answer MergeSteps::absorb(Waiting& waiting, replica::Replica& replic
     return base::Result<std::string>(kAbsorbed);
   }
   if (!waiting.proposed) {
-    // Every node that has a copy of the left shard needs one of the right shard.
+    // Every node with a replica of the left shard needs a replica of the right shard.
     const auto members = stable_members(replica);
     if (!members.has_value() || *members != waiting.step.nodes) {
       return refuse(base::ErrorCode::stale_epoch,
@@ -177,9 +177,10 @@ MergeSteps::Answer MergeSteps::absorb(Waiting& waiting, replica::Replica& replic
                   : Answer();
 }
 
-// Whoever ends where the right one begins knows. By its epoch it is the left shard after what was
-// judged, or has taken that one's keys since; an older one than the left shard may have ended
-// there, too, and knows nothing. What was applied is committed, however old this leader's view is.
+// The shard that ends where the right shard begins can answer if its epoch is higher than the
+// planned one: it is then a later state of the left shard, or has absorbed the left shard. A shard
+// with an older epoch may have ended there too, but knows nothing of this merge. A stale leader may
+// answer, because applied state is committed.
 MergeSteps::Answer MergeSteps::renounce(Waiting& waiting, replica::Replica& replica) {
   const ShardStep& step = waiting.step;
   const kv::StateMachine& state = replica.state_machine();
@@ -191,7 +192,7 @@ MergeSteps::Answer MergeSteps::renounce(Waiting& waiting, replica::Replica& repl
     return refuse(base::ErrorCode::stale_epoch, "another shard lies between the two");
   }
   const std::optional<model::ShardFreeze>& freeze = state.freeze();
-  // A left shard that was absorbed itself, before it did it, will do nothing any more.
+  // A left shard that was itself absorbed first can no longer absorb the right shard.
   const bool is_over = own.epoch > step.merge->epoch ||
                        (step.shard == step.child && freeze.has_value() && freeze->absorbed);
   if (is_over) {

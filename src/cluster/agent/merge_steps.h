@@ -1,13 +1,15 @@
-// What the leaders of two neighbouring shards do when they are merged. docs/design/0009-shards.md
-// says why in this order.
+// The steps that the leaders of two adjacent shards execute in a merge. The protocol is described
+// in controller/merge_controller.h and docs/design/0009.
 //
-//  freeze    the right one: answers with the order to absorb it, when every copy of it has its log
-//            up to there;
-//  absorb    the left one: takes the keys, if both are as they were judged;
-//  renounce  whoever holds the keys in front of the right one now: says whether the right one was
-//            absorbed or never will be, and sees to it that one of the two holds.
+// - freeze (right shard): stops serving. Once every replica has the freeze entry, replies with the
+//   absorb step for the left shard.
+// - absorb (left shard): takes over the keys, if neither shard has changed since the merge was
+//   planned.
+// - renounce (the current left neighbour): replies that the right shard was absorbed, or guarantees
+//   that it never will be.
 //
-// Each of them can be asked again. Threads: one reactor. Every request ends, within kLimit.
+// Every step is idempotent.
+// Threads: one reactor. Every request ends within kLimit.
 #pragma once
 
 #include "base/result.h"
@@ -24,7 +26,7 @@
 
 namespace ostraka::cluster {
 
-// The answers to `renounce`.
+// The replies to `renounce`.
 inline constexpr const char* kAbsorbed = "absorbed";
 inline constexpr const char* kRenounced = "renounced";
 
@@ -34,19 +36,19 @@ class MergeSteps {
 
   MergeSteps(port::Executor& executor, store::Store& store);
 
-  // Of ShardStepKind::merge. Errors: not_leader; unsupported (the cluster's version); busy (a copy
-  // lags, or the members are being changed); stale_epoch (it is not as it was judged: nothing was
-  // done and nothing will be); deadline_exceeded.
+  // Executes a ShardStepKind::merge step. Errors: not_leader; unsupported (cluster version); busy
+  // (a replica lags, or the membership is changing); stale_epoch (the shard has changed since the
+  // step was planned, and the step will never take effect); deadline_exceeded.
   void carry_out(const ShardStep& step, OnReply on_reply);
   void stop();
 
  private:
-  using Answer = std::optional<base::Result<std::string>>;  // none: not yet
+  using Answer = std::optional<base::Result<std::string>>;  // none: still pending
   struct Waiting {
     ShardStep step;
     base::Instant deadline;
     bool proposed = false;
-    // What was proposed for it lies in the log up to here, or never will.
+    // The proposed entry is at or before this index, or will never be in the log.
     model::LogIndex decided_at;
     OnReply on_reply;
   };
@@ -56,7 +58,8 @@ class MergeSteps {
   [[nodiscard]] Answer freeze(Waiting& waiting, replica::Replica& replica);
   [[nodiscard]] Answer absorb(Waiting& waiting, replica::Replica& replica);
   [[nodiscard]] Answer renounce(Waiting& waiting, replica::Replica& replica);
-  // False: not yet. Asks for the entry once; a leader that loses its place ends the request.
+  // Proposes the entry once, and returns true when its outcome is known. Loss of leadership ends
+  // the request.
   [[nodiscard]] static base::Result<bool> is_decided(Waiting& waiting, replica::Replica& replica,
                                                      const codec::ShardMerge& entry);
 

@@ -12,8 +12,8 @@
 namespace ostraka::cluster {
 namespace {
 
-// A copy repeats what it wants several times within this. What is older is not recorded: a backup
-// that was cut off would depose its primary in the moment in which it hears it again.
+// A replica repeats its request several times within this period. Older requests are dropped:
+// otherwise a backup that was partitioned would depose its primary just as they reconnect.
 constexpr base::Duration kConfigRequestAgeMax = base::Duration::milliseconds(300);
 
 }  // namespace
@@ -48,7 +48,7 @@ void PrimaryConfigSync::learn(model::ShardId shard, const Shared& primary_config
 
 void PrimaryConfigSync::notify_replicas() {
   for (const auto& [shard, primary_config] : known_) {
-    // A salvaged replica must not act on an appointment of the old cluster.
+    // A salvaged replica must not act on a configuration of the old cluster.
     if (replica::Replica* copy = parts_.store.find(shard);
         copy != nullptr && !store::is_salvaged(copy->state_machine())) {
       copy->set_primary_config(primary_config, *this);
@@ -126,13 +126,14 @@ void PrimaryConfigSync::record(const ReadDirectory& now) {
                                 log_config(shard, *wish.primary_config);
                               }
                             } else if (status.error().code == base::ErrorCode::stale_epoch) {
-                              config_requests_.merge(asked);  // something else has changed
+                              // An unrelated record has changed: retry.
+                              config_requests_.merge(asked);
                             }
                             end_round();
                           });
 }
 
-// Copies are told in a turn of their own: the home shard may be in the middle of applying.
+// Replicas are notified in a separate turn, because the meta shard may be applying an entry.
 void PrimaryConfigSync::end_round() {
   is_asking_ = false;
   timer_->arm(parts_.executor.now());

@@ -1,9 +1,11 @@
-// Between the directory and the copies here whose shards are appointed: tells each what is
-// recorded, and has recorded what they ask for, if the record is still the one that they judged by.
-// What many shards want at once, as after the loss of a node, is one change.
+// Connects the local primary-backup replicas to the directory, which stores their configurations.
+// It passes each replica its recorded PrimaryConfig, and commits a requested configuration only if
+// the record that the request was based on is still current. Simultaneous requests, as after a node
+// failure, are batched into one directory change.
 //
-// It decides nothing, and repeats nothing that has failed: a copy asks again as long as it wants
-// to. Threads: one reactor.
+// It makes no decisions and does not retry: a replica repeats its request for as long as it wants
+// the change.
+// Threads: one reactor.
 #pragma once
 
 #include "base/time.h"
@@ -32,11 +34,11 @@ class PrimaryConfigSync final : public replica::PrimaryConfigAuthority {
 
   explicit PrimaryConfigSync(const Parts& parts);
 
-  // Of any age.
+  // The directory may be stale.
   void on_directory(const model::Directory& directory);
-  // Also those that were opened since.
+  // Includes replicas that were opened since the last call.
   void notify_replicas();
-  // That this node is to hold.
+  // The primary-backup shards that are assigned to this node.
   [[nodiscard]] std::vector<model::ShardId> shards() const;
   void stop();
 
@@ -57,7 +59,7 @@ class PrimaryConfigSync final : public replica::PrimaryConfigAuthority {
   void end_round();
 
   Parts parts_;
-  std::map<model::ShardId, Shared> known_;  // the newest
+  std::map<model::ShardId, Shared> known_;  // the newest configuration of each shard
   std::map<model::ShardId, ConfigRequest> config_requests_;
   std::unique_ptr<port::Timer> timer_;
   bool is_asking_ = false;

@@ -25,7 +25,7 @@ std::vector<std::uint32_t> ids_of(const std::vector<model::Member>& members) {
   return ids;
 }
 
-// Only a voter notices that its leader is gone. Any other replica may name the last one for ever.
+// Only a voter detects that its leader is gone. Other replicas may name a dead leader forever.
 bool knows_live_leader(const replica::Replica& replica, model::NodeId self) {
   return !replica.leader().is_none() &&
          protocol::find_member(replica.protocol().configuration().voters, self) != nullptr;
@@ -57,7 +57,7 @@ void RecoveryResponder::answer(const std::string& body, OnReply on_reply) {
   };
   for (const std::uint64_t id : number_list_field(json, "shards")) {
     replica::Replica* replica = store_.find(model::ShardId(id));
-    // The range of a salvaged replica may overlap live shards; only Adoption checks that.
+    // A salvaged replica may overlap live shards; only ReplicaAdoption checks that.
     if (replica == nullptr || id == model::kMetaShard.value() ||
         store::is_salvaged(replica->state_machine())) {
       continue;
@@ -92,10 +92,10 @@ void RecoveryResponder::recover_locally(std::uint64_t shard, std::uint64_t succe
     on_reply(std::string("{}"));
     return;
   }
-  // A backup that does not count follows its last primary for ever.
+  // A backup that is not in sync follows its last primary forever.
   if (replica != nullptr && knows_live_leader(*replica, self_) &&
       model::descriptor_of(model::ShardId(shard)).uses_consensus_engine) {
-    // Others came back. They give their copies up as soon as they read the directory.
+    // Other members have returned. They delete their replicas once they read the directory.
     on_reply(base::fail(base::ErrorCode::busy, "the old group has a leader"));
     return;
   }

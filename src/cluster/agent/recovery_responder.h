@@ -1,5 +1,5 @@
-// What this node tells the one that looks for the rest of a lost shard: how far its own copies are;
-// and that one of them goes on as another shard.
+// This node's side of unsafe recovery (controller/unsafe_recovery.h). It reports the state of its
+// replicas to the controller, and on request continues a replica as a new shard.
 //
 // Threads: one reactor.
 #pragma once
@@ -20,8 +20,8 @@ class RecoveryResponder {
 
   RecoveryResponder(store::Store& store, model::NodeId self) : store_(store), self_(self) {}
 
-  // {"shards":[…]} is answered with what there is of them, and {"shard":…,"successor":…} makes the
-  // copy go on.
+  // {"shards":[…]} returns the state of the local replicas of those shards.
+  // {"shard":…,"successor":…} continues the local replica as the successor shard.
   void answer(const std::string& body, OnReply on_reply);
 
  private:

@@ -40,7 +40,7 @@ bool can_adopt(const model::Directory& directory, const SalvagedReplica& replica
     has_range = has_range || overlaps;
     has_record = has_record || record.id == replica.shard;
   }
-  // The successor of an appointed shard takes its replication rules from the old record.
+  // The successor of a primary-backup shard takes its replication rules from the old record.
   return model::descriptor_of(replica.shard).has_external_configuration ? has_record : has_range;
 }
 
@@ -48,8 +48,8 @@ model::ShardId take_shard_id(model::Directory& directory) {
   return std::exchange(directory.next_shard, model::ShardId(directory.next_shard.value() + 1));
 }
 
-// Replaces the records that overlap the replica. What they cover beyond it stays in the directory,
-// without a live holder, so that another node can still contribute it.
+// Replaces the records that overlap the replica. Any range that they cover beyond it stays in the
+// directory without a live replica, so that another node can still contribute that range.
 void place_replica(model::Directory& directory, const SalvagedReplica& replica,
                    const model::ReplicaNode& self, std::set<model::ShardId>& changed) {
   const model::ShardBounds& bounds = replica.bounds;
@@ -77,7 +77,7 @@ void place_replica(model::Directory& directory, const SalvagedReplica& replica,
       added.back().bounds.lower = bounds.upper;
     }
   }
-  // Unfinished splits and merges of the replaced shards go with them.
+  // Unfinished splits and merges of the replaced shards are removed with them.
   std::erase_if(directory.shards, [&](const model::ShardRecord& record) {
     const bool goes = std::ranges::any_of(replaced, [&record](const model::ShardRecord& other) {
       return overlap(record.bounds, other.bounds);
@@ -138,7 +138,7 @@ void ReplicaAdoption::follow(const ReadDirectory& now) {
     }
   }
   replica::Replica& meta_shard = *parts_.store.find(model::kMetaShard);
-  // A home replica that lags may not know all members, and would take a live shard for a lost one.
+  // A lagging meta shard replica may miss members, and would mistake a live shard for a lost one.
   if (salvaged.empty() || is_writing_ || local_directory_version(meta_shard) < now.version ||
       !is_current_member(parts_.self, parts_.store.members()) ||
       meta_shard.cluster_version() < model::kClusterVersionRecovery) {

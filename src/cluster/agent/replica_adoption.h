@@ -3,7 +3,7 @@
 // A replica is adopted when no member of the cluster holds any of its keys. The directory then gets
 // a recovery record for it, and ShardRecovery continues it as a new shard. Replicas are matched by
 // key range, not by identifier, because a replica and the directory may have stopped on different
-// sides of a split or merge. Design: docs/design/0029-last-replica.md. Threads: one reactor.
+// sides of a split or merge. Design: docs/design/0029. Threads: one reactor.
 #pragma once
 
 #include "cluster/directory/directory_access.h"
@@ -22,9 +22,9 @@ struct SalvagedReplica {
   model::ShardBounds bounds;
 };
 
-// Updates `directory` and returns the same update as a change; empty when nothing can be adopted.
-// The shards of each keyspace still cover it without gaps or overlaps afterwards. `members` must
-// include every current member that the directory names.
+// Updates `directory` and returns the same update as a change, which is empty if nothing can be
+// adopted. The shards of each keyspace still cover it without gaps or overlaps afterwards.
+// `members` must include every current member that the directory names.
 [[nodiscard]] DirectoryChange adopt_replicas(model::Directory& directory,
                                              const std::vector<SalvagedReplica>& replicas,
                                              const model::ReplicaNode& self,

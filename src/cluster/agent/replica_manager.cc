@@ -16,29 +16,29 @@
 namespace ostraka::cluster {
 namespace {
 
-// The first founder, or who led what was split, asks for leadership again after this, until the
-// others are there, and no longer than the limit: then whoever is there may lead. Each pause is
-// half as long again: clients of a new piece wait, but a machine that needs long for an election
-// must not begin it anew for ever.
+// The first founder, or the leader of a split shard's parent, repeats its campaign until the other
+// replicas exist. After the limit, any replica may lead. The pause starts short because clients of
+// the new shard are waiting, and grows by half each time so that a slow machine does not restart
+// the election forever.
 constexpr base::Duration kCampaignPause = base::Duration::milliseconds(4);
 constexpr base::Duration kCampaignLimit = base::Duration::seconds(3);
-// While nobody says what the directory is now. Then the data is served as it is found.
+// How long replicas wait for the directory after startup. They then serve the data on disk.
 constexpr base::Duration kDeafMax = base::Duration::seconds(10);
-// Begun in one turn: some milliseconds.
+// Replicas created per turn; a batch takes a few milliseconds.
 constexpr std::size_t kBegunAtOnce = 32;
-// Of those begun lately so many may be awake, or the next ones wait, but no longer than this: a
-// group sleeps when all its members are there, and thousands of young ones would keep the nodes too
-// busy for that.
+// While this many new replicas have not quiesced, the next batch waits, for kUnquiescedLimit at
+// most. A group quiesces only when all its replicas exist, and thousands of active groups would
+// keep the nodes too busy to create them.
 constexpr std::size_t kUnquiescedMax = 256;
-constexpr model::LogIndex kUsed{8};  // a log that is longer has somebody's commands
+constexpr model::LogIndex kUsed{8};  // a longer log contains client commands
 constexpr base::Duration kUnquiescedPause = base::Duration::milliseconds(10);
 constexpr base::Duration kUnquiescedLimit = base::Duration::milliseconds(400);
-// An older directory is read again before more are begun.
+// An older directory is read again before more replicas are created.
 constexpr base::Duration kDirectoryAge = base::Duration::milliseconds(500);
-// As long as routers wait for a shard that is gone from their map.
+// Matches how long routers wait for a shard that has left their map.
 constexpr base::Duration kClosedStay = base::Duration::seconds(1);
 constexpr std::size_t kStatelessReportedMax = 256;
-// In an ordinary move the evidence for a deletion arrives sooner; the operator is not told of that.
+// In a normal move the evidence for a deletion arrives sooner, so the operator gets no warning.
 constexpr base::Duration kReportRetainedAfter = base::Duration::seconds(5);
 
 std::shared_ptr<const model::Configuration> founders_of(const model::ShardRecord& record) {
@@ -57,8 +57,9 @@ bool has(const std::vector<model::ReplicaNode>& replica_nodes, const model::Repl
   return std::ranges::find(replica_nodes, one) != replica_nodes.end();
 }
 
-// DivergedReplicas deletes such a one, when its writes are put aside. A copy knows it by the time
-// that it is due here: it was told the appointment of the directory that silenced it.
+// DivergedReplicas deletes such a replica after saving its lost writes. A replica knows that it has
+// diverged before its deletion is due: the directory that suspended it also gave it the current
+// primary-backup configuration.
 bool holds_lost_writes(const replica::Replica* copy) {
   return copy != nullptr && copy->protocol().acks_before_commit() &&
          copy->protocol().status().diverged_after.has_value();
@@ -77,15 +78,15 @@ void ReplicaManager::stop() {
 }
 
 void ReplicaManager::open_stored() {
-  // One of them may have been given up meanwhile, and a node that comes back with this one may have
-  // another: together they would be a group again.
+  // A stored replica may have been replaced while this node was down. Together with a stale replica
+  // on another returning node, it could revive the old group.
   const std::vector<model::ShardId> stored = parts_.store.stored_keyspace_shards();
   if (!stored.empty()) {
     ignore_messages_until_ = parts_.executor.now() + kDeafMax;
     parts_.store.set_suspended(true);
   }
-  // A log without a state is either a child whose parent will make its state again, or the rest of
-  // a deletion; the directory tells which.
+  // A log without state belongs either to a child whose parent will recreate the state, or to an
+  // interrupted deletion. The directory shows which.
   for (const model::ShardId shard : stored) {
     static_cast<void>(open(shard, nullptr, std::nullopt));
   }
@@ -128,7 +129,7 @@ void ReplicaManager::follow(model::Directory read) {
   const std::vector<model::ShardId> silenced = std::exchange(pending_deletion_, {});
   const std::map<model::ShardId, RetainedReplica> retained_before = std::exchange(retained_, {});
   for (const model::ShardId shard : here) {
-    // What was split off since this directory was read is not in it.
+    // A shard that was split off after this directory was read is not listed in it.
     const bool is_surplus = shard != model::kMetaShard && !given.contains(shard) &&
                             model::shard_number_of(shard) < directory_.next_shard &&
                             !planted(base::PlantedBug::node_old_copies_stay);
@@ -146,7 +147,7 @@ void ReplicaManager::follow(model::Directory read) {
   }
   waits_ = waits_ || !pending_deletion_.empty();
   parts_.store.set_suspended(pending_deletion_);
-  listen(base::Instant::never());  // whatever is open now may take part
+  listen(base::Instant::never());  // the open replicas may now take part in their groups
 }
 
 std::set<model::ShardId> ReplicaManager::assigned(const std::set<model::ShardId>& here) const {
@@ -155,8 +156,8 @@ std::set<model::ShardId> ReplicaManager::assigned(const std::set<model::ShardId>
   const model::ShardRecord* heir = nullptr;
   for (const model::ShardRecord& record : directory.shards) {
     heir = record.merged || record.expected ? heir : &record;
-    // Nobody here takes the keys of one that was merged when the copy of its heir has gone: what is
-    // left of it would only keep the next copy out, which brings them along.
+    // Without a local replica of the absorbing shard, nothing here will take over the merged
+    // shard's keys. The leftover would only block a new replica, whose snapshot includes them.
     const bool is_left_over = record.merged && heir != nullptr &&
                               (!here.contains(heir->id) || has_split_off(*heir, record));
     if (has(record.replica_nodes, parts_.self) && !is_left_over) {
@@ -247,8 +248,8 @@ std::vector<model::ShardId> ReplicaManager::stateless() const {
   return shards;
 }
 
-// The shards of a database that is whole again turn everything away. Deleted at once, they would
-// leave what they have taken into their logs without that answer, and its outcome unknown.
+// The shards of a database that was unsharded reject all commands. If they were deleted at once,
+// commands already in their logs would end with an unknown outcome instead of a rejection.
 void ReplicaManager::note_closed(const model::Directory& next) {
   const base::Instant now = parts_.executor.now();
   std::erase_if(closed_, [now](const auto& each) { return each.second <= now; });
@@ -266,8 +267,9 @@ void ReplicaManager::note_closed(const model::Directory& next) {
   }
 }
 
-// That may have happened since the directory was read, and the copy may have acknowledged entries.
-// So it falls silent first: a reading that begins after that would name it.
+// The shard may have been reassigned to this node since the directory was read, and the replica may
+// have acknowledged entries. It is therefore suspended before deletion: a read that starts after
+// the suspension would show the assignment.
 bool ReplicaManager::may_be_reassigned(model::ShardId shard) const {
   const auto record = std::ranges::find(directory_.shards, shard, &model::ShardRecord::id);
   return record != directory_.shards.end() && !record->merged;
@@ -307,7 +309,7 @@ void ReplicaManager::begin_next_batch() {
     if (!held) {
       held = local_ranges();
     }
-    // The keys of a copy that is being deleted may be among these.
+    // A replica that is being deleted may overlap this key range.
     if (parts_.store.is_deleting() || is_held(record, *held)) {
       waits_ = true;
       continue;
@@ -326,9 +328,9 @@ void ReplicaManager::listen(base::Instant now) {
   }
 }
 
-// Its keys were merged into another shard, whose copy here has not come so far: it was away, or its
-// log is replayed after a restart. By the directory alone nobody knows that any other copy of the
-// keys is durable yet.
+// The shard was merged, but the local replica of the absorbing shard has not applied the merge: it
+// was down, or is replaying its log. The directory alone does not prove that any other replica of
+// these keys is durable yet.
 bool ReplicaManager::is_needed(model::ShardId merged, const model::Directory& directory) const {
   replica::Replica* copy = parts_.store.find(merged);
   const std::optional<model::ShardBounds> bounds =
@@ -363,14 +365,14 @@ std::vector<ReplicaManager::LocalRange> ReplicaManager::local_ranges() const {
   return held;
 }
 
-// A copy here still has these keys: of a shard that was split, while this replica lags. What it
-// applies yet would overwrite newer data of the other. One that does not know yet what it holds,
-// after a restart or at its beginning, may be such a copy.
+// Whether another local replica still covers these keys, because it lags and has not applied a
+// split. The entries that it has yet to apply would overwrite the new shard's newer data. A replica
+// that does not know its bounds yet, after a restart or its creation, may be such a parent.
 bool ReplicaManager::is_held(const model::ShardRecord& wanted,
                              const std::vector<LocalRange>& held) const {
   const model::ShardBounds& keys = wanted.bounds;
-  // A merged replica is kept until its successor has a majority, and that may need this node. So
-  // the successor begins beside it, and the successor's snapshot replaces it.
+  // A merged replica is kept until its successor has a majority, which may need this node. So the
+  // successor is created beside it, and the successor's snapshot replaces it.
   const auto is_in_the_way = [&keys](const LocalRange& other) {
     const bool is_replaced =
         other.is_merged_away && other.bounds.epoch < keys.epoch && other.bounds.lower >= keys.lower;
@@ -380,7 +382,7 @@ bool ReplicaManager::is_held(const model::ShardRecord& wanted,
     return true;
   }
   if (keys.epoch <= model::Epoch(1)) {
-    return false;  // was never part of another one
+    return false;  // never part of another shard
   }
   return std::ranges::any_of(directory_.shards, [&](const model::ShardRecord& other) {
     const bool may_be_its_parent = other.bounds.keyspace == keys.keyspace && other.id < wanted.id &&
@@ -407,7 +409,7 @@ void ReplicaManager::begin(const model::ShardRecord& record) {
     return;
   }
   if (!whole) {
-    parts_.store.delete_keyspace_shard(record.id);  // begun when that is done
+    parts_.store.delete_keyspace_shard(record.id);  // recreated when the deletion ends
     return;
   }
   if (founds && record.initial_members.front() == parts_.self && !record.primary_config) {

@@ -24,7 +24,7 @@ std::string doubt_about(model::ShardId shard, const ReceivedShardReport* heard) 
                                             current, voters, shard.value());
 }
 
-// A report also lists the members of configurations that are not yet replaced by a committed one.
+// A report also lists the members of older configurations until the newest one is committed.
 std::string doubt_about_own_group(model::ShardId shard, model::NodeId self,
                                   const ReceivedShardReport* heard) {
   if (heard != nullptr && (heard->leader == self || std::ranges::find(heard->report.replicas, self,
@@ -35,9 +35,9 @@ std::string doubt_about_own_group(model::ShardId shard, model::NodeId self,
   return doubt_about(shard, heard);
 }
 
-// A shard keeps its lower bound for life, so the shard that holds that position took it over. Its
-// other keys went to shards that its own group split off. A salvaged replica has no group, and all
-// of its keys must be served.
+// A shard's lower bound never changes, so the shard that now owns that position took it over. Its
+// other keys went to shards that its own group split off. A salvaged replica has no group, so all
+// of its keys must be served elsewhere.
 std::string doubt_about_heirs(const SurplusReplica& replica, const model::Directory& directory,
                               const RecentReport& report_of) {
   const model::ShardBounds& bounds = *replica.bounds;
@@ -74,7 +74,7 @@ std::string reason_to_keep(const SurplusReplica& replica, const model::Directory
       directory.keyspaces.end()) {
     return doubt_about_heirs(replica, directory, report_of);
   }
-  // A recovered cluster skips identifiers, so there a low one does not prove a drop.
+  // A recovered cluster skips identifiers, so a low identifier does not prove a drop there.
   const bool was_dropped =
       replica.is_salvaged ? replica.was_listed : keyspace < directory.next_keyspace;
   return was_dropped ? std::string() : "the cluster does not know its keyspace";

@@ -1,7 +1,7 @@
 // Whether a replica that the directory no longer assigns to this node may be deleted.
 //
 // Absence from the directory is not enough: the replica may be the last one. Deleting needs
-// positive evidence. Design: docs/design/0029-last-replica.md. Threads: pure functions.
+// positive evidence. Design: docs/design/0029. Threads: pure functions.
 #pragma once
 
 #include "cluster/reports/shard_reports.h"
@@ -16,10 +16,10 @@ namespace ostraka::cluster {
 struct SurplusReplica {
   model::ShardId shard;
   bool is_open = true;
-  std::optional<model::ShardBounds> bounds = {};  // none: it is empty, or not open
+  std::optional<model::ShardBounds> bounds = {};  // none: empty or not open
   bool is_absorbed = false;  // its left neighbour on this node has taken over its keys
   bool is_salvaged = false;  // by `ostraka recover`
-  bool was_listed = false;   // its keyspace was in an earlier directory that this process read
+  bool was_listed = false;   // its keyspace was in a directory that this process read earlier
 };
 
 // The recent report of a shard's leader; null when there is none.

@@ -1,3 +1,4 @@
+// Tests the evidence needed to delete a replica, and the adoption of salvaged replicas.
 #include "cluster/agent/replica_retention.h"
 
 #include "cluster/agent/replica_adoption.h"
@@ -105,7 +106,7 @@ TEST_F(Retention, AReplicaWithoutKeysNeedsNoEvidenceButAnUnreadableOneDoes) {
 
 class AdoptReplicas : public ::testing::Test {
  protected:
-  // The shards afterwards, those of this node with a star; "" when nothing is adopted.
+  // Returns the resulting shards, with a star on this node's; "" if nothing is adopted.
   std::string adopt(std::uint64_t shard, const model::ShardBounds& bounds) {
     const model::ReplicaNode self{kThisNode, model::Incarnation(1)};
     const std::vector<model::Member> members{{self.node, self.incarnation, "n1", "n1:7"}};

@@ -1,5 +1,5 @@
-// router::Shard on the replica that the store hosts, or without one: then it says only who is heard
-// to lead, and the router asks there.
+// Implements router::Shard on the store's local replica. Without a local replica it only names the
+// leader known from shard reports, and the router forwards to that node.
 #pragma once
 
 #include "base/assert.h"
@@ -83,8 +83,8 @@ class ReplicaShard final : public router::Shard {
   }
 
  private:
-  // A learner that was removed is told nothing more and never asks: until its copy is deleted it
-  // names the leader of that time.
+  // A removed learner receives no more messages and never campaigns, so it names a stale leader
+  // until it is deleted.
   [[nodiscard]] bool is_disconnected(const replica::Replica& replica) const {
     const auto heard = reports_.heard().find(shard_);
     return heard != reports_.heard().end() && heard->second.leader != replica.leader() &&

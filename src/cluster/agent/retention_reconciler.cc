@@ -10,10 +10,10 @@
 namespace ostraka::cluster {
 namespace {
 
-// Each of them is a write to the log and wakes a shard that sleeps.
+// Each correction is a log write and wakes a quiesced shard.
 constexpr std::size_t kCorrectionsMax = 64;
 constexpr base::Duration kCorrectionLimit = base::Duration::seconds(1);
-// For what no event tells: a merge, or a correction of a former leader that came late.
+// Catches changes that raise no event: a merge, or a delayed correction by a former leader.
 constexpr base::Duration kFullCheckInterval = base::Duration::seconds(5);
 
 }  // namespace
@@ -35,7 +35,7 @@ void RetentionReconciler::on_role(model::ShardId shard) {
   }
 }
 
-// What is led elsewhere is right, as far as this node is concerned.
+// A shard that another node leads needs no correction from this node.
 RetentionReconciler::Verdict RetentionReconciler::judge(model::ShardId shard) const {
   replica::Replica* const piece = parts_.store.find(shard);
   if (piece == nullptr || !piece->leads()) {
@@ -69,7 +69,7 @@ void RetentionReconciler::tick() {
   if (!is_due || std::exchange(is_reading_, true)) {
     return;
   }
-  // Not by the copy here, which may be old: what a shard has dropped does not come back.
+  // The local directory may be stale, and old versions that a shard drops cannot be restored.
   parts_.directory.read(
       [this, alive = std::weak_ptr<bool>(alive_)](const base::Result<ReadDirectory>& now) {
         if (alive.expired()) {
@@ -92,7 +92,7 @@ void RetentionReconciler::correct_next_batch() {
   }
 }
 
-// It stays a suspect until it is right, so the answer does not matter.
+// The shard is rechecked until its setting is correct, so the result is ignored.
 void RetentionReconciler::correct(model::ShardId shard) {
   const model::ShardBounds bounds =
       parts_.store.find(shard)->state_machine().bounds().value_or(model::ShardBounds());

@@ -1,6 +1,8 @@
-// Brings the shards that this node leads to the history that the directory says of their keyspace.
+// Applies each keyspace's MVCC retention, as stored in the directory, to the shards that this node
+// leads.
 //
-// It writes only to shards that are wrong, so the others sleep on. Threads: the node's reactor.
+// It writes only to shards whose setting differs, so the others stay quiesced.
+// Threads: the node's reactor.
 #pragma once
 
 #include "base/time.h"
@@ -31,11 +33,11 @@ class RetentionReconciler {
   explicit RetentionReconciler(const Parts& parts)
       : parts_(parts), caller_(parts.executor, parts.router) {}
 
-  // As this node has it now.
+  // Takes the local directory, which may be stale.
   void on_directory(const model::Directory& directory);
-  // This node may lead the shard now.
+  // This node may have become the shard's leader.
   void on_role(model::ShardId shard);
-  // Now and then.
+  // Called periodically.
   void tick();
 
  private:

@@ -85,8 +85,8 @@ void ShardAgent::start() {
   tick();
 }
 
-// Who leads a shard that was only expected tells everybody that the split is done: nobody waits for
-// the directory to say so.
+// A leader report for an expected shard proves that the split is complete, so routing does not wait
+// for the directory to confirm it.
 void ShardAgent::on_leader(model::ShardId shard) {
   const model::ShardRecord* record = router_.map().shard(shard);
   const bool has_moved =
@@ -168,15 +168,16 @@ void ShardAgent::tick() {
     route();
   }
   retention_.tick();
-  if (!replicas_.is_ignoring_messages()) {  // else each would think that its primary is gone
+  // Otherwise each replica would conclude that its primary has failed.
+  if (!replicas_.is_ignoring_messages()) {
     primary_configs_.notify_replicas();
     diverged_.check_shards(primary_configs_.shards());
   }
   if (meta_shard->leads()) {
     listener_.on_leader_tick(router_.map().directory());
   }
-  // A node that is new, was down or is cut off may not have heard of a keyspace. If it called the
-  // database unknown, the writes behind a pipelined SELECT would go to the previous database.
+  // A new, restarted or partitioned node may not know of a keyspace yet. If it reported the
+  // database as unknown, the writes after a pipelined SELECT would go to the previous database.
   is_followed_recent_ = is_followed_recent_ && !meta_shard->leader().is_none();
   router_.trust_map(router_.ready() && is_followed_recent_ && routed_ >= followed_);
   const bool may_begin = meta_shard->cluster_version() >= kKeyspacesVersion;
@@ -195,13 +196,13 @@ void ShardAgent::tick() {
   }
 }
 
-// What the operator said at the start goes into the directory, once it can be written.
+// Writes this node's startup settings to the directory as soon as the directory is writable.
 void ShardAgent::announce_self(const model::Directory& directory) {
   const base::Instant now = parts_.executor.now();
   const auto at = std::ranges::find(directory.nodes, parts_.self.node, &model::NodeRecord::id);
   const model::NodeRecord known = at == directory.nodes.end() ? model::NodeRecord{} : *at;
   if (known.labels == parts_.labels && routed_ == followed_) {
-    parts_.labels.clear();  // or what an operator says later would be undone
+    parts_.labels.clear();  // or they would undo the operator's later changes
   }
   const bool labels = !parts_.labels.empty() && known.labels != parts_.labels;
   const bool addresses = known.cluster_addresses != cluster_addresses_;
@@ -272,8 +273,8 @@ void ShardAgent::follow() {
       primary_configs_.on_directory(read->directory);
       replicas_.follow(std::move(read->directory));
       primary_configs_.notify_replicas();
-      // This restarts the round of reports. Done twice a second while a replica is kept, it would
-      // never let a round over many shards reach its end.
+      // This restarts the report cycle. Doing so twice a second while a replica is kept would stop
+      // a cycle over many shards from ever finishing.
       if (is_new) {
         reports_.on_change();
       }

@@ -71,13 +71,13 @@ class ShardAgent {
     ProcessInfo& process;
     Log& log;
     model::ReplicaNode self;
-    kv::StateMachineOptions state;  // of each copy
+    kv::StateMachineOptions state;  // for each replica
     router::RouterOptions router;
     std::string name;                           // of this node
-    std::map<std::string, std::string> labels;  // given at the start, until the directory has them
+    std::map<std::string, std::string> labels;  // from the flags; cleared once stored
     port::LogStore& journal;
     leaderless::Options leaderless;
-    std::uint64_t seed;  // of this start
+    std::uint64_t seed;  // new for each process start
     model::ClusterId cluster;
   };
 
@@ -89,7 +89,7 @@ class ShardAgent {
   [[nodiscard]] router::ClusterRouter& router() { return router_; }
   [[nodiscard]] const router::ClusterRouter& router() const { return router_; }
   [[nodiscard]] ShardReports& reports() { return reports_; }
-  // Whether anti-entropy can bring this node's leaderless rows back. False while that is unknown.
+  // Whether anti-entropy can restore this node's leaderless rows. False while that is unknown.
   [[nodiscard]] bool are_leaderless_keys_replicated() const {
     return are_leaderless_keys_replicated_;
   }
@@ -101,7 +101,7 @@ class ShardAgent {
   [[nodiscard]] std::uint64_t lost_writes() const { return diverged_.lost_writes(); }
   // As ReplicaManager::kept().
   [[nodiscard]] std::map<model::ShardId, std::string> kept() const { return replicas_.kept(); }
-  // Opens what the disk has. Blocks (start-up); the home shard is open.
+  // Opens the replicas on disk. Blocks; called at startup, after the meta shard is open.
   void open_stored() { replicas_.open_stored(); }
   // From then on the agent sends and answers requests through `admin`.
   void attach(AdminService& admin);
@@ -109,11 +109,11 @@ class ShardAgent {
   void start();
   // Gives the router a new shard map at once if the local directory has changed.
   void refresh_routes();
-  // Where clients of Redis Cluster reach this node, by keyspace.
+  // Sets this node's addresses for Redis Cluster clients, by keyspace.
   void announce(std::map<std::string, std::string> cluster_addresses) {
     cluster_addresses_ = std::move(cluster_addresses);
   }
-  // The body of a frame shard_report.
+  // Takes the body of a shard_report frame.
   void on_report(model::NodeId from, base::ByteView body);
   // As store::StoreListener.
   void on_role(model::ShardId shard);
@@ -122,7 +122,7 @@ class ShardAgent {
     reports_.on_change(shard);
     reports_.on_change(right);
   }
-  // Offers every leadership to another node; nobody waits for the answers.
+  // Starts a leadership transfer for every shard led here, without waiting for the results.
   void hand_over();
   // The caller stops router() and leaderless() itself.
   void stop();
@@ -136,7 +136,7 @@ class ShardAgent {
 
   Parts parts_;
   Listener& listener_;
-  RateLimitedLog log_;  // a step that has to wait is tried several times a second
+  RateLimitedLog log_;  // a blocked step is retried several times a second
   LoadSamples samples_;
   ShardReports reports_;
   NodeReports nodes_;
@@ -156,10 +156,10 @@ class ShardAgent {
   RecoveryResponder recovery_responder_;
   FrozenShards frozen_;
   std::unique_ptr<port::Timer> timer_;
-  std::uint64_t routed_ = 0;           // version of the directory that the router has
-  std::set<model::ShardId> expected_;  // by it, from splits
-  std::uint64_t followed_ = 0;         // and that the copies here are of
-  // `followed_` was read under the present leader of the home shard.
+  std::uint64_t routed_ = 0;           // directory version of the router's map
+  std::set<model::ShardId> expected_;  // shards that the map expects from splits
+  std::uint64_t followed_ = 0;         // directory version that the local replicas follow
+  // `followed_` was read under the current leader of the meta shard.
   bool is_followed_recent_ = false;
   bool are_leaderless_keys_replicated_ = false;
   bool reading_ = false;

@@ -26,7 +26,7 @@ const protocol::PeerStatus* find(const protocol::ProtocolStatus& status, model::
   return at == status.peers.end() ? nullptr : &*at;
 }
 
-// Only learners become voters: a copy without data would count for nothing in a majority.
+// Only learners can be promoted: a replica without data would contribute nothing to a quorum.
 Target with_voters(const std::vector<model::ReplicaNode>& voters, const model::Configuration& now) {
   if (now.is_joint()) {
     return base::fail(base::ErrorCode::membership_pending, "the configuration is joint");
@@ -73,7 +73,7 @@ Target target_of(const ShardStep& step, const model::Configuration& now) {
   return base::fail(base::ErrorCode::invalid_argument, "no change of the membership");
 }
 
-// Why the group would not go on under `target`: nobody could commit the change that would mend it.
+// Rejects a `target` under which the group could not commit, not even a change that repairs it.
 base::Status check(model::ShardId shard, const model::Configuration& target,
                    const model::Configuration& now, const protocol::ProtocolStatus& status) {
   OSTRAKA_ASSERT(!target.voters.empty(), "a replica move leaves the shard a voter");
@@ -87,7 +87,7 @@ base::Status check(model::ShardId shard, const model::Configuration& target,
       return base::fail(base::ErrorCode::snapshot_required, "a new voter has not caught up");
     }
   }
-  // A shard that is appointed changes without a majority, and its primary sees to its backups.
+  // A primary-backup shard reconfigures without a majority, and its primary manages the backups.
   if (model::descriptor_of(shard).needs_majority && answering < target.voters.size() / 2 + 1) {
     return base::fail(base::ErrorCode::no_quorum,
                       "the shard would have no reachable majority afterwards");
@@ -95,14 +95,14 @@ base::Status check(model::ShardId shard, const model::Configuration& target,
   return {};
 }
 
-// Whether the step comes too late.
+// Rejects a stale step.
 base::Status check_epochs(store::Store& store, const ShardStep& step,
                           const model::Configuration& now) {
   if (planted(base::PlantedBug::node_steps_without_epoch)) {
     return {};
   }
-  // Members that have changed and changed back have the fingerprint of before: by it alone, a
-  // controller that was paused could undo what the one after it has done.
+  // A membership that changed and changed back has its old fingerprint. Without the term check, a
+  // paused controller could undo its successor's work.
   if (step.controller != model::Term() && step.controller < meta_shard_term(store)) {
     return base::fail(base::ErrorCode::stale_epoch, "another node is now the controller");
   }
@@ -155,7 +155,7 @@ std::string encode(const ShardStep& step) {
   if (step.kind == ShardStepKind::split) {
     writer.varint(step.child.value());
     writer.bytes(step.position);
-    if (step.epoch != model::Epoch()) {  // known from cluster version 3 on
+    if (step.epoch != model::Epoch()) {  // set from cluster version 3 on
       writer.varint(step.epoch.value());
     }
   }
@@ -229,7 +229,7 @@ std::vector<ShardStep> confirmations_for(store::Store& store, const ShardStep& s
   if (!state.bounds().has_value() || state.bounds()->epoch <= model::Epoch(1)) {
     return all;  // nothing was ever merged into it
   }
-  // Nothing is merged while there are learners: all merges lie in front of their admission.
+  // A shard with learners is never merged, so every merge entry precedes their admission.
   const model::Configuration& now = replica->protocol().configuration();
   const bool is_applied = state.configuration() != nullptr && *state.configuration() == now;
   const model::LogIndex admitted =
@@ -276,7 +276,7 @@ void carry_out(store::Store& store, const ShardStep& step,
   if (step.kind == ShardStepKind::split) {
     const bool knows_epochs = replica->cluster_version() >= model::kClusterVersionMerges;
     if (knows_epochs && step.epoch == model::Epoch()) {
-      // From before the cluster had this version: what it was judged by may have been merged since.
+      // The step predates this cluster version, so the shard may have merged since it was planned.
       on_done(base::fail(base::ErrorCode::stale_epoch,
                          "the shard's bounds have changed since the split was planned"));
       return;

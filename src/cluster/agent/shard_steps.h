@@ -1,10 +1,11 @@
-// What the leader of a shard does when the controller, or an operator, asks: one change of its
-// group's membership, or of its own leadership.
+// The steps that a shard's leader executes for the controller or an operator: one membership
+// change, leadership transfer or split.
 //
-// A step names the configuration that it was judged by and its controller's term, and is refused
-// when either is not the newest: of two controllers that both believe in themselves one comes too
-// late. What would leave the shard without a majority that answers, or give a vote to a copy that
-// lags, is refused here, whatever the picture said. Threads: one reactor.
+// A step carries the configuration that it was planned for and its controller's term, and is
+// rejected if either is out of date. This fences a deposed controller. The leader also rejects a
+// step that would leave no reachable majority or promote a lagging replica, whatever the
+// controller's view of the cluster was.
+// Threads: one reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -21,46 +22,46 @@
 
 namespace ostraka::cluster {
 
-// Numbers are on the wire: never re-used.
+// The numbers are part of the wire format and are never reused.
 enum class ShardStepKind : std::uint8_t {
-  add_learner = 1,      // the only one of `nodes` begins a copy
-  change_voters = 2,    // `nodes` vote from now on, by joint consensus; other voters leave
-  remove_learner = 3,   // the only one of `nodes`
-  transfer = 4,         // leadership, to the only one of `nodes`
+  add_learner = 1,      // `nodes[0]` becomes a learner
+  change_voters = 2,    // `nodes` become the voters, by joint consensus; other voters leave
+  remove_learner = 3,   // removes `nodes[0]`
+  transfer = 4,         // transfers leadership to `nodes[0]`
   split = 5,            // `child` begins at `position`
-  merge = 6,            // as `merge` says: cluster/agent/merge_steps.h
-  confirm_replica = 7,  // the only one of `nodes` has applied the log up to `applied`
+  merge = 6,            // the step in `merge`; see merge_steps.h
+  confirm_replica = 7,  // checks that `nodes[0]` has applied the log up to `applied`
 };
 
 struct ShardStep {
   ShardStepKind kind = ShardStepKind::add_learner;
   model::ShardId shard;
-  std::uint64_t configuration = 0;  // fingerprint_of() it; 0: whichever it is
+  std::uint64_t configuration = 0;  // the expected fingerprint_of(); 0: any
   std::vector<model::ReplicaNode> nodes = {};
   model::ShardId child = {};
   std::string position = {};
-  // Of the bounds that a split was judged by; 0: whichever.
+  // The epoch of the bounds that a split was planned for; 0: any.
   model::Epoch epoch = {};
   std::optional<codec::ShardMerge> merge = {};
   model::LogIndex applied = {};
-  // In which its sender led the home shard; 0: the step is not a controller's.
+  // The term in which the sender led the meta shard; 0: the step is not from a controller.
   model::Term controller = {};
   friend bool operator==(const ShardStep&, const ShardStep&) = default;
 };
 
-// The highest that this node has heard of.
+// The highest meta shard term that this node has seen.
 [[nodiscard]] model::Term meta_shard_term(store::Store& store);
 
 [[nodiscard]] std::string encode(const ShardStep& step);
 [[nodiscard]] base::Result<ShardStep> decode_shard_step(base::ByteView encoded);
 
-// Those to whom the step gives a vote, and what each has to confirm before. To have the log is not
-// enough: an old copy that is admitted again may meet a merge in it whose other shard it lacks. It
-// needs a snapshot then, and as the only voter it would get none.
+// The confirm_replica steps that must succeed before `step` promotes learners. Having the log is
+// not enough: a readmitted old replica may reach a merge entry whose other shard it lacks. It then
+// needs a snapshot, which it could never get as the only voter.
 [[nodiscard]] std::vector<ShardStep> confirmations_for(store::Store& store, const ShardStep& step);
 
-// All but `merge`. Errors: not_leader, stale_epoch (another configuration or controller), busy
-// (the shard is being merged), those of the change.
+// Executes any step except `merge`. Errors: not_leader, stale_epoch (the configuration or the
+// controller has changed), busy (the shard is being merged), and the errors of the change itself.
 void carry_out(store::Store& store, const ShardStep& step,
                std::move_only_function<void(base::Status)> on_done);
 

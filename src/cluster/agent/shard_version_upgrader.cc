@@ -7,7 +7,7 @@
 namespace ostraka::cluster {
 namespace {
 
-// Each of them is a write to the log and wakes a shard that sleeps.
+// Each upgrade is a log write and wakes a quiesced shard.
 constexpr std::size_t kRaisesATick = 32;
 
 }  // namespace
@@ -37,7 +37,7 @@ void ShardVersionUpgrader::tick() {
       at = behind_.erase(at);
       continue;
     }
-    // Again with the next tick when it is not applied by then: that does no harm.
+    // Repeated on the next tick if not applied by then; a duplicate is harmless.
     static_cast<void>(store_.find(*at)->raise_cluster_version(of_meta_shard_));
     ++raised;
     ++at;

@@ -1,6 +1,5 @@
-// Brings the shards that keyspaces are cut into to the cluster version of the home shard: each has
-// a log of its own, and what a version brought may stand in it only behind the entry that raises
-// it.
+// Raises the shards of keyspaces to the meta shard's cluster version. Each shard has its own log,
+// where entries of a new version may appear only after the entry that raises the version.
 //
 // Threads: the node's reactor.
 #pragma once
@@ -17,9 +16,9 @@ class ShardVersionUpgrader {
  public:
   explicit ShardVersionUpgrader(store::Store& store) : store_(store) {}
 
-  // This node may lead the shard now.
+  // This node may have become the shard's leader.
   void on_role(model::ShardId shard);
-  // Now and then. Costs nothing while nothing is behind.
+  // Called periodically. Does no work while all shards are up to date.
   void tick();
 
  private:
@@ -27,7 +26,7 @@ class ShardVersionUpgrader {
 
   store::Store& store_;
   model::ClusterVersion of_meta_shard_;
-  std::set<model::ShardId> behind_;  // that this node led when it looked
+  std::set<model::ShardId> behind_;  // outdated shards that this node led at the last check
 };
 
 }  // namespace ostraka::cluster

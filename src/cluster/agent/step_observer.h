@@ -1,8 +1,8 @@
-// Lets the simulator see the steps that reach leaders of shards (internal/shard_steps.h), and how
-// they end: from outside a refused one leaves no trace, and one that is done does not tell who
-// ordered it. A server has no watch.
+// Lets the simulator observe the steps that reach shard leaders (shard_steps.h) and their results.
+// From outside, a rejected step leaves no trace and a completed step does not show its sender. A
+// real server has no observer.
 //
-// Threads: it sees the nodes of the thread that made it, for as long as it lives.
+// Threads: observes the nodes on the thread that created it, for its lifetime.
 #pragma once
 
 #include "base/result.h"
@@ -15,14 +15,14 @@
 
 namespace ostraka::cluster {
 
-// As it arrived, before anything was judged.
+// A step as it arrived, before validation.
 struct ArrivedStep {
   const store::Store* store = nullptr;  // of the node that leads the shard
   model::ShardId shard;
-  model::Term controller;  // in which its sender led the home shard; 0: not told
-  std::uint64_t members_fingerprint =
-      0;                      // fingerprint of the members that it is meant for; 0: whichever
-  std::uint64_t members = 0;  // fingerprint of those that the shard has
+  model::Term controller;  // the sender's meta shard term; 0: not given
+  // Fingerprint of the membership that the step was planned for; 0: any.
+  std::uint64_t members_fingerprint = 0;
+  std::uint64_t members = 0;  // fingerprint of the shard's current membership
 };
 
 class StepObserver {
@@ -34,9 +34,9 @@ class StepObserver {
   StepObserver& operator=(const StepObserver&) = delete;
   virtual ~StepObserver() { current_ = before_; }
 
-  // The result is called when the step has ended, unless its node dies before.
+  // The returned callback runs when the step ends, unless its node dies first.
   [[nodiscard]] virtual OnEnd on_step(const ArrivedStep& step) = 0;
-  // Null: nobody watches.
+  // Null if there is no observer.
   [[nodiscard]] static StepObserver* of_this_thread() { return current_; }
 
  private:

@@ -12,7 +12,7 @@ namespace {
 
 constexpr base::Duration kFirstCheckPoll = base::Duration::milliseconds(5);
 constexpr base::Duration kLongestCheckPoll = base::Duration::milliseconds(500);
-// For the leader to accept the entry, and for a replica to apply it or to answer again.
+// Time for the leader to accept the entry, and for a replica to apply it or to answer again.
 constexpr base::Duration kCheckTimeout = base::Duration::seconds(10);
 
 }  // namespace
@@ -60,7 +60,7 @@ void CheckRun::propose() {
     enter(Phase::collecting);
     return;
   }
-  // A leader that has just woken up, or is under load, accepts the entry a moment later.
+  // A leader that was quiesced, or is under load, accepts the entry shortly afterwards.
   const base::ErrorCode code = proposed.error().code;
   const bool is_transient = code == base::ErrorCode::no_leader || code == base::ErrorCode::busy;
   if (!is_transient || parts_.executor.now() - phase_since_ >= kCheckTimeout) {
@@ -128,8 +128,8 @@ void CheckRun::on_answer(std::size_t replica, const base::Result<std::string>& a
     exchange.heard = now;
     exchange.finished = phase_ == Phase::announcing || replicas_[replica].checksum.has_value();
   } else {
-    // A replica that lags may still apply the entry, and a verdict is worth repeating. Waiting for
-    // a node that is down would add the whole patience to the check of every shard.
+    // A lagging replica may still apply the entry, and a verdict is worth resending. Waiting for a
+    // node that is down would add the full timeout to the check of every shard.
     const base::Error& error = status.error();
     const bool may_pass = phase_ == Phase::announcing || error.code == base::ErrorCode::not_found;
     exchange.finished = !may_pass || now - exchange.heard >= kCheckTimeout;

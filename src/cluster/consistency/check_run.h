@@ -1,8 +1,9 @@
 // One consistency check of one shard, run by the node that leads the shard when the check starts.
 //
-// It proposes the check entry, polls every replica for its checksum, judges them, and tells each
-// replica its verdict. Only the proposal needs leadership. A replica that stays silent is given up,
-// so a run always ends. Threads: one reactor. Destruction calls nobody.
+// It proposes the check entry, polls every replica for its checksum, compares the checksums, and
+// sends each replica its verdict. Only the proposal needs leadership. A silent replica times out,
+// so a run always ends.
+// Threads: one reactor. Destruction runs no callback.
 #pragma once
 
 #include "base/result.h"
@@ -45,11 +46,11 @@ class CheckRun {
 
  private:
   enum class Phase : std::uint8_t { proposing, collecting, announcing, done };
-  // Of the current phase's exchange with one replica.
+  // The state of the current phase's exchange with one replica.
   struct Exchange {
     bool in_flight = false;
     bool finished = false;
-    base::Instant heard;  // its last useful answer
+    base::Instant heard;  // time of its last useful answer
   };
 
   void tick();

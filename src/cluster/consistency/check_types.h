@@ -15,8 +15,8 @@ struct ConsistencyOptions {
   // The same for a shard that has not changed. A check wakes a quiesced shard, so this must stay
   // well above the ten seconds after which it quiesces again.
   base::Duration idle_interval = base::Duration::seconds(std::int64_t{7} * 86'400);
-  // What a node reads for all checksums together. Higher: checks end sooner, and clients share the
-  // reactor and the disk with them. Neither may be zero.
+  // A node's total read rate for checksums. Higher rates finish checks sooner, but take more
+  // reactor and disk time from clients. Neither may be zero.
   std::uint64_t background_bytes_per_second = 8U << 20;
   std::uint64_t requested_bytes_per_second = 64U << 20;
 };

@@ -1,5 +1,6 @@
-// What the replicas of a shard answered in a consistency check, and what follows from it.
-// The JSON fields are in docs/formats/admin_frame.md. Threads: pure functions.
+// The checksums that replicas report in a consistency check, and the verdict derived from them. The
+// JSON fields are in docs/formats/admin_frame.md.
+// Threads: pure functions.
 #pragma once
 
 #include "base/bytes.h"
@@ -46,7 +47,7 @@ struct CheckVerdict {
   CheckOutcome outcome = CheckOutcome::incomplete;
   model::LogIndex index;
   std::vector<ReplicaVerdict> replicas;  // in the order of the input
-  std::string text;                      // for people
+  std::string text;                      // human-readable summary
 };
 
 // A majority is a set of equal checksums that holds more than half of the voters (of both sets in a

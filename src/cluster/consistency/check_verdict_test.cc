@@ -1,3 +1,4 @@
+// Tests the verdicts derived from replica checksums.
 #include "cluster/consistency/check_verdict.h"
 
 #include <gtest/gtest.h>

@@ -200,7 +200,7 @@ base::Status ConsistencyChecks::take_verdict(model::ShardId shard, const std::st
     disputed_[shard] = finding;
   } else if (verdict == verdict_name(ReplicaVerdict::diverged)) {
     const base::Status begun = parts_.store.quarantine(shard, index, finding);
-    if (!begun.has_value()) {  // not_found: the data that was checked is gone already
+    if (!begun.has_value()) {  // not_found: the checked data is already gone
       return begun.error().code == base::ErrorCode::not_found ? base::Status() : begun;
     }
     disputed_.erase(shard);
@@ -288,7 +288,8 @@ void ConsistencyChecks::find_due_shards() {
   const ConsistencyOptions& options = parts_.options;
   for (const model::ShardId shard : parts_.store.shards()) {
     replica::Replica& replica = *parts_.store.find(shard);
-    // The check entry itself is no change, or an idle shard would be woken in every interval.
+    // The check entry does not count as a change, or an idle shard would be woken in every
+    // interval.
     const bool has_changed = replica.applied() != parts_.checksums.last_check(shard);
     const base::Duration period =
         has_changed ? options.interval : std::max(options.interval, options.idle_interval);

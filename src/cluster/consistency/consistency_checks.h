@@ -40,14 +40,14 @@ class ConsistencyChecks {
     // Called when a check that this node ran has ended. `line`: its log line.
     std::function<void(model::ShardId, CheckOutcome, const std::string& line)> on_checked;
     model::NodeId self;
-    std::uint64_t seed = 0;  // of this start
+    std::uint64_t seed = 0;  // new for each process start
     ConsistencyOptions options;
   };
 
   explicit ConsistencyChecks(const Parts& parts);
   void stop();
 
-  // POST /admin/shard/verify, at any node: starts a check, or asks how far one is.
+  // POST /admin/shard/verify, at any node: starts a check or returns its progress.
   void verify(const std::string& body, AdminService::OnReply on_reply);
 
   [[nodiscard]] ConsistencyFacts facts() const;
@@ -72,7 +72,7 @@ class ConsistencyChecks {
   std::set<model::ShardId> due_;  // waiting for their background check
   model::ShardId last_started_;
   base::Instant next_check_;
-  base::WallTime checked_at_;                       // none before the first look
+  base::WallTime checked_at_;                       // none before the first scheduling pass
   std::map<model::ShardId, std::string> disputed_;  // mismatches without a majority
   std::array<std::uint64_t, 3> outcomes_ = {};      // by CheckOutcome
   bool stopped_ = false;

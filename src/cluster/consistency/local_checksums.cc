@@ -11,7 +11,7 @@ namespace {
 constexpr std::size_t kChecksumJobsMax = 128;
 // A snapshot keeps overwritten data on disk, so it is not held for a coordinator that has died.
 constexpr base::Duration kUnpolledLimit = base::Duration::seconds(15);
-// Small rows cost more processor time than their bytes say.
+// Small rows cost more CPU time than their size suggests.
 constexpr std::uint64_t kStepBytesCharged = 64U << 10;
 
 }  // namespace
@@ -28,7 +28,7 @@ void LocalChecksums::on_check_entry(model::ShardId shard, model::LogIndex index,
   last_checks_[shard] = index;
   jobs_.remove_if([&](const Job& job) { return job.shard == shard && job.check == check; });
   if (jobs_.size() >= kChecksumJobsMax) {
-    // Scans that somebody waits for are evicted last.
+    // Scans that a coordinator is waiting for are evicted last.
     jobs_.erase(std::ranges::min_element(jobs_, {}, [](const Job& job) {
       return std::pair(job.scan != nullptr && job.demand != Demand::none, job.touched);
     }));
@@ -106,7 +106,7 @@ void LocalChecksums::step(Job& job) {
   const std::uint64_t rate = job.demand == Demand::requested ? options_.requested_bytes_per_second
                                                              : options_.background_bytes_per_second;
   const std::uint64_t charged = std::max<std::uint64_t>(read.value_or(0), kStepBytesCharged);
-  // From the end of the step: a slow disk must not make steps follow each other without a pause.
+  // Measured from the end of the step, so that a slow disk still leaves a pause between steps.
   next_step_ = executor_.now() +
                base::Duration::microseconds(static_cast<std::int64_t>(charged * 1'000'000 / rate));
   if (!read.has_value()) {

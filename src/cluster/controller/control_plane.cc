@@ -96,7 +96,7 @@ placement::Overview ControlPlane::overview() const {
   placement::ClusterInfo cluster_info = controller_.cluster_info_of(directory());
   for (placement::NodeInfo& node : cluster_info.nodes) {
     node.alive = parts_.agent.reports().is_connected(
-        node.id);  // only a controller counts how long one is silent
+        node.id);  // only the controller tracks how long a node has been silent
   }
   return placement::overview(cluster_info);
 }

@@ -44,7 +44,7 @@ class ControlPlane {
   void on_routed();
   // Whether the router's shard map shows a migration in progress.
   [[nodiscard]] bool is_migrating() const;
-  // The health of all shards as this node hears of it. Works on any node.
+  // The health of all shards according to the reports received here. Works on any node.
   [[nodiscard]] placement::Overview overview() const;
 
   [[nodiscard]] Controller& controller() { return controller_; }

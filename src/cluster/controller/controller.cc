@@ -17,20 +17,22 @@ namespace ostraka::cluster {
 namespace {
 
 constexpr base::Duration kInterval = base::Duration::seconds(1);
-// While an operator waits.
+// The interval between rounds while an operator is waiting.
 constexpr base::Duration kOrderInterval = base::Duration::milliseconds(200);
-// Not heard of for so long a node counts as silent; until --dead-after its copies stay.
+// After this long a node counts as silent. Its replicas are not replaced until --dead-after.
 constexpr base::Duration kSilent = base::Duration::seconds(2);
-// So long after a node went its shards have other leaders, those that can have one.
+// This long after a node fails, its shards that have a quorum have elected new leaders.
 constexpr base::Duration kElections = base::Duration::seconds(5);
-// A restart is over by then: what was to be copied to it is copied elsewhere.
+// Longer than a restart. Replicas that were being added to a node silent this long go elsewhere.
 constexpr base::Duration kRestart = base::Duration::seconds(30);
-// Of a step whose end is not heard of.
+// Timeout for a step whose result never arrives.
 constexpr base::Duration kStepLimit = base::Duration::seconds(15);
-// A split is ordered so long after the directory names the new shard: every node has heard of it by
-// then, with the next heartbeat of the home shard, and sends clients on as soon as it has a leader.
+// The delay between recording an expected child and requesting the split. By then the meta shard's
+// next heartbeat has informed every node, so each can route to the child as soon as it has a
+// leader.
 constexpr base::Duration kAnnounced = base::Duration::milliseconds(150);
-// A new holder has so long to appear in the group's configuration before it is struck out again.
+// A newly assigned replica must appear in the group's configuration within this time, or the
+// assignment is removed.
 constexpr base::Duration kArrival = base::Duration::seconds(20);
 
 }  // namespace
@@ -60,7 +62,7 @@ void Controller::tick() {
   if (!leads()) {
     parts_.orders.forget();
     parts_.recovery.forget();
-    reported_nodes_.clear();  // a new leader gives everybody the whole time again
+    reported_nodes_.clear();  // a new leader restarts every node's timeout
     arriving_.clear();
     known_.reset();
     announced_.clear();
@@ -111,12 +113,12 @@ void Controller::work(const ReadDirectory& now) {
   placement::ClusterInfo cluster_info = cluster_info_of(now.directory);
   parts_.orders.follow(now.directory, cluster_info, change);
   if (!change.empty()) {
-    // Nothing else in this round: the next one plans by what is right.
-    parts_.directory.change(now, change, [](const base::Status&) {});  // else by the next round
+    // Nothing else happens in this round: the next round plans from the corrected directory.
+    parts_.directory.change(now, change, [](const base::Status&) {});  // retried next round
     return;
   }
   placement::Limits limits;
-  // Identifiers from there on mean something else.
+  // Higher identifiers are reserved for primary-backup shards.
   limits.split = now.directory.next_shard.value() < model::kFirstPrimaryBackupShard.value() / 2;
   limits.merge = can_merge();
   if (is_electing()) {
@@ -131,8 +133,8 @@ void Controller::work(const ReadDirectory& now) {
   carry_out(now, steps);
 }
 
-// A node has just gone, and others are elected to lead what it led. Whoever is given a leadership
-// meanwhile may have too many a moment later, and has to give it back.
+// Whether a node has just failed and its shards are electing leaders. A node that received a
+// leadership transfer now could soon lead too many shards and have to transfer it back.
 bool Controller::is_electing() const {
   return std::ranges::any_of(parts_.store.members(), [this](const model::Member& member) {
     return !parts_.reports.is_connected(member.id) && silence_duration(member.id) < kElections;
@@ -156,8 +158,8 @@ DirectoryChange Controller::corrections(const ReadDirectory& now) {
   for (model::ShardRecord& shard : shards) {
     if (shard.expected) {
       expecting_ = true;
-      // Only with bounds that the directory has stored. Otherwise a shard could get two changes
-      // ahead of it, and its reports could not be interpreted.
+      // A split is requested only with bounds that the directory has stored. Otherwise a shard
+      // could get two changes ahead of the directory, and its reports could not be interpreted.
       const model::ShardRecord* parent = parent_of(shard, shards);
       const bool is_stored =
           parent != nullptr &&
@@ -183,13 +185,13 @@ DirectoryChange Controller::corrections(const ReadDirectory& now) {
   return change;
 }
 
-// As the group's configuration has them.
+// Updates the record's replica list to match the group's configuration.
 void Controller::correct_replica_nodes(model::ShardRecord& shard, const ShardReport& report) {
-  // The group is there: who has nothing of it from now on, perhaps for the second time, comes as a
-  // newcomer. As founders such nodes could elect one of them.
+  // The group exists, so a node without a replica must now join as a learner, even a former
+  // founder. Empty founders could otherwise elect a leader among themselves.
   shard.initial_members.clear();
   std::erase_if(shard.replica_nodes, [&](const model::ReplicaNode& replica_node) {
-    // A primary that was deposed may go on reporting what it knew.
+    // A deposed primary may keep reporting its stale membership.
     return has_left(shard.id, replica_node.node, report) && !is_member_of(shard, replica_node.node);
   });
   for (const ReportedReplica& copy : report.replicas) {
@@ -202,8 +204,9 @@ void Controller::correct_replica_nodes(model::ShardRecord& shard, const ShardRep
   }
 }
 
-// Who is not in the group has left it, or is to enter: another controller may have given the order.
-// Struck out too early, it would delete what the group counts on a moment later.
+// A node that is not in the group has either left or is about to join, possibly on another
+// controller's order. If it were removed from the directory too early, it would delete a replica
+// that the group is about to rely on.
 bool Controller::has_left(model::ShardId shard, model::NodeId node, const ShardReport& report) {
   const std::pair key{shard, node};
   if (std::ranges::find(report.replicas, node, &ReportedReplica::node) != report.replicas.end()) {
@@ -220,8 +223,8 @@ bool Controller::has_left(model::ShardId shard, model::NodeId node, const ShardR
   return !comes;
 }
 
-// Until the parent's bounds show the split, it is asked for again under the same identifier: a
-// split that was done already does nothing.
+// The split is requested again, with the same child identifier, until the parent's bounds show it.
+// Repeating a completed split has no effect.
 void Controller::ask_for_split(const model::ShardRecord& child, const model::ShardRecord* parent) {
   const base::Instant now = parts_.executor.now();
   const base::Instant due = announced_.try_emplace(child.id, now + kAnnounced).first->second;
@@ -245,7 +248,7 @@ void Controller::hurry() { timer_->arm(parts_.executor.now()); }
 
 void Controller::on_leader_heard(model::ShardId /*shard*/) {
   if (expecting_) {
-    hurry();  // clients wait for the directory to say where their keys are
+    hurry();  // clients are waiting for the directory to show the new shard
   }
 }
 
@@ -262,7 +265,7 @@ void Controller::carry_out(const ReadDirectory& now, const std::vector<placement
             std::ranges::find(now.directory.shards, step.shard, &model::ShardRecord::id);
         model::ShardRecord wanted = *record;
         if (std::ranges::count(wanted.replica_nodes, replica_node_of(step.node)) == 0) {
-          wanted.replica_nodes.push_back(replica_node_of(step.node));  // unless a past leader did
+          wanted.replica_nodes.push_back(replica_node_of(step.node));  // if not listed yet
         }
         change.put(wanted);
         arriving_[{step.shard, step.node}] = parts_.executor.now() + kArrival;
@@ -300,7 +303,7 @@ void Controller::carry_out(const ReadDirectory& now, const std::vector<placement
   if (change.empty()) {
     return;
   }
-  // Who is to have a copy must know it before the group sends it anything.
+  // A node must learn of its new replica before the group sends it anything.
   auto on_changed = [this, alive = std::weak_ptr<bool>(alive_),
                      orders = std::move(after)](const base::Status& status) {
     if (alive.expired()) {
@@ -314,14 +317,14 @@ void Controller::carry_out(const ReadDirectory& now, const std::vector<placement
       }
     }
     if (expecting_) {
-      timer_->arm(parts_.executor.now());  // for the splits
+      timer_->arm(parts_.executor.now());  // to request the splits
     }
   };
   parts_.directory.change(next, change, std::move(on_changed));
 }
 
-// The directory names the new shard first: who has it after the split must not take it for one that
-// was dropped. The next round asks for the splits.
+// The directory lists the child first, so that a node does not mistake its new replica for a
+// dropped shard. The next round requests the splits.
 void Controller::expect(model::Directory& directory, const Splits& splits,
                         DirectoryChange& change) {
   for (const auto& [id, position] : splits) {
@@ -342,11 +345,11 @@ void Controller::send(const ShardStep& step, const std::string& reason) {
 }
 
 void Controller::ask(ShardStep step, std::move_only_function<void(base::Status)> on_done) {
-  if (!leads()) {  // what it planned while it led must not go out under its successor's term
+  if (!leads()) {  // a deposed controller must not send steps under its successor's term
     on_done(base::fail(base::ErrorCode::not_leader));
     return;
   }
-  if (can_merge()) {  // older members know no terms in steps
+  if (can_merge()) {  // older members cannot decode a term in a step
     step.controller = meta_shard_term(parts_.store);
   }
   changing_[step.shard] = parts_.executor.now() + kStepLimit;
@@ -375,8 +378,8 @@ base::Result<std::vector<std::vector<model::ReplicaNode>>> Controller::choose_in
   };
   placement::ClusterInfo cluster_info = cluster_info_of(directory);
   auto placed = placement::place(cluster_info, keyspace, shards);
-  // A new controller counts every member as alive for a while, also those that are long dead. One
-  // that is not connected is used only if the shards need it and can elect a leader without it.
+  // A new controller briefly counts every member as alive, even one that is long dead. A
+  // disconnected node is used only if the shards need it and can elect a leader without it.
   for (placement::NodeInfo& node : cluster_info.nodes) {
     node.alive = node.alive && connected.contains(node.id);
   }
@@ -411,7 +414,7 @@ placement::ClusterInfo Controller::cluster_info_of(const model::Directory& direc
     placement::NodeInfo& node = cluster_info.nodes.emplace_back();
     node.id = member.id;
     const base::Duration silence = silence_duration(member.id);
-    // Without an incarnation nobody can be told that it is meant.
+    // A replica cannot be assigned to a node whose incarnation is unknown.
     node.alive = silence < kSilent && !member.incarnation.is_none();
     node.away = silence >= std::min(kRestart, parts_.dead_after);
     node.declared_dead = silence >= parts_.dead_after;
@@ -422,7 +425,7 @@ placement::ClusterInfo Controller::cluster_info_of(const model::Directory& direc
       node.capacity = capacity_in(record->labels).value_or(1);
     }
     if (const NodeReport* report = parts_.nodes.of(member.id)) {
-      // Of one core: nearly all of a node's work is on one thread.
+      // Relative to one core, because nearly all of a node's work runs on one thread.
       node.cpu = std::min(static_cast<double>(report->cpu) / 1000, 1.0);
       node.disk_used = report->disk_used;
       node.disk_free = report->disk_free;
@@ -430,7 +433,7 @@ placement::ClusterInfo Controller::cluster_info_of(const model::Directory& direc
   }
   for (const model::ShardRecord& record : directory.shards) {
     if (record.expected) {
-      cluster_info.shards.back().changing = true;  // its parent stands before it
+      cluster_info.shards.back().changing = true;  // its parent precedes it
     } else if (!record.merged) {
       cluster_info.shards.push_back(cluster_info_of(record));
     }

@@ -1,9 +1,34 @@
-// Where the home shard is led: sees to it that every shard has its copies, spread and balanced.
+// The placement controller. It runs on the leader of the meta shard and keeps every shard
+// replicated, spread and balanced. Once a second it builds a ClusterInfo from the directory and the
+// nodes' reports, and executes the steps that src/placement plans. Reads, writes and failover do
+// not depend on it. Design: docs/design/0009.
 //
-// Once a second it puts the directory and the nodes' reports together to a picture, and carries out
-// the steps that src/placement draws from it. Nobody needs it to read, write or fail over. What it
-// believes may be old: a step names the configuration that it was judged by, a change of the
-// directory the version that was read, and whoever knows better refuses. Threads: one reactor.
+// Its view may be stale, and a deposed controller may still be running. Each step therefore carries
+// the configuration or epoch that it was planned for, and each directory change the version that
+// was read. The recipient rejects whatever is out of date.
+//
+// Replica move. Invariant: a voter leaves only in the change that promotes a caught-up replacement.
+// 1. The directory assigns the shard to the new node, which creates an empty replica.
+// 2. The shard's leader adds that replica as a learner, and it receives a snapshot.
+// 3. One joint consensus change promotes the learner and removes the old voter.
+// 4. When the leader's report no longer lists the old node, the directory drops it, and the node
+//    deletes its replica (agent/replica_retention.h).
+//
+// If a step is lost or rejected, or the controller changes, the next plan continues from the
+// reported state. An assignment that never reaches the group expires after kArrival. A learner that
+// stops answering is removed (stuck_replicas.h).
+//
+// Split. Invariant: the directory lists a child before the child exists, so no node mistakes it for
+// a dropped shard.
+// 1. The directory records the child as `expected`.
+// 2. The parent's leader proposes the split entry. Each replica applies it without copying data.
+// 3. When the parent reports that it ends at the split key, both records are corrected.
+//
+// Any controller repeats step 2, with the same child identifier, until step 3 happens. A duplicate
+// has no effect, and the epoch rejects a split that arrives after a merge. A router with an old map
+// gets the definite error wrong_shard and retries.
+//
+// Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -49,7 +74,7 @@ class Controller {
     ShardRecovery& recovery;
     Log& log;
     model::NodeId self;
-    // A node that is silent for so long is given up: its copies are made good elsewhere.
+    // A node that is silent for this long is declared dead, and its shards are re-replicated.
     base::Duration dead_after = base::Duration::seconds(300);
   };
 
@@ -57,15 +82,15 @@ class Controller {
 
   void begin(AdminService& admin);
   void stop();
-  // A split may be over.
+  // A split may have completed.
   void on_leader_heard(model::ShardId shard);
-  // There is something new to do: does not wait for its next round.
+  // Starts the next round immediately, because there is new work.
   void hurry();
-  // A step that an operator wants.
+  // Sends a step, such as an operator's, to the shard's leader.
   void ask(ShardStep step, std::move_only_function<void(base::Status)> on_done);
-  // For how long nothing was heard of a node; since this node leads at most.
+  // How long the node has been silent, counted from this node's election at the earliest.
   [[nodiscard]] base::Duration silence_duration(model::NodeId node) const;
-  // For the shards of a new keyspace. Errors: no_quorum (no node is there).
+  // Places the shards of a new keyspace. Errors: no_quorum (no node is available).
   [[nodiscard]] base::Result<std::vector<std::vector<model::ReplicaNode>>> choose_initial_members(
       const model::Directory& directory, const model::KeyspaceRecord& keyspace,
       std::size_t shards) const;
@@ -77,16 +102,16 @@ class Controller {
   [[nodiscard]] bool leads() const;
   void tick();
   void work(const ReadDirectory& now);
-  // Where the directory's copy of who holds what is not what the groups say.
+  // The change that brings the directory in line with what the shard leaders report.
   [[nodiscard]] DirectoryChange corrections(const ReadDirectory& now);
   void correct_replica_nodes(model::ShardRecord& shard, const ShardReport& report);
   [[nodiscard]] bool has_left(model::ShardId shard, model::NodeId node, const ShardReport& report);
-  // `parent`: null when the split cannot be asked for in this round.
+  // `parent` is null if the split cannot be requested in this round.
   void ask_for_split(const model::ShardRecord& child, const model::ShardRecord* parent);
   [[nodiscard]] bool is_electing() const;
   [[nodiscard]] bool can_merge() const;
   void expect(model::Directory& directory, const Splits& splits, DirectoryChange& change);
-  // As its leader said lately; null: nobody did.
+  // The leader's recent report; null if there is none.
   [[nodiscard]] const ShardReport* report_of(model::ShardId shard) const;
   void carry_out(const ReadDirectory& now, const std::vector<placement::Step>& steps);
   void send(const ShardStep& step, const std::string& reason);
@@ -98,21 +123,21 @@ class Controller {
   AdminService* admin_ = nullptr;
   std::unique_ptr<port::Timer> timer_;
   bool working_ = false;
-  std::optional<ReadDirectory> known_;  // as it was read last
+  std::optional<ReadDirectory> known_;  // the last directory read
   // When each node was last connected, as this leader has seen it.
   std::map<model::NodeId, base::Instant> reported_nodes_;
-  // Shards with a step under way, and until when nothing else is tried.
+  // Shards with a step in flight, and until when no other step is sent.
   std::map<model::ShardId, base::Instant> changing_;
-  // Shards that are to be split off, and from when on that may be.
+  // Expected children, and the earliest time at which each split may be requested.
   std::map<model::ShardId, base::Instant> announced_;
-  // Holders that the directory names and the group does not have yet, and until when they may come;
-  // and those that it had when it was heard of last.
+  // Replicas that the directory lists but the group has not admitted yet, with their deadlines; and
+  // the replicas in each group's last report.
   std::map<std::pair<model::ShardId, model::NodeId>, base::Instant> arriving_;
   std::set<std::pair<model::ShardId, model::NodeId>> present_;
   StuckReplicas stuck_{parts_.reports, parts_.nodes};
-  bool balancing_ = false;  // as the last plan left it
+  bool balancing_ = false;  // from the last plan
   bool recovering_ = false;
-  bool expecting_ = false;  // the directory names shards that are to be split off
+  bool expecting_ = false;  // the directory lists expected children of splits
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

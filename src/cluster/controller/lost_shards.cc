@@ -25,13 +25,13 @@ auto progress_of(const SurvivingReplica& copy) {
   return std::tuple(copy.state.last_term, copy.state.last, copy.state.applied);
 }
 
-// Only who is named takes over, and only with something. Whom the others follow says nothing: they
-// wait for a primary for ever.
+// Only an in-sync replica that has data can be promoted. The primary that the others name proves
+// nothing, because they wait for it forever.
 std::optional<LostShard> loss_of_named(LostShard lost) {
   const model::PrimaryConfig& primary_config = *lost.shard.primary_config;
   lost.missing = primary_config.backups;
   lost.missing.insert(lost.missing.begin(), primary_config.primary);
-  // One that does not count any more may still have far more than those that have answered.
+  // A replica that is no longer in sync may still be far ahead of those that answered.
   for (const model::ReplicaNode& replica_node : lost.shard.replica_nodes) {
     if (!primary_config.names(replica_node.node) &&
         std::ranges::find(lost.replicas, replica_node.node, &SurvivingReplica::node) ==

@@ -1,4 +1,4 @@
-// Which shards lost the majority of their copies for good, by what the nodes that answer have.
+// Finds the shards that have permanently lost their quorum, from the replicas on reachable nodes.
 //
 // Threads: pure functions.
 #pragma once
@@ -18,12 +18,12 @@
 
 namespace ostraka::cluster {
 
-// What one node has of a shard that nobody leads. Between nodes as JSON.
+// One node's replica of a shard that has no leader. Sent between nodes as JSON.
 struct SurvivingReplica {
   model::NodeId node;
   store::ReplicaProgress state;
-  bool is_led = false;  // as that node knows
-  // Whoever has to agree: a majority of each list that is not empty.
+  bool is_led = false;  // that node knows a live leader
+  // A quorum needs a majority of each non-empty list.
   std::vector<model::NodeId> voters;
   std::vector<model::NodeId> outgoing;
 };
@@ -34,15 +34,15 @@ struct LostShard {
   std::vector<model::NodeId> missing;
 };
 
-// As RecoveryResponder says it (copy_answers.h); what cannot be read is left out.
+// Parses a RecoveryResponder reply (agent/recovery_responder.h). Skips malformed entries.
 [[nodiscard]] std::vector<std::pair<model::ShardId, SurvivingReplica>> read_replicas(
     model::NodeId node, const std::string& text);
 
-// Nothing when it has a leader or can get one by itself.
+// None if the shard has a leader or can elect one without recovery.
 [[nodiscard]] std::optional<LostShard> find_loss(const model::ShardRecord& shard,
                                                  std::vector<SurvivingReplica> replicas);
 
-// For the operator. `silence`: since when each node is.
+// The loss as JSON for the operator. `silence`: how long each node has been silent.
 [[nodiscard]] nlohmann::ordered_json view_of(
     const LostShard& lost, const model::Directory& directory,
     const std::map<model::NodeId, base::Duration>& silence,

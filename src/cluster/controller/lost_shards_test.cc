@@ -1,4 +1,4 @@
-// Which copy a shard goes on from when more than one is left.
+// Tests which replica unsafe recovery chooses when several survive.
 #include "cluster/controller/lost_shards.h"
 
 #include <gmock/gmock.h>
@@ -12,7 +12,7 @@
 namespace ostraka::cluster {
 namespace {
 
-// Of a shard in which nodes 1 to 5 vote.
+// A replica of a shard whose voters are nodes 1 to 5.
 SurvivingReplica surviving_replica_on(std::uint32_t node, std::uint64_t term, std::uint64_t last,
                                       std::uint64_t applied) {
   SurvivingReplica copy;

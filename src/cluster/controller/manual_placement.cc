@@ -19,13 +19,13 @@ using placement::ReplicaInfo;
 using placement::ShardInfo;
 
 constexpr base::Duration kRest = base::Duration::seconds(3600);
-// An order to merge fails after this: the replicas cannot be brought together.
+// A merge order fails if the replicas cannot be co-located within this time.
 constexpr base::Duration kMergeLimit = base::Duration::seconds(600);
-// A target that is silent for longer ends the order.
+// A move fails if its target is silent for longer.
 constexpr base::Duration kManualMoveTimeout = base::Duration::seconds(30);
 constexpr base::Duration kChange = base::Duration::seconds(5);
-// Added to the time of an order that pins. A program that knows no pins reads a rest that begins in
-// a hundred million years and keeps it, so they need no cluster version.
+// Added to an order's time to mark it as a pin. A release without pins sees a cooldown that starts
+// in a hundred million years and keeps it, so pins need no cluster version.
 constexpr std::int64_t kPinned = std::int64_t{1} << 62;
 
 bool pins(const model::ManualPlacementRecord& order) {
@@ -62,7 +62,7 @@ const model::ManualPlacementRecord* find_order(const model::Directory& directory
   return at == directory.orders.end() || at->id != id ? nullptr : &*at;
 }
 
-// Of a move that is not over, by what is there.
+// The stage of an unfinished move, derived from the shard's replicas.
 const char* stage_of(const model::ManualPlacementRecord& order, const ShardInfo& shard) {
   const ReplicaInfo* copy = find_replica(shard, order.to);
   return copy == nullptr ? "waiting" : copy->voter || copy->caught_up ? "voting" : "copying";
@@ -143,7 +143,7 @@ base::Status ManualPlacement::check_target(model::NodeId node,
   return {};
 }
 
-// While another copy is missing, the shard needs that one first.
+// A shard that is missing another replica must be re-replicated first.
 base::Status ManualPlacement::check_others(const ShardInfo& shard,
                                            const placement::ReplicaMove& move,
                                            const ClusterInfo& cluster_info) const {
@@ -315,7 +315,7 @@ base::Result<ManualPlacement::Answer> ManualPlacement::move(const std::string& b
   model::ManualPlacementRecord order = with_pin(order_of(id, to), pin && !begun);
   order.from = from;
   if (begun) {
-    // It ended, and another order took its place or an hour has passed.
+    // The order has ended, and its record was replaced or has expired.
     const bool is_done = votes(*shard, to) && find_replica(*shard, from) == nullptr;
     order.state = is_done ? model::ManualPlacementState::done : model::ManualPlacementState::failed;
     order.reason = is_done ? "" : "another order for the shard took its place";
@@ -386,7 +386,7 @@ base::Result<ShardStep> ManualPlacement::transfer(const std::string& body,
                    .nodes = {{.node = to, .incarnation = member->incarnation}}};
 }
 
-// As the directory is to have it: as it was while it goes on.
+// Returns the order as the directory should store it; unchanged while the move is in progress.
 model::ManualPlacementRecord ManualPlacement::judge(const model::ManualPlacementRecord& order,
                                                     ShardInfo& shard,
                                                     const ClusterInfo& cluster_info) {
@@ -398,14 +398,14 @@ model::ManualPlacementRecord ManualPlacement::judge(const model::ManualPlacement
   const NodeInfo* target = find_node(cluster_info, order.to);
   watch.answered = target != nullptr && target->alive ? now : watch.answered;
   if (shard.leader.is_none() || shard.changing) {
-    return order;  // the next look tells more
+    return order;  // undecided until a later round
   }
   if (votes(shard, order.to)) {
     if (find_replica(shard, order.from) == nullptr) {
       return ended(order, model::ManualPlacementState::done, {});
     }
     if (!watch.both_since.has_value()) {
-      watch.both_since = now;  // in the middle of the change both are there
+      watch.both_since = now;  // both replicas exist during the membership change
     }
     return now - *watch.both_since <= kChange
                ? order
@@ -456,7 +456,7 @@ void ManualPlacement::follow(const model::Directory& directory, ClusterInfo& clu
   for (ShardInfo& shard : cluster_info.shards) {
     shards.emplace(shard.id, &shard);
   }
-  // The shard before it, with which it would be merged, counts as well.
+  // A pin on the left neighbour, the other shard of the merge, also counts.
   const auto meets_a_pin = [&](const ShardInfo* shard) {
     return is_pinned(directory, shard->id) ||
            (shard != cluster_info.shards.data() && is_pinned(directory, (shard - 1)->id));
@@ -468,11 +468,11 @@ void ManualPlacement::follow(const model::Directory& directory, ClusterInfo& clu
     const bool merges = order.id.kind == model::ManualPlacementKind::merge &&
                         order.state == model::ManualPlacementState::open;
     if (shard == nullptr) {
-      change.remove(order.id);  // it was merged, or its keyspace dropped
+      change.remove(order.id);  // the shard was merged, or its keyspace dropped
       continue;
     }
     if (shard->id == just_pinned) {
-      continue;  // its old order to lead must not take the pin with it when it ends
+      continue;  // the expiry of the old leadership order must not remove the pin
     }
     if (order.id.kind == model::ManualPlacementKind::move &&
         order.state == model::ManualPlacementState::open) {

@@ -1,11 +1,12 @@
-// What operators order by hand: a shard's copy goes from one node to another, another node leads,
-// two neighbours are merged.
+// Manual placement orders from operators: move a replica, transfer leadership, or merge two
+// adjacent shards.
 //
-// Copies move by the planner's own steps, under the rules of every other move. The orders are in
-// the directory until they are over, and so is what rests for an hour after one: whoever leads the
-// home shard next goes on with them, and tells those who wait how far they are. Evenness and spread
-// do not move what rests, a lost or drained node does. A pin is a rest without end, of copies and
-// leader alike; it is kept as the shard's order to lead. Threads: one reactor.
+// A manual move uses the planner's steps and follows the same rules as any other move. Orders are
+// stored in the directory, so the next leader of the meta shard continues them and can report their
+// progress. A completed order stays there for an hour as a cooldown, during which balancing and
+// spreading leave the result alone; a dead or draining node still causes a move. A pin is an
+// unlimited cooldown for both the replicas and the leader, stored as the shard's leadership order.
+// Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -28,61 +29,61 @@ class ManualPlacement {
   ManualPlacement(port::Executor& executor, store::Store& store)
       : executor_(executor), store_(store) {}
 
-  // What the asker is told, and what the directory has to keep first, if anything.
+  // The reply, and the directory change, if any, to commit before replying.
   struct Answer {
     std::string text;
     std::optional<model::ManualPlacementRecord> order = {};
   };
 
-  // {"shard":ID, "from":NODE, "to":NODE, "force":BOOL, "begun":BOOL} orders a move, or says how far
-  // it is: the answer's "state" is waiting, copying, voting, done or failed, with a "text" why.
-  // `force`: though copies would share a host, or another label that keeps them apart. `begun`: the
-  // asker was told before that it was ordered, and orders nothing anew. With "pin":true the shard
-  // is pinned when the move is done. Errors: invalid_argument, not_found, already_exists, busy,
-  // no_leader.
+  // {"shard":ID, "from":NODE, "to":NODE, "force":BOOL, "begun":BOOL} orders a move or returns its
+  // progress. The reply's "state" is waiting, copying, voting, done or failed, and "text" explains
+  // it. `force`: move even if replicas would share a host or another spread label. `begun`: the
+  // caller is polling an accepted order, so no new order is created. With "pin":true the shard is
+  // pinned after the move. Errors: invalid_argument, not_found, already_exists, busy, no_leader.
   [[nodiscard]] base::Result<Answer> move(const std::string& body,
                                           const model::Directory& directory,
                                           const placement::ClusterInfo& cluster_info) const;
-  // {"shard":ID, "to":NODE}: what its leader is to do. Errors: the same.
+  // {"shard":ID, "to":NODE}: returns the step for the shard's leader. Errors: as move().
   [[nodiscard]] base::Result<ShardStep> transfer(const std::string& body,
                                                  const placement::ClusterInfo& cluster_info) const;
-  // {"shard":ID}: ends its pin and every other rest. Errors: invalid_argument, not_found.
+  // {"shard":ID}: removes the shard's pin and cooldowns. Errors: invalid_argument, not_found.
   [[nodiscard]] static base::Result<DirectoryChange> unpin(const std::string& body,
                                                            const model::Directory& directory);
   [[nodiscard]] static bool is_pinned(const model::Directory& directory, model::ShardId shard);
-  // That `to` leads: for an hour, or with `pin` until the shard is unpinned.
+  // An order that `to` leads the shard: for an hour, or with `pin` until the shard is unpinned.
   [[nodiscard]] model::ManualPlacementRecord request_leader_transfer(model::ShardId shard,
                                                                      model::NodeId to,
                                                                      bool pin) const;
-  // An order of this moment, as to merge a shard with the one before it.
+  // A new order with the current time, such as an order to merge a shard into its left neighbour.
   [[nodiscard]] model::ManualPlacementRecord order_of(model::ManualPlacementId id,
                                                       model::NodeId to = {}) const;
 
-  // Before each plan: orders and what rests go into the picture, and what the directory has to
-  // learn of them into the change.
+  // Called before each plan. Adds orders and cooldowns to `cluster_info`, and their state changes
+  // to `change`.
   void follow(const model::Directory& directory, placement::ClusterInfo& cluster_info,
               DirectoryChange& change);
-  // Whether something is to be done, as of the last follow().
+  // Whether the last follow() found an unfinished order.
   [[nodiscard]] bool any() const { return any_; }
-  // What is ordered for a shard and not done, for people; empty: nothing.
+  // Describes the shard's unfinished order; empty if there is none.
   [[nodiscard]] std::string text_of(const model::Directory& directory, model::ShardId shard) const;
-  // Why the shard's latest move or merge failed within the last hour; empty: none did.
+  // Why the shard's latest move or merge failed within the last hour; empty if none failed.
   [[nodiscard]] static std::string failure_of(const model::Directory& directory,
                                               model::ShardId shard);
-  // Another node leads the home shard.
+  // Called when this node no longer leads the meta shard.
   void forget();
 
  private:
-  // What only whoever follows an order knows of it.
+  // The progress of a move, kept only in the controller's memory.
   struct Watch {
-    base::Instant answered;                        // the target, last
-    std::optional<base::Instant> both_since = {};  // both nodes have a copy that counts
+    base::Instant answered;  // when the target last answered
+    // Since when the target votes and the source remains.
+    std::optional<base::Instant> both_since = {};
   };
 
   [[nodiscard]] model::ManualPlacementRecord judge(const model::ManualPlacementRecord& order,
                                                    placement::ShardInfo& shard,
                                                    const placement::ClusterInfo& cluster_info);
-  // True when it has put a pin into the change.
+  // Returns true if it added a pin to the change.
   [[nodiscard]] bool follow_move(const model::ManualPlacementRecord& order,
                                  const model::Directory& directory,
                                  const model::ManualPlacementRecord& now, DirectoryChange& change);
@@ -109,7 +110,7 @@ class ManualPlacement {
 
   port::Executor& executor_;
   store::Store& store_;
-  std::map<model::ShardId, Watch> watched_;  // moves under way
+  std::map<model::ShardId, Watch> watched_;  // moves in progress
   bool any_ = false;
 };
 

@@ -15,7 +15,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// So long a merged shard answers what is sent to it again.
+// For this long a merged shard still answers resent commands.
 constexpr base::Duration kAnswersFor = base::Duration::seconds(10);
 constexpr base::Duration kBackoffMin = base::Duration::milliseconds(500);
 constexpr base::Duration kBackoffMax = base::Duration::seconds(30);
@@ -73,7 +73,7 @@ base::Result<model::ShardId> MergeController::neighbour(const std::string& body,
   return right->id;
 }
 
-// Merged all the same, the two would be cut again at once.
+// Rejects a merge whose result would be split again immediately.
 base::Status MergeController::check_size(const model::ShardRecord& left,
                                          const model::ShardRecord& right,
                                          const model::Directory& directory) const {
@@ -109,7 +109,7 @@ void MergeController::mark(placement::ClusterInfo& cluster_info) {
   std::set<model::ShardId> there;
   for (placement::ShardInfo& shard : cluster_info.shards) {
     there.insert(shard.id);
-    // One that is new to this controller has to show first that it stays as it is.
+    // A shard that is new to this controller must first stay small for the whole period.
     const auto [until, is_new] = recently_busy_.try_emplace(shard.id, now + parts_.merge_after);
     const auto keyspace =
         std::ranges::find(cluster_info.keyspaces, shard.keyspace, &model::KeyspaceRecord::id);
@@ -158,7 +158,7 @@ void MergeController::merge(model::ShardId left, model::ShardId right) {
                        });
 }
 
-// The right one's leader has written the order for the left one.
+// `order` is the absorb step, which the right shard's leader has built for the left shard.
 void MergeController::on_frozen(model::ShardId left, model::ShardId right,
                                 const std::string& order) {
   const base::Result<ShardStep> step = decode_shard_step(order);
@@ -186,7 +186,7 @@ void MergeController::end(model::ShardId left, model::ShardId right, const base:
   Backoff& backoff = backoffs_[right];
   backoff.pause = std::clamp(backoff.pause * 2, kBackoffMin, kBackoffMax);
   backoff.until = parts_.executor.now() + backoff.pause;
-  // An operator's order stays: the next plan has it again.
+  // An operator's order remains, so the next plan includes the merge again.
   parts_.log.write(LogLevel::info,
                    fmt::format("shard {}: not merged into shard {}: {}", right.value(),
                                left.value(), status.error().to_string()));
@@ -216,8 +216,8 @@ void MergeController::clear(const std::vector<model::ShardRecord>& shards,
     }
     there.insert(shard.id);
     base::Instant& since = merged_.try_emplace(shard.id, now).first->second;
-    // A copy of the left one that was away takes the keys from the copy beside it when it is back,
-    // and has to hear of that one's log for it.
+    // A left replica that was down absorbs the keys from the right replica on its node when it
+    // returns, and needs the right shard's group to catch that replica up.
     const auto heard =
         left == nullptr ? parts_.reports.heard().end() : parts_.reports.heard().find(left->id);
     const bool all_are_there =

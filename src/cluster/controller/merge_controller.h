@@ -1,8 +1,22 @@
-// The part of the controller that merges neighbouring shards: which ones may be, the steps in their
-// order, and when nothing is left to answer for the shard that was merged.
+// The controller's side of the shard merge protocol (docs/design/0009). The left shard takes over
+// the keys of its right neighbour without copying data.
 //
-// A merge that is broken off, here or by a crash, does no harm: the right shard thaws by itself
-// (frozen_shards.h). Threads: one reactor.
+// Invariant: at most one of the two shards serves the right shard's keys. The left shard's log
+// alone decides whether the merge happens, and the right shard stays frozen while that is
+// undecided.
+//
+// 1. The planner moves the replicas of both shards to the same nodes.
+// 2. Freeze: the right shard stops serving, and waits until all its replicas have that entry.
+// 3. Absorb: an entry in the left shard's log extends its bounds. It has no effect if the epoch,
+//    bounds or membership have changed.
+// 4. The right shard's record stays for kAnswersFor after all left replicas have caught up, so that
+//    its sessions can still deduplicate resent writes. Then the record is removed.
+//
+// If a step fails, the controller retries with exponential backoff. If the controller dies after
+// the freeze, the right shard asks the left shard to renounce the merge and then thaws
+// (agent/frozen_shards.h). Renouncing raises the left shard's epoch, which voids any delayed absorb
+// step. The leaders' side of the protocol is in agent/merge_steps.h.
+// Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -30,7 +44,7 @@ class MergeController {
     port::Executor& executor;
     const ShardReports& reports;
     Log& log;
-    // Neighbours are merged that were small and quiet for so long.
+    // Adjacent shards are merged after they have been small and lightly loaded for this long.
     base::Duration merge_after;
   };
 
@@ -38,19 +52,19 @@ class MergeController {
 
   void begin(AdminService& admin) { admin_ = &admin; }
   void stop();
-  // Another node leads the home shard.
+  // Called when this node no longer leads the meta shard.
   void forget();
 
-  // An operator wants a shard to take its right neighbour: {"shard":ID}. Who that is, when it can
-  // be done; the copies may have to be brought together first.
+  // Validates an operator's request, {"shard":ID}, to merge a shard with its right neighbour, and
+  // returns that neighbour. The replicas may still have to be co-located first.
   [[nodiscard]] base::Result<model::ShardId> neighbour(const std::string& body,
                                                        const model::Directory& directory) const;
-  // Says of each shard whether it may be merged now, and which are being merged.
+  // Marks the shards that are too recently busy to merge, and those that are being merged.
   void mark(placement::ClusterInfo& cluster_info);
   void merge(model::ShardId left, model::ShardId right);
-  // What is being done with a shard, for people; empty: nothing.
+  // Describes the shard's merge in progress; empty if there is none.
   [[nodiscard]] std::string activity_of(model::ShardId shard) const;
-  // Takes the records away of shards that were merged, when nobody needs their copies any more.
+  // Removes the records of merged shards once their replicas are no longer needed.
   void clear(const std::vector<model::ShardRecord>& shards, DirectoryChange& change);
 
  private:
@@ -63,7 +77,7 @@ class MergeController {
 
   Parts parts_;
   AdminService* admin_ = nullptr;
-  std::map<model::ShardId, model::ShardId> merging_;  // right to left
+  std::map<model::ShardId, model::ShardId> merging_;  // right shard -> left shard
   // Until when a shard counts as too large or too busy to be merged.
   std::map<model::ShardId, base::Instant> recently_busy_;
   // Each failed attempt has frozen the right shard, so the next one waits twice as long.
@@ -72,7 +86,7 @@ class MergeController {
     base::Duration pause;
   };
   std::map<model::ShardId, Backoff> backoffs_;
-  std::map<model::ShardId, base::Instant> merged_;  // since when that is known here
+  std::map<model::ShardId, base::Instant> merged_;  // since when each record has been removable
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

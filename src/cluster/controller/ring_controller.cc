@@ -21,7 +21,7 @@ using leaderless::Layout;
 
 constexpr base::Duration kRingCheckInterval = base::Duration::milliseconds(200);
 
-// None of another kind of keyspace.
+// None if the keyspace is not leaderless.
 std::optional<Definition> ring_of(const model::KeyspaceRecord& keyspace) {
   if (keyspace.replication.kind != model::ReplicationKind::leaderless) {
     return std::nullopt;
@@ -77,9 +77,9 @@ std::string with_local_view(std::string answer, const store::Store& store,
 
 void RingController::on_directory(const model::Directory& directory) {
   std::vector<Definition> rings = rings_of(directory);
-  // A node that starts without a leader knows the directory as of its last checkpoint.
+  // A node that restarts without a meta shard leader has only the directory of its last checkpoint.
   if (!std::ranges::equal(rings, rings_, {}, &Definition::id, &Definition::id)) {
-    parts_.store.checkpoint([](const base::Status&) {});  // else the next one has it
+    parts_.store.checkpoint([](const base::Status&) {});  // on failure, the next one covers it
   }
   rings_ = std::move(rings);
   parts_.service.follow(directory);
@@ -147,7 +147,7 @@ void RingController::tick(const model::Directory& directory) {
       change.put(keyspace);
     }
     if (!change.empty()) {
-      parts_.directory.change(*now, change, [](const base::Status&) {});  // else by the next look
+      parts_.directory.change(*now, change, [](const base::Status&) {});  // retried on a later tick
     }
   });
 }
@@ -246,7 +246,7 @@ void RingController::add_to_keyspace(const model::KeyspaceRecord& keyspace,
   }
 }
 
-// A node's part of a keyspace counts as one copy: it is drained when it has none.
+// A node's share of a keyspace counts as one replica; a drained node has none.
 void RingController::add_to_nodes(const model::Directory& directory,
                                   nlohmann::ordered_json& nodes) const {
   const std::vector<Candidate> members = candidates(directory);
@@ -256,7 +256,8 @@ void RingController::add_to_nodes(const model::Directory& directory,
   for (const Definition& ring : rings_of(directory)) {
     const auto next = ring.layout.nodes(ring.layout.next);
     for (std::size_t i = 0; i < members.size(); ++i) {
-      // At the level `one` a node that is cut off takes writes alone, whatever the quorums are.
+      // At consistency level `one`, a partitioned node accepts writes alone, whatever the quorums
+      // are.
       if (!members[i].is_live) {
         const auto record =
             std::ranges::find(directory.keyspaces, ring.id, &model::KeyspaceRecord::id);

@@ -1,8 +1,12 @@
-// The rings of leaderless keyspaces in the directory. Where the home shard is led it has them
-// follow the members, in two steps: old and new owners together, and when the new ones have said
-// that they have everything, these alone. It tells operators how far that is.
+// Maintains the hash rings of leaderless keyspaces in the directory, and reports their state to
+// operators (docs/design/0022). It acts on the leader of the meta shard.
 //
-// Nobody depends on it to read or write. Threads: one reactor.
+// A ring follows the membership in two steps. First the old and the new owners are in force
+// together. When the new owners report that they have all their data, the old owners are dropped.
+// Each step is one directory change, so a new controller continues from the stored ring.
+//
+// Reads and writes do not depend on this class.
+// Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -25,8 +29,8 @@
 
 namespace ostraka::cluster {
 
-// The answer to /admin/keyspace/show is made by the leader of the home shard, but requests go by
-// what the connected node reaches: this puts that node's view into the ring's table.
+// The meta shard's leader builds the reply to /admin/keyspace/show, but client requests depend on
+// which nodes the connected node can reach. This puts that node's view into the ring table.
 [[nodiscard]] std::string with_local_view(std::string answer, const store::Store& store,
                                           const leaderless::Service& service);
 
@@ -43,35 +47,35 @@ class RingController {
 
   explicit RingController(const Parts& parts) : parts_(parts) {}
 
-  // On every node, before its router has it.
+  // Called on every node, before the router gets the directory.
   void on_directory(const model::Directory& directory);
-  // All that follows requires that this node leads the home shard.
+  // This and the following methods require that this node leads the meta shard.
   void tick(const model::Directory& directory);
 
-  // Gives a new keyspace its identifier and its first ring; how many copies a key has then.
+  // Gives a new keyspace its identifier and first ring. Returns the resulting replicas per key.
   // Errors: no_quorum, too_large.
   [[nodiscard]] base::Result<std::size_t> found(model::KeyspaceRecord& keyspace,
                                                 model::Directory& directory) const;
-  // Clients can choose it at every node that is there.
+  // Whether clients can select the keyspace on every live node.
   [[nodiscard]] bool is_known_to_all(model::KeyspaceId keyspace) const;
-  // Why the member must not be removed, and what helps; empty when it takes nothing with it.
+  // Why the member must not be removed, and the remedy; empty if its removal loses no data.
   [[nodiscard]] std::string removal_obstacle(const model::Member& member,
                                              const model::Directory& directory) const;
-  // To the answers of /admin/keyspace/show, and /admin/nodes in the order of the members.
+  // Extend the replies to /admin/keyspace/show and /admin/nodes (whose rows are in member order).
   void add_to_keyspace(const model::KeyspaceRecord& keyspace, nlohmann::ordered_json& view) const;
   void add_to_nodes(const model::Directory& directory, nlohmann::ordered_json& nodes) const;
 
  private:
   [[nodiscard]] std::vector<leaderless::Candidate> candidates(
       const model::Directory& directory) const;
-  // Keyspaces whose ring has a step to take, behind that step.
+  // The keyspaces whose ring must change, with the change applied.
   [[nodiscard]] std::vector<model::KeyspaceRecord> next_steps(
       const model::Directory& directory) const;
   [[nodiscard]] bool may_hold(const leaderless::Candidate& member,
                               const leaderless::Definition& keyspace) const;
 
   Parts parts_;
-  std::vector<leaderless::Definition> rings_;  // of the directory here
+  std::vector<leaderless::Definition> rings_;  // from the local directory
   base::Instant check_at_;
   bool is_working_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

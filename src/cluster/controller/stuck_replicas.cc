@@ -7,7 +7,7 @@
 namespace ostraka::cluster {
 namespace {
 
-// A learner answers heartbeats while it receives a snapshot, so this does not limit a copy.
+// A learner answers heartbeats while it receives a snapshot, so this does not limit the transfer.
 constexpr base::Duration kSilenceMax = base::Duration::seconds(30);
 
 bool is_alive(const placement::ClusterInfo& cluster_info, model::NodeId node) {
@@ -15,7 +15,7 @@ bool is_alive(const placement::ClusterInfo& cluster_info, model::NodeId node) {
   return found != cluster_info.nodes.end() && found->alive;
 }
 
-// A voter leaves only when all others have caught up, so the shard tolerates no fewer failures.
+// A voter is removed only when all others have caught up, so fault tolerance does not decrease.
 std::optional<placement::Step> removal(const placement::ShardInfo& shard,
                                        const placement::ReplicaInfo& stuck, std::string reason) {
   placement::Step step;

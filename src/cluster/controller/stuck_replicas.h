@@ -1,5 +1,5 @@
-// Finds replicas on live nodes that will never catch up, and takes them out of their groups. The
-// plan then adds a fresh learner, perhaps on the same node. There are two kinds:
+// Finds replicas on live nodes that will never catch up, and removes them from their groups. The
+// plan then adds a fresh learner, possibly on the same node. There are two kinds:
 // - A replica whose node reports that it has lost its state.
 // - A learner that does not answer. Its leader may hold a late acknowledgement from an earlier
 //   replica on that node, and then never sends it the log.

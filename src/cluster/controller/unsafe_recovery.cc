@@ -21,10 +21,10 @@ using Json = nlohmann::ordered_json;
 using placement::NodeInfo;
 using placement::ShardInfo;
 
-// Whoever was there later may only be restarting.
+// A node that was seen more recently may only be restarting.
 constexpr base::Duration kRecentlySeen = base::Duration::seconds(30);
 constexpr base::Duration kAskAgain = base::Duration::seconds(15);
-// In one request: the answers of nodes have a bound.
+// Per request, because the size of a node's reply is limited.
 constexpr std::size_t kShardsMax = 1'000;
 
 model::ShardRecord successor_of(const model::ShardRecord& old,
@@ -47,7 +47,7 @@ model::ShardRecord successor_of(const model::ShardRecord& old,
 
 }  // namespace
 
-// A question to all nodes that answer, about shards that nobody leads.
+// A query to all reachable nodes about shards without a leader.
 struct ShardRecovery::Search {
   ReadDirectory now;
   std::vector<model::ShardRecord> shards;
@@ -195,7 +195,7 @@ void ShardRecovery::recover(Search& search, const std::vector<LostShard>& lost) 
       }
     }
     if (each.replicas.empty()) {
-      continue;  // nothing to go on from
+      continue;  // no surviving replica
     }
     const model::NodeId node = each.replicas.front().node;
     const std::vector<model::Member>& members = parts_.store.members();

@@ -1,11 +1,18 @@
-// Shards whose group lost its majority for good: which there are, what is left of each, and that
-// the most advanced copy left goes on alone.
+// Unsafe recovery of shards that have permanently lost their quorum. It lists those shards and
+// their surviving replicas and, on an operator's request, continues each from its most advanced
+// survivor. Acknowledged writes can be lost. Design: docs/design/0009.
 //
-// It goes on as another shard, so that the old copies are strangers when they come back. First the
-// directory says so: whoever else holds the old shard deletes it. Then the survivor is told, again
-// and again until it leads the new one; then that takes the old one's place. One that is appointed
-// leads only by its record, so that is written when the survivor has the new one on its disk.
-// Whoever controls the cluster goes on where the one before it stopped. Threads: one reactor.
+// Invariant: the survivor continues under a new shard identifier, so old replicas that return can
+// neither join nor overwrite it.
+//
+// 1. The directory records the recovery and unassigns all other replicas of the old shard.
+// 2. The controller repeats its request to the survivor until the survivor leads the new shard.
+// 3. The new shard's record replaces the old record.
+//
+// A primary-backup replica cannot lead without a record, so for it step 3 happens as soon as the
+// new shard is durable. Every step is idempotent, and a new controller resumes from the directory.
+// If the survivor is down, step 2 waits for it.
+// Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -32,7 +39,7 @@ namespace ostraka::cluster {
 
 class AdminService;
 
-// Whether one of its copies is about to go on as another shard.
+// Whether one of the shard's replicas is being continued as a new shard.
 [[nodiscard]] inline bool is_recovered(const model::Directory& directory, model::ShardId shard) {
   return std::ranges::find(directory.recoveries, model::RecoveryId{shard},
                            &model::RecoveryRecord::id) != directory.recoveries.end();
@@ -41,7 +48,7 @@ class AdminService;
 class ShardRecovery {
  public:
   using OnReply = std::move_only_function<void(base::Result<std::string>)>;
-  // Since when a node is silent, as far as this controller knows.
+  // How long a node has been silent, as far as this controller knows.
   using Silence = std::function<base::Duration(model::NodeId)>;
 
   struct Parts {
@@ -63,15 +70,14 @@ class ShardRecovery {
     created_.clear();
   }
 
-  // {"shards":[ID,…], "recover":BOOL, "force":BOOL}: those that can be recovered, of all that have
-  // no leader or of those that are named, and with `recover` they are. `force`: though a missing
-  // node was there a moment ago.
-  // Errors: invalid_argument, not_found, busy; stale_epoch: ask again.
+  // {"shards":[ID,…], "recover":BOOL, "force":BOOL}: lists the recoverable shards among the named
+  // ones, or else among all without a leader. `recover`: also recovers them. `force`: even if a
+  // missing node was seen recently. Errors: invalid_argument, not_found, busy; stale_epoch (retry).
   void handle(const std::string& body, ReadDirectory now,
               const placement::ClusterInfo& cluster_info, const Silence& silence, OnReply on_reply);
 
-  // The next step of each recovery that the directory has; true when one is under way. For the
-  // controller, which writes the change.
+  // Advances each recovery in the directory; the controller commits `change`. Returns true while a
+  // recovery is in progress.
   [[nodiscard]] bool proceed(const model::Directory& directory, DirectoryChange& change);
 
  private:
@@ -83,8 +89,8 @@ class ShardRecovery {
 
   Parts parts_;
   AdminService* admin_ = nullptr;
-  std::map<model::ShardId, base::Instant> asked_;  // survivors, and until when
-  std::set<model::ShardId> created_;               // successors that are appointed, and durable
+  std::map<model::ShardId, base::Instant> asked_;  // successors requested, and when to ask again
+  std::set<model::ShardId> created_;               // primary-backup successors that are durable
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

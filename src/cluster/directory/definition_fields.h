@@ -1,5 +1,5 @@
-// Fields of what an operator has written as JSON. One that is left out has its usual value; every
-// error says which field is wrong and what would be right.
+// Readers for the JSON fields of an operator's definition. An omitted field has its default value.
+// Every error names the invalid field and the accepted values.
 //
 // Threads: pure functions.
 #pragma once
@@ -37,7 +37,7 @@ namespace ostraka::cluster {
 }
 
 // A key is a string or, because JSON strings cannot hold arbitrary bytes, a list of numbers from 0
-// to 255. None: it is neither.
+// to 255. Returns none for anything else.
 [[nodiscard]] inline std::optional<std::string> key_from_json(const nlohmann::ordered_json& json) {
   if (!json.is_array()) {
     return json.is_string() ? std::optional(json.get<std::string>()) : std::nullopt;
@@ -52,7 +52,7 @@ namespace ostraka::cluster {
   return key;
 }
 
-// Empty when it is left out.
+// Empty if the field is omitted.
 [[nodiscard]] inline base::Result<std::string> text_field(const nlohmann::ordered_json& json,
                                                           const char* key) {
   const auto at = json.find(key);

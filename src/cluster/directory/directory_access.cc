@@ -20,7 +20,7 @@ std::string version_command() {
   return command.take();
 }
 
-// The version of the head, and a page of records from `next` on.
+// Reads the directory's version and one page of records, starting at `next`.
 std::string page_command(const std::string& next) {
   codec::CommandBuilder command;
   command.add({.code = codec::OpCode::key_version,
@@ -38,10 +38,10 @@ base::Error unexpected_answer() {
   return {base::ErrorCode::corruption, "the home shard's answer about the directory"};
 }
 
-// Puts the pages of a walk together; begins anew when a change came between two of them.
+// Assembles the pages of a scan. Restarts if the directory changes between two pages.
 class Pages {
  public:
-  // True when there are more.
+  // Returns true if more pages follow.
   [[nodiscard]] base::Result<bool> add(base::ByteView results) {
     codec::ResultReader reader(results);
     codec::ResultValue version;
@@ -129,7 +129,7 @@ class DirectoryAccess::Reading final : public router::Call {
   Pages pages_;
 };
 
-// For the version of the directory as it is now.
+// A linearizable read of the directory's version.
 class DirectoryAccess::Asking final : public router::Call {
  public:
   Asking(DirectoryAccess& owner, OnRead on_read) : owner_(owner), on_read_(std::move(on_read)) {
@@ -149,7 +149,7 @@ class DirectoryAccess::Asking final : public router::Call {
       on_read_(std::unexpected(unexpected_answer()));
       return;
     }
-    // In a turn of its own: the replica here may be in the middle of something.
+    // In a separate turn, because the local replica may be in the middle of an operation.
     owner_.executor_.post([&owner = owner_, alive = std::weak_ptr<bool>(owner_.alive_),
                            wanted = static_cast<std::uint64_t>(version.integer),
                            done = std::move(on_read_)]() mutable {
@@ -221,7 +221,8 @@ void DirectoryAccess::read_from(std::uint64_t version, OnRead on_read) {
       return;
     }
   }
-  // Behind, maybe for long: a full disk is relieved by what the directory says.
+  // The local replica lags, so read from the leader. Waiting could take long: a node with a full
+  // disk needs the directory to free space.
   read_pages(std::move(on_read));
 }
 
@@ -315,7 +316,7 @@ std::shared_ptr<const ReadDirectory> LocalDirectory::read() {
   return known_;
 }
 
-// False when all has to be read.
+// Returns false if a full read is needed.
 bool LocalDirectory::catch_up(replica::Replica& meta_shard) {
   const auto get = [](const std::string& key) {
     return codec::Operation{
@@ -346,7 +347,7 @@ bool LocalDirectory::catch_up(replica::Replica& meta_shard) {
     return false;
   }
   if (known_.use_count() > 1) {
-    known_ = std::make_shared<ReadDirectory>(*known_);  // somebody looks at it
+    known_ = std::make_shared<ReadDirectory>(*known_);  // a reader still holds the old state
   }
   if (!codec::replace_record(kHeadKey, head.bytes, known_->directory).has_value()) {
     return false;

@@ -1,10 +1,11 @@
-// Reading and changing the directory (model/directory.h), as a client of the home shard.
+// Reads and changes the directory (model/directory.h) as a client of the meta shard.
 //
-// read() is linearizable: nobody begins or deletes a copy of a shard by less. It asks the leader of
-// the home shard for the version only, as long as the replica here has it. change() writes all
-// of its records or none, and only if nothing of the directory has changed since it was read: a
-// controller that was paused goes on without doing harm. Every call ends within the deadline of
-// clients' commands. Threads: one reactor.
+// read() is linearizable, as creating or deleting a replica requires. It fetches only the version
+// from the leader, provided that the local replica has that version. change() is an atomic
+// compare-and-set: it writes all its records, and only if the directory has not changed since it
+// was read, so a paused controller does no harm when it resumes. Every call ends within the
+// deadline for client commands.
+// Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -30,7 +31,7 @@ namespace ostraka::cluster {
 struct ReadDirectory {
   model::Directory directory;
   std::uint64_t version = 0;                     // 0: nothing was ever written
-  std::vector<codec::DirectoryStep> steps = {};  // the last changes
+  std::vector<codec::DirectoryStep> steps = {};  // the most recent changes
 };
 
 // Records to write or, without a value, to remove.
@@ -52,15 +53,15 @@ class DirectoryChange {
   Records records_;
 };
 
-// The copy that this node's replica of the home shard has. Once read, only what has changed is read
-// again: every node looks at every change, and there may be a hundred thousand shards.
+// The directory in this node's replica of the meta shard. After the first read only changed records
+// are reread, because every node sees every change and there may be 100,000 shards.
 class LocalDirectory {
  public:
   explicit LocalDirectory(store::Store& store) : store_(store) {}
 
-  // As far as the replica has applied; null when it cannot be read now.
+  // The directory as applied locally; null if it cannot be read now.
   [[nodiscard]] std::shared_ptr<const ReadDirectory> read();
-  // How often all of it was read.
+  // How many times the entire directory was read.
   [[nodiscard]] std::uint64_t full_reads() const { return full_reads_; }
 
  private:
@@ -83,8 +84,8 @@ class DirectoryAccess {
   DirectoryAccess& operator=(const DirectoryAccess&) = delete;
 
   void read(OnRead on_read);
-  // `now`: as read, with its next identifiers as they are to be. Errors: stale_epoch (it has
-  // changed: read again), and those of a write.
+  // `now`: the directory as read, with its next identifiers advanced as needed. Errors: stale_epoch
+  // (the directory has changed: read it again), and the errors of a write.
   void change(const ReadDirectory& now, const DirectoryChange& change, OnDone on_done);
 
  private:
@@ -92,10 +93,10 @@ class DirectoryAccess {
   class Reading;
   class Writing;
 
-  // Out of calls_: whoever has ended goes at the end of its own last call.
+  // Removes a finished call from calls_. The call destroys itself at the end of its last callback.
   [[nodiscard]] std::unique_ptr<router::Call> release(const router::Call& call);
 
-  // As it is at `version` or later.
+  // Reads the directory at `version` or later.
   void read_from(std::uint64_t version, OnRead on_read);
   void read_pages(OnRead on_read);
 
@@ -107,14 +108,14 @@ class DirectoryAccess {
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
-// The command that DirectoryAccess::change() sends to a home shard of this cluster version.
+// The command that DirectoryAccess::change() sends to a meta shard at this cluster version.
 [[nodiscard]] std::string change_command(const ReadDirectory& now, const DirectoryChange& change,
                                          model::ClusterVersion version);
 
-// All of it, as LocalDirectory; none when it cannot be read now.
+// Reads the entire local directory, like LocalDirectory; none if it cannot be read now.
 [[nodiscard]] std::optional<ReadDirectory> local_directory(replica::Replica& meta_shard);
 [[nodiscard]] std::optional<ReadDirectory> local_directory(kv::StateMachine& meta_shard);
-// Its version alone: a look that costs next to nothing.
+// Reads only the version, which is cheap.
 [[nodiscard]] std::uint64_t local_directory_version(replica::Replica& meta_shard);
 
 }  // namespace ostraka::cluster

@@ -27,7 +27,7 @@ void DirectoryCheckpoints::on_directory(const ReadDirectory& applied) {
 base::Instant DirectoryCheckpoints::note(const ReadDirectory& read) {
   std::vector<model::KeyspaceRecord> keyspaces = read.directory.keyspaces;
   for (model::KeyspaceRecord& keyspace : keyspaces) {
-    keyspace.progress.clear();  // changes many times a second, and only the mover reads it
+    keyspace.progress.clear();  // changes many times a second, and only the migration reads it
     keyspace.ring.clear();      // the leaderless journal has it
   }
   std::vector<Route> routes;

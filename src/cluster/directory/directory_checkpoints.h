@@ -1,9 +1,9 @@
-// Writes a checkpoint when the directory changes in a way that routing depends on.
+// Writes a checkpoint when the directory changes in a way that affects routing.
 //
-// A restarted node applies its log only after a leader has told it what is committed. While the
-// home shard has no quorum, the node therefore routes by the directory of its last checkpoint.
-// Keyspaces are saved at once. Changes of shards come in bursts and are saved together a little
-// later. Threads: one reactor.
+// A restarted node applies its log only after a leader has sent it the commit index. While the meta
+// shard has no quorum, the node therefore routes by the directory in its last checkpoint. Keyspace
+// changes are saved at once. Shard changes come in bursts and are saved together a little later.
+// Threads: one reactor.
 #pragma once
 
 #include "base/time.h"
@@ -25,15 +25,15 @@ class DirectoryCheckpoints {
 
   // The directory that the node found in its checkpoint.
   void begin(const ReadDirectory& stored) { static_cast<void>(note(stored)); }
-  // The directory as the home replica here has applied it.
+  // The directory as applied by the local replica of the meta shard.
   void on_directory(const ReadDirectory& applied);
   void stop();
 
  private:
-  // A shard, the epoch of its bounds, whether it serves, and the serial of its appointment.
+  // A shard, the epoch of its bounds, whether it serves, and the serial of its PrimaryConfig.
   using Route = std::tuple<model::ShardId, model::Epoch, bool, std::uint64_t>;
 
-  // When the changes since the last call are to be saved; never when there are none.
+  // Returns the deadline for saving the changes since the last call; never if there are none.
   [[nodiscard]] base::Instant note(const ReadDirectory& read);
   void save_by(base::Instant deadline);
   void save();

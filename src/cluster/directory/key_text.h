@@ -10,7 +10,7 @@
 
 namespace ostraka::cluster {
 
-// Bytes that cannot be printed as \xHH.
+// Escapes unprintable bytes as \xHH.
 [[nodiscard]] std::string printable(base::ByteView key);
 // "slots 0-5460", or "[first key, orders:m)".
 [[nodiscard]] std::string range_text(const model::ShardBounds& bounds);

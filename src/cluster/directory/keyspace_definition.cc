@@ -36,7 +36,7 @@ constexpr std::array kReadSpreads{
     std::pair<std::string_view, ReadRouting>{"source", ReadRouting::source},
     std::pair<std::string_view, ReadRouting>{"latency", ReadRouting::latency}};
 
-// A field that nobody knows is a typing error, not a wish to be passed over.
+// An unknown field is probably a typing error, so it is rejected instead of ignored.
 base::Status check_fields(const Json& json) {
   constexpr std::array<std::string_view, 15> kKnown{
       "name",          "database",    "partition",      "replicas",       "spread",
@@ -85,7 +85,7 @@ base::Result<std::vector<std::string>> keys_of(const Json& json, const char* fie
   return keys;
 }
 
-// Admin commands take these numbers for databases 0 to 15, which such a name would hide.
+// Admin commands read these numbers as databases 0 to 15, which such a name would shadow.
 bool is_number_of_first_database(const std::string& name) {
   for (std::uint32_t number = 0; number < router::kDefaultDatabases; ++number) {
     if (name == std::to_string(number)) {
@@ -112,7 +112,7 @@ base::Status read_pipeline_order(const Json& json, model::KeyspaceRecord& record
   return {};
 }
 
-// What is not named stays.
+// Omitted fields keep their values.
 base::Status read_policy(const Json& json, model::KeyspaceRecord& record) {
   if (json.contains("spread")) {
     OSTRAKA_ASSIGN(record.spread, list_of(json, "spread"));

@@ -1,5 +1,5 @@
-// A keyspace as an operator describes it, in JSON, and what follows: its record and where it is cut
-// first. Pure functions; every error says which field is wrong and what would be right.
+// Parses an operator's JSON definition of a keyspace into its directory record and initial split
+// points. Pure functions; every error names the invalid field and the accepted values.
 #pragma once
 
 #include "base/bytes.h"
@@ -21,31 +21,32 @@ inline constexpr std::size_t kFirstShardsMax = 4'096;
 
 struct KeyspaceDefinition {
   model::KeyspaceRecord record;  // without an identifier
-  // Positions where it is cut at the beginning; one shard more than these.
+  // The initial split points. The keyspace starts with one more shard than split points.
   std::vector<std::string> split_points;
 };
 
-// {"name":…,"database":…, and, as wanted, "partition":"slots"|"range","replicas","spread":[…],
-// "prefer_leader","split_bytes","split_ops","shards" (slots: evenly) or "split_at":[KEY,…]
-// (range), and the fields of replication_definition.h}. `nodes`: there are; a slots keyspace that
-// says no number of shards gets two for each. A leaderless one has no cuts.
+// {"name":…,"database":…} with the optional fields "partition":"slots"|"range", "replicas",
+// "spread":[…], "prefer_leader", "split_bytes", "split_ops", "shards" (slots, evenly divided),
+// "split_at":[KEY,…] (range), and those of replication_definition.h. `nodes`: the number of nodes;
+// a slots keyspace has two shards per node by default. A leaderless keyspace has no split points.
 // Errors: invalid_argument.
 [[nodiscard]] base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView json,
                                                               std::size_t nodes);
 
-// With what the fields of `json` say; they are those of parse_keyspace(). Errors: invalid_argument,
-// also for what cannot change while the keyspace is there.
+// Returns the record with the fields in `json` applied; they are those of parse_keyspace(). Errors:
+// invalid_argument, also for a field that cannot change after creation.
 [[nodiscard]] base::Result<model::KeyspaceRecord> alter_keyspace(base::ByteView json,
                                                                  model::KeyspaceRecord now);
 
-// Called before a record is stored. Gives a new keyspace with a log the order `connection`, unless
-// it names one or the cluster is too old, and stores no order that the database number implies, so
-// that older members can read the record. Errors: unsupported, below cluster version 4.
+// Called before a record is stored. A new keyspace with a log gets the pipeline order `connection`,
+// unless it specifies an order or the cluster is too old. An order that the database number implies
+// is not stored, so that older members can read the record. Errors: unsupported, below cluster
+// version 4.
 [[nodiscard]] base::Status resolve_pipeline_order(model::KeyspaceRecord& record,
                                                   model::ClusterVersion version, bool is_new);
 
-// The keyspace with its shards, as they are added to the directory; `founders` has as many lists as
-// there are shards. Takes identifiers from `directory`.
+// The records of a new keyspace and its shards, ready to add to the directory. Building them takes
+// one list of founders per shard, and allocates identifiers from `directory`.
 struct NewKeyspace {
   model::KeyspaceRecord record;
   std::vector<model::ShardRecord> shards;
@@ -54,18 +55,18 @@ struct NewKeyspace {
     model::Directory& directory, const KeyspaceDefinition& definition,
     const std::vector<std::vector<model::ReplicaNode>>& initial_members);
 
-// The record of a shard that is to be split off from `parent`; takes an identifier.
+// Builds the record of an expected child of `parent`, and allocates its identifier.
 [[nodiscard]] model::ShardRecord expect_split(model::Directory& directory,
                                               const model::ShardRecord& parent,
                                               std::string position);
-// The split is done: both records say so.
+// Updates both records for a completed split.
 void finish_split(model::ShardRecord& parent, model::ShardRecord& child);
 
-// The field "history_ms". Errors: invalid_argument.
+// Parses the field "history_ms". Errors: invalid_argument.
 [[nodiscard]] base::Result<std::uint64_t> parse_history_setting(base::ByteView json,
                                                                 std::uint64_t otherwise);
 
-// Errors: invalid_argument, when keys that are written together would lie on both sides.
+// Errors: invalid_argument, if the position would separate keys that must stay in one shard.
 [[nodiscard]] base::Status check_split_point(model::Partition partition, base::ByteView position);
 
 }  // namespace ostraka::cluster

@@ -1,3 +1,4 @@
+// Tests the parsing and validation of keyspace definitions.
 #include "cluster/directory/keyspace_definition.h"
 
 #include "codec/cluster/position.h"

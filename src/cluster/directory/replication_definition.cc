@@ -28,7 +28,7 @@ constexpr std::uint32_t kAloneAfterMsMax = 3'600'000;
 struct FieldOfKind {
   const char* field;
   ReplicationKind kind;
-  bool may_change;  // while the keyspace serves
+  bool may_change;  // after the keyspace is created
 };
 constexpr std::array kFieldsOfKinds{
     FieldOfKind{"mode", ReplicationKind::primary_backup, false},
@@ -40,7 +40,7 @@ constexpr std::array kFieldsOfKinds{
     FieldOfKind{"conflict", ReplicationKind::leaderless, false},
 };
 
-// They are about shards, their leaders and their logs.
+// These fields apply only to keyspaces with shards, leaders and logs.
 constexpr std::array kFieldsOfShards{"partition",      "shards",        "split_at", "split_bytes",
                                      "split_ops",      "prefer_leader", "reads",    "history_ms",
                                      "commit_wait_ms", "pipeline_order"};

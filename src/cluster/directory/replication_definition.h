@@ -1,5 +1,5 @@
-// How an operator chooses the replication of a keyspace, in JSON: which field belongs to which
-// kind, what they are when they are left out, and what may change later.
+// Parses the replication fields of a keyspace's JSON definition: which fields each replication kind
+// accepts, their defaults, and which can change later.
 //
 // Threads: pure functions.
 #pragma once
@@ -18,15 +18,15 @@ namespace ostraka::cluster {
 [[nodiscard]] bool is_replication_field(std::string_view field);
 
 // Sets `replication` and `replicas` of a new keyspace. Errors: invalid_argument, also for a field
-// that the chosen kind has no use for.
+// that does not apply to the chosen kind.
 [[nodiscard]] base::Status choose_replication(const nlohmann::ordered_json& json,
                                               model::KeyspaceRecord& record);
 
-// The same of one that is there: what is not named stays. Errors: invalid_argument.
+// The same for an existing keyspace; omitted fields keep their values. Errors: invalid_argument.
 [[nodiscard]] base::Status alter_replication(const nlohmann::ordered_json& json,
                                              model::KeyspaceRecord& record);
 
-// Whether a cluster at that version keeps such a keyspace. Errors: unsupported.
+// Checks that the cluster version supports this kind of replication. Errors: unsupported.
 [[nodiscard]] base::Status check_served(const model::Replication& replication,
                                         model::ClusterVersion version);
 

@@ -8,25 +8,25 @@
 namespace ostraka::cluster {
 namespace {
 
-// An empty one is the end.
+// An empty upper bound is the end of the keyspace.
 bool is_behind(const std::string& upper, const std::string& other) {
   return !other.empty() && (upper.empty() || upper > other);
 }
 
-// The shard at `left` reaches up to `upper`: whoever served the keys in between was merged.
+// The shard at `left` now extends to `upper`, so the shards in between were merged into it.
 void take_neighbours(std::vector<model::ShardRecord>& shards, std::size_t left,
                      const std::string& upper) {
   model::ShardRecord* last = nullptr;
   for (std::size_t i = left + 1; i < shards.size(); ++i) {
     model::ShardRecord& shard = shards[i];
     if (shard.merged) {
-      continue;  // it may begin where an expected one does, and stand in front of it
+      continue;  // it may start at the same key as an expected shard, and sort before it
     }
     const bool is_in = shard.bounds.keyspace == shards[left].bounds.keyspace &&
                        is_behind(upper, shard.bounds.lower);
     if (shard.expected && !is_in && last != nullptr && shard.bounds.lower == upper &&
         is_behind(last->bounds.upper, upper)) {
-      // Split off from the last one just before that was frozen.
+      // This shard was split from the last absorbed shard just before the freeze.
       shard.bounds.upper = last->bounds.upper;
       shard.bounds.epoch = last->bounds.epoch.next();
       shard.expected = false;
@@ -41,9 +41,9 @@ void take_neighbours(std::vector<model::ShardRecord>& shards, std::size_t left,
   }
 }
 
-// Whether the records behind `left` name a shard that never existed. The controller of cluster
-// version 3 confirmed the wrong one of two expected splits, and the other one stayed expected
-// although it exists and reports.
+// Whether the records after `left` list a shard that never existed. The controller of cluster
+// version 3 could confirm the wrong one of two expected splits; the other child then stayed
+// expected although it exists and reports.
 bool hides_a_split(const std::vector<model::ShardRecord>& shards, std::size_t left,
                    const std::string& upper,
                    const std::map<model::ShardId, ReceivedShardReport>& heard) {
@@ -76,7 +76,7 @@ void take_bounds(std::vector<model::ShardRecord>& shards,
     if (is_behind(*report.upper, bounds.upper)) {
       take_neighbours(shards, i, *report.upper);
     } else if (*report.upper != bounds.upper) {
-      continue;  // split
+      continue;  // a split, not a merge
     }
     bounds.upper = *report.upper;
     bounds.epoch = report.epoch;
@@ -94,7 +94,7 @@ void take_splits(std::vector<model::ShardRecord>& shards,
     if (at == heard.end() || at->second.report.epoch <= parent->bounds.epoch) {
       continue;
     }
-    // Reports of cluster version 2 have no upper bound. It has no merges either.
+    // Cluster version 2 reports no upper bound, but it has no merges either.
     if (at->second.report.upper.value_or(child.bounds.lower) == child.bounds.lower) {
       finish_split(*parent, child);
     }

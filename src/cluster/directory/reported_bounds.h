@@ -1,5 +1,5 @@
-// What the leaders say of how far their shards reach, put into the records of the directory: it is
-// corrected by it, and clients are routed by it before it is.
+// Applies the bounds that shard leaders report to directory records. The controller uses the result
+// to correct the directory, and routers use it before that correction is committed.
 //
 // Threads: pure functions.
 #pragma once
@@ -12,18 +12,18 @@
 
 namespace ostraka::cluster {
 
-// `shards`: of a directory, sorted. A shard that reaches further than its record says has merged
-// its neighbours.
+// `shards`: a directory's sorted records. A shard that reports a wider range than its record has
+// absorbed its neighbours.
 void take_bounds(std::vector<model::ShardRecord>& shards,
                  const std::map<model::ShardId, ReceivedShardReport>& heard);
 
-// After take_bounds(). An expected shard exists when its parent reports that it ends where the
-// expected one begins. A higher epoch alone does not show that: after a merge one parent can have
+// Call after take_bounds(). An expected child exists once its parent reports that it ends where the
+// child begins. A higher epoch alone does not prove that, because after a merge one parent can have
 // two expected children.
 void take_splits(std::vector<model::ShardRecord>& shards,
                  const std::map<model::ShardId, ReceivedShardReport>& heard);
 
-// The shard that an expected one is to be split off from, or was; null: nobody.
+// The shard that the expected `child` is, or was, split from; null if there is none.
 [[nodiscard]] model::ShardRecord* parent_of(const model::ShardRecord& child,
                                             std::vector<model::ShardRecord>& shards);
 

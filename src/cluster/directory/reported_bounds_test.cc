@@ -1,3 +1,4 @@
+// Tests how reported shard bounds confirm splits and merges in the directory.
 #include "cluster/directory/reported_bounds.h"
 
 #include <gtest/gtest.h>
@@ -16,7 +17,7 @@ model::ShardRecord record(std::uint64_t id, const char* lower, const char* upper
   return shard;
 }
 
-// Else it would be expected for ever, without a parent, and nobody be sent to its keys.
+// Otherwise the shard would stay expected forever, without a parent, and its keys be unreachable.
 TEST(ReportedBounds, WhatWasSplitOffBeforeAMergeIsFoundBehindAnOldRecordOfTheSameKeys) {
   std::vector shards{record(2, "", "f"), record(4, "f", ""), record(3, "m", ""),
                      record(5, "m", "")};

@@ -8,8 +8,8 @@
 namespace ostraka::cluster {
 namespace {
 
-// Log time and a wall clock are apart from here on, and together again from there on. The log time
-// may follow the right clocks from half a second behind.
+// Skew between log time and the wall clock is reported above the first threshold and cleared below
+// the second. Log time may trail correct clocks by half a second.
 constexpr base::Duration kSkewThreshold = base::Duration::milliseconds(1000);
 constexpr base::Duration kTogether = base::Duration::milliseconds(700);
 constexpr std::uint64_t kLaggingChecksMax = 6;
@@ -21,7 +21,7 @@ double seconds(base::Duration duration) {
 }  // namespace
 
 void ClockSkewMonitor::tick(const replica::Status& status) {
-  // A node that replays its log, or fetches what it has missed, is at the time of old entries.
+  // A node that is replaying its log or catching up has the log time of old entries.
   const bool is_behind = status.log_time_ahead < base::Duration() - kSkewThreshold;
   const bool has_caught_up =
       !status.protocol.leader.is_none() && status.applied_term == status.protocol.term;
@@ -54,7 +54,7 @@ void ClockSkewMonitor::tick(const replica::ClockFenceStatus& fence) {
                       : "the time before the clock jumped"));
 }
 
-// Both sides of such a pair find it out, and say so.
+// Both nodes of such a pair detect and log the skew.
 void ClockSkewMonitor::check_peer(const replica::PeerClock& clock) {
   if (clock.differs && differing_.insert(clock.id).second) {
     log_.write(LogLevel::warning,

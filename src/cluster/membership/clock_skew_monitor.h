@@ -1,4 +1,4 @@
-// Tells the operator about clocks that disagree: once when it begins, once when it is over.
+// Logs clock skew for the operator: once when it starts and once when it ends.
 //
 // Threads: the node's reactor. `log` outlives it.
 #pragma once
@@ -21,7 +21,7 @@ class ClockSkewMonitor {
   using NameOf = std::function<std::string(model::NodeId)>;
   explicit ClockSkewMonitor(Log& log, NameOf name_of) : log_(log), name_of_(std::move(name_of)) {}
 
-  // Now and then, with the state of the replica here.
+  // Called periodically with the local replica's status.
   void tick(const replica::Status& status);
   void tick(const replica::ClockFenceStatus& fence);
 
@@ -33,7 +33,7 @@ class ClockSkewMonitor {
   NameOf name_of_;
   bool log_time_skew_ = false;
   bool is_fenced_ = false;
-  std::uint64_t lagging_checks_ = 0;  // in a row, at which log time was behind the clock
+  std::uint64_t lagging_checks_ = 0;  // consecutive checks with log time behind the clock
   std::set<model::NodeId> differing_;
 };
 

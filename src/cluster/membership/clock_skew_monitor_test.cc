@@ -1,4 +1,4 @@
-// What the operator is told about clocks.
+// Tests the log lines about clock skew.
 #include "cluster/membership/clock_skew_monitor.h"
 
 #include <gmock/gmock.h>

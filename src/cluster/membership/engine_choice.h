@@ -1,5 +1,5 @@
-// Which replication engine a node runs: what its directory holds, what the operator asks for, what
-// the cluster has; one line for people when they differ.
+// Chooses a node's replication engine from its data directory, the operator's flag and the
+// cluster's engine, and describes a mismatch in one line.
 //
 // Threads: pure functions.
 #pragma once
@@ -12,13 +12,13 @@
 
 namespace ostraka::cluster {
 
-// Of a fresh directory; `asked` may be empty. Errors: invalid_argument.
+// For a fresh data directory; `asked` may be empty. Errors: invalid_argument.
 [[nodiscard]] base::Result<const protocol::Engine*> requested_engine(const std::string& asked);
-// Of a directory that has one. Errors: format_unknown (this program has no such engine),
-// identity_mismatch (another one is asked for).
+// For an existing data directory. Errors: format_unknown (this binary lacks the stored engine),
+// identity_mismatch (a different engine was requested).
 [[nodiscard]] base::Result<const protocol::Engine*> engine_of_directory(std::uint8_t stored,
                                                                         const std::string& asked);
-// What is wrong when `who` has another engine than this node, and what to do.
+// The problem and its remedy when `who` runs a different engine from this node.
 [[nodiscard]] std::string other_engine(const std::string& who, std::uint8_t theirs,
                                        std::uint8_t mine);
 

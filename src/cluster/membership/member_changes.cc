@@ -12,7 +12,8 @@
 namespace ostraka::cluster {
 namespace {
 
-// So long an obstacle may last: a node that has just started is connected and catches up meanwhile.
+// How long a request waits for an obstacle to clear. A node that has just started connects and
+// catches up within this time.
 const base::Duration kTimeout = base::Duration::seconds(2);
 const base::Duration kAskAgain = base::Duration::milliseconds(50);
 
@@ -103,7 +104,7 @@ bool is_membership_changing(replica::Replica& replica) {
 struct MemberChanges::Pending {
   AdminRequest request;
   OnReply on_reply;
-  model::LogIndex upto;  // what a member that is to vote or to lead must have
+  model::LogIndex upto;  // the index that a new voter or leader must have reached
   base::Instant deadline;
   std::set<model::NodeId> silent;
   std::size_t waiting = 0;
@@ -143,7 +144,7 @@ void MemberChanges::carry_out(const AdminRequest& request, OnReply on_reply) {
   }
   auto pending = std::make_shared<Pending>();
   pending->request = request;
-  // A joint configuration may be the controller's doing; judge() waits for its end.
+  // A joint configuration may come from the voter controller; judge() waits for it to end.
   if (request.op != AdminOp::transfer && !(now.is_joint() && manages_voters())) {
     if (auto target = target_of(*pending, *member); !target.has_value()) {
       on_reply(std::unexpected(std::move(target).error()));
@@ -160,7 +161,7 @@ base::Result<replica::Target> MemberChanges::target_of(const Pending& pending,
                                                        const model::Member& member) const {
   const model::Configuration& now = leading()->protocol().configuration();
   if (pending.request.op == AdminOp::member_promote) {
-    // The controller may have been faster than a script that adds a node and promotes it.
+    // The voter controller may have been faster than a script that adds a node and promotes it.
     const bool is_done = manages_voters() && !now.is_joint() &&
                          protocol::find_member(now.voters, member.id) != nullptr;
     return is_done ? std::make_shared<const model::Configuration>(now)
@@ -199,7 +200,7 @@ void MemberChanges::ask_all(const std::shared_ptr<Pending>& pending) {
   }
 }
 
-// Anything may have changed since the members were asked.
+// Anything may have changed since the members were probed.
 void MemberChanges::judge(const std::shared_ptr<Pending>& pending) {
   replica::Replica* replica = leading();
   if (replica == nullptr) {
@@ -248,7 +249,7 @@ void MemberChanges::pin(const std::shared_ptr<Pending>& pending, model::NodeId v
   });
 }
 
-// Empty when nothing is in the way.
+// Empty if nothing blocks the request.
 std::string MemberChanges::obstacle(const Pending& pending, const model::Member& member,
                                     const replica::Replica& replica) const {
   if (pending.request.op != AdminOp::member_remove && member.id != parts_.self) {
@@ -365,7 +366,7 @@ void MemberChanges::announce(model::NodeId node, model::Incarnation incarnation)
     if (member.id == node && member.incarnation.is_none()) {
       model::Member announced = member;
       announced.incarnation = incarnation;
-      // A refusal (another change is pending) is met by the next call.
+      // If another change is pending, this one is rejected and the next call retries.
       commit(with_member(now, announced), [](const base::Result<std::string>&) {});
       return;
     }

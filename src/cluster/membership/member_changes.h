@@ -1,12 +1,11 @@
-// What the leader does to the membership, and to its own leadership, when it is asked.
+// Membership changes and leadership transfers of the meta shard, executed by its leader.
 //
-// A change that is proposed cannot be taken back, and one that leaves a majority of voters silent
-// ends the cluster: nobody could commit the change that would mend it. So the members that would
-// have to agree afterwards are asked for a sign of life before anything is proposed, and who is to
-// vote or to lead must have caught up.
+// A proposed change cannot be withdrawn, and a change that leaves no reachable majority stops the
+// cluster, because no repair could be committed. The leader therefore probes the members of the
+// resulting quorum before it proposes anything, and a new voter or leader must have caught up.
 //
-// Threads: one reactor. Every request ends: in a refusal that says what would help, or as the
-// replica ends it.
+// Threads: one reactor. Every request ends, either with a rejection that names the remedy or with
+// the replica's result.
 #pragma once
 
 #include "base/result.h"
@@ -26,24 +25,24 @@
 
 namespace ostraka::cluster {
 
-// The highest identifier of a node: the engines and the sessions count on it.
+// The highest node identifier. The replication engines and sessions rely on this limit.
 inline constexpr std::uint32_t kNodeIdMax = 65'535;
 
 // Null when no voter or learner has the name.
 [[nodiscard]] const model::Member* find_name(const model::Configuration& configuration,
                                              const std::string& name);
-// Why the cluster would not go on under `target`, and what helps; empty when it would.
+// Why the cluster could not make progress under `target`, and the remedy; empty if it could.
 [[nodiscard]] std::string rejection_reason(const model::Configuration& now,
                                            const model::Configuration& target,
                                            const std::set<model::NodeId>& silent);
-// How far the member is behind `upto`; empty when it is not.
+// Describes how far the member lags behind `upto`; empty if it has caught up.
 [[nodiscard]] std::string lag_of(const model::Member& member, model::LogIndex upto,
                                  const protocol::ProtocolStatus& leader);
 
 // True until the newest configuration is applied and is not joint.
 [[nodiscard]] bool is_membership_changing(replica::Replica& replica);
 
-// What operators' changes need from the automatic management of voters (voter_keeper.h).
+// What operators' changes need from automatic voter management (voter_controller.h).
 class VoterPolicy {
  public:
   VoterPolicy() = default;
@@ -52,7 +51,7 @@ class VoterPolicy {
   virtual ~VoterPolicy() = default;
   // This node leads and the cluster version allows it. The other calls require this.
   [[nodiscard]] virtual bool is_active() const = 0;
-  // The learner that gets the vote of `removed` in the same change; none when nobody does.
+  // The learner that replaces `removed` as a voter in the same change; none if there is none.
   [[nodiscard]] virtual model::NodeId successor_of(model::NodeId removed,
                                                    const std::set<model::NodeId>& silent) const = 0;
   // Records durably that an operator wants this member to vote.
@@ -62,9 +61,9 @@ class VoterPolicy {
 class MemberChanges {
  public:
   using OnReply = std::move_only_function<void(base::Result<std::string>)>;
-  // Asks a node for a sign of life; every question ends.
+  // Probes whether a node is alive. Every probe ends.
   using Ask = std::move_only_function<void(model::NodeId, OnReply)>;
-  // Why other shards cannot do without a member; empty when they can.
+  // Why other shards still need a member; empty if they do not.
   using DependencyCheck =
       std::function<std::string(const model::Member&, const std::set<model::NodeId>& silent)>;
   struct Parts {
@@ -76,12 +75,12 @@ class MemberChanges {
 
   MemberChanges(Parts parts, Ask ask);
 
-  // Null when this node does not lead. The others require that it does.
+  // Null unless this node leads. The other methods require leadership.
   [[nodiscard]] replica::Replica* leading() const;
-  // member_add, join: at once. member_promote, member_remove, transfer: when the members that
-  // matter have answered. The text is empty.
+  // member_add and join are proposed at once; member_promote, member_remove and transfer after the
+  // affected members have answered a probe. The reply text is empty.
   void carry_out(const AdminRequest& request, OnReply on_reply);
-  // Writes the incarnation of a member into the membership, if it is not there.
+  // Records a member's incarnation in the membership if it is missing.
   void announce(model::NodeId node, model::Incarnation incarnation);
   void set_dependency_check(DependencyCheck need) { dependency_check_ = std::move(need); }
   // Must stay valid while requests are handled.
@@ -108,7 +107,7 @@ class MemberChanges {
   Ask ask_;
   DependencyCheck dependency_check_;
   VoterPolicy* voters_ = nullptr;
-  std::vector<std::shared_ptr<Pending>> delayed_;  // by an obstacle that may pass
+  std::vector<std::shared_ptr<Pending>> delayed_;  // blocked by an obstacle that may be temporary
   std::unique_ptr<port::Timer> recheck_timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -1,3 +1,4 @@
+// Tests the preconditions of membership changes.
 #include "cluster/membership/member_changes.h"
 
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
-// The initial members of a cluster as an operator names them, and the identities that follow: the
-// same on every member whatever the order of the list.
+// Parses the operator's list of initial members, and derives node and cluster identifiers from it.
+// Every member derives the same identifiers, whatever the order of the list.
 //
 // Threads: pure functions.
 #pragma once
@@ -30,16 +30,16 @@ struct InitialMember {
 // HOST:PORT with a port from 0 to 65535; [IPV6]:PORT.
 [[nodiscard]] bool is_valid_address(std::string_view address);
 
-// Names are sorted: the first is node 1. Requires a sorted list.
+// Identifiers follow name order, starting at 1. Requires a sorted list.
 [[nodiscard]] model::NodeId id_of(const std::vector<InitialMember>& members, std::string_view name);
-// A hash of the sorted list: every member computes the same, another list gives another cluster.
+// A hash of the sorted list, so a different list gives a different cluster.
 [[nodiscard]] model::ClusterId cluster_of(const std::vector<InitialMember>& members);
-// Everyone a voter, incarnations not announced yet.
+// All members are voters, and their incarnations are not yet known.
 [[nodiscard]] model::Configuration initial_configuration(const std::vector<InitialMember>& members);
 
-// Why a list of initial members contradicts the membership stored in a data directory; empty when
-// it does not: it is the list that the cluster was made from, or names the present members. Their
-// addresses may be others: members move.
+// Why a list of initial members contradicts the membership stored in a data directory. Empty if it
+// is the list that the cluster was created from, or names the current members. Addresses may
+// differ, because members can move.
 [[nodiscard]] std::string contradiction(const std::vector<InitialMember>& given,
                                         model::ClusterId stored_cluster,
                                         const model::Configuration& stored);
@@ -47,8 +47,8 @@ struct InitialMember {
 // Voters, outgoing voters and learners, each once, sorted by id.
 [[nodiscard]] std::vector<model::Member> all_members(const model::Configuration& configuration);
 
-// The label `capacity`: a node's share of the shards, beside others; 1 without it.
-// Errors: invalid_argument.
+// The label `capacity`: a node's relative share of the shards, 1 by default. Errors:
+// invalid_argument.
 [[nodiscard]] base::Result<double> capacity_in(const std::map<std::string, std::string>& labels);
 
 }  // namespace ostraka::cluster

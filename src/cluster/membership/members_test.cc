@@ -1,3 +1,4 @@
+// Tests the list of initial members and the identifiers derived from it.
 #include "cluster/membership/members.h"
 
 #include <gtest/gtest.h>

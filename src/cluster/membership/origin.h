@@ -1,9 +1,9 @@
-// Where a data directory comes from: the node's name, and the members that it was initialised with
-// or was told when it joined. Written before the identity (wal/data_directory.h) that makes it
-// valid, and again when the first members know each other's disks (forming.h). Format:
-// docs/formats/origin.md.
+// The origin file of a data directory: the node's name, and the members that it was bootstrapped
+// with or learned when it joined. It is written before the identity file (wal/data_directory.h),
+// which makes it valid, and again once the initial members know each other's incarnations
+// (node/lifecycle/bootstrap.h). Format: docs/formats/origin.md.
 //
-// Threads: blocking; at start-up only.
+// Threads: blocking; at startup only.
 #pragma once
 
 #include "base/result.h"
@@ -16,9 +16,9 @@ namespace ostraka::cluster {
 
 struct Origin {
   std::string name;
-  bool joined = false;  // entered a running cluster; else one of its first members
-  // The first members; for a joined node the members at that time: whom it may talk to until the
-  // log tells.
+  bool joined = false;  // joined a running cluster; false for an initial member
+  // The initial members or, for a joined node, the members when it joined. They are the node's
+  // peers until its log has a configuration.
   model::Configuration members;
 };
 

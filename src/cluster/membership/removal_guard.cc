@@ -31,7 +31,7 @@ std::string need_of_primary_backup(const Removal& removal, const model::ShardRec
     return fmt::format("'{}' is still an in-sync replica of shard {}", removal.member.name,
                        record.id.value());
   }
-  // Only the primary and its backups have every write. While the member answers, they can change.
+  // Only in-sync replicas have every write. While the member answers, that set can change.
   if (removal.is_silent &&
       (stays(primary_config.primary) || std::ranges::any_of(primary_config.backups, stays))) {
     return {};
@@ -43,7 +43,7 @@ std::string need_of_primary_backup(const Removal& removal, const model::ShardRec
 
 std::string need_of_consensus(const Removal& removal, const placement::ShardInfo& shard,
                               std::size_t replicas_wanted) {
-  if (shard.leader.is_none()) {  // the picture then counts every holder as a voter
+  if (shard.leader.is_none()) {  // ClusterInfo then counts every replica as a voter
     return fmt::format("'{}' has a replica of shard {}, which has no leader", removal.member.name,
                        shard.id.value());
   }
@@ -56,18 +56,18 @@ std::string need_of_consensus(const Removal& removal, const placement::ShardInfo
         "without '{}' shard {} would have {} of its {} replicas, which is not a majority",
         removal.member.name, shard.id.value(), left, voters);
   }
-  // In a joint configuration the picture has the voters of both halves, and each needs a majority.
+  // In a joint configuration ClusterInfo has the voters of both halves, and each needs a majority.
   if (votes(shard, removal.member.id) && replicas_wanted > 1 &&
       std::cmp_greater_equal(2 * (voters - left), replicas_wanted)) {
     return fmt::format("the voters of shard {} are changing, and it needs '{}' for a majority",
                        shard.id.value(), removal.member.name);
   }
-  // The picture is up to a second old, and a change of voters may be under way.
+  // ClusterInfo is up to a second old, and a voter change may be in progress.
   if (voters == 1 || replicas_wanted == 1) {
     return fmt::format("'{}' may be about to hold the only replica of shard {}",
                        removal.member.name, shard.id.value());
   }
-  // For the same reason each learner may have replaced a voter that stays.
+  // For the same reason, each learner may have replaced a remaining voter.
   const auto gone = std::ranges::count_if(shard.replicas, [&removal](const auto& replica) {
     return !removal.staying.contains(replica.node);
   });
@@ -94,7 +94,7 @@ std::string removal_rejection_reason(const model::Member& member, const model::D
       removal.staying.insert(node.id);
     }
   }
-  // The directory names a holder before any group admits it.
+  // The directory lists a replica before its group admits it.
   std::map<model::ShardId, const model::ShardRecord*> held;
   for (const model::ShardRecord& record : directory.shards) {
     if (std::ranges::find(record.replica_nodes, member.id, &model::ReplicaNode::node) !=

@@ -1,5 +1,6 @@
-// Whether the shards can do without a member. A removed node never serves again, so its replicas
-// are lost to the cluster. Threads: pure functions.
+// Decides whether a member can be removed without endangering a shard. A removed node never serves
+// again, so the cluster loses its replicas.
+// Threads: pure functions.
 #pragma once
 
 #include "base/time.h"
@@ -12,11 +13,12 @@
 
 namespace ostraka::cluster {
 
-// A member that has been silent for less may only be restarting or cut off, with its data intact.
+// A member that has been silent for less may only be restarting or partitioned, with its data
+// intact.
 inline constexpr base::Duration kLostNodeSilence = base::Duration::seconds(30);
 
-// Why the member must not be removed now, and what helps; empty when it may be. `silent`: members
-// that did not answer just now. `silence`: for how long this member has not been connected.
+// Why the member must not be removed now, and the remedy; empty if it may be. `silent`: members
+// that did not answer the probe. `silence`: how long this member has been disconnected.
 [[nodiscard]] std::string removal_rejection_reason(const model::Member& member,
                                                    const model::Directory& directory,
                                                    const placement::ClusterInfo& cluster_info,

@@ -1,3 +1,4 @@
+// Tests when the shards allow a member to be removed.
 #include "cluster/membership/removal_guard.h"
 
 #include <gmock/gmock.h>
@@ -64,7 +65,7 @@ TEST_F(RemovalGuard, KeepsAReplicaThatMayBecomeTheOnlyVoter) {
   EXPECT_THAT(objection(), ::testing::HasSubstr("about to hold the only replica"));
 }
 
-// Node 4 has been silent for a short time and holds a replica of a shard with a primary.
+// Node 4 has been silent for a short time and holds a replica of a primary-backup shard.
 class RemovalOfASilentReplicaNode : public RemovalGuard {
  protected:
   [[nodiscard]] std::string objection(const model::Replication& rules, std::uint32_t primary,
@@ -82,7 +83,7 @@ class RemovalOfASilentReplicaNode : public RemovalGuard {
   }
 };
 
-// Its request to continue alone may be in the home shard's log already.
+// Its request to continue alone may be in the meta shard's log already.
 TEST_F(RemovalOfASilentReplicaNode, WaitsUntilTheShardHasGoneOnWithoutIt) {
   const model::Replication chain{.kind = model::ReplicationKind::chain};
   EXPECT_THAT(objection(chain, 4, 1), ::testing::HasSubstr("in-sync replica"));

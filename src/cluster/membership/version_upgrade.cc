@@ -11,7 +11,7 @@ namespace ostraka::cluster {
 
 namespace {
 
-// A proposal that was lost with its leadership, or refused, is made again.
+// A proposal that was rejected, or lost in a leader change, is repeated after this time.
 const base::Duration kAskForVersionsAgain = base::Duration::seconds(5);
 
 }  // namespace
@@ -34,7 +34,7 @@ model::ClusterVersion supported_by_all(const model::Configuration& members, mode
 }
 
 void ClusterVersionUpgrade::tick(replica::Replica& replica) {
-  // A replica whose engine has reopened shows an older version until it has replayed its log.
+  // After its storage engine reopens, a replica shows an older version until it replays its log.
   if (const model::ClusterVersion now = replica.cluster_version(); now > active_version_) {
     announce(now);
   }
@@ -90,7 +90,7 @@ void ClusterVersionUpgrade::await(model::ClusterVersion next) {
   next_ = next;
   std::optional<base::Duration> wait_timeout = parts_.wait_timeout;
   if (wait_timeout.has_value() && next <= parts_.bootstrap_version) {
-    wait_timeout = base::Duration{};  // there is no older release to go back to
+    wait_timeout = base::Duration{};  // there is no older release to downgrade to
   }
   due_ = wait_timeout.has_value() ? parts_.executor.now() + *wait_timeout : base::Instant::never();
   const std::string when =

@@ -1,6 +1,6 @@
-// The cluster version: raised by the leader when every member has announced that it knows a higher
-// one, and told to the transport, which refuses older programs from then on.
-// docs/design/0008-cluster-version.md.
+// Cluster version upgrades (docs/design/0008). The leader raises the version once every member has
+// announced support for a higher one. Each node passes the new version to its transport, which then
+// rejects older binaries.
 //
 // Threads: the node's reactor.
 #pragma once
@@ -20,8 +20,8 @@
 
 namespace ostraka::cluster {
 
-// The highest version that every member, learners included, knows; none while one of them is not
-// connected: what it knew before may not hold for the program that comes back.
+// The highest version that all members support, learners included. None while a member is
+// disconnected, because it may return with a different binary.
 [[nodiscard]] model::ClusterVersion supported_by_all(
     const model::Configuration& members, model::NodeId self, model::ClusterVersion supported_here,
     std::span<const peer::PeerConnectionStatus> peers);
@@ -34,19 +34,21 @@ class ClusterVersionUpgrade {
     Log& log;
     model::NodeId self;
     model::ClusterVersion supported_here;
-    model::ClusterVersion bootstrap_version;  // the cluster, by this node's disk; none: not known
-    // Since every member knows the next version, in this leadership; none: never.
+    // The version that the cluster was created with, according to this node's disk; none: unknown.
+    model::ClusterVersion bootstrap_version;
+    // How long all members must have supported the next version under this leader; none: never
+    // raise it.
     std::optional<base::Duration> wait_timeout;
   };
   explicit ClusterVersionUpgrade(const Parts& parts) : parts_(parts) {}
 
-  // Now and then, on every node.
+  // Called periodically on every node.
   void tick(replica::Replica& replica);
-  // A member has connected: what it announces is remembered.
+  // Records the version that a newly connected member announces.
   void hear(const model::Configuration& members);
-  // A cluster that begins now is raised to this by its first leader, before any command: its
-  // members began it with programs that know it, so that one of them may be away by then. None: one
-  // has not been heard yet, or this node did not begin the cluster.
+  // The version to which the first leader raises a new cluster, before any command. All initial
+  // members have announced support for it, so one of them may be down by then. None if a member has
+  // not been heard from yet, or this node did not bootstrap the cluster.
   [[nodiscard]] model::ClusterVersion expected_version() const { return expected_version_; }
 
  private:
@@ -55,7 +57,7 @@ class ClusterVersionUpgrade {
 
   Parts parts_;
   model::ClusterVersion active_version_ = model::kClusterVersionFirst;
-  model::ClusterVersion next_;  // what all know; none: nothing above the present one
+  model::ClusterVersion next_;  // supported by all; none: nothing above the current version
   base::Instant due_;
   std::map<model::NodeId, model::ClusterVersion> heard_;
   model::ClusterVersion expected_version_;

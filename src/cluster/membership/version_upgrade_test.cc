@@ -1,3 +1,4 @@
+// Tests the computation of the cluster version that all members support.
 #include "cluster/membership/version_upgrade.h"
 
 #include <gtest/gtest.h>

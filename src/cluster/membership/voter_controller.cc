@@ -31,7 +31,7 @@ std::string pin_command(codec::OpCode code, model::NodeId voter) {
   return command.take();
 }
 
-// A pin that cannot be read counts as set: nothing is undone by mistake.
+// An unreadable pin counts as set, so that an operator's choice is not undone by mistake.
 bool is_pinned_voter(replica::Replica& meta_shard, model::NodeId voter) {
   std::string results;
   codec::ResultValue version;
@@ -133,7 +133,7 @@ void VoterController::propose(replica::Replica& meta_shard, const VoterChange& c
   }
   parts_.log.write(LogLevel::info, fmt::format("{}: the voters of databases 0 to 15 become {}",
                                                change.reason, fmt::join(names, ", ")));
-  // A change that fails is planned again by the next look.
+  // A failed change is planned again on the next tick.
   meta_shard.change_membership(target, /*joint=*/true, [](const base::Status&) {});
 }
 

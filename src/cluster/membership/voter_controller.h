@@ -1,6 +1,7 @@
-// Maintains the voters of the home shard while this node leads it: observes the members, asks
-// voter_plan.h for the next change and proposes it. Inactive below cluster version 4.
-// Design: docs/design/0030-voters.md. Threads: one reactor.
+// Maintains the voters of the meta shard while this node leads it: observes the members, gets the
+// next change from voter_plan.h and proposes it. Inactive below cluster version 4. Design:
+// docs/design/0030.
+// Threads: one reactor.
 #pragma once
 
 #include "base/time.h"
@@ -31,7 +32,7 @@ class VoterController final : public VoterPolicy {
     Log& log;
     model::NodeId self;
     base::Duration dead_after;
-    // For how long this leader has heard nothing of a node.
+    // How long a node has been silent, as seen by this leader.
     std::function<base::Duration(model::NodeId)> silence_duration;
   };
 

@@ -1,4 +1,4 @@
-// Which members should vote in the home shard. Design: docs/design/0030-voters.md.
+// Which members should vote in the meta shard. Design: docs/design/0030.
 //
 // Threads: pure functions.
 #pragma once
@@ -32,8 +32,8 @@ struct VoterCandidate {
 };
 
 struct VoterChange {
-  std::vector<model::NodeId> promoted = {};  // empty: nothing is to be done
-  model::NodeId demoted = {};                // none: nobody
+  std::vector<model::NodeId> promoted = {};  // empty: no change
+  model::NodeId demoted = {};                // none: no voter is demoted
   std::string reason = {};                   // for the log
 };
 
@@ -45,11 +45,11 @@ struct VoterChange {
 [[nodiscard]] model::NodeId successor_of_voter(std::vector<VoterCandidate> members,
                                                model::NodeId removed);
 
-// Requires that `now` is not joint and has the nodes of `change` in the roles that they leave.
+// Requires that `now` is not joint and has the nodes of `change` in their old roles.
 [[nodiscard]] std::shared_ptr<const model::Configuration> with_change(
     const model::Configuration& now, const VoterChange& change);
 
-// What `status` says about a cluster of `members` nodes; empty when it has enough voters.
+// The `status` warning for a cluster of `members` nodes; empty if it has enough voters.
 [[nodiscard]] std::string voter_warning(std::size_t members, std::size_t voters,
                                         std::size_t reachable_voters);
 

@@ -1,3 +1,4 @@
+// Tests the choice of the meta shard's voters.
 #include "cluster/membership/voter_plan.h"
 
 #include <gmock/gmock.h>

@@ -1,4 +1,5 @@
-// Addresses such as 0.0.0.0:7379. A node can listen there, but whoever dials one reaches itself.
+// Detects wildcard addresses such as 0.0.0.0:7379. A node can listen on one, but a peer that dials
+// it reaches its own machine.
 //
 // Threads: pure functions.
 #pragma once
@@ -11,7 +12,7 @@
 
 namespace ostraka::cluster {
 
-// Of HOST:PORT.
+// `address` is HOST:PORT.
 [[nodiscard]] bool is_wildcard(std::string_view address);
 
 // Why these nodes could not all reach each other, and the remedy; empty when they can. Wildcards

@@ -1,4 +1,4 @@
-// What a run of the mover asks of the directory, of gates and of shards with pieces.
+// The calls that a migration run makes: directory writes, fence changes and page copies.
 #include "base/assert.h"
 #include "cluster/migration/migration_run.h"
 #include "codec/cluster/position.h"
@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::uint32_t kChunkBytes = std::uint32_t{256} << 10;
 constexpr std::size_t kFencesAtOnce = 64;
-// A shard of the target is being split, or has too much to do.
+// Retry delay when a target shard is splitting or overloaded.
 constexpr base::Duration kPutAgain = base::Duration::milliseconds(20);
 constexpr unsigned kPutAttemptsMax = 250;
 
@@ -62,8 +62,8 @@ void MigrationRun::write(Writing what, Then then) {
   });
 }
 
-// Of all who have read one version of the directory one can write: so that is an epoch, and above
-// all earlier ones.
+// Only one writer can succeed for each directory version, so the version is a unique epoch that is
+// higher than all earlier ones.
 base::Result<DirectoryChange> MigrationRun::change_of(const ReadDirectory& now, Writing what) {
   const auto found =
       std::ranges::find(now.directory.keyspaces, sharded_, &model::KeyspaceRecord::id);
@@ -168,7 +168,7 @@ void MigrationRun::read_page() {
               }));
 }
 
-// One command for each shard, with the pieces of each key in their order.
+// Sends one command per target shard, and keeps the pieces of each key in order.
 void MigrationRun::put_page(const std::shared_ptr<Page>& page) {
   std::map<model::ShardId, codec::CommandBuilder> commands;
   std::string position;
@@ -190,7 +190,7 @@ void MigrationRun::put_page(const std::shared_ptr<Page>& page) {
   }
 }
 
-// It does no harm that other shards get the same page twice.
+// Resending the page to the other shards is harmless.
 void MigrationRun::on_put(const std::shared_ptr<Page>& page,
                           const base::Result<std::string>& answer) {
   if (has_ended_) {

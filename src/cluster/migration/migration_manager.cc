@@ -6,7 +6,7 @@
 namespace ostraka::cluster {
 namespace {
 
-// Behind a run that has failed; twice as long behind each next one that has copied nothing.
+// The pause after a failed run. It doubles after each further run that copies nothing.
 constexpr base::Duration kRunPause = base::Duration::milliseconds(25);
 constexpr unsigned kRunPauseDoublingsMax = 6;
 
@@ -59,7 +59,7 @@ void exclude_migrating(placement::ClusterInfo& cluster_info) {
     }
     for (placement::ShardInfo& shard : cluster_info.shards) {
       shard.recently_busy =
-          shard.recently_busy || shard.keyspace == keyspace.id;  // not to be merged
+          shard.recently_busy || shard.keyspace == keyspace.id;  // prevents a merge
     }
     if (targets_meta_shard(keyspace.phase)) {
       keyspace.split_bytes = 0;

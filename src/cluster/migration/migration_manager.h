@@ -1,7 +1,8 @@
-// Where the home shard is led: carries databases 0 to 15 into keyspaces of their own and back, as
-// far as the directory says that they are on their way (docs/design/0020-cutting.md).
+// Online resharding: on the leader of the meta shard, starts a MigrationRun for each of databases 0
+// to 15 that the directory shows as migrating into its own shards or back (docs/design/0020).
 //
-// It keeps nothing that its successor needs. Threads: one reactor.
+// It keeps no state that the next leader needs.
+// Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -19,15 +20,15 @@ class MigrationManager {
  public:
   explicit MigrationManager(const MigrationRun::Parts& parts) : parts_(parts) {}
 
-  // Often. Goes by the map of the router, which may be old: a run reads the directory itself.
+  // Called frequently. Uses the router's map, which may be stale; a run reads the directory itself.
   void tick(bool leads);
   void stop() { moves_.clear(); }
 
  private:
   struct Move {
-    std::shared_ptr<MigrationRun> run;  // null: between two of them
+    std::shared_ptr<MigrationRun> run;  // null between runs
     base::Instant next_at = {};
-    unsigned failures = 0;  // in a row
+    unsigned failures = 0;  // consecutive
   };
 
   MigrationRun::Parts parts_;
@@ -37,7 +38,7 @@ class MigrationManager {
 // Whether the shard may be split or merged now. Errors: busy.
 [[nodiscard]] base::Status check_fences(const model::Directory& directory, model::ShardId shard,
                                         bool merges);
-// No step is planned that the gates of a moving database would refuse.
+// Keeps the planner from producing steps that a migration fence would reject.
 void exclude_migrating(placement::ClusterInfo& cluster_info);
 
 }  // namespace ostraka::cluster

@@ -1,4 +1,4 @@
-// Copy, catch up, close, switch.
+// The steps of online resharding: copy, catch up, close, switch.
 #include "cluster/migration/migration_run.h"
 
 #include "base/assert.h"
@@ -12,13 +12,13 @@ namespace {
 using codec::FenceState;
 using model::MigrationPhase;
 
-// So much is copied again after a change of the controller.
+// How often progress is saved. A new controller repeats about this much copying.
 constexpr base::Duration kProgressEvery = base::Duration::seconds(1);
-// Behind a pass of this size the next one takes some milliseconds, and clients may wait for it.
+// After a pass this small, the next takes a few milliseconds, which clients can wait for.
 constexpr std::uint64_t kSmallPassBytes = std::uint64_t{512} << 10;
-// Clients write about as fast as it is copied: the pause will not get shorter.
+// Clients write about as fast as the passes copy, so more passes would not shorten the pause.
 constexpr unsigned kStalledPassesMax = 3;
-// A heartbeat, a look at the directory, and the commands that were under way by then.
+// Time for a heartbeat, a gateway's directory poll, and the commands in flight by then.
 constexpr base::Duration kGatewaysHold = base::Duration::milliseconds(70);
 constexpr base::Duration kDrainPollInterval = base::Duration::milliseconds(10);
 
@@ -47,8 +47,8 @@ void MigrationRun::proceed() {
   }
 }
 
-// No piece is read before earlier movers are shut out: so the target gets them in the order in
-// which they were read. The gates may know of more than the directory.
+// Earlier runs are fenced off before anything is read, so the target receives pieces in the order
+// in which they were read. The fences may show more progress than the directory.
 void MigrationRun::fence() {
   set_fences(source(), FenceState::leaving, 1, [this](const MigrationFences& from) {
     source_time_ms_ = from.log_time_ms;
@@ -77,7 +77,7 @@ void MigrationRun::fence() {
   });
 }
 
-// What is written from now on is left to the next pass.
+// Writes from now on are left to the next pass.
 void MigrationRun::begin_pass() {
   set_fences(source(), FenceState::leaving, progress_.pass + 1,
              [this](const MigrationFences& from) {
@@ -106,7 +106,7 @@ void MigrationRun::on_page(const std::shared_ptr<Page>& page) {
   if (now - written_at_ >= kProgressEvery) {
     write(Writing::progress, [this] { read_page(); });
   } else if (progress_.pass == 0 && !is_switching(phase_)) {
-    // Half of the time is the clients' alone. Later passes have to gain on them.
+    // Pass 0 idles half of the time, for the clients. Later passes must outpace the writes.
     after(now - page->requested_at, [this] { read_page(); });
   } else {
     read_page();
@@ -128,7 +128,8 @@ void MigrationRun::end_pass() {
   } else if (is_switching(phase_)) {
     after(switching_since_ + kGatewaysHold - now, [this] { close(); });
   } else if (is_anything_overdue_) {
-    // Closed, the database would serve nobody until the other shard of that transaction is back.
+    // If closed now, the database would be unavailable until that transaction's other shard
+    // returns.
     after(kProgressEvery, [this] { write(Writing::progress, [this] { begin_pass(); }); });
   } else {
     check_target([this] {
@@ -142,7 +143,7 @@ void MigrationRun::end_pass() {
   }
 }
 
-// A shard that has been recovered by force meanwhile may lack pieces that no mark asks for again.
+// A shard that went through unsafe recovery may lack pieces that no mark would resend.
 void MigrationRun::check_target(Then then) {
   set_fences(target(), FenceState::filling, 1,
              [this, next = std::move(then)](const MigrationFences& to) {
@@ -150,7 +151,7 @@ void MigrationRun::check_target(Then then) {
              });
 }
 
-// Once all shards are closed and drained nothing changes in them any more.
+// Once all source shards are closed and drained, their data no longer changes.
 void MigrationRun::close() {
   OSTRAKA_ASSERT(is_switching(phase_) && !progress_.is_rolled_back,
                  "the source closes only when the move can no longer be cancelled");
@@ -195,7 +196,7 @@ void MigrationRun::roll_back() {
   });
 }
 
-// By the next run, whose epoch names the attempt.
+// The next run does the copying; its epoch identifies the new attempt.
 void MigrationRun::restart_copy() {
   log_progress(
       targets_meta_shard(phase_)

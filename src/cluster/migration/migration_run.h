@@ -1,8 +1,25 @@
-// One database on its way, under one epoch: from where the directory and the gates say that it is,
-// to the end or to the first failure. Nothing is tried again whose outcome is unknown: the next run
-// has a higher epoch, and its gates shut out what this one has left in flight.
+// One run of the online resharding protocol, which copies a database from the meta shard to its own
+// shards, or back, while the database serves clients (docs/design/0020).
 //
-// docs/design/0020-cutting.md. Threads: one reactor. Destruction ends it at any step.
+// Invariant: the source and the target never serve at the same time, and the target opens only with
+// every acknowledged write. A replicated migration fence in each shard enforces this, whatever a
+// gateway believes.
+//
+// 1. Claim: the run writes a new epoch to the directory. A fence rejects epochs below the highest
+//    that it has seen.
+// 2. Copy: pass 0 scans all keys, while the source marks every key that clients write.
+// 3. Catch up: each later pass copies the marked keys, until a pass is small or stops shrinking.
+// 4. Close: the phase changes, gateways hold new commands, and the source fences close. When
+//    prepared transactions have drained, a last pass copies the rest.
+// 5. Switch: the target fences open, and the source data is dropped.
+//
+// A run ends at its first failure and never retries a call whose outcome is unknown. The next run,
+// possibly on a new leader, resumes from the directory and the fences, and its higher epoch shuts
+// out the calls still in flight. If a target shard is already open, the copy is complete and the
+// run only finishes the switch. FLUSHDB, SWAPDB or unsafe recovery of a shard invalidates the copy,
+// which then restarts. An operator can cancel the migration until step 4.
+//
+// Threads: one reactor. Destruction ends the run at any step.
 #pragma once
 
 #include "base/result.h"
@@ -25,7 +42,7 @@ namespace ostraka::cluster {
 [[nodiscard]] inline bool targets_meta_shard(model::MigrationPhase phase) {
   return phase == model::MigrationPhase::emptying || phase == model::MigrationPhase::handing_back;
 }
-// Gateways hold their clients' commands, and there is no way back.
+// Gateways hold client commands, and the migration can no longer be cancelled.
 [[nodiscard]] inline bool is_switching(model::MigrationPhase phase) {
   return phase == model::MigrationPhase::taking_over ||
          phase == model::MigrationPhase::handing_back;
@@ -49,25 +66,25 @@ class MigrationRun : public std::enable_shared_from_this<MigrationRun> {
  private:
   using Then = std::function<void()>;
   enum class Writing : std::uint8_t { claim, progress, end, drop };
-  // What all shards of a keyspace have answered.
+  // The combined fence state of all shards of a keyspace.
   struct MigrationFences {
     bool is_any_open = false;
     bool is_any_invalidated = false;
     bool are_drained = true;
     std::uint64_t round = 0;       // the highest
-    std::int64_t log_time_ms = 0;  // the same
-    std::int64_t timestamp = 0;    // the same
+    std::int64_t log_time_ms = 0;  // the highest
+    std::int64_t timestamp = 0;    // the highest
   };
   struct FenceScan;
   struct Page;
 
-  // The steps (mover_run.cc).
+  // The protocol steps (migration_run.cc).
   void proceed();
   void fence();
   void begin_pass();
   void on_page(const std::shared_ptr<Page>& page);
   void end_pass();
-  // Goes on if the target has all that it was sent.
+  // Continues if the target still has everything that it was sent; otherwise restarts the copy.
   void check_target(Then then);
   void close();
   void open_target();
@@ -75,7 +92,7 @@ class MigrationRun : public std::enable_shared_from_this<MigrationRun> {
   void roll_back();
   void restart_copy();
 
-  // What they ask of the directory and of shards (mover_calls.cc).
+  // Calls to the directory and the shards (migration_calls.cc).
   void write(Writing what, Then then);
   [[nodiscard]] base::Result<DirectoryChange> change_of(const ReadDirectory& now, Writing what);
   void set_fences(model::KeyspaceId keyspace, codec::FenceState state, std::uint64_t round,
@@ -108,10 +125,10 @@ class MigrationRun : public std::enable_shared_from_this<MigrationRun> {
   base::Instant switching_since_;
   std::int64_t source_time_ms_ = 0;
   std::int64_t source_timestamp_ = 0;
-  bool is_anything_overdue_ = false;  // in the source, when the pass began
+  bool is_anything_overdue_ = false;  // a source transaction was overdue when the pass began
   std::uint64_t pass_bytes_ = 0;
   std::uint64_t earlier_pass_bytes_ = 0;
-  unsigned stalled_passes_ = 0;  // that were not much smaller than the one before
+  unsigned stalled_passes_ = 0;  // passes that were not much smaller than the previous one
   bool is_last_pass_ = false;
   bool has_copied_ = false;
   bool has_ended_ = false;
@@ -122,7 +139,7 @@ class MigrationRun : public std::enable_shared_from_this<MigrationRun> {
 
 struct MigrationRun::Page {
   std::string answer;
-  codec::MigrationPage content = {};  // of it
+  codec::MigrationPage content = {};  // decoded from `answer`
   base::Instant requested_at;
   unsigned attempts = 0;
   std::size_t open_calls = 0;

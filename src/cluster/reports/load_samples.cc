@@ -34,7 +34,7 @@ void LoadSample::note_write(base::ByteView command, model::Partition partition) 
   std::uint64_t keys = 0;
   if (reader.operation_count() > 1) {
     for (codec::Operation operation; reader.next(operation).value_or(false);) {
-      // The steps of transactions and the copying of a database are no load of clients.
+      // Transaction steps and resharding traffic do not count as client load.
       if (operation.key.empty() || codec::is_txn_step(operation.code) ||
           codec::is_shard_operation(operation.code) ||
           operation.code == codec::OpCode::import_chunk) {
@@ -95,7 +95,7 @@ std::optional<std::string> LoadSample::hot_key(const model::ShardBounds& bounds)
   if (held.empty()) {
     return std::nullopt;
   }
-  const base::ByteView median = held[held.size() / 2];  // whatever has more than half is there
+  const base::ByteView median = held[held.size() / 2];  // a majority key is also the median
   const base::ByteView key = codec::key_at(bounds.partition, median);
   const auto half = std::ssize(held) / 2;
   if (std::ranges::count(held, median) > half) {
@@ -116,16 +116,15 @@ std::optional<std::string> LoadSample::split_key(const model::ShardBounds& bound
     const std::optional<std::string> by_keys = middle_of_keys(bounds);
     return by_keys.has_value() ? by_keys : middle(bounds);
   }
-  // Where the load cannot be halved, halving the keys would be done again and again, for nothing.
+  // If the load cannot be halved, splitting by key count would repeat without any benefit.
   return sampled_keys_within(bounds).empty() ? middle_of_keys(bounds) : middle(bounds);
 }
 
 std::optional<std::string> LoadSample::middle(const model::ShardBounds& bounds) const {
   const std::vector<base::ByteView> held = sampled_keys_within(bounds);
-  // The first key behind the middle one, or the middle one itself: whichever leaves less on the
-  // larger side.
+  // Picks the median key or the first key after it, whichever leaves less on the larger side.
   std::optional<std::string> best;
-  std::size_t least = held.size() * 3 / 4;  // a cut that leaves more on one side is none
+  std::size_t least = held.size() * 3 / 4;  // a more uneven split is useless
   for (const base::ByteView candidate : held) {
     std::string cut(codec::split_point_before(bounds.partition, candidate));
     if (cut <= bounds.lower) {

@@ -1,8 +1,8 @@
-// Which keys of the shards that are led here are asked for: a sample of reads and writes, from
-// which follows where a busy shard is best cut in two.
+// Samples the keys that are read and written in the shards led by this node, to choose split points
+// for busy shards.
 //
-// Costs a counter for each command, and for one in 64 a look into it. Threads: one reactor. Memory:
-// a few kilobytes for each busy shard.
+// Costs a counter increment per command, and decodes one command in 64.
+// Threads: one reactor. Memory: a few kilobytes per busy shard.
 #pragma once
 
 #include "base/bytes.h"
@@ -22,7 +22,7 @@ namespace ostraka::cluster {
 
 class LoadSample {
  public:
-  // An encoded command of the shard.
+  // Takes an encoded command for the shard.
   void note(base::ByteView command, model::Partition partition) {
     if (++seen_ % kSampleInterval == 0) {
       take(command, partition);
@@ -34,19 +34,19 @@ class LoadSample {
   // The keys beyond the first of each write, since the last call.
   [[nodiscard]] std::uint64_t take_extra_key_count() { return std::exchange(extra_keys_, 0); }
 
-  // Any key of the shard, drawn evenly: what says where it is cut when it is large and little
-  // asked.
+  // Takes a uniformly drawn key of the shard. Such keys give the split point of a large, idle
+  // shard.
   void note_key(base::ByteView key, model::Partition partition);
   // The position that halves the keys; none before there are enough draws.
   [[nodiscard]] std::optional<std::string> middle_of_keys(const model::ShardBounds& bounds) const;
 
-  // The position that halves the load. None while too little is known, or when no cut would: one
-  // key takes three quarters of it.
+  // The position that halves the load. None if there are too few samples, or if no split would help
+  // because one key has three quarters of the load.
   [[nodiscard]] std::optional<std::string> middle(const model::ShardBounds& bounds) const;
-  // Whichever of the two helps. `is_large`: the shard is to be cut for its size.
+  // The split point by load or by keys. `is_large`: the shard is split because of its size.
   [[nodiscard]] std::optional<std::string> split_key(const model::ShardBounds& bounds,
                                                      bool is_large) const;
-  // The key that takes more than half of the load, or "{tag}*" when those of one tag do.
+  // The key with more than half of the load, or "{tag}*" if the keys of one hash tag have that.
   [[nodiscard]] std::optional<std::string> hot_key(const model::ShardBounds& bounds) const;
 
  private:
@@ -55,16 +55,16 @@ class LoadSample {
 
   void take(base::ByteView command, model::Partition partition);
   void keep(base::ByteView key, model::Partition partition);
-  // Sorted; none while they are too few to judge by.
+  // Sorted; empty while there are too few samples.
   [[nodiscard]] std::vector<base::ByteView> sampled_keys_within(
       const model::ShardBounds& bounds) const;
 
   std::uint64_t seen_ = 0;
   std::uint64_t extra_keys_ = 0;
-  std::array<std::string, kSamplesMax> positions_;  // the newest; a ring
+  std::array<std::string, kSamplesMax> positions_;  // ring buffer of the newest samples
   std::size_t taken_ = 0;
   static constexpr std::size_t kDraws = 15;
-  std::array<std::string, kDraws> drawn_;  // positions; a ring
+  std::array<std::string, kDraws> drawn_;  // ring buffer of drawn positions
   std::size_t draws_ = 0;
 };
 

@@ -1,3 +1,4 @@
+// Tests the split points and hot keys derived from load samples.
 #include "cluster/reports/load_samples.h"
 
 #include "codec/cluster/position.h"

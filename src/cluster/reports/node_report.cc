@@ -5,9 +5,9 @@
 namespace ostraka::cluster {
 namespace {
 
-// Reports of shards begin with 1 or 2.
+// Shard reports start with 1 or 2.
 constexpr std::uint8_t kNodeReportFormat = 3;
-// Only for a report that has stateless replicas, so that older controllers read all others.
+// Used only for a report with stateless replicas, so that older controllers can read all others.
 constexpr std::uint8_t kWithStateless = 4;
 
 constexpr std::array kNodeFigures{

@@ -1,7 +1,7 @@
-// What a node tells the controller about itself: another body of the frame shard_report.
-// Format: docs/formats/shard_report.md.
+// The load and disk report that a node sends to the controller, as a second body type of the
+// shard_report frame. Format: docs/formats/shard_report.md.
 //
-// Threads: values. Errors of decoding: malformed.
+// Threads: values. Decoding errors: malformed.
 #pragma once
 
 #include "base/bytes.h"
@@ -17,13 +17,13 @@ namespace ostraka::cluster {
 
 struct NodeReport {
   std::uint64_t cpu = 0;        // thousandths of one core
-  std::uint64_t memory = 0;     // bytes that are resident
+  std::uint64_t memory = 0;     // resident bytes
   std::uint64_t disk_used = 0;  // by this node
   std::uint64_t disk_free = 0;  // both 0: unknown
-  std::uint64_t sent = 0;       // bytes a second, to other nodes
-  std::uint64_t reads = 0;      // a second, that its copies answer
-  std::uint64_t writes = 0;     // a second, into the shards that it leads
-  // Of shards that it leads: the key, or the keys that no cut parts, with most of the load.
+  std::uint64_t sent = 0;       // bytes per second to other nodes
+  std::uint64_t reads = 0;      // per second, served by its replicas
+  std::uint64_t writes = 0;     // per second, to the shards that it leads
+  // For shards that it leads: the key, or inseparable group of keys, with most of the load.
   std::map<model::ShardId, std::string> hot_keys = {};
   // Shards whose replica has a log and no state. The node keeps them closed.
   std::vector<model::ShardId> stateless = {};

@@ -31,7 +31,7 @@ void NodeReports::tick(std::vector<model::ShardId> stateless) {
   if (!before.has_value()) {
     return;
   }
-  // A total falls when a copy or a connection goes: nothing is known of that second.
+  // A total decreases when a replica or connection goes away; that interval then reports zero.
   const auto rate = [&](std::uint64_t Totals::* total) {
     return (now.*total - std::min(now.*total, *before.*total)) * 1000 /
            static_cast<std::uint64_t>((now.at - before->at).as_milliseconds());
@@ -50,7 +50,7 @@ void NodeReports::tick(std::vector<model::ShardId> stateless) {
   if (controller == parts_.self) {
     heard_[parts_.self] = {now.at, std::move(report)};
   } else if (!controller.is_none()) {
-    // A lost report is followed by the next.
+    // A lost report is replaced by the next one.
     static_cast<void>(parts_.transport.send_frame(controller, peer::Channel::control,
                                                   peer::FrameType::shard_report, model::kMetaShard,
                                                   encode(report)));

@@ -1,7 +1,7 @@
-// How busy and how full each node is: once a second this one tells the leader of the home shard,
-// which remembers what it is told.
+// Sends this node's load and disk use to the leader of the meta shard once a second. On that
+// leader, stores the reports received.
 //
-// Threads: one reactor. Memory: one report for each member.
+// Threads: one reactor. Memory: one report per member.
 #pragma once
 
 #include "base/time.h"
@@ -33,14 +33,14 @@ class NodeReports {
 
   explicit NodeReports(const Parts& parts) : parts_(parts) {}
 
-  // Tells when it is time. Requires cluster version 2: older members do not know the frame.
+  // Sends a report if one is due. Requires cluster version 2: older members do not know the frame.
   void tick(std::vector<model::ShardId> stateless);
   void on_frame(model::NodeId from, base::ByteView body);
-  // Null when the node has said nothing lately.
+  // Null if the node has not reported recently.
   [[nodiscard]] const NodeReport* of(model::NodeId node) const;
 
  private:
-  // Since the start of the process.
+  // Counted since the process started.
   struct Totals {
     base::Instant at;
     std::uint64_t cpu_ms = 0;

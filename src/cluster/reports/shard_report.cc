@@ -44,8 +44,8 @@ void read_replicas(base::Reader& in, std::vector<ReportedReplica>& replicas) {
 
 bool is_current(const protocol::PeerStatus& peer, const protocol::ProtocolStatus& leader) {
   constexpr std::uint64_t kLagMax = 2'000;
-  // Who has just entered has nothing, however short the log is; that it needs a snapshot shows only
-  // when it has answered.
+  // A replica that has just joined has no data, however short the log is. Its need for a snapshot
+  // shows only after it has answered.
   return planted(base::PlantedBug::node_copies_count_at_once) ||
          (!peer.match.is_none() && !peer.needs_snapshot &&
           peer.match + kLagMax >= leader.last_index);

@@ -1,3 +1,4 @@
+// Tests shard reports and node reports.
 #include "cluster/reports/shard_report.h"
 
 #include "cluster/reports/node_report.h"
@@ -7,7 +8,7 @@
 namespace ostraka::cluster {
 namespace {
 
-// Such a copy would get a vote, and another one, which has the data, would go for it.
+// Such a replica would be promoted in place of a replica that has the data.
 TEST(ShardReport, WhoHasNothingIsNotCurrentHoweverShortTheLogIs) {
   protocol::ProtocolStatus leader;
   leader.last_index = model::LogIndex(40);

@@ -11,20 +11,20 @@
 namespace ostraka::cluster {
 namespace {
 
-// Two reports are missing.
+// Two missed reports.
 constexpr base::Duration kUnheard = base::Duration::milliseconds(2500);
-// Smaller ones are not worth a draw.
+// Keys are not sampled from smaller shards.
 constexpr std::uint64_t kDrawnFrom = 1U << 20;
-// Of so many reports is the mean of a shard's load: what comes and goes within a second is no
-// reason to move anything.
+// The number of reports in a shard's average load. A one-second spike is no reason to move a shard.
 constexpr int kMeanOf = 5;
-// Several changes at once, as after the loss of a node, are one frame.
+// Changes within this window, as after a node failure, share one frame.
 constexpr base::Duration kCompany = base::Duration::milliseconds(5);
-// The size of a shard changes in its sleep: the engine counts what a checkpoint has written.
+// A quiesced shard's size still changes, because the storage engine counts data once a checkpoint
+// has written it.
 constexpr base::Duration kMeasureQuiesced = base::Duration::seconds(30);
-// Told of in one turn: a few milliseconds.
+// Shards reported per turn; a batch takes a few milliseconds.
 constexpr std::size_t kAtOnce = 256;
-// Reads and writes a second of a shard, below which no key is called hot: the sample is old then.
+// Below this many operations per second the sample is stale, so no key is reported as hot.
 constexpr double kHotFrom = 200;
 constexpr std::size_t kHotKeyBytesMax = 200;
 
@@ -33,14 +33,14 @@ std::uint64_t operations_of(const replica::Counters& counters) {
 }
 
 ShardReport report_of(model::ShardId shard, const replica::Replica& replica) {
-  const protocol::ProtocolStatus status = replica.status().protocol;  // right in its sleep, too
+  const protocol::ProtocolStatus status = replica.status().protocol;  // also valid when quiesced
   ShardReport report{.shard = shard,
                      .term = status.term,
                      .configuration = fingerprint_of(replica.protocol().configuration()),
                      .replicas = {}};
   const model::Configuration& now = replica.protocol().configuration();
   for (const model::Member& member : all_members(now)) {
-    // An engine may go on telling of somebody who has left.
+    // A replication engine may still list a peer that has left.
     const auto peer = std::ranges::find(status.peers, member.id, &protocol::PeerStatus::id);
     const bool is_known = peer != status.peers.end();
     const bool learns =
@@ -50,11 +50,11 @@ ShardReport report_of(model::ShardId shard, const replica::Replica& replica) {
          .votes = !learns,
          .is_current = is_known && is_current(*peer, status),
          .answers = is_known && peer->recently_active,
-         // A full node would hand leadership back at once, and stall the shard.
+         // A node with a full disk would hand leadership back at once, and stall the shard.
          .unfit = is_known && (peer->unfit || peer->disk_full)});
   }
-  // A change that is not committed may be undone: who leaves by it may vote yet, and keeps its
-  // copy.
+  // An uncommitted change can be undone, so a member that it removes may still vote and must keep
+  // its replica.
   for (const model::Member& member : replica.protocol().possible_members()) {
     if (std::ranges::find(report.replicas, member.id, &ReportedReplica::node) ==
         report.replicas.end()) {
@@ -124,14 +124,14 @@ std::vector<ShardReport> ShardReports::local_leader_reports(
       continue;
     }
     const replica::Replica& replica = *found;
-    // It may have been awake since, and fallen asleep right behind a change that nobody has been
-    // told of: an entry, or a member that is there again.
+    // The shard may have woken since the last report and quiesced again right after an unreported
+    // change, such as a new entry or a returning member.
     const std::uint64_t sleep = replica.quiesced() ? replica.counters().quiesce_count : 0;
     const bool is_told = std::exchange(quiescence_[shard], sleep) == sleep && sleep != 0;
     if (const auto last = heard_.find(shard); is_told && last != heard_.end() &&
                                               last->second.leader == parts_.self &&
                                               now < counted_.at(shard).holds_until) {
-      reports.push_back(last->second.report);  // nothing has changed in its sleep
+      reports.push_back(last->second.report);  // unchanged while quiesced
       reports.back().operations = 0;
       continue;
     }
@@ -149,13 +149,13 @@ std::vector<ShardReport> ShardReports::local_leader_reports(
     } else if (const auto last = heard_.find(shard); last != heard_.end()) {
       report.operations = last->second.report.operations;
     }
-    // One that is too large goes on drawing keys, or it would never be cut.
+    // An oversized shard must keep sampling keys, or it would never be split.
     before.holds_until = is_large ? now : now + kMeasureQuiesced;
   }
   return reports;
 }
 
-// One draw a second: fifteen at once would hold everything up.
+// Draws one key per second, because fifteen draws at once would stall the reactor.
 bool ShardReports::measure(model::ShardId shard, ShardReport& report, bool draws) {
   kv::StateMachine& state = parts_.store.find(shard)->state_machine();
   const std::optional<model::ShardBounds>& bounds = state.bounds();
@@ -222,12 +222,12 @@ void ShardReports::send_reports() {
   }
   watch_silence();
   const replica::Replica* meta_shard = parts_.store.find(model::kMetaShard);
-  const std::string frame =  // an empty one is a sign of life
+  const std::string frame =  // an empty report is a heartbeat
       encode(reports,
              meta_shard == nullptr ? model::kClusterVersionFirst : meta_shard->cluster_version());
   for (const model::Member& member : parts_.store.members()) {
     if (member.id != parts_.self) {
-      // A lost report is followed by the next.
+      // A lost report is replaced by the next one.
       static_cast<void>(parts_.transport.send_frame(member.id, peer::Channel::control,
                                                     peer::FrameType::shard_report,
                                                     model::kMetaShard, frame));

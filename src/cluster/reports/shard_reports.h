@@ -1,11 +1,12 @@
-// Who leads which shard, and how it is doing: this node tells the others of those that it leads,
-// and remembers what they say of theirs.
+// Exchanges shard reports. This node broadcasts the state of the shards that it leads, and stores
+// the other nodes' reports.
 //
-// So a node without a copy of a shard knows whom to ask, and the controller sees the whole cluster.
-// Who says nothing for some seconds, though its connections stand, is told to the store: replicas
-// that sleep would not notice that their leader is gone.
-// A report is a hint: of the leaders that are heard of, the one of the highest term counts.
-// Each shard is told of once a second, of many a part at a time; what has changed, at once.
+// The reports tell a node without a replica where to forward commands, and give the controller a
+// view of the whole cluster. They are only hints; the leader with the highest term wins. Each shard
+// is reported once a second, in batches if there are many, and immediately after a change.
+//
+// A peer that stays connected but sends nothing for a few seconds is reported to the store, because
+// quiesced replicas would not notice that their leader is gone.
 // Threads: one reactor.
 #pragma once
 
@@ -29,15 +30,15 @@
 namespace ostraka::cluster {
 
 inline constexpr base::Duration kReportInterval = base::Duration::seconds(1);
-// A shard without a newer report has no leader that could do anything.
+// A shard without a report this recent is treated as having no working leader.
 inline constexpr base::Duration kReportAge = base::Duration::seconds(3);
 
-// What was heard of a shard last.
+// The latest report received for a shard.
 struct ReceivedShardReport {
   model::NodeId leader;
   base::Instant at;
   ShardReport report;
-  // Reads and writes a second, as a mean over some reports: since its bounds are what they are.
+  // Reads and writes per second, averaged over recent reports since the bounds last changed.
   double operations = 0;
   int counted = 0;
 };
@@ -49,57 +50,58 @@ class ShardReports {
     store::Store& store;
     port::Engine& engine;
     peer::Transport& transport;
-    LoadSamples& samples;  // of the shards that are led here
+    LoadSamples& samples;  // for the shards that this node leads
     model::NodeId self;
   };
-  // Another node leads than was thought, or the shard has other bounds.
+  // Called when a report shows a new leader or new bounds.
   using OnLeader = std::move_only_function<void(model::ShardId)>;
 
   ShardReports(const Parts& parts, OnLeader on_leader);
 
-  // Begins to tell; before that the others may not know the frame.
+  // Starts sending reports. Call it only once all members can decode the frame.
   void begin();
   void stop();
-  // A leadership of this node began or ended, or a configuration changed. Without a shard: of any.
+  // This node gained or lost leadership, or a configuration changed. The overload without an
+  // argument applies to all shards.
   void on_change(model::ShardId shard);
   void on_change();
   void on_frame(model::NodeId from, base::ByteView body);
   void on_peer(model::NodeId peer, bool connected);
-  // The directory has changed: forgets what was heard of shards that there are no more.
+  // Drops the reports of shards that the directory no longer lists.
   void keep_only(const model::Directory& directory);
 
-  // Rises whenever another leader is heard of, a peer comes or goes, or the directory changes.
+  // Increases when a leader or the directory changes, or a peer connects or disconnects.
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
-  // None while nobody is known.
+  // None if no leader is known.
   [[nodiscard]] model::NodeId leader_of(model::ShardId shard) const;
-  // This node is always.
+  // Always true for this node.
   [[nodiscard]] bool is_connected(model::NodeId node) const {
     return node == parts_.self || connected_.contains(node);
   }
   [[nodiscard]] const std::map<model::ShardId, ReceivedShardReport>& heard() const {
     return heard_;
   }
-  // Null when nobody has said lately that it leads the shard.
+  // Null if no leader has reported the shard recently.
   [[nodiscard]] const ReceivedShardReport* recent_report(model::ShardId shard) const;
-  // As NodeReport has them.
+  // For NodeReport::hot_keys.
   [[nodiscard]] std::map<model::ShardId, std::string> hot_keys() const;
 
  private:
   void send_reports();
-  // Those that it is time to tell of.
+  // The shards whose report is due.
   [[nodiscard]] std::vector<model::ShardId> take_due();
   void watch_silence();
   void take(model::NodeId from, ShardReport report);
   [[nodiscard]] std::vector<ShardReport> local_leader_reports(
       const std::vector<model::ShardId>& among);
-  // True when it is larger than its keyspace allows.
+  // Returns true if the shard exceeds its keyspace's size limit.
   [[nodiscard]] bool measure(model::ShardId shard, ShardReport& report, bool draws);
 
   Parts parts_;
   OnLeader on_leader_;
   std::map<model::ShardId, ReceivedShardReport> heard_;
   std::set<model::NodeId> connected_;
-  // When each node said anything last, and whether it counts as silent since.
+  // When each node last sent a report, and whether it now counts as silent.
   struct PeerActivity {
     base::Instant heard;
     bool silent = false;
@@ -109,14 +111,15 @@ class ShardReports {
   struct Count {
     std::uint64_t operations = 0;
     base::Instant at;
-    base::Instant holds_until = {};  // the report, while the shard sleeps
+    base::Instant holds_until = {};  // until when the report is reused for a quiesced shard
   };
-  std::map<model::ShardId, Count> counted_;             // at the last report
-  std::map<model::ShardId, std::uint64_t> quiescence_;  // which one, at the last report; 0: awake
+  std::map<model::ShardId, Count> counted_;  // at the last report
+  // The quiesce count at the last report; 0 if the shard was active.
+  std::map<model::ShardId, std::uint64_t> quiescence_;
   std::map<model::KeyspaceId, std::uint64_t> split_bytes_;
   std::set<model::ShardId> changed_;
-  model::ShardId next_;      // the round of all shards goes on there
-  base::Instant round_due_;  // when it does
+  model::ShardId next_;      // where the report cycle continues
+  base::Instant round_due_;  // when the cycle continues
   std::unique_ptr<port::Timer> timer_;
   bool active_ = false;
   std::uint64_t changes_ = 0;

@@ -138,7 +138,7 @@ bool AdminService::on_frame(model::NodeId from, peer::FrameType type, base::Byte
 void AdminService::on_request(model::NodeId from, base::ByteView body) {
   const base::Result<AdminRequest> request = decode_admin_request(body);
   if (!request.has_value()) {
-    return;  // the asker's time limit ends it
+    return;  // the sender will time out
   }
   auto answer = [this, alive = std::weak_ptr<bool>(alive_), from,
                  id = request->id](base::Result<std::string> result) {
@@ -340,13 +340,13 @@ JoinReply AdminService::greet(const AdminRequest& request) {
   if (!parts_.origin.joined) {
     reply.members = parts_.origin.members;
   }
-  if (!parts_.store.members().empty()) {  // else the cluster is being formed, or nobody is known
+  if (!parts_.store.members().empty()) {  // otherwise still bootstrapping, or no member is known
     judge(request, reply);
   }
   return reply;
 }
 
-// A node is sent away only by what was agreed on; what stands in the log here may never be.
+// A node is rejected only by committed state, because entries in the local log may never commit.
 void AdminService::judge(const AdminRequest& request, JoinReply& reply) {
   store::MemberStanding standing = store::MemberStanding::member;
   model::NodeId asker(static_cast<std::uint32_t>(request.id));
@@ -356,7 +356,7 @@ void AdminService::judge(const AdminRequest& request, JoinReply& reply) {
                                        .name = request.name,
                                        .peer_address = request.address});
   } else {
-    // Of a program that does not say which identifier it has.
+    // An older binary does not send its node identifier.
     const auto& members = parts_.store.members();
     const auto known = std::ranges::find(members, request.name, &model::Member::name);
     if (known == members.end()) {
@@ -380,7 +380,7 @@ void AdminService::judge(const AdminRequest& request, JoinReply& reply) {
   }
 }
 
-// A node does not see by itself whether the others reach it.
+// A node cannot tell by itself whether the others can reach it.
 void AdminService::reply_with_address(model::NodeId node, JoinReply& reply) const {
   for (const peer::PeerConnectionStatus& peer : parts_.transport.status()) {
     if (peer.id == node && peer.connected) {

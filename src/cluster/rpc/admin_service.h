@@ -1,7 +1,8 @@
-// Administration of the node's shard: asked of any node, done by the leader.
+// Administrative requests between nodes. Any node accepts a request, and forwards it in an
+// admin_request frame if the meta shard's leader must execute it.
 //
-// A request that this node cannot do itself goes to the leader in an admin_request frame; every
-// request ends within its time limit. Threads: one reactor. Bound: requests in flight.
+// Every request ends within its time limit.
+// Threads: one reactor. The number of requests in flight is bounded.
 #pragma once
 
 #include "base/bytes.h"
@@ -48,15 +49,15 @@ class AdminService {
 
   AdminService(Parts parts, LocalStatus local_status);
 
-  // Done here when this node leads, else by the leader. The text is JSON.
+  // Executes the request here if this node leads, otherwise on the leader. The reply is JSON.
   void execute(AdminRequest request, OnReply on_reply);
-  // The status that another node gives of itself.
+  // Fetches another node's status.
   void request_status(model::NodeId node, OnReply on_reply);
-  // How far the replicas of a shard have its log, as its leader knows (log_progress.h).
+  // Asks a shard's leader for the log progress of its replicas (log_progress.h).
   void request_log_progress(model::NodeId leader, model::ShardId shard, OnReply on_reply);
-  // A change of a shard's group, by the node that leads it.
+  // Sends a step to the shard's leader.
   void request_step(model::NodeId leader, const ShardStep& step, OnReply on_reply);
-  // About the node's own copies of shards that nobody leads.
+  // Queries a node about its replicas of shards that have no leader.
   void query_replicas(model::NodeId node, std::string body, OnReply on_reply);
   void set_replica_query_handler(
       std::move_only_function<void(const std::string& body, OnReply)> on_replica_query) {
@@ -70,15 +71,15 @@ class AdminService {
     changes_.set_dependency_check(std::move(need));
   }
   void set_voter_policy(VoterPolicy& policy) { changes_.set_voter_policy(policy); }
-  // Who answers AdminOp::keyspaces where the home shard is led.
+  // Sets the handler for AdminOp::keyspaces, which runs on the leader of the meta shard.
   void set_keyspaces(OnKeyspaces on_keyspaces) { on_keyspaces_ = std::move(on_keyspaces); }
 
   // True when the frame was administrative.
   bool on_frame(model::NodeId from, peer::FrameType type, base::ByteView body);
   void on_disconnected(model::NodeId peer);
-  // The request of a node that is not connected (join, greet), answered at once or after the change
-  // is committed.
-  // `objection`: why the caller's certificate is not for this name and address; empty: it is.
+  // Handles a join or greeting from a node that is not connected. Replies at once, or after the
+  // change is committed. `objection` returns why the caller's certificate is not valid for the name
+  // and address, or nothing if it is.
   using JoinCheck = std::function<std::string(const std::string& name, const std::string& address)>;
   void on_join(base::ByteView body, const JoinCheck& objection,
                std::move_only_function<void(std::string)> answer);

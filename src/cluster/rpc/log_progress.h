@@ -1,4 +1,4 @@
-// Asks the leader of a shard how far its replicas have the log on disk. Needs cluster version 4.
+// Asks a shard's leader how much of the log each replica has on disk. Needs cluster version 4.
 // Format: docs/formats/admin_frame.md.
 //
 // Threads: one reactor.
@@ -18,7 +18,7 @@ namespace ostraka::cluster {
 struct LogProgress {
   model::Term term;
   model::LogIndex last;                    // of the leader's log
-  std::vector<model::LogIndex> followers;  // durable up to there
+  std::vector<model::LogIndex> followers;  // each follower's last durable index
 };
 
 [[nodiscard]] std::string log_progress_request(model::ShardId shard);

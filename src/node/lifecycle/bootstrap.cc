@@ -15,7 +15,7 @@ namespace {
 
 const base::Duration kRoundPause = base::Duration::milliseconds(100);
 const base::Duration kGreetLimit = base::Duration::seconds(1);
-// Nobody is told of a cluster that begins at once; a round is over by then.
+// Longer than one round, so that a cluster that forms at once logs no notice.
 const base::Duration kNoticeFirst = base::Duration::milliseconds(1200);
 const base::Duration kNoticePause = base::Duration::seconds(30);
 const base::Duration kNoticePauseMax = base::Duration::seconds(600);
@@ -97,7 +97,7 @@ void ClusterBootstrap::ask_all() {
 void ClusterBootstrap::on_greeted(model::NodeId member, base::Result<base::Buffer> reply) {
   --waiting_;
   if (!node_.serving || node_.failed || node_.replica() != nullptr) {
-    return;  // stopping, or finished by another's answer
+    return;  // stopping, or another member's answer completed the bootstrap
   }
   const base::Result<cluster::JoinReply> answer = reply.has_value()
                                                       ? cluster::decode_join_reply(reply->view())
@@ -113,7 +113,7 @@ void ClusterBootstrap::on_greeted(model::NodeId member, base::Result<base::Buffe
       refuse_disk(node_, answer->text);
       return;
     }
-    // `not_found` is the word of the release before for a removed member.
+    // The previous release answers `not_found` to a removed member.
     if (answer->error == static_cast<std::uint16_t>(cluster::kRemoved) ||
         answer->error == static_cast<std::uint16_t>(base::ErrorCode::not_found)) {
       refuse_directory_of_removed(node_);
@@ -141,8 +141,8 @@ void ClusterBootstrap::on_greeted(model::NodeId member, base::Result<base::Buffe
   end_round();
 }
 
-// Who is right is decided by the cluster that is there, or by the lower id: one of two gives up,
-// and the other waits for it to come back.
+// On an engine mismatch, an existing cluster wins, or else the lower id. The loser exits, and the
+// winner waits for it to return.
 void ClusterBootstrap::on_other_engine(model::NodeId member, const cluster::JoinReply& answer) {
   if (is_complete(answer.members) || member < node_.identity.node) {
     const model::Member* other = find(node_.origin.members, member);
@@ -166,7 +166,7 @@ void ClusterBootstrap::end_round() {
   pause_->arm(node_.now() + kRoundPause);
 }
 
-// Durable before anything is built on it. Blocking, as all of starting.
+// Makes the configuration durable before anything depends on it. Blocks, like all of startup.
 void ClusterBootstrap::adopt(const model::Configuration& members) {
   node_.origin.members = members;
   base::Status done = cluster::write_origin(node_.environment.files, node_.origin);

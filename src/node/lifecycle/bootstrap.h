@@ -1,11 +1,14 @@
-// Forming a cluster: the first configuration names every member's disk.
+// Cluster bootstrap: the initial members agree on a first configuration that records the
+// incarnation of every member's disk.
 //
-// A fresh directory knows nothing, and neither does a wiped one. So none of the first members votes
-// before all of them have been there once: the one with the lowest id asks the others, and when
-// each has answered in one round that it is fresh, too, the list with everybody's incarnation is
-// the first configuration. The others copy it from whoever has it. Who finds another incarnation
-// than its own in a finished list has lost its disk since. Hence wiped voters never form a second
-// cluster of the same name: one node that kept its disk, or is merely absent, prevents it.
+// Invariant: wiped voters never form a second cluster with the same name. A wiped directory looks
+// like a fresh one, so no initial member votes until all of them have been present together. The
+// member with the lowest id polls the others. When all have answered in one round that they are
+// fresh too, the list of their incarnations becomes the first configuration. The other members copy
+// it from any member that has it.
+//
+// A member that is absent, or that kept its disk, blocks the bootstrap. A node that finds a
+// different incarnation under its name in a finished list has lost its disk, and exits.
 //
 // Threads: one reactor.
 #pragma once
@@ -24,14 +27,14 @@ namespace ostraka::node {
 
 class ClusterBootstrap {
  public:
-  // `on_formed` opens the shard: the first configuration is stored then.
+  // `on_formed` opens the meta shard. It runs once the first configuration is stored.
   ClusterBootstrap(NodeContext& node, std::move_only_function<base::Status()> on_formed);
 
-  // Whether the directory of `origin` is that of a cluster that has begun.
+  // Whether `origin` belongs to a cluster that has completed its bootstrap.
   [[nodiscard]] static bool is_done(const cluster::Origin& origin);
   void begin();
   void stop();
-  // For the operator, while the cluster has not begun.
+  // The members that the bootstrap is waiting for, as text for the operator.
   [[nodiscard]] std::string awaited_members() const;
 
  private:
@@ -44,18 +47,18 @@ class ClusterBootstrap {
 
   NodeContext& node_;
   std::move_only_function<base::Status()> on_formed_;
-  std::unique_ptr<port::Timer> pause_;   // between two rounds
-  std::unique_ptr<port::Timer> notice_;  // for the operator
+  std::unique_ptr<port::Timer> pause_;   // between rounds
+  std::unique_ptr<port::Timer> notice_;  // logs the missing members
   base::Duration notice_pause_;
-  // What this round's answers say, and how many are still to come.
+  // The incarnations reported in this round, and the number of answers outstanding.
   model::Configuration heard_;
   std::size_t waiting_ = 0;
-  model::Configuration seen_;  // heard_ of the last round that ended
+  model::Configuration seen_;  // heard_ of the last completed round
 };
 
-// Ends the node: the cluster knows its name with another disk.
+// Stops the node with a fatal error: the cluster knows its name with a different disk.
 void refuse_disk(NodeContext& node, const std::string& text);
-// Ends the node: it was removed, and its directory is no way back.
+// Stops the node with a fatal error: it was removed, and cannot rejoin with this directory.
 void refuse_directory_of_removed(NodeContext& node);
 
 }  // namespace ostraka::node

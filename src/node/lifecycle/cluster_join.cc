@@ -14,7 +14,7 @@ const base::Duration kJoinLimit = base::Duration::seconds(10);
 constexpr int kJoinTries = 30;
 constexpr int kTriesPerLine = 5;
 
-// Asked twice, the cluster has the node once: an outcome that nobody knows is no refusal.
+// Joining is idempotent, so a request with an unknown outcome can be retried.
 bool may_ask_again(base::ErrorCode code) {
   return base::is_retryable(code) || base::certainty_of(code) == base::Certainty::indefinite;
 }
@@ -84,7 +84,7 @@ void ClusterJoin::on_reply(base::Result<base::Buffer> reply) {
         base::error_code_from(answer->error).value_or(base::ErrorCode::unknown_outcome),
         answer->text};
     if (!may_ask_again(error.code)) {
-      error.code = base::ErrorCode::identity_mismatch;  // the cluster does not take this node
+      error.code = base::ErrorCode::identity_mismatch;  // the cluster rejects this node
     }
     refused(std::move(error), answer->redirect);
     return;
@@ -96,7 +96,7 @@ void ClusterJoin::on_reply(base::Result<base::Buffer> reply) {
   admitted(*answer);
 }
 
-// The cluster's, unless the operator said otherwise.
+// Uses the cluster's replication engine, unless the operator required a different one.
 base::Status ClusterJoin::adopt_engine(const cluster::JoinReply& answer) {
   const std::string& asked = node_.options.engine;
   const base::Result<const protocol::Engine*> engine =

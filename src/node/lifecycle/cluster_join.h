@@ -1,7 +1,8 @@
-// Joining: a new node has no identity until a member of the cluster gives it one.
+// Joins an existing cluster. A new node has no identity until the cluster assigns one.
 //
-// Asks the member that --join names, follows redirections to the leader, and gives up after a
-// bounded number of tries. Threads: one reactor.
+// Asks the member given in --join, follows redirects to the leader, and gives up after a bounded
+// number of attempts.
+// Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -17,7 +18,7 @@ namespace ostraka::node {
 
 class ClusterJoin {
  public:
-  // `on_admitted` goes on starting: identity, first members and engine are in the context then.
+  // `on_admitted` continues startup. The identity, members and engine are then in the context.
   ClusterJoin(NodeContext& node, std::move_only_function<base::Status()> on_admitted);
 
   void begin();
@@ -34,7 +35,7 @@ class ClusterJoin {
   std::move_only_function<base::Status()> on_admitted_;
   std::unique_ptr<peer::Transport> transport_;
   std::unique_ptr<port::Timer> retry_;
-  std::string next_;  // whom to ask
+  std::string next_;  // the address to ask next
   int tries_left_ = 0;
 };
 

@@ -51,7 +51,7 @@ void NodeContext::retire() {
     return;
   }
   log(LogLevel::warning, "this node was removed from the cluster; it no longer serves requests");
-  // In a turn of its own: the caller may be applying the log, or still opening the front ends.
+  // In a separate turn: the caller may be applying the log, or still opening the front ends.
   environment.executor.post([this, still = alive()] {
     if (still.expired() || !has_opened_front_ends) {
       return;
@@ -59,7 +59,7 @@ void NodeContext::retire() {
     for (const std::unique_ptr<FrontEnd>& front_end : parts.front_ends) {
       front_end->retire();
     }
-    // Else it would count in the quorums of other removed nodes that have not heard of it yet.
+    // Otherwise it would count in the quorums of other nodes that are unaware of their removal.
     parts.agent->leaderless().stop();
   });
 }

@@ -1,8 +1,8 @@
-// What the phases of a node's life share: what it was given, who it is, its parts.
+// The state that the phases of a node's life cycle share: its environment, identity and components.
 //
-// Each phase is an object of its own: Joining, Forming, Serving, Reporting, Stopping; Node::Impl
-// starts the node and holds them. Threads: one reactor. Ownership: Node::Impl owns the context and
-// the phases, and all of them live as long as the node.
+// Each phase is a separate object: ClusterJoin, ClusterBootstrap, Serving, Reporting, Stopping.
+// Threads: one reactor. Ownership: Node::Impl owns the context and the phases, which all live as
+// long as the node.
 #pragma once
 
 #include "admin/api/admin_api.h"
@@ -30,10 +30,10 @@
 namespace ostraka::node {
 
 inline constexpr model::ShardId kShard = model::kMetaShard;
-// Between two looks at a running node, and two attempts to join.
+// The interval of a running node's periodic work, and between attempts to join.
 inline constexpr base::Duration kHousekeeping = base::Duration::milliseconds(500);
 
-// What exists once the identity is known; built and destroyed together, members in wiring order.
+// The components that need the node's identity, in wiring order. Built and destroyed together.
 struct Components {
   std::unique_ptr<wal::Wal> log;
   std::unique_ptr<port::Engine> engine;
@@ -53,37 +53,37 @@ struct Components {
   [[nodiscard]] router::ClusterRouter* router() const {
     return agent == nullptr ? nullptr : &agent->router();
   }
-  // The reverse of building; whoever listens to the parts is still there.
+  // Destroys the components in reverse order, while their listeners still exist.
   void destroy();
 };
 
 struct NodeContext {
   NodeContext(Environment environment_given, Options options_given, NodeListener& listener_given);
 
-  // Tells the listener, once, that the node cannot go on.
+  // Notifies the listener, once, that the node cannot continue.
   void fatal(const base::Error& reason);
-  // A committed membership excludes this node: it stops serving clients, for good.
+  // A committed membership excludes this node: it permanently stops serving clients.
   void retire();
-  // One line for the operator; what a loop repeats comes rarely.
+  // Writes one line to the operator log. Repeated lines are rate-limited.
   void log(LogLevel level, const std::string& line);
   [[nodiscard]] base::Instant now() const { return environment.executor.now(); }
-  // Expires when the node is destroyed: for callbacks that may come later.
+  // Expires when the node is destroyed. Guards callbacks that may run later.
   [[nodiscard]] std::weak_ptr<bool> alive() const { return alive_token; }
   // As Node::change_secrets().
   void change_secrets(std::string password, std::string peer_secret);
-  // Null while the shard is not open.
+  // The meta shard's replica; null while it is not open.
   [[nodiscard]] replica::Replica* replica() const;
   // Clients are served, and the leader can be reached.
   [[nodiscard]] bool is_ready() const;
   [[nodiscard]] Addresses addresses() const;
-  // Where this node was told that its peers reach it; empty when it was not told.
+  // The configured address at which peers reach this node; empty if none was configured.
   [[nodiscard]] std::string advertised_address() const;
-  // The same for the first entry of a new member, which needs one.
+  // The same for a new member's first membership entry, which must have an address.
   [[nodiscard]] std::string first_address() const;
-  // The newest membership that this node has, or that of its first start while its log does not
-  // reach up to its admission.
+  // The newest membership that this node has. Until its log reaches its own admission, this is the
+  // membership from its first start.
   [[nodiscard]] const model::Configuration& members() const;
-  // This node in members(); null when it is none of them.
+  // This node's entry in members(); null if it is not a member.
   [[nodiscard]] const model::Member* own_entry() const;
   [[nodiscard]] std::string name_of(model::NodeId node) const;
 
@@ -97,7 +97,7 @@ struct NodeContext {
   base::Instant started_at;
   admin::ReplicaCounters closed_replicas;
   Components parts;
-  std::string http_tls;  // where HTTP is served with TLS; empty: nowhere
+  std::string http_tls;  // the HTTPS address; empty: none
   cluster::RateLimitedLog rate_limited_log{environment.executor, environment.log};
   bool failed = false;
   bool removed = false;

@@ -26,16 +26,16 @@ namespace ostraka::node {
 
 namespace {
 
-// A folder that somebody uses for something else is not filled with a database.
+// Avoids creating a database in a directory that is used for something else.
 base::Status refuse_foreign_files(port::FileSystem& files) {
-  // What a first start may leave when it is interrupted, and what a fresh file system has.
+  // Files that an interrupted first start can leave, or that a fresh file system has.
   constexpr std::array<std::string_view, 5> kFresh{"LOCK", "origin", "origin.new", "IDENTITY.new",
                                                    "lost+found"};
   OSTRAKA_ASSIGN(const std::vector<std::string> names, files.list("."));
   std::string foreign;
   for (const std::string& name : names) {
     if (name == "IDENTITY" || name == "wal" || name == kContributionMarker) {
-      return {};  // ours, whole or not
+      return {};  // an Ostraka directory, complete or not
     }
     if (std::ranges::find(kFresh, name) == kFresh.end()) {
       foreign = name;
@@ -50,7 +50,7 @@ base::Status refuse_foreign_files(port::FileSystem& files) {
                                 files.root(), foreign));
 }
 
-// Of shards that nobody uses. The home shard never sleeps.
+// Idle shards quiesce after this time. The meta shard never does.
 constexpr base::Duration kQuiesceAfter = base::Duration::seconds(10);
 
 kv::StateMachineOptions state_of_shards(const Options& options) {
@@ -137,8 +137,8 @@ base::Status Node::Impl::begin_empty_directory() {
   return open();
 }
 
-// Who asks to be admitted stands on the disk first. One that dies before it hears the answer would
-// else come back as somebody else, with a name that is taken.
+// A joining node stores its incarnation before it asks for admission. Otherwise, after a crash
+// before the reply, it would return with a new incarnation and find its name taken.
 base::Status Node::Impl::write_identity_marker() {
   const Options& options = context_.options;
   model::Incarnation& own = context_.identity.incarnation;
@@ -196,7 +196,7 @@ base::Status Node::Impl::open() {
   build_parts();
   OSTRAKA_TRY(context_.parts.store->start());
   OSTRAKA_TRY(context_.parts.agent->leaderless().open());
-  // A log from before incarnations stood in the first configuration is a formed cluster's, too.
+  // A log written before first configurations had incarnations also belongs to a formed cluster.
   OSTRAKA_ASSIGN(const bool has_shard, context_.parts.store->has_shard(kShard));
   watch_version();
   const std::vector<cluster::InitialMember>& given = context_.options.cluster;
@@ -251,7 +251,7 @@ base::Status Node::Impl::open_transport() {
   return {};
 }
 
-// Where it is told to, else where the membership has this node.
+// Listens on the configured peer address, or else on this node's address in the membership.
 base::Status Node::Impl::listen() {
   Options& options = context_.options;
   peer::Transport& transport = *context_.parts.transport;
@@ -411,12 +411,12 @@ base::Status Node::Impl::open_shard() {
   return check_membership();
 }
 
-// A list of members on the command line may not contradict what is stored.
+// A member list on the command line must not contradict the stored membership.
 base::Status Node::Impl::check_membership() {
   const Options& options = context_.options;
   const model::Configuration* stored = context_.parts.admin->configuration();
   if (stored == nullptr || stored->voters.empty()) {
-    return {};  // joined and not told yet
+    return {};  // joined, but has not received the membership yet
   }
   if (!options.cluster.empty()) {
     if (const std::string why =
@@ -475,7 +475,7 @@ base::Status Node::Impl::open_front_ends() {
   const model::Configuration* configuration = parts.admin->configuration();
   if (configuration != nullptr && configuration->voters.size() == 1 && !configuration->is_joint() &&
       configuration->voters.front().id == context_.identity.node) {
-    context_.replica()->campaign();  // nobody else to wait for
+    context_.replica()->campaign();  // no other voter to wait for
   }
   context_.listener.on_ready(context_.addresses());
   return {};

@@ -1,4 +1,5 @@
-// Starting a node: who it is, its parts in their order, then the phases of its life.
+// Starts a node: establishes its identity, builds its components in order, and runs the life cycle
+// phases.
 #pragma once
 
 #include "node/lifecycle/bootstrap.h"

@@ -16,7 +16,7 @@ namespace ostraka::node {
 
 namespace {
 
-// The answers of all members, until the last has come.
+// Collects the members' answers until the last one arrives.
 struct Gathering {
   std::vector<admin::NodeAnswer> answers;
   std::size_t missing = 0;

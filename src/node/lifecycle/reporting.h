@@ -1,5 +1,4 @@
-// Reporting: what the node says of itself in /status and /metrics, and what it gathers from
-// the others.
+// Collects this node's data for /status and /metrics, and gathers the other members' statuses.
 //
 // Threads: one reactor.
 #pragma once
@@ -20,7 +19,7 @@ class Reporting final : public admin::StatusSource {
   Reporting(NodeContext& node, const ClusterBootstrap& forming)
       : node_(node), bootstrap_(forming) {}
 
-  // Without what only the metrics tell: that takes a closer look at every shard.
+  // Omits the facts that only /metrics needs, because they require inspecting every shard.
   [[nodiscard]] admin::NodeFacts node_facts() const;
 
   // admin::StatusSource

@@ -13,7 +13,7 @@ namespace ostraka::node {
 
 namespace {
 
-// Told within two election times of the loss, of which the first passes until it is noticed.
+// Logs a lost quorum within two election timeouts; detecting the loss takes the first.
 const base::Duration kNoQuorumLogDelay = base::Duration::milliseconds(250);
 const base::Duration kNoLeaderLogDelay = base::Duration::seconds(1);
 
@@ -32,7 +32,7 @@ const char* text_of(protocol::Role role) {
   return "unknown";
 }
 
-// Identifiers are never used again. A node that joins also applies memberships from before its own.
+// Identifiers are never reused. A joining node also applies memberships that predate its admission.
 bool is_removed_by(const model::Configuration& committed, model::NodeId node) {
   const std::vector<model::Member> members = cluster::all_members(committed);
   return node < replica::next_node_id(committed) &&
@@ -55,7 +55,7 @@ void Serving::begin() {
   no_leader_since_ = node_.now();
   housekeeping_->arm(node_.now() + kHousekeeping);
   address_change_.begin();
-  // Its removal may be in the checkpoint, and is then not applied again.
+  // This node's removal may be in the checkpoint, in which case it is not applied again.
   if (replica::Replica* const meta_shard = node_.replica()) {
     const auto committed = meta_shard->state_machine().configuration();
     if (committed != nullptr && is_removed_by(*committed, node_.identity.node)) {
@@ -78,7 +78,7 @@ void Serving::on_frame(model::NodeId from, peer::FrameType type, model::ShardId 
   }
   if (type == peer::FrameType::join_request) {
     address_change_.on_greeting(body);
-    // `shard` names the call; the answer goes to no node with it.
+    // Here `shard` identifies the call. The reply is addressed by it, without a node identifier.
     const auto objection = [&parts, shard](const std::string& name, const std::string& address) {
       return parts.transport->caller_certificate_error(shard, name, address);
     };
@@ -153,7 +153,7 @@ void Serving::on_role(model::ShardId shard, const protocol::RoleChange& change) 
   }
   const std::string leader =
       node_.parts.admin == nullptr ? std::string() : node_.parts.admin->name_of(change.leader);
-  // Each attempt at an election is no news: the loss of the leader is, and the next one.
+  // Only the loss of a leader and the next leader are logged, not each election attempt.
   const bool is_update = !change.leader.is_none() || had_leader_;
   had_leader_ = !change.leader.is_none();
   node_.log(is_update ? LogLevel::info : LogLevel::debug,
@@ -163,7 +163,7 @@ void Serving::on_role(model::ShardId shard, const protocol::RoleChange& change) 
 
 void Serving::on_removed(model::ShardId shard) {
   if (shard != kShard) {
-    return;  // the directory says when the copy is deleted
+    return;  // the directory decides when the replica is deleted
   }
   node_.retire();
 }
@@ -173,8 +173,8 @@ void Serving::on_stopped(model::ShardId /*shard*/, const base::Error& reason) {
     node_.fatal(base::Error{reason.code, "the shard cannot continue: " + reason.context});
     return;
   }
-  // The next leader will not know what this disk forgot: it must not come back by itself. Blocking
-  // is no matter, nothing follows.
+  // The next leader will not know what this disk has lost, so the node must not rejoin by itself.
+  // Blocking is harmless here, because the process is about to exit.
   const std::string why = fmt::format(
       "{}; run 'ostraka member remove {}' and start with --join and a new, empty --data-dir",
       reason.context, node_.origin.name);
@@ -218,7 +218,7 @@ void Serving::on_log_damage(const base::Error& damage) {
 
 void Serving::on_leader_health(model::ShardId shard, const replica::LeaderHealth& leader_health) {
   if (shard != kShard) {
-    return;  // the disk is the same for all
+    return;  // all shards share the disk
   }
   if (leader_health.fit()) {
     node_.log(LogLevel::info, "this node is fit to lead again");
@@ -233,7 +233,7 @@ void Serving::on_leader_health(model::ShardId shard, const replica::LeaderHealth
                               node_.parts.admin->name_of(leader_health.transferee), why));
 }
 
-// The other shards follow the home shard.
+// The other shards follow the meta shard.
 model::ClusterVersion Serving::target_cluster_version(model::ShardId shard) const {
   const replica::Replica* const meta_shard = node_.replica();
   return shard == kShard || meta_shard == nullptr ? node_.parts.version->expected_version()
@@ -299,8 +299,8 @@ void Serving::look_for_leader(const replica::Replica& replica) {
   }
 }
 
-// Where the others reach this node, when that is where it says it is; with nobody else there, what
-// it says is true.
+// The advertised address, once a peer has confirmed that it reaches this node there; otherwise
+// empty. A single-node cluster needs no confirmation.
 std::string Serving::own_address_found() const {
   const std::string claimed = node_.advertised_address();
   const bool alone = cluster::all_members(node_.members()).size() == 1;

@@ -1,5 +1,5 @@
-// Serving: what peers send and what the store tells goes where it belongs, and the node looks after
-// itself twice a second.
+// The serving phase: dispatches peer frames and store events to the components, and runs periodic
+// work twice a second.
 //
 // Threads: one reactor.
 #pragma once
@@ -23,7 +23,7 @@ class Serving final : public peer::TransportHandler,
  public:
   explicit Serving(NodeContext& node);
 
-  // The node is open; its shard may follow when the cluster is formed.
+  // Called when the node is open. The meta shard may open later, once the cluster has formed.
   void begin();
   void stop() { housekeeping_->disarm(); }
 
@@ -73,7 +73,7 @@ class Serving final : public peer::TransportHandler,
   std::unique_ptr<port::Timer> housekeeping_;
   cluster::ClockSkewMonitor clock_skew_monitor_;
   base::Instant no_leader_since_;
-  bool had_leader_ = false;  // at the last change of role
+  bool had_leader_ = false;  // at the last role change
 };
 
 }  // namespace ostraka::node

@@ -6,7 +6,7 @@ namespace ostraka::node {
 namespace {
 
 constexpr const char* kName = "start_room";
-// With less free space than so many times the file, none is made.
+// The file is created only if the free space is at least this multiple of its size.
 constexpr std::uint64_t kPlenty = 16;
 
 base::Status create_ballast_file(port::FileSystem& files) {

@@ -1,8 +1,9 @@
-// Room to start on a full disk: a file that is there for its size only, and is removed when a start
-// finds no free bytes.
+// A ballast file that lets a node start on a full disk. It only occupies space, and is deleted when
+// a start finds no free space.
 //
-// Opening the engine writes (a manifest, a log of messages); without room it cannot even read. The
-// file is made again by a start with plenty of room. Blocking. Threads: none.
+// Opening the storage engine writes a manifest and an info log, so without free space it cannot
+// even read. A later start with plenty of space recreates the file. Blocking.
+// Threads: none.
 #pragma once
 
 #include "base/result.h"
@@ -12,12 +13,12 @@
 
 namespace ostraka::node {
 
-// Of the file; what a start that used it keeps from writes.
+// The file's size. A start that deleted the file keeps this much space reserved from writes.
 inline constexpr std::uint64_t kBallastBytes = 4U << 20;
 // Enough to open the log and the engine.
 inline constexpr std::uint64_t kStartBytesMin = 1U << 20;
 
-// True when the room had to be given up. Errors: disk_full when that was not enough; io_error.
+// Returns true if the file had to be deleted. Errors: disk_full if that was not enough; io_error.
 [[nodiscard]] base::Result<bool> ensure_ballast_file(port::FileSystem& files);
 
 }  // namespace ostraka::node

@@ -1,4 +1,4 @@
-// The room that a start on a full disk has.
+// Tests the ballast file that lets a node start on a full disk.
 #include "node/lifecycle/startup_reserve.h"
 
 #include "base/prng.h"

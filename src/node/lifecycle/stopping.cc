@@ -6,7 +6,7 @@
 namespace ostraka::node {
 namespace {
 
-// Of the time for stopping, what comes behind the last checkpoint.
+// The part of the stop limit that is reserved for the work after the last checkpoint.
 constexpr base::Duration kTeardown = base::Duration::milliseconds(500);
 
 }  // namespace
@@ -27,14 +27,14 @@ void Stopping::begin(std::move_only_function<void()> on_stopped) {
   hand_over();
 }
 
-// The active voter with most of the log; none when this node does not lead.
+// The active voter with the longest log; none if this node does not lead.
 model::NodeId Stopping::successor() const {
   const replica::Replica* replica = node_.replica();
   if (replica == nullptr || !replica->leads()) {
     return {};
   }
   model::NodeId best;
-  std::pair<bool, model::LogIndex> best_is;  // fit to lead, then how much of the log it has
+  std::pair<bool, model::LogIndex> best_is;  // fit to lead, then log length
   for (const protocol::PeerStatus& peer : replica->status().protocol.peers) {
     const std::pair is{!peer.unfit, peer.match};
     if (!peer.learner && peer.recently_active && peer.id != node_.identity.node &&
@@ -69,7 +69,7 @@ void Stopping::hand_over() {
   });
 }
 
-// No new connections; what is in flight is answered.
+// Accepts no new connections, and answers the requests in flight.
 void Stopping::drain() {
   const base::Instant limit = node_.now() + node_.options.drain_limit;
   draining_ = node_.parts.front_ends.size();
@@ -82,8 +82,8 @@ void Stopping::drain() {
   }
 }
 
-// The checkpoint makes the next start short. It is not worth a stop that does not end: the log
-// holds the same.
+// The checkpoint only shortens the next start. The log has the same data, so shutdown does not wait
+// for it beyond the time limit.
 void Stopping::close() {
   on_closing_();
   if (node_.parts.store == nullptr || node_.failed) {

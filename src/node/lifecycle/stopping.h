@@ -1,5 +1,5 @@
-// Stopping: leadership is handed over while clients are still served, the front ends drain,
-// a last checkpoint makes the next start short.
+// Graceful shutdown: leadership is transferred while clients are still served, the front ends
+// drain, and a last checkpoint shortens the next start.
 //
 // Threads: one reactor. Ends within options.stop_limit.
 #pragma once
@@ -13,7 +13,7 @@ namespace ostraka::node {
 
 class Stopping {
  public:
-  // `on_closing` silences the other phases, before the last checkpoint.
+  // `on_closing` stops the other phases, before the last checkpoint.
   Stopping(NodeContext& node, std::move_only_function<void()> on_closing);
 
   void begin(std::move_only_function<void()> on_stopped);

@@ -81,22 +81,22 @@ void AddressChange::persist_address(const std::string& own) {
       distinct = addresses.insert(member.peer_address).second && distinct;
     }
   }
-  // Two members that change places are written down together, once both are found.
+  // Two members that swap addresses are updated together, once both are found.
   if (changes.empty() || !distinct) {
     return;
   }
   writing_ = true;
-  replica->change_membership(
-      std::move(target), /*joint=*/false,
-      [this, alive = node_.alive(), changes](const base::Status& status) {
-        if (alive.expired()) {
-          return;
-        }
-        writing_ = false;  // a refusal (another change is pending) is met by the next call
-        if (status.has_value()) {
-          node_.log(LogLevel::info, changes);
-        }
-      });
+  replica->change_membership(std::move(target), /*joint=*/false,
+                             [this, alive = node_.alive(), changes](const base::Status& status) {
+                               if (alive.expired()) {
+                                 return;
+                               }
+                               writing_ =
+                                   false;  // if another change was pending, the next call retries
+                               if (status.has_value()) {
+                                 node_.log(LogLevel::info, changes);
+                               }
+                             });
 }
 
 }  // namespace ostraka::node

@@ -1,10 +1,10 @@
-// Members that moved: the cluster learns their new addresses.
+// Propagates the new address of a member that has moved.
 //
-// A node that is started elsewhere greets the others with its address (greeting.h), and they look
-// for it there as well (Transport::try_address). Whoever answers proves by its greeting that it is
-// this member with this disk. The leader then writes the address into the membership: an entry with
-// the same id and incarnation. So a cluster that moved as a whole finds itself by what its nodes
-// were told at their start, elects a leader, and keeps the new addresses from then on.
+// A node that starts at a new address announces it in its greetings (peer_handshake.h), and its
+// peers also dial that address (Transport::try_address). The connection handshake proves that it is
+// the same member with the same disk. The leader then writes the address into the membership, with
+// the same id and incarnation. So even a cluster whose nodes all moved reconnects using their
+// startup flags, elects a leader, and stores the new addresses.
 //
 // Threads: one reactor.
 #pragma once
@@ -20,20 +20,20 @@ class AddressChange {
  public:
   explicit AddressChange(NodeContext& node) : node_(node) {}
 
-  // The members of --cluster are looked for where it says that they are.
+  // Also dials the members at the addresses given in --cluster.
   void begin();
-  // A member greets: it may say where it is.
+  // A member's greeting may contain its new address.
   void on_greeting(base::ByteView body);
-  // True while the membership has this node elsewhere than it says.
+  // True while this node's address in the membership differs from its advertised address.
   [[nodiscard]] bool is_pending();
-  // The leader writes the addresses where members were found. `own`: where others reach this node.
+  // On the leader, stores the addresses at which members were found. `own`: this node's address.
   void persist_address(const std::string& own);
 
  private:
   [[nodiscard]] std::string found_at(const model::Member& member, const std::string& own) const;
 
   NodeContext& node_;
-  bool reported_ = false;  // the operator, that the address is another one
+  bool reported_ = false;  // the address change was logged
   bool writing_ = false;
 };
 

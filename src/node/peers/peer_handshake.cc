@@ -33,8 +33,8 @@ cluster::AdminRequest PeerHandshake::of(const NodeContext& node) {
           .engine = node.engine->number};
 }
 
-// Where it listens is not always where the others reach it, as behind an address translation: that
-// is told only when nobody comes to the stored address, for which the others get two rounds.
+// The listen address may not be where peers reach this node, for example behind NAT. It is
+// therefore advertised only if no peer connects at the stored address within two rounds.
 std::string PeerHandshake::address_to_advertise() const {
   const bool is_configured = !node_.options.advertise.empty();
   const bool is_missed = rounds_ >= kRoundsForOthers && reached_at_.empty();
@@ -87,7 +87,7 @@ void PeerHandshake::greet(bool include_all) {
   }
 }
 
-// A cluster that was begun anew with the same list has the same identifier: only disks differ.
+// A cluster recreated from the same list has the same identifier; only the incarnations differ.
 bool PeerHandshake::is_of_another_cluster(const cluster::JoinReply& answer) const {
   const std::vector<model::Member>& known = node_.parts.store->members();
   const auto here = std::ranges::find(known, answer.node, &model::Member::id);
@@ -101,7 +101,7 @@ void PeerHandshake::on_answer(const std::string& member, const cluster::JoinRepl
   std::string update = answer.text;
   of_another_cluster_.erase(member);
   if (is_of_another_cluster(answer)) {
-    // Each takes the other for a stranger, so the word of one does not count.
+    // Each side considers the other foreign, so a single reply proves nothing.
     of_another_cluster_.insert(member);
     if (of_another_cluster_.size() * 2 > node_.parts.store->members().size()) {
       node_.fatal({base::ErrorCode::identity_mismatch,
@@ -117,7 +117,7 @@ void PeerHandshake::on_answer(const std::string& member, const cluster::JoinRepl
     refuse_disk(node_, answer.text);
     return;
   } else if (answer.error == static_cast<std::uint16_t>(cluster::kRemoved)) {
-    // The leader stops replicating to a removed node, often before that has applied its removal.
+    // The leader stops replicating to a removed node, often before the node applies its removal.
     has_followed_ ? node_.retire() : refuse_directory_of_removed(node_);
     return;
   } else if (answer.error == 0) {

@@ -1,9 +1,10 @@
-// A node says who and where it is to the other members, and hears how they see it.
+// Greetings: a node sends its identity and address to the other members, and learns how they see
+// it.
 //
-// Without a leader for long, or after a move, it asks everybody: a wiped voter that came back with
-// its old flags learns there that it is a stranger, a member that was removed meanwhile that it is
-// none, and one whose address is wrong that nobody reaches it. And whoever refuses it has perhaps
-// been away since it entered, and is told.
+// It greets all members after a long time without a leader, or after an address change. From the
+// replies, a wiped voter restarted with its old flags learns that it is not a member, a removed
+// member learns of its removal, and a node with a wrong address learns that it is unreachable. It
+// also greets a peer that rejects it, because that peer may have been down since this node joined.
 //
 // Threads: one reactor.
 #pragma once
@@ -23,11 +24,11 @@ class PeerHandshake {
  public:
   explicit PeerHandshake(NodeContext& node);
 
-  // What every greeting says.
+  // Builds this node's greeting.
   [[nodiscard]] static cluster::AdminRequest of(const NodeContext& node);
-  // Twice a second while the shard is open. `moved`: the membership has this node elsewhere.
+  // Called twice a second while the meta shard is open. `moved`: the stored address is outdated.
   void tick(const replica::Replica& replica, bool moved);
-  // Where a member said that it is connected to this node; empty while nobody said so.
+  // The address at which a member reported reaching this node; empty until one does.
   [[nodiscard]] const std::string& reached_at() const { return reached_at_; }
 
  private:
@@ -39,11 +40,12 @@ class PeerHandshake {
   NodeContext& node_;
   base::Instant no_leader_since_;
   base::Instant greeted_at_;
-  bool has_followed_ = false;  // it has known a leader in this life
-  std::string reported_;       // what an answer said last: once is enough
+  bool has_followed_ = false;  // has known a leader since the process started
+  std::string reported_;       // the last reply logged, to avoid repeats
   std::string reached_at_;
-  std::set<std::string> of_another_cluster_;  // members in whose place such a node answered last
-  std::uint64_t rounds_ = 0;                  // in which everybody was asked
+  // Members at whose address a node of another cluster answered last.
+  std::set<std::string> of_another_cluster_;
+  std::uint64_t rounds_ = 0;  // rounds of greetings to all members
 };
 
 }  // namespace ostraka::node

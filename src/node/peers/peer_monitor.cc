@@ -10,7 +10,7 @@ namespace ostraka::node {
 
 namespace {
 
-// A member that restarts is back before this.
+// A restarting member is back within this time.
 const base::Duration kAbsenceLogDelay = base::Duration::seconds(2);
 const base::Duration kPauseFirst = base::Duration::seconds(60);
 const base::Duration kPauseMax = base::Duration::seconds(3600);
@@ -18,7 +18,7 @@ const base::Duration kQuietFirst = base::Duration::seconds(1);
 const base::Duration kQuietMax = base::Duration::seconds(60);
 
 struct Side {
-  std::size_t missing = 0;  // so many more are needed for a majority
+  std::size_t missing = 0;  // additional voters needed for a majority
   std::string text;
 };
 
@@ -83,7 +83,7 @@ void PeerMonitor::tick() {
   }
 }
 
-// A connection that comes and goes gets a line ever more rarely, and the last one is always true.
+// A flapping connection is logged at growing intervals, and its final state is always logged.
 void PeerMonitor::log_change(const std::string& name, const peer::PeerConnectionStatus& peer,
                              LogState& told) {
   const base::Instant now = node_.now();
@@ -122,7 +122,7 @@ Wait awaited_members(const model::Configuration& members, model::NodeId self,
                      const std::vector<peer::PeerConnectionStatus>& peers) {
   Side side = look_at(members.voters, self, peers);
   if (members.is_joint()) {
-    // Both majorities decide; the one that lacks more is told.
+    // A joint configuration needs both majorities; report the one that lacks more voters.
     Side outgoing = look_at(members.voters_outgoing, self, peers);
     side = outgoing.missing > side.missing ? std::move(outgoing) : std::move(side);
   }

@@ -1,8 +1,9 @@
-// Lines for the operator about the other members: who is connected, who is lost, who cannot be
-// reached, where and why.
+// Logs the state of peer connections: which members are connected, lost or unreachable, at which
+// address and why.
 //
-// Looks at the transport twice a second and tells what has changed since it last spoke of a member,
-// so that a connection that breaks all the time is no flood. Threads: one reactor.
+// Polls the transport twice a second and logs only changes since a member's last line, so that a
+// flapping connection does not flood the log.
+// Threads: one reactor.
 #pragma once
 
 #include "base/time.h"
@@ -25,10 +26,10 @@ class PeerMonitor {
  private:
   struct LogState {
     bool connected = false;
-    base::Instant quiet_until;  // no line about connections made and lost before
+    base::Instant quiet_until;  // suppresses connect and disconnect lines until then
     base::Duration quiet;
     base::Instant lost_since;
-    base::Instant next;  // no line about an absence before
+    base::Instant next;  // suppresses absence lines until then
     base::Duration pause;
   };
   void log_change(const std::string& name, const peer::PeerConnectionStatus& peer, LogState& told);
@@ -46,7 +47,7 @@ class PeerMonitor {
 
 // Why there is no leader, as one node sees it.
 struct Wait {
-  bool majority_missing = false;  // else an election decides soon
+  bool majority_missing = false;  // otherwise an election will succeed soon
   std::string text;               // which voters are needed, which cannot be reached, where and why
 };
 [[nodiscard]] Wait awaited_members(const model::Configuration& members, model::NodeId self,

@@ -1,4 +1,4 @@
-// What the operator is told: for whom a node waits.
+// Tests the description of the members that a node is waiting for.
 #include "node/peers/peer_monitor.h"
 
 #include "cluster/membership/members.h"

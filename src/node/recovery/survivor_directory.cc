@@ -28,7 +28,7 @@ base::Result<cluster::ReadDirectory> stored_directory(kv::StateMachine& meta_sha
 }
 
 // Mirrors DirectoryAccess::change(): a guard on the version, then the records. The version of a key
-// in the home shard is the index of the entry that wrote it.
+// in the meta shard is the index of the entry that wrote it.
 base::Status replay_change(base::ByteView command, model::LogIndex index,
                            cluster::ReadDirectory& read) {
   codec::CommandReader reader(command);

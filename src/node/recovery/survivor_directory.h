@@ -1,5 +1,5 @@
-// The directory on a stopped node that `ostraka recover` works on: what it says about each
-// keyspace, and how it is changed for the new cluster.
+// Reads and rewrites the keyspace directory of a stopped node for `ostraka recover`: surveys each
+// keyspace, and adapts the directory to the new cluster.
 //
 // Threads: blocking, on the thread that owns the state machine.
 #pragma once
@@ -21,7 +21,7 @@ namespace ostraka::node {
 [[nodiscard]] base::Result<model::Directory> directory_after(
     kv::StateMachine& meta_shard, const std::vector<port::LogEntry>& unapplied);
 
-// What node `self`, with these replicas, has of each keyspace.
+// What node `self`, with these replicas, stores of each keyspace.
 [[nodiscard]] std::vector<KeyspaceSurvey> survey_keyspaces(
     const model::Directory& directory, const store::KeyspaceShardSalvage::Found& replicas,
     const std::vector<model::Member>& members, model::NodeId self);

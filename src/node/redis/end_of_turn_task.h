@@ -1,7 +1,7 @@
-// Work that is done once behind a turn of the reactor, however often the turn asked for it: what
-// was written in it goes out as one frame.
+// A task that runs once at the end of a reactor turn, however often the turn requested it. Used to
+// send a turn's output as one frame.
 //
-// Threads: one reactor. Nothing is done any more when this has gone.
+// Threads: one reactor. Destruction cancels the task.
 #pragma once
 
 #include "port/executor.h"

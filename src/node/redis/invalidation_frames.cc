@@ -5,13 +5,12 @@
 namespace ostraka::node {
 namespace {
 
-// Who was not answered for so long does not rely on anything. Shorter: a slow node makes clients
-// read more; longer: an old copy is kept for longer when a leader is lost.
+// A subscriber without an answer for this long invalidates everything. Shorter: a slow node makes
+// clients read more. Longer: stale entries survive longer when a leader fails.
 constexpr base::Duration kTrust = base::Duration::milliseconds(1500);
-// Who has not asked for so long is not told any more. Longer than kTrust by more than clocks
-// differ.
+// A subscription expires after this long. It exceeds kTrust by more than the clock drift.
 constexpr base::Duration kInterest = base::Duration::seconds(3);
-// More than this does not wait for the end of the turn.
+// A frame of this size is sent without waiting for the end of the turn.
 constexpr std::size_t kFrameBytes = std::size_t{1} << 20;
 
 }  // namespace
@@ -108,7 +107,7 @@ void InvalidationFrames::on_subscribe_request(model::NodeId from, base::Reader& 
   }
   listener.until = now + kInterest;
   if (!changes_.empty()) {
-    send();  // in their order
+    send();  // preserves the order
   }
   if (!send_to(from, listener, requested_at, {})) {
     listener.series = ++last_series_;
@@ -148,7 +147,7 @@ void InvalidationFrames::on_peer(model::NodeId peer, bool connected) {
     listeners_.erase(peer);
     sources_.erase(peer);
   }
-  // It may be asked for a key before it says what it writes, or has been and says it no more.
+  // A new peer may serve a read before it sends invalidations, and a lost peer sends no more.
   tracking_.on_invalidations_missed();
 }
 
@@ -177,7 +176,7 @@ void InvalidationFrames::tick() {
   std::string question;
   base::Writer(question).i64(now.as_nanoseconds());
   for (const model::NodeId peer : connected_) {
-    // Not sent: it will be taken for silent.
+    // If the send fails, the peer will be treated as silent.
     static_cast<void>(transport_.send_frame(
         peer, peer::Channel::bulk, peer::FrameType::ask_written_keys, model::ShardId{}, question));
   }

@@ -1,11 +1,12 @@
-// Copies that clients keep of keys in shards (CLIENT TRACKING): whoever leads a shard tells the
-// nodes that want to know which keys are written.
+// Carries client-side caching invalidations (CLIENT TRACKING) between nodes. A shard's leader sends
+// the keys that are written to every subscribed node.
 //
-// A node that wants to know asks every other one twice a second. What it is told comes in a series;
-// another series means that something may be missing, and so does silence: then all copies are
-// called stale. A leader begins a new one when it begins or ceases to lead, when a shard is cut
-// otherwise, and when something could not be sent. So no lost message leaves an old copy behind.
-// Format: docs/formats/copies.md. Threads: one reactor.
+// A node subscribes at every peer twice a second. Invalidations arrive in a numbered series. A new
+// series, or silence, means that some may be missing, and the subscriber then invalidates all
+// cached keys. A leader starts a new series when it gains or loses leadership, when a shard's
+// bounds change, and when a send fails. So a lost message never leaves a stale cache entry. Format:
+// docs/formats/copies.md.
+// Threads: one reactor.
 #pragma once
 
 #include "gateway/resp/tracking/tracking.h"
@@ -25,8 +26,8 @@ namespace ostraka::node {
 
 class InvalidationFrames final : public gateway::resp::InvalidationPeers {
  public:
-  // `is_supported`: whether every member's program knows these frames; it stays so. `seed`: series
-  // of this start have other numbers than those before.
+  // `is_supported`: whether all members can decode these frames; once true, it stays true. `seed`:
+  // makes the series numbers differ from those of earlier starts.
   InvalidationFrames(port::Executor& executor, peer::Transport& transport,
                      gateway::resp::Tracking& tracking, std::function<bool()> is_supported,
                      std::uint64_t seed);
@@ -47,7 +48,7 @@ class InvalidationFrames final : public gateway::resp::InvalidationPeers {
  private:
   struct Source {
     std::uint64_t series = 0;
-    base::Instant requested_at;  // the question that it answered last
+    base::Instant requested_at;  // when the last subscription that it answered was sent
   };
   struct Listener {
     std::uint64_t series = 0;
@@ -57,7 +58,7 @@ class InvalidationFrames final : public gateway::resp::InvalidationPeers {
   void on_subscribe_request(model::NodeId from, base::Reader& in);
   void on_invalidations(model::NodeId from, base::Reader& in);
   void send();
-  // False: it will be told that something is missing.
+  // On false, the subscriber will be notified that invalidations are missing.
   bool send_to(model::NodeId node, Listener& listener, std::int64_t answers,
                const std::string& changes);
 
@@ -70,7 +71,7 @@ class InvalidationFrames final : public gateway::resp::InvalidationPeers {
   std::map<model::NodeId, Source> sources_;
   std::map<model::NodeId, Listener> listeners_;
   std::set<model::ShardId> led_;
-  std::string changes_;  // of this turn
+  std::string changes_;  // written in this turn
   EndOfTurnTask turn_end_;
 };
 

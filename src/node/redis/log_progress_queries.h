@@ -1,4 +1,4 @@
-// Asks the primaries of shards how far their replicas have the log, for WAIT.
+// Asks shard primaries for the log progress of their replicas, for WAIT.
 //
 // Threads: one reactor.
 #pragma once
@@ -24,14 +24,14 @@ class LogProgressQueries {
 
   explicit LogProgressQueries(NodeContext& node) : node_(node) {}
 
-  // The answer is to a request that was sent after this call. It may come from within the call.
+  // The answer comes from a request sent after this call. `done` may run within the call.
   void ask(model::ShardId shard, OnProgress done);
 
  private:
   void send(model::ShardId shard, std::vector<OnProgress> askers);
 
   NodeContext& node_;
-  // Shards with a request in flight, and who waits for the next one.
+  // Shards with a request in flight, and the callbacks waiting for the next request.
   std::map<model::ShardId, std::vector<OnProgress>> next_;
 };
 

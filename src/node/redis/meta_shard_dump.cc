@@ -8,7 +8,7 @@
 namespace ostraka::node {
 namespace {
 
-// By the gates of the very state that is dumped: the router's map may be older.
+// Checks the migration fences of the dumped state itself, because the router's map may be older.
 base::Status check_all_on_meta_shard(replica::Replica& meta_shard) {
   codec::CommandBuilder command;
   for (std::uint32_t database = 0; database < gateway::resp::kDatabases; ++database) {
@@ -21,7 +21,7 @@ base::Status check_all_on_meta_shard(replica::Replica& meta_shard) {
              : base::Status();
 }
 
-// A read that may not be stale at all shows that the copy has caught up.
+// A read with zero staleness proves that the replica has caught up.
 class MetaShardDump final : public gateway::resp::DumpRequest, private replica::Read {
  public:
   explicit MetaShardDump(NodeContext& node) : node_(node) {

@@ -1,7 +1,7 @@
-// The node's own copy of the home shard for `redis-cli --rdb`, as soon as it has every write that
-// was acknowledged, anywhere, before somebody asked.
+// Dumps the local replica of the meta shard for `redis-cli --rdb`, once it has applied every write
+// that was acknowledged anywhere before the request.
 //
-// Threads: one reactor. Goes before the node's store.
+// Threads: one reactor. Destroy it before the node's store.
 #pragma once
 
 #include "gateway/resp/server_info.h"

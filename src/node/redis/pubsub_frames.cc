@@ -5,11 +5,11 @@
 namespace ostraka::node {
 namespace {
 
-// More than this does not wait for the end of the turn. A single message may be larger.
+// A frame of this size is sent before the end of the turn. A single message may be larger.
 constexpr std::size_t kFrameBytes = std::size_t{1} << 20;
-// The first byte of `listeners`.
-constexpr unsigned kAnew = 1;  // what was said before does not hold any more
-constexpr unsigned kAsks = 2;  // for the receiver's numbers
+// Flags in the first byte of a `listeners` frame.
+constexpr unsigned kAnew = 1;  // replaces all earlier counts
+constexpr unsigned kAsks = 2;  // requests the receiver's counts
 
 }  // namespace
 
@@ -48,7 +48,7 @@ void PubSubFrames::publish(const codec::PublishedMessage& message) {
 
 void PubSubFrames::notify(const codec::ListenerCount& count) {
   if (!has_begun()) {
-    return;  // who connects is told everything
+    return;  // a peer gets all counts when it connects
   }
   if (counts_.empty()) {
     counts_.push_back('\0');

@@ -1,8 +1,9 @@
-// Messages of PUBLISH on their way between nodes, and how many listen where.
+// Carries PUBLISH messages and subscriber counts between nodes.
 //
-// What one turn brings is one frame to each node. A node that cannot be reached gets nothing, and
-// nothing is sent again: who listens there misses what was published meanwhile, as Redis' clients
-// do that are cut off from it. The same where its queue is full. Threads: one reactor.
+// The messages of one turn form one frame per node. Delivery is at most once: if a node is
+// unreachable or its queue is full, its subscribers miss the messages, as disconnected Redis
+// clients do.
+// Threads: one reactor.
 #pragma once
 
 #include "gateway/resp/pubsub/channels.h"
@@ -19,7 +20,7 @@ namespace ostraka::node {
 
 class PubSubFrames final : public gateway::resp::ChannelPeers {
  public:
-  // `is_supported`: whether every member's program knows these frames; it stays so.
+  // `is_supported`: whether all members can decode these frames; once true, it stays true.
   PubSubFrames(port::Executor& executor, peer::Transport& transport,
                gateway::resp::Channels& channels, std::function<bool()> is_supported);
   ~PubSubFrames() override;
@@ -35,7 +36,7 @@ class PubSubFrames final : public gateway::resp::ChannelPeers {
  private:
   [[nodiscard]] bool has_begun();
   void send();
-  // Tells all numbers anew; `asks` for those of the other one.
+  // Resends all subscriber counts. `asks`: also requests the peer's counts.
   void greet(model::NodeId peer, bool asks);
 
   peer::Transport& transport_;
@@ -43,7 +44,7 @@ class PubSubFrames final : public gateway::resp::ChannelPeers {
   std::function<bool()> is_supported_;
   bool begun_ = false;
   std::set<model::NodeId> connected_;
-  std::set<model::NodeId> outdated_peers_;  // has old numbers, since its queue was full
+  std::set<model::NodeId> outdated_peers_;  // have stale counts: their queue was full
   std::string messages_;
   std::string counts_;
   EndOfTurnTask turn_end_;

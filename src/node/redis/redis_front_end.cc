@@ -89,8 +89,8 @@ base::Status RedisFrontEnd::open() {
   return open_cluster_addresses();
 }
 
-// What the directory tells the other nodes' clients, when it listens everywhere: the host where its
-// peers reach it.
+// The address that the directory advertises to clients. A wildcard listener is advertised with the
+// host at which peers reach this node.
 std::string RedisFrontEnd::reached_at(const std::string& listens) const {
   if (!cluster::is_wildcard(listens)) {
     return listens;

@@ -85,7 +85,7 @@ model::ClusterVersion RedisServerInfo::cluster_version() {
   const replica::Replica* const meta_shard = node_.replica();
   const model::ClusterVersion now =
       meta_shard == nullptr ? model::ClusterVersion() : meta_shard->cluster_version();
-  // Its first leader raises it before any command.
+  // A new cluster's first leader raises the version before any command.
   return node_.parts.version == nullptr ? now
                                         : std::max(now, node_.parts.version->expected_version());
 }
@@ -111,10 +111,11 @@ bool RedisServerInfo::is_catching_up() {
   return !has_caught_up_;
 }
 
-// Hashed: they go into cookies.
+// The names are hashed because they become part of cookies.
 gateway::resp::ProcessNames RedisServerInfo::process_names() {
-  // A cluster that is made anew under the old names and addresses has the old identifier, but other
-  // disks. Nodes that differ about the first voter's only take each other's tokens as lost.
+  // A cluster recreated with the old names and addresses has the old identifier, but new
+  // incarnations. If nodes disagree on the first voter's incarnation, they merely treat each
+  // other's tokens as lost.
   const std::vector<model::Member>& voters = node_.members().voters;
   const model::Incarnation disk = voters.empty() || voters.front().incarnation.is_none()
                                       ? node_.identity.incarnation

@@ -52,7 +52,7 @@ class RedisServerInfo final : public gateway::resp::ServerInfo {
   std::unique_ptr<kv::KeyCounter> script_counts_;
   std::unique_ptr<ShardedKeyCounts> sharded_key_counts_;
   LogProgressQueries log_progress_{node_};
-  // Of the home shard's log when somebody first asked; what stands there may raise the version.
+  // The end of the meta shard's log at the first query. Entries up to there may raise the version.
   model::LogIndex end_at_start_;
   bool has_caught_up_ = false;
 };

@@ -10,7 +10,7 @@ namespace ostraka::node {
 namespace {
 
 constexpr std::int64_t kCountedAtOnce = 2000;
-// Behind each step, for so many times as long as it took.
+// The pause after each step, as a multiple of the step's duration.
 constexpr std::int64_t kCountRests = 20;
 constexpr base::Duration kCountEvery = base::Duration::seconds(1);
 

@@ -1,5 +1,5 @@
-// How many keys those of databases 0 to 15 have that are cut, for INFO: asked of their shards in
-// the background when somebody has looked, so an answer is that of the look before.
+// Key counts of those of databases 0 to 15 that are sharded, for INFO. Each query starts a
+// background count in the shards, and returns the result of the previous count.
 //
 // Threads: one reactor.
 #pragma once
@@ -22,9 +22,9 @@ class ShardedKeyCounts {
  public:
   ShardedKeyCounts(port::Executor& executor, router::Router& router);
 
-  // Puts them in place of what the home shard has of these databases.
+  // Replaces the meta shard's counts for these databases.
   void fill_in(std::vector<gateway::resp::DatabaseFacts>& databases);
-  // Begins a count, unless one is under way or has just been.
+  // Starts a count, unless one is running or has just finished.
   void refresh();
 
  private:
@@ -36,7 +36,7 @@ class ShardedKeyCounts {
   std::map<std::uint32_t, gateway::resp::DatabaseFacts> counted_;
   bool is_counting_ = false;
   base::Instant next_at_;
-  // Of the count that is under way:
+  // The state of the running count.
   std::uint32_t database_ = 0;
   std::string position_;
   gateway::resp::DatabaseFacts facts_;

@@ -15,7 +15,7 @@
 namespace ostraka::node {
 namespace {
 
-// As Redis names its nodes. Another node, or another disk of it, has another identifier.
+// A node name in Redis Cluster's format. A node that rejoins with a new disk gets a new identifier.
 std::string identifier_of(model::NodeId node) { return fmt::format("{:040x}", node.value()); }
 
 std::uint16_t slot_at(base::ByteView position, std::uint32_t otherwise) {
@@ -95,8 +95,7 @@ void SlotView::make() const {
     const model::NodeId leader = parts_.reports.leader_of(shard.id);
     for (const model::ReplicaNode& replica_node : shard.replica_nodes) {
       const auto place = places.find(replica_node.node);
-      // Clients must not be sent to a node that is gone: while another one takes over, whoever is
-      // asked forwards.
+      // Clients must not be sent to a dead node. During failover, any node forwards their commands.
       if (place == places.end() || !parts_.reports.is_connected(replica_node.node)) {
         continue;
       }

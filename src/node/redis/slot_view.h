@@ -1,7 +1,8 @@
-// What clients of Redis Cluster are told of one keyspace: which node leads which slots, and where
-// it is reached.
+// The slot map of one keyspace for Redis Cluster clients: which node leads which slots, and its
+// address.
 //
-// Made anew when the directory, a leader or a connection has changed since. Threads: one reactor.
+// Rebuilt on use if the directory, a leader or a connection has changed.
+// Threads: one reactor.
 #pragma once
 
 #include "cluster/reports/shard_reports.h"
@@ -17,7 +18,7 @@
 
 namespace ostraka::node {
 
-// "10.0.0.1:6380" or "[::1]:6380", taken apart; port 0 when it is neither.
+// A parsed "10.0.0.1:6380" or "[::1]:6380". The port is 0 if the text is invalid.
 struct HostAndPort {
   std::string host;  // without brackets
   std::uint16_t port = 0;
@@ -32,7 +33,7 @@ class SlotView final : public gateway::resp::ClusterView {
     const store::Store& store;
     model::NodeId self;
     std::string keyspace;  // its name
-    std::string address;   // where clients reach this node for it
+    std::string address;   // this node's client address for the keyspace
   };
 
   explicit SlotView(Parts parts) : parts_(std::move(parts)) {}
@@ -45,9 +46,9 @@ class SlotView final : public gateway::resp::ClusterView {
   [[nodiscard]] const model::KeyspaceRecord* record() const;
 
   Parts parts_;
-  // Of what `map_` was made: ShardReports::changes().
+  // The value of ShardReports::changes() when `map_` was built.
   mutable std::optional<std::uint64_t> map_version_;
-  mutable std::size_t members_ = 0;  // and how many the cluster had then
+  mutable std::size_t members_ = 0;  // the number of members at that time
   mutable gateway::resp::SlotMap map_;
 };
 

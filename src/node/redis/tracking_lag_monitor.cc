@@ -7,8 +7,8 @@
 namespace ostraka::node {
 namespace {
 
-// The replica gives up sooner (replica::Options::stale_read_timeout); one that was closed says
-// nothing.
+// The replica times out sooner (replica::Options::stale_read_timeout), but a closed replica never
+// answers.
 constexpr base::Duration kSilenceMax = base::Duration::seconds(2);
 
 base::Buffer any_read() {
@@ -35,7 +35,7 @@ void TrackingLagMonitor::tick(replica::Replica* replica, base::Instant now) {
   replica->cancel_read(*this);
   command = question_;
   kind = replica::ReadKind::bounded_staleness;
-  max_staleness = base::Duration();  // all that is committed now
+  max_staleness = base::Duration();  // everything committed by now
   asks_ = true;
   requested_at_ = now;
   replica->read(*this);

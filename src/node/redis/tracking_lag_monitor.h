@@ -1,8 +1,9 @@
-// Looks that clients with copies of values (CLIENT TRACKING) do not go on with old ones while this
-// node is cut off or far behind: it is asked again and again whether it has applied what the
-// cluster has, and where it cannot say so in time, all copies are called stale.
+// Protects client-side caches (CLIENT TRACKING) while this node is partitioned or lagging. It
+// repeatedly checks that the node has applied everything committed, and invalidates all cached keys
+// if that cannot be confirmed in time.
 //
-// Costs nothing while nobody keeps copies. Threads: the node's reactor.
+// Does no work while no client uses tracking.
+// Threads: the node's reactor.
 #pragma once
 
 #include "gateway/resp/tracking/tracking.h"
@@ -14,7 +15,7 @@ class TrackingLagMonitor final : private replica::Read {
  public:
   explicit TrackingLagMonitor(gateway::resp::Tracking& tracking);
 
-  // Twice a second. Null: the node has no copy of the home shard.
+  // Called twice a second. Null: the node has no replica of the meta shard.
   void tick(replica::Replica* replica, base::Instant now);
 
  private:

@@ -96,14 +96,16 @@ class WrittenShards final : public gateway::resp::WriteTracker {
  private:
   // The writes to one shard with a primary or a chain.
   struct Written {
-    model::Term epoch;        // not after that of the oldest write that no backup is known to have
-    std::uint64_t write = 0;  // the number of the last one
-    // A log that reaches `end` in `end_term` has all of them; none: the primary was not asked yet.
+    // At most the epoch of the oldest write that no backup is known to have.
+    model::Term epoch;
+    std::uint64_t write = 0;  // the number of the last write
+    // A log that reaches `end` in `end_term` has all these writes. None: the primary was not asked
+    // yet.
     std::optional<model::LogIndex> end = {};
     model::Term end_term = {};
     std::uint32_t replicas = 0;  // known to have all of them
     bool is_complete = false;    // the primary has no other replicas
-    bool may_be_lost = false;    // by a takeover in the mode performance
+    bool may_be_lost = false;    // by a failover in mode `performance`
   };
   struct Wait {
     std::int64_t wanted = 0;
@@ -197,7 +199,7 @@ class WrittenShards final : public gateway::resp::WriteTracker {
     });
   }
 
-  // A majority less the leader. If the shard is none or gone: the fewest in its keyspace.
+  // A majority minus the leader. If the shard is none or gone: the minimum in its keyspace.
   [[nodiscard]] std::uint32_t majority_of(model::ShardId id, model::KeyspaceId keyspace) const {
     const model::ShardRecord* const known = map().shard(id);
     const auto& heard = node_.parts.agent->reports().heard();
@@ -215,8 +217,8 @@ class WrittenShards final : public gateway::resp::WriteTracker {
     return fewest;
   }
 
-  // Without asking the primary. Where it can be asked, this node's directory is not trusted: it may
-  // not know yet that a backup was dropped.
+  // The count that holds without asking the primary. If the primary can be asked, the local
+  // directory is not trusted, because it may not yet show that a backup was dropped.
   [[nodiscard]] std::uint32_t guaranteed_by(const model::PrimaryConfig& primary_config) const {
     if (model::has_mode(primary_config.rules, model::BackupMode::performance)) {
       return 0;
@@ -298,15 +300,15 @@ class WrittenShards final : public gateway::resp::WriteTracker {
   NodeContext& node_;
   LogProgressQueries& queries_;
   bool wrote_meta_shard_ = false;
-  // The next write forgets writes that a WAIT has reported as not replicated and that never will
-  // be; otherwise a pooled connection would report 0 for ever after one takeover.
+  // The next write discards writes that WAIT has reported as not replicated and that never will be.
+  // Otherwise a pooled connection would report 0 forever after one failover.
   bool has_reported_loss_ = false;
   std::uint64_t writes_ = 0;
   std::map<model::ShardId, model::KeyspaceId> by_consensus_;
   std::set<model::KeyspaceId> unsharded_keyspaces_;  // with consensus
   std::map<model::ShardId, Written> primary_backup_;
   std::string position_;
-  std::shared_ptr<Wait> wait_;  // null: no WAIT is under way
+  std::shared_ptr<Wait> wait_;  // null: no WAIT in progress
   std::unique_ptr<port::Timer> timer_;
 };
 

@@ -1,8 +1,10 @@
-// The shards that one client connection has written, and how many replicas have those writes.
+// Tracks the shards that one client connection has written, and how many replicas have those
+// writes, for WAIT.
 //
-// With consensus an acknowledged write is on a majority, so nobody is asked. A primary, or the head
-// of a chain, may acknowledge with fewer replicas than it has, so it is asked how far they are.
-// Counts are lower bounds. Threads: one reactor.
+// With consensus an acknowledged write is on a majority, so no query is needed. A primary, or the
+// head of a chain, may acknowledge before all its replicas have the write, so it is asked for their
+// progress. Counts are lower bounds.
+// Threads: one reactor.
 #pragma once
 
 #include "gateway/resp/server_info.h"

@@ -9,14 +9,14 @@
 namespace ostraka::placement {
 namespace {
 
-// More than any evenness is worth.
+// Outweighs any gain in balance.
 constexpr double kPreferred = 1e9;
 
 double sum_of(const NodeLoad& place) {
   return std::accumulate(place.level.begin(), place.level.end(), 0.0);
 }
 
-// Whether there is anything that it would gladly give to the other.
+// Whether `place` exceeds `other` by enough, in any measure, to give something up.
 bool has_more(const NodeLoad& place, const NodeLoad& other, double threshold) {
   for (std::size_t i = 0; i < place.level.size(); ++i) {
     if (place.pressure[i] - other.pressure[i] > threshold) {
@@ -67,7 +67,7 @@ Balance::Balance(Cluster& cluster, double threshold, std::size_t copies_to_node)
       }
     }
     std::ranges::for_each(std::span(takers).first(std::min<std::size_t>(2, takers.size())), add);
-    // Where all are busy nothing can begin, and there is nothing to look for.
+    // If all targets are busy, no move can start, so skip the search.
     if (std::ranges::all_of(donors_[i].targets, [copies_to_node](const NodeLoad* to) {
           return to == nullptr || to->incoming_transfers >= copies_to_node;
         })) {
@@ -107,7 +107,7 @@ void Balance::consider(const ShardInfo& shard, std::size_t index, const Policy& 
                        std::span<NodeLoad* const> voters) {
   const NodeLoad& leader = cluster_.at(shard.leader);
   for (NodeLoad* from : voters) {
-    // A leader would have to hand over first; the followers of others will do.
+    // The leader would have to transfer leadership first; followers of other shards are enough.
     if (from == &leader && voters.size() > 1) {
       continue;
     }

@@ -1,5 +1,5 @@
-// What may move for the sake of evenness: of all shards that are calm, the leadership or the copy
-// whose move helps most.
+// Balancing: among the stable shards, finds the leadership transfers and replica moves that reduce
+// the imbalance most.
 //
 // Threads: none. Ownership: the cluster and the shards outlive it.
 #pragma once
@@ -14,32 +14,32 @@
 
 namespace ostraka::placement {
 
-// A copy that its node would better be without.
+// A replica that should move off its node.
 struct Surplus {
   double gain = 0;
-  std::size_t shard = 0;  // in Picture::shards
+  std::size_t shard = 0;  // index into ClusterInfo::shards
   NodeLoad* from = nullptr;
 };
 
 class Balance {
  public:
-  // `threshold`: as in Cluster::worth(). A node that gets `copies_to_node` already is busy.
+  // `threshold`: as in Cluster::gain(). A node that is receiving `copies_to_node` replicas is busy.
   Balance(Cluster& cluster, double threshold, std::size_t copies_to_node);
 
-  // The voter that should lead in place of the leader; null when that one may stay. `voters` can
-  // all lead. At most `transfers` to or from a node.
+  // The voter that should replace the leader; null if the leader may stay. All `voters` can lead.
+  // Allows at most `transfers` to or from a node.
   [[nodiscard]] NodeLoad* better_leader(const ShardInfo& shard, const Policy& policy,
                                         std::span<NodeLoad* const> voters,
                                         std::size_t transfers) const;
-  // Remembers the shard when moving one of its copies helps more than what was seen before.
+  // Records the shard if moving one of its replicas gains more than the best candidate so far.
   void consider(const ShardInfo& shard, std::size_t index, const Policy& policy,
                 std::span<NodeLoad* const> voters);
-  // One of each node that has more than others, the most worth first.
+  // One candidate per overloaded node, highest gain first.
   [[nodiscard]] std::vector<Surplus> surplus() const;
 
  private:
-  // The emptiest nodes, of all and of those that share a label with the one that gives: where
-  // copies are spread over zones, most can move within their zone only.
+  // Targets are the emptiest nodes overall and among those that share a label with the donor,
+  // because most replicas that are spread over zones can move only within their zone.
   static constexpr std::size_t kTargets = 5;
   struct Donor {
     std::array<NodeLoad*, kTargets> targets = {};
@@ -51,7 +51,7 @@ class Balance {
 
   Cluster& cluster_;
   const double threshold_;
-  std::vector<Donor> donors_;  // by place; without targets: it has no more than others
+  std::vector<Donor> donors_;  // by node; no targets: the node is not overloaded
 };
 
 }  // namespace ostraka::placement

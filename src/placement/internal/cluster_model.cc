@@ -10,30 +10,31 @@
 namespace ostraka::placement {
 namespace {
 
-// A shared host is worse than anything else together, a shared label than a leader elsewhere.
+// A shared host is worse than all other penalties together, and a shared label is worse than a
+// leader outside the preferred nodes.
 constexpr Misplacement kSameHost = 100'000;
 constexpr Misplacement kSameLabel = 1'000;
 constexpr Misplacement kLeadsElsewhere = 100;
 
 constexpr const char* kHost = "host";
 
-// Below so many operations a second, for a node of capacity 1, a cluster is idle: nothing is worth
-// moving for them.
+// Below this many operations per second per unit of capacity, the cluster is idle and load causes
+// no moves.
 constexpr double kIdleLoad = 100;
 
-// Loads come and go: a move that only hands a surplus of leaders on has to be worth it though both
-// nodes' loads were so much other than they seem, or it would go round for ever. To doubt every
-// move would stop a new node 15 % short of its share.
+// Load fluctuates. A move that only passes a surplus of leaders to another node must pay off even
+// if both nodes' loads are off by this fraction, or the surplus would circulate forever. Applying
+// the margin to every move would leave a new node 15 % short of its share.
 constexpr double kDoubt = 0.05;
 constexpr std::size_t kLeaders = 1;  // in Amounts
 constexpr std::size_t kLoad = 2;
 
-// Numbers of nodes are small (model/ids.h).
+// Node identifiers are small (model/ids.h).
 constexpr std::uint32_t kNodeIdMax = 65'535;
 
-// Half the square of the distance from even, and more where it is large: with squares alone a node
-// with 12 % too much load and 8 % too few copies would be at rest. Beyond kFar it grows slowly
-// again, or a node with one shard that is too hot for any node would lose all others.
+// The cost is half the squared deviation from the fair share, plus a steeper term: with squares
+// alone, a node with 12 % too much load and 8 % too few replicas would be stable. Beyond kFar it
+// grows slowly again, or a node with one shard too hot for any node would lose all its others.
 constexpr double kSteep = 300;
 constexpr double kFar = 0.2;
 
@@ -46,7 +47,7 @@ double unevenness(double level) {
          beyond * (near + kSteep * near * square + beyond / 2);
 }
 
-// How fast that grows with the level.
+// The derivative of that cost.
 double slope(double level) {
   const double off = std::abs(level - 1);
   const double near = std::min(off, kFar);
@@ -54,7 +55,7 @@ double slope(double level) {
 }
 
 double capacity_of(const NodeInfo& node) {
-  // Within bounds that keep every sum a number, whatever a node reports.
+  // Clamped so that all sums stay finite, whatever a node reports.
   return node.capacity > 0 ? std::clamp(node.capacity, 0.01, 1e6) : 1;
 }
 
@@ -177,7 +178,7 @@ void Cluster::add_labels(const model::KeyspaceRecord& keyspace) {
   }
 }
 
-// A node without the label stands alone: nothing says that it shares anything.
+// A node without the label gets its own domain, because nothing shows that it shares one.
 void Cluster::add_domains(const std::string& label) {
   labels_.push_back(label);
   std::map<std::string, std::uint32_t> numbers;

@@ -7,14 +7,14 @@
 namespace ostraka::placement {
 namespace {
 
-// Two neighbours together have at most this part of what would have them cut.
+// Two neighbours together may have at most this fraction of the split threshold.
 constexpr double kSmall = 0.25;
 
 bool is_small(double bytes, double operations, const model::KeyspaceRecord& keyspace) {
   const auto is_below = [](double value, std::uint64_t limit) {
     return limit == 0 || value <= kSmall * static_cast<double>(limit);
   };
-  // Who never cuts a keyspace does not want it joined either.
+  // A keyspace that never splits automatically is not merged automatically either.
   return (keyspace.split_bytes != 0 || keyspace.split_ops != 0) &&
          is_below(bytes, keyspace.split_bytes) && is_below(operations, keyspace.split_ops);
 }

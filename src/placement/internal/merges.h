@@ -1,9 +1,8 @@
-// Which neighbours are small and quiet enough to become one shard.
+// Finds adjacent shards that are small and idle enough to merge.
 //
-// Far below where a shard is cut, so that no merge is followed by a split; and never to fewer
-// shards than a new keyspace gets, so that one that was idle for an hour is still spread when it
-// wakes. Whoever was busy lately is left alone, too: loads that come and go would have it cut and
-// merged in turns.
+// The limits are far below the split thresholds, so that a merge is not followed by a split. A
+// keyspace never drops below the shard count of a new keyspace, so it is still spread after an idle
+// hour. Recently busy shards are skipped, or fluctuating load would split and merge them in turn.
 //
 // Threads: none.
 #pragma once
@@ -19,7 +18,7 @@ namespace ostraka::placement {
 
 enum class Merging : std::uint8_t { no, left, right };
 
-// By Picture::shards; each `left` stands before its `right`.
+// Indexed like ClusterInfo::shards; each `left` precedes its `right`.
 [[nodiscard]] std::vector<Merging> find_merges(const ClusterInfo& cluster_info, Cluster& cluster);
 
 }  // namespace ostraka::placement

@@ -10,13 +10,13 @@
 namespace ostraka::placement {
 namespace {
 
-// A node whose processors are busier gets copies only when there is no other.
+// A node with higher CPU use gets replicas only if there is no alternative.
 constexpr double kBusy = 0.9;
-// A copy that was just made goes again only when its node is fuller than any other by so much of
-// what is due to it: else two nodes that are nearly alike would take turns.
+// A new replica is dropped again only if its node exceeds all others by this fraction of its fair
+// share. Otherwise two similar nodes would pass the replica back and forth.
 constexpr double kNewReplicaHysteresis = 0.1;
 
-// The later, the sooner a copy goes. Drained copies still vote.
+// Replicas with a later value are removed first. Draining replicas still vote.
 enum class Fate : std::uint8_t { sound, draining, silent, lost };
 
 Fate fate_of(const NodeLoad& place, bool caught_up) {
@@ -126,9 +126,9 @@ std::optional<Verdict> ShardPlanner::verdict_on(const ReplicaMove& move) {
   return verdict;
 }
 
-// Under consensus never an even number. Where nodes are missing, the shard keeps as many as it has:
-// a dead voter that nobody replaces may come back. A removed voter cannot, and only raises the
-// quorum: five voters become three when the cluster has fewer than five members left.
+// Under consensus never an even number. If nodes are missing, the shard keeps its current count,
+// because a dead voter that cannot be replaced may come back. A removed voter cannot, and only
+// raises the quorum: five voters become three when fewer than five members are left.
 std::size_t ShardPlanner::voters_wanted() const {
   constexpr std::size_t kRedundantMin = 3;
   const std::size_t members = cluster_.places().size();
@@ -149,14 +149,14 @@ std::size_t ShardPlanner::staying() const {
       std::ranges::count_if(voters_, [](const NodeLoad* place) { return place->stays(); }));
 }
 
-// The voters as they shall be, out of those that there are and learners that have caught up.
+// Chooses the next voters from the current voters and the learners that have caught up.
 std::vector<ShardPlanner::ReplicaSlot> ShardPlanner::next_voters(std::size_t wanted) const {
   std::vector<ReplicaSlot> next;
   std::ranges::copy_if(slots_, std::back_inserter(next),
                        [](const ReplicaSlot& slot) { return slot.voter || slot.is_ready(); });
   const std::size_t ready = next.size() - voters_.size();
   if (next.size() < wanted) {
-    // More are on their way; but who is lost or leaves is replaced as soon as that is possible.
+    // More learners are coming, but a lost or leaving voter is replaced as soon as possible.
     wanted = ready > 0 && voters_.size() - staying() >= ready ? voters_.size() : next.size();
     if (wanted > voters_.size()) {
       next.resize(voters_.size());
@@ -166,7 +166,7 @@ std::vector<ShardPlanner::ReplicaSlot> ShardPlanner::next_voters(std::size_t wan
     --wanted;
   }
   std::vector<ReplicaSlot> best = best_of(next, wanted);
-  // Leadership goes only to a voter, so a shard first shrinks to some of those, and then moves.
+  // Only a voter can receive leadership, so the shard first shrinks to some voters and then moves.
   if (wanted < voters_.size() && std::ranges::none_of(best, &ReplicaSlot::voter)) {
     next.resize(voters_.size());
     return best_of(std::move(next), wanted);
@@ -182,8 +182,8 @@ std::vector<ShardPlanner::ReplicaSlot> ShardPlanner::best_of(std::vector<Replica
   return slots;
 }
 
-// Nobody has to go, and a voter is silent, maybe for the seconds of a restart. A copy that was
-// begun for the sake of evenness waits, or that voter would be the one to leave.
+// No replica has to leave, and a voter is silent, perhaps only for a restart. A balancing move then
+// waits, or the silent voter would be the one removed.
 bool ShardPlanner::is_interrupted(std::size_t wanted) const {
   return voters_.size() == wanted && staying() == wanted &&
          std::ranges::any_of(slots_, [](const ReplicaSlot& slot) {
@@ -191,8 +191,8 @@ bool ShardPlanner::is_interrupted(std::size_t wanted) const {
          });
 }
 
-// Who can go first: the lost, the silent, the drained; then whoever leaves the others in a better
-// place; the leader last, unless it is alone; else whose node is the fullest.
+// Removal order: lost, silent, draining; then the replica whose removal leaves the best placement;
+// the leader last, unless it is the only voter; otherwise the replica on the fullest node.
 std::size_t ShardPlanner::worst_of(const std::vector<ReplicaSlot>& slots) const {
   using Rank = std::tuple<Fate, Misplacement, bool, double>;
   const bool is_alone = voters_.size() == 1;
@@ -214,7 +214,8 @@ std::size_t ShardPlanner::worst_of(const std::vector<ReplicaSlot>& slots) const 
   return worst;
 }
 
-// What its node would be rid of. A learner beside a single voter would lead in its place.
+// The relief to its node if the replica left. A learner beside a single voter would take over its
+// leadership.
 double ShardPlanner::fullness(const ReplicaSlot& slot) const {
   const bool is_alone = voters_.size() == 1;
   if (slot.voter || !is_alone) {
@@ -226,7 +227,7 @@ double ShardPlanner::fullness(const ReplicaSlot& slot) const {
   return full;
 }
 
-// Another voter that can lead now: where leaders are preferred, else where the fewest are.
+// Another voter that can lead now: on a preferred node, or else on the node with fewest leaders.
 NodeLoad* ShardPlanner::leader_successor(const std::vector<ReplicaSlot>& slots) const {
   NodeLoad* best = nullptr;
   const auto rank = [this](const NodeLoad& place) {
@@ -241,7 +242,7 @@ NodeLoad* ShardPlanner::leader_successor(const std::vector<ReplicaSlot>& slots) 
   return best;
 }
 
-// Nothing when `next` are the voters already, or could not decide.
+// None if `next` are already the voters, or would have no quorum.
 std::optional<Step> ShardPlanner::change_to(const std::vector<ReplicaSlot>& next) const {
   const auto is_in = [&next](const NodeLoad* place) {
     return std::ranges::find(next, place, &ReplicaSlot::place) != next.end();
@@ -274,7 +275,7 @@ std::optional<Step> ShardPlanner::change_to(const std::vector<ReplicaSlot>& next
   return change;
 }
 
-// One whose node is gone, or that nobody waits for any more.
+// A learner whose node is gone, or that the shard no longer needs.
 const ShardPlanner::ReplicaSlot* ShardPlanner::useless_learner(std::size_t wanted) const {
   const ReplicaSlot* spare = nullptr;
   std::size_t spares = 0;
@@ -290,7 +291,7 @@ const ShardPlanner::ReplicaSlot* ShardPlanner::useless_learner(std::size_t wante
       spare = &slot;
     }
   }
-  // One that has caught up and was not chosen, or a second one: the shard needs no two of them.
+  // A learner that has caught up but was not chosen, or a second learner: one is enough.
   const bool is_whole = voters_.size() == wanted && staying() == wanted;
   return is_whole && spare != nullptr && (spares > 1 || spare->is_ready()) ? spare : nullptr;
 }
@@ -328,7 +329,7 @@ void ShardPlanner::evaluate_replicas(std::size_t wanted, Verdict& verdict) {
 }
 
 void ShardPlanner::count_as_done(std::vector<ReplicaSlot> slots) {
-  // Else the learner itself would be expected to leave, and the move would be planned again.
+  // Otherwise the learner itself would be expected to leave, and the move would be planned again.
   for (ReplicaSlot& slot : slots) {
     slot.caught_up = slot.caught_up || !slot.voter;
   }
@@ -388,9 +389,9 @@ NodeLoad* ShardPlanner::replacement_node(const NodeLoad& from, const Limits& lim
   return find_node({{rest, score(rest)}}, score(voters_) + 1, limits, /*patient=*/true);
 }
 
-// Of the places that fit best into one of the bases, the emptiest that can begin a copy. A worse
-// place is not taken because a better one is busy: the copy would have to move again. For the sake
-// of evenness, nor is a fuller one.
+// Among the nodes that best fit one of the bases, the emptiest that can start a copy. A worse fit
+// is not chosen just because a better one is busy, since the replica would have to move again. When
+// balancing, a fuller node is not chosen either.
 NodeLoad* ShardPlanner::find_node(const std::vector<Base>& bases, Misplacement below,
                                   const Limits& limits, bool patient) const {
   NodeLoad* best = nullptr;

@@ -1,9 +1,9 @@
-// What one shard needs next, whatever the others need.
+// Plans the next step for a single shard, independently of the other shards.
 //
-// Copies come first, then the change of voters, then those that are no longer needed go. Nothing is
-// remembered from one plan to the next: what a step was meant for is seen from what is there.
+// The order is: add learners, change the voters, remove unneeded replicas. No state is kept between
+// plans; the purpose of an earlier step is inferred from the shard's replicas.
 //
-// Threads: none. Ownership: the cluster and what is looked at outlive their use here.
+// Threads: none. Ownership: the cluster and the selected shard outlive their use here.
 #pragma once
 
 #include "placement/cluster_info.h"
@@ -18,22 +18,23 @@
 
 namespace ostraka::placement {
 
-// Why a shard needs another copy; the first is served first.
+// Why a shard needs another replica, most urgent first.
 enum class Urgency : std::uint8_t {
-  last_majority,  // copies are lost, and with one more the shard stands still
+  last_majority,  // replicas are lost, and one more loss ends the quorum
   lost,
-  fewer,  // than its keyspace wants
+  fewer,  // fewer replicas than the replication factor
   draining,
   misplaced,
 };
 inline constexpr std::size_t kUrgencies = 5;
 
 struct Verdict {
-  std::optional<Step> step;     // can be carried out now
-  std::optional<Urgency> copy;  // without a step: needs one more copy
-  // All voters are there and nothing is under way: it may be moved for the sake of others.
+  std::optional<Step> step;     // can be executed now
+  std::optional<Urgency> copy;  // without a step: the shard needs another replica
+  // All voters are present and nothing is in progress, so balancing may move the shard.
   bool stable = false;
-  // It gets one copy more than it needs, so that another one can go. The sums count that as done.
+  // The shard is getting an extra replica so that another can leave. The aggregates count that move
+  // as done.
   bool moving = false;
 };
 
@@ -41,16 +42,16 @@ class ShardPlanner {
  public:
   explicit ShardPlanner(Cluster& cluster) : cluster_(cluster) {}
 
-  // `partner`: the left neighbour that it shall be merged with; its replicas have to go there.
+  // `partner`: the left neighbour to merge with; this shard's replicas must move to its nodes.
   void select_shard(const ShardInfo& shard, Policy& policy, const ShardInfo* partner);
   [[nodiscard]] Verdict verdict();
-  // The next step of an operator's order, by the same rules. Nothing while the shard misses another
-  // copy, which comes first, or when the order is done or cannot be.
+  // The next step of an operator's move, under the same rules. None while the shard must first be
+  // re-replicated, or if the move is complete or impossible.
   [[nodiscard]] std::optional<Verdict> verdict_on(const ReplicaMove& move);
-  // Where its next copy shall be. Null when there is no place for it, or the best ones have enough
-  // under way.
+  // The node for the next replica. Null if no node qualifies, or the best nodes are at their copy
+  // limit.
   [[nodiscard]] NodeLoad* node_for_new_replica(Urgency urgency, const Limits& limits);
-  // The same for one that takes the place of the copy at `from`, in no worse a place.
+  // The same for a replica that replaces the one on `from`, without worsening the placement.
   [[nodiscard]] NodeLoad* replacement_node(const NodeLoad& from, const Limits& limits);
 
   [[nodiscard]] const NodeLoads& voters() const { return voters_; }
@@ -65,7 +66,7 @@ class ShardPlanner {
     bool fit = true;
     [[nodiscard]] bool is_ready() const { return caught_up && place->accepts_replicas(); }
   };
-  // Copies that are there, to which one more comes.
+  // A set of existing replicas to which one more is added.
   struct Base {
     NodeLoads replicas;
     Misplacement score = 0;
@@ -88,7 +89,7 @@ class ShardPlanner {
   [[nodiscard]] bool is_misplaced();
   [[nodiscard]] Misplacement score(const NodeLoads& replicas) const;
   [[nodiscard]] Misplacement outside_partner(const NodeLoad& place) const;
-  // `patient`: null also when an emptier one is busy.
+  // `patient`: also returns null if an emptier node is busy.
   [[nodiscard]] NodeLoad* find_node(const std::vector<Base>& bases, Misplacement below,
                                     const Limits& limits, bool patient) const;
   [[nodiscard]] Step step(StepKind kind, model::NodeId node, std::string reason) const;

@@ -68,7 +68,7 @@ node::ProcessUsage LinuxProcess::sample_load() {
     usage.cpu_system_seconds = seconds(used.ru_stime);
     usage.peak_bytes = static_cast<std::uint64_t>(used.ru_maxrss) * 1024;
   }
-  if (::getrusage(RUSAGE_THREAD, &used) == 0) {  // it is the reactor that asks
+  if (::getrusage(RUSAGE_THREAD, &used) == 0) {  // the caller is the reactor thread
     usage.reactor_user_seconds = seconds(used.ru_utime);
     usage.reactor_system_seconds = seconds(used.ru_stime);
   }

@@ -1,4 +1,4 @@
-// node::ProcessInfo from /proc, getrusage, the reactor and its encryption, which outlive it.
+// node::ProcessInfo from /proc, getrusage, the reactor and its TLS state, which outlive it.
 #pragma once
 
 #include "net/reactor.h"
@@ -9,11 +9,11 @@
 
 namespace ostraka::server {
 
-// Raises the limit of open files of this process as far as it may; returns what it is then. Systems
-// begin with 1,024, and every client takes one.
+// Raises the process's open file limit as far as allowed, and returns the new limit. The usual
+// default is 1,024, and each client needs one descriptor.
 [[nodiscard]] std::uint64_t raise_open_files_limit();
 
-// Another one for each process, from the system.
+// A seed from the operating system, different for each process.
 [[nodiscard]] std::uint64_t random_seed();
 
 class LinuxProcess final : public node::ProcessInfo {

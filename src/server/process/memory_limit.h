@@ -1,7 +1,6 @@
-// How much memory this process may use, the defaults that follow from it, and what happens when an
-// allocation fails.
+// Detects the process's memory limit, derives defaults from it, and handles allocation failure.
 //
-// Threads: call at start, before other threads exist. Blocking: reads small files.
+// Threads: call at startup, before other threads exist. Blocking: reads small files.
 #pragma once
 
 #include <cstddef>
@@ -11,16 +10,16 @@
 
 namespace ostraka::server {
 
-// Enough for the default caches and one value of the largest size (docs/operations.md).
+// Enough for the default caches and one value of the largest size (docs/guides/cluster.md).
 inline constexpr std::uint64_t kMemoryBytesMin = std::uint64_t{1} << 30;
 
 struct MemoryLimit {
-  std::uint64_t bytes = 0;  // that may be resident
+  std::uint64_t bytes = 0;  // the limit on resident memory
   std::string source;       // for messages
 };
 
-// The lowest limit of the process's memory cgroup and its ancestors, version 1 or 2. `root` is put
-// in front of /proc and /sys; empty for the real ones.
+// The lowest limit of the process's memory cgroup and its ancestors, version 1 or 2. `root` is a
+// prefix for /proc and /sys; empty for the real paths.
 [[nodiscard]] std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root);
 // The lowest of physical memory, the cgroup limit and the resource limits.
 [[nodiscard]] MemoryLimit find_memory_limit();

@@ -1,3 +1,4 @@
+// Tests the detection of the memory limit and the defaults derived from it.
 #include "server/process/memory_limit.h"
 
 #include <gtest/gtest.h>

@@ -23,7 +23,7 @@ std::string variable(const char* name) {
   return value == nullptr ? std::string() : std::string(value);
 }
 
-// 0 when it is no number.
+// Returns 0 if the text is not a number.
 std::int64_t number(const std::string& text) {
   std::int64_t value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
@@ -73,8 +73,8 @@ void ServiceManager::start_watchdog() {
   if (socket_ < 0 || microseconds <= 0 || (!process.empty() && number(process) != ::getpid())) {
     return;
   }
-  // Half of what is allowed, as sd_watchdog_enabled(3) advises. The timer fires in a turn of the
-  // event loop, so a loop that hangs is silent.
+  // Half of the timeout, as sd_watchdog_enabled(3) advises. The timer runs on the event loop, so a
+  // hung loop sends no pings.
   watchdog_ = base::Duration::nanoseconds(std::max<std::int64_t>(microseconds, 2000) * 500);
   alive_ = executor_.make_timer([this] {
     alive_->arm(executor_.now() + watchdog_);

@@ -1,8 +1,9 @@
-// Tells the service manager that started this process (systemd, Type=notify) how it is: the
-// datagram protocol of sd_notify(3), without its library.
+// Reports the server's state to its service manager (systemd, Type=notify). Implements the datagram
+// protocol of sd_notify(3) without the library.
 //
-// Does nothing when the environment names no socket. A message that the manager cannot take yet is
-// sent again; nothing blocks. Threads: the reactor's. `executor` and `log` outlive it.
+// Does nothing if the environment names no socket. A message that the manager cannot accept yet is
+// resent; nothing blocks.
+// Threads: the reactor's. `executor` and `log` outlive it.
 #pragma once
 
 #include "node/environment.h"
@@ -26,7 +27,7 @@ class ServiceManager {
   ServiceManager(const ServiceManager&) = delete;
   ServiceManager& operator=(const ServiceManager&) = delete;
 
-  // `status` is one line for people.
+  // `status` is one human-readable line.
   void ready(std::string_view status);
   void reloading();  // ready() follows
   void stopping();
@@ -39,11 +40,11 @@ class ServiceManager {
 
   port::Executor& executor_;
   node::Log& log_;
-  int socket_ = -1;  // none: nobody wants to know
+  int socket_ = -1;  // -1: no service manager
   sockaddr_un address_ = {};
   socklen_t address_length_ = 0;
-  std::deque<std::string> waiting_;  // bounded: changes of state, and one sign of life
-  base::Duration watchdog_;          // between two signs of life; zero: none are asked for
+  std::deque<std::string> waiting_;  // bounded: state changes and one watchdog ping
+  base::Duration watchdog_;          // the interval of watchdog pings; zero: disabled
   std::unique_ptr<port::Timer> retry_;
   std::unique_ptr<port::Timer> alive_;
 };

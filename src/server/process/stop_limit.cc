@@ -11,7 +11,7 @@
 namespace ostraka::server {
 namespace {
 
-// Only what a signal handler may do.
+// Uses only async-signal-safe calls.
 void end_now(int /*signal*/) {
   constexpr std::string_view kLine =
       "stopped without a final checkpoint: the disk did not respond in time; the write-ahead log "

@@ -1,10 +1,10 @@
-// A node that was told to stop ends in time, also when its disk does not answer.
+// A hard time limit for shutdown, which holds even if the disk hangs.
 #pragma once
 
 namespace ostraka::server {
 
-// After so many seconds the process ends as one that was stopped, wherever it is: the log holds
-// what was acknowledged, and the next start reads it.
+// After `seconds` the process exits as if it had stopped cleanly, whatever it is doing. The log
+// holds all acknowledged writes, and the next start replays it.
 void limit_shutdown_time(unsigned seconds);
 
 }  // namespace ostraka::server

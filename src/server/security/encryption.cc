@@ -14,11 +14,11 @@ namespace ostraka::server {
 namespace {
 
 constexpr std::int64_t kDayMs = std::int64_t{24} * 3600 * 1000;
-// Time enough to ask for another certificate, and said once a day.
+// Leaves enough time to obtain a new certificate. The warning repeats daily.
 constexpr std::int64_t kWarnedDays = 30;
-// Not behind those of clients.
+// A separate lane, so that peer handshakes do not queue after client handshakes.
 constexpr unsigned kLaneOfNodes = 61;
-constexpr std::size_t kHandshakeBytes = 64U << 10;  // of OpenSSL, for each that is under way
+constexpr std::size_t kHandshakeBytes = 64U << 10;  // OpenSSL's memory per handshake in progress
 
 }  // namespace
 

@@ -1,6 +1,6 @@
-// TLS of a server: its certificate, watched until its end, and the networks that show it.
+// A server's TLS: its certificate, monitored for expiry, and the networks that present it.
 //
-// Threads: the reactor's. The executor, the plain network, the settings and the log outlive it.
+// Threads: the reactor's. The executor, the plaintext network, the settings and the log outlive it.
 #pragma once
 
 #include "base/metrics_text.h"
@@ -22,16 +22,16 @@ class Encryption {
   Encryption(const Encryption&) = delete;
   Encryption& operator=(const Encryption&) = delete;
 
-  // Reads the files: at the start, and when they have changed. Wrong ones change nothing. Errors:
-  // invalid_argument; the context names the flag, the file and what is wrong with it.
+  // Reads the files, at startup and on reload. Invalid files change nothing. Errors:
+  // invalid_argument; the context names the flag, the file and the problem.
   [[nodiscard]] base::Status read_files();
-  // After read_files(), once. Handshakes hold at most an eighth of `client_bytes` per network.
+  // Call once, after read_files(). Handshakes use at most an eighth of `client_bytes` per network.
   void open(port::Network& plain, std::size_t client_bytes);
   // Null: clients are not served with TLS.
   [[nodiscard]] port::Network* for_clients() { return for_clients_.get(); }
   // Null: the addresses for clients of Redis Cluster are plaintext.
   [[nodiscard]] port::Network* for_redis_cluster() { return for_redis_cluster_.get(); }
-  // Null: nodes speak plainly.
+  // Null: peer connections are plaintext.
   [[nodiscard]] port::Network* for_peers() { return for_peers_.get(); }
   void append_metrics(base::MetricsText& out) const;
 

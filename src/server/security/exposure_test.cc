@@ -1,3 +1,4 @@
+// Tests the guard against unauthenticated access from other machines.
 #include "server/security/exposure.h"
 
 #include <gmock/gmock.h>

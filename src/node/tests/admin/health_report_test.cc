@@ -1,4 +1,4 @@
-// What /ready, the metrics and `keyspace show` say while nodes or links are down.
+// Tests /ready, the metrics and `keyspace show` while nodes or links are down.
 #include "node/tests/fixtures/leaderless_world_test.h"
 
 #include <gmock/gmock.h>
@@ -17,7 +17,7 @@ using ::testing::Not;
 class LearnerHealth : public LeaderlessWorldTest,
                       public ::testing::WithParamInterface<const char*> {};
 
-// The former leader stays up and connected, so no broken connection tells the learner.
+// The former leader stays up and connected, so no broken connection alerts the learner.
 TEST_P(LearnerHealth, IsNotReadyWhileTheVotersHaveNoQuorum) {
   const auto with_engine = [] {
     Options options = member();

@@ -1,4 +1,4 @@
-// A keyspace is looked at and altered while it serves.
+// Tests showing and altering a keyspace while it serves.
 #include "node/tests/fixtures/keyspaces_world_test.h"
 
 #include <gtest/gtest.h>
@@ -58,8 +58,8 @@ TEST_F(KeyspacesTest, WhatIsWrongWithAKeyspaceIsSaid) {
   EXPECT_TRUE(says(post(0, "keyspace/show", R"({"name":"x"})"), "'x'"));
 }
 
-// Its shards elect others, and it seems to lead too few: whoever controls the cluster from then on
-// must not give it any.
+// The dead node's shards elect new leaders, so it appears to lead too few. The controller must not
+// transfer any leadership to it.
 TEST_F(KeyspacesTest, WhoHasJustDiedIsNotAskedToLead) {
   start_cluster();
   create(R"("name":"orders","database":18,"partition":"slots","shards":12)");

@@ -1,5 +1,5 @@
-// Keyspaces that are cut into shards, on whole nodes: made, written through every node, spread,
-// moved, made good and dropped.
+// Tests sharded keyspaces on whole nodes: creation, writes through every node, spreading, moves,
+// re-replication and dropping.
 #include "node/tests/fixtures/keyspaces_world_test.h"
 
 #include <gtest/gtest.h>
@@ -12,7 +12,7 @@
 namespace ostraka::node::testing {
 namespace {
 
-// What a later version brings may stand in the log of a shard only behind the entry that raises it.
+// Entries of a newer version may appear in a shard's log only after the entry that raises it.
 TEST_F(KeyspacesTest, PiecesFollowTheVersionOfTheCluster) {
   const auto all_are_at = [this](model::ClusterVersion version, std::size_t replicas) {
     for (std::size_t i = 0; i < 3; ++i) {
@@ -36,7 +36,8 @@ TEST_F(KeyspacesTest, PiecesFollowTheVersionOfTheCluster) {
     start(i, std::move(options));
   }
   EXPECT_TRUE(run_until([&] { return all_are_at(later, 9); }));
-  create(R"("name":"more","database":19,"partition":"slots","shards":1)");  // afterwards
+  // Created after the upgrade.
+  create(R"("name":"more","database":19,"partition":"slots","shards":1)");
   EXPECT_TRUE(run_until([&] { return all_are_at(later, 12); }));
 }
 
@@ -78,10 +79,10 @@ TEST_F(KeyspacesTest, ShardsThatQuiesceWakeWhenTheyAreUsedOrTheirLeaderIsLost) {
   expect_filled(0, 18, 12);
 }
 
-// Thousands that have just been made would keep the nodes busy for nothing.
+// Otherwise thousands of new shards would keep the nodes busy for nothing.
 TEST_F(KeyspacesTest, ShardsThatNobodyHasUsedYetQuiesceAtOnce) {
   start_cluster();
-  create(std::string(kSessions) + R"(,"shards":70)");  // more than are begun in one step
+  create(std::string(kSessions) + R"(,"shards":70)");  // more than one batch
   const auto all_quiesced = [this] {
     for (std::size_t i = 0; i < 3; ++i) {
       const std::vector<model::ShardId> shards = pieces(i);
@@ -125,8 +126,8 @@ TEST_F(KeyspacesTest, ANodeThatEntersTakesItsShareAndALostOneIsMadeGood) {
   EXPECT_TRUE(
       run_until([this] { return pieces(3).size() == 9 && led(3) == 3; }, Duration::seconds(120)))
       << pieces(3).size() << " copies, leads " << led(3);
-  // Not the logs from their first entries: of a shard that was split they have commands on keys
-  // that another copy here holds by now.
+  // Snapshots, not logs from the first entry: the log of a split shard has commands on keys that
+  // another local replica now owns.
   EXPECT_TRUE(
       run_until([this] { return machines_[3]->node->store()->status().snapshots_installed >= 9; },
                 Duration::seconds(60)));
@@ -155,7 +156,7 @@ TEST_F(KeyspacesTest, AShardIsSplitWhileItIsWritten) {
       [this] { return pieces(0).size() == 2 && pieces(1).size() == 2 && pieces(2).size() == 2; }));
   expect_filled(1, 17, 60);
   EXPECT_NE(ask(2, "GET", "shards").find("[key2, end)"), std::string::npos);
-  // Both are whole after a restart of everything.
+  // Both shards are intact after all nodes restart.
   for (std::size_t i = 0; i < 3; ++i) {
     machines_[i]->crash();
   }
@@ -167,8 +168,8 @@ TEST_F(KeyspacesTest, AShardIsSplitWhileItIsWritten) {
   EXPECT_NE(post(0, "shard/split", R"({"shard":2,"at":"key2"})").find(" 400 "), std::string::npos);
 }
 
-// The copy of what was split off has only a log before the first checkpoint: its state comes with
-// the parent's replay, also when the parent does not hear its leader.
+// Before the first checkpoint, a child's replica has only a log. The parent's replay recreates its
+// state, even if the parent cannot reach its leader.
 TEST_F(KeyspacesTest, AfterARestartWhatWasSplitOffComesWithItsParent) {
   start_cluster();
   create(R"("name":"orders","database":17,"partition":"range")");
@@ -212,7 +213,7 @@ TEST_F(KeyspacesTest, ADroppedKeyspaceLeavesNothing) {
            machines_[0]->node->store()->stored_keyspace_shards().empty();
   }));
   EXPECT_FALSE(machines_[0]->node->router()->database(18).has_value());
-  // The number is free again, and nothing of the old one comes back.
+  // The database number is free again, and no data of the old keyspace reappears.
   create(kSessions);
   EXPECT_EQ(add(0, 18, "key0", 0), 0);
 }

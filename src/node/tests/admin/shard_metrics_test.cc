@@ -1,4 +1,4 @@
-// The page of metrics, on whole nodes with keyspaces in shards.
+// Tests /metrics on whole nodes with sharded keyspaces.
 #include "node/tests/fixtures/keyspaces_world_test.h"
 
 #include <gtest/gtest.h>
@@ -12,7 +12,7 @@ namespace {
 
 class ShardMetricsTest : public KeyspacesTest {
  protected:
-  // By name, with the labels.
+  // Keyed by name, including labels.
   std::map<std::string, double> metrics(std::size_t index) {
     Post call;
     Machine& machine = *machines_[index];
@@ -77,7 +77,7 @@ TEST_F(ShardMetricsTest, EveryNodeReportsUnderReplicatedAndLeaderlessShards) {
   pass(Duration::seconds(6));
   expect_troubles(0, 0, 2);
   expect_troubles(1, 0, 2);
-  machines_[1]->crash();  // nobody controls any more
+  machines_[1]->crash();  // no controller remains
   pass(Duration::seconds(6));
   expect_troubles(0, 2, 2);
 }

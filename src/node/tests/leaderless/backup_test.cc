@@ -1,4 +1,4 @@
-// What a backup is told of a leaderless keyspace. The tool:
+// Tests what a backup reads from a leaderless keyspace. The backup tool itself is tested in
 // tests/process/leaderless_backup_test.py.
 #include "codec/cluster/position.h"
 #include "codec/leaderless/backup_rows.h"
@@ -28,7 +28,7 @@ class LeaderlessBackup : public LeaderlessWorldTest {
     std::string error = {};
   };
 
-  // Of the first node.
+  // Reads a page through the first node.
   void gather_page(Gathered& all, std::uint32_t flags = 0) {
     router::CallbackClient caller(*machines_[0]->executor, *machines_[0]->node->router());
     codec::CommandBuilder command;
@@ -62,7 +62,7 @@ class LeaderlessBackup : public LeaderlessWorldTest {
     return all;
   }
 
-  // The last node is cut off from all others, and is then the only one with these keys.
+  // Isolates the last node and writes keys that only it then has.
   void write_alone(int keys) {
     isolate(4);
     wait(Duration::seconds(2));
@@ -87,7 +87,7 @@ TEST_F(LeaderlessBackup, HasWhatOnlyOneNodeHasBeItOwnerOrNot) {
   EXPECT_THAT(all.keys, ::testing::Each(::testing::Pair(::testing::_, Lines{"11"})));
 }
 
-// The owners answer at once that they have nothing, and the stand-in when it has nothing any more.
+// The owners answer at once that they have nothing; the fallback replica answers after its handoff.
 TEST_F(LeaderlessBackup, MissesNothingThatIsHandedOffMeanwhile) {
   begin(5);
   write_alone(600);

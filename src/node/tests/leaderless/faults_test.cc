@@ -1,4 +1,4 @@
-// Leaderless writes that meet a paused coordinator, a full disk, or a value that has expired.
+// Tests leaderless writes with a paused coordinator, a full disk, or an expired value.
 #include "node/tests/fixtures/leaderless_world_test.h"
 
 #include <gmock/gmock.h>
@@ -59,7 +59,7 @@ class LeaderlessFaults : public LeaderlessWorldTest {
   }
 };
 
-// The pause begins at every stage of the write, from before its arrival to after its answer.
+// The pause starts at every stage of the write, from before its arrival to after its reply.
 TEST_F(LeaderlessFaults, AWriteAtAPausedOwnerNeverReplacesTheClientsNextWrite) {
   begin(5);
   const Route route = forwarded_key();
@@ -99,7 +99,7 @@ TEST_F(LeaderlessFaults, AnIncrementThatIsForwardedAgainCountsOnce) {
   EXPECT_EQ(say(0, "GET " + route.key), "1");
 }
 
-// The released program would not know the messages, and would make the write without a lease.
+// The previous release does not know these messages, and would execute the write without a lease.
 TEST_F(LeaderlessFaults, BeforeClusterVersionFourAForwardedWriteIsNeverSentAgain) {
   for (std::size_t i = 0; i < 3; ++i) {
     Options options = member();

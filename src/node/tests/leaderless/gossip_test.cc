@@ -1,4 +1,5 @@
-// What whole nodes make of SWIM: whom they ask, what operators see, what waits for calm.
+// Tests how whole nodes use SWIM: which peers they ask, what operators see, and what waits for a
+// stable period.
 #include "node/tests/fixtures/leaderless_world_test.h"
 
 #include <gmock/gmock.h>
@@ -57,7 +58,7 @@ TEST_F(LeaderlessGossip, OneSilentReplicaCostsNoTimeAndIsSoonSkippedByAll) {
   const base::Instant cut = scheduler_.now();
   ASSERT_THAT(pipeline(0, numbered("INCR", 0, 20)), Each("1"));
   EXPECT_LT(scheduler_.now() - cut, Duration::milliseconds(50));
-  // Also at nodes that have asked it nothing, and before its connections are given up.
+  // Also on nodes that sent it no request, and before its connections time out.
   wait(Duration::milliseconds(2'500));
   for (std::size_t i = 0; i < 4; ++i) {
     EXPECT_FALSE(service(i).is_live(id_of(4))) << i;
@@ -69,11 +70,11 @@ TEST_F(LeaderlessGossip, TombstonesWaitForAMemberThatIsOnlyHeardOf) {
   ASSERT_THAT(pipeline(1, numbered("SET", 0, 20, " v")), Each("OK"));
   ASSERT_THAT(pipeline(1, numbered("DEL", 0, 20)), Each("1"));
   ASSERT_TRUE(converges());
-  wait(Duration::seconds(25));  // checked, and in their grace
+  wait(Duration::seconds(25));  // checked, and within their grace period
   fabric_.partition("n1", "n3");
   wait(Duration::seconds(45));
   EXPECT_EQ(service(0).gossip_of(id_of(2)), "alive");
-  // Only n2 reaches everybody, and collects those of which it is the first owner.
+  // Only n2 reaches all nodes, so it collects the tombstones for which it is the first owner.
   EXPECT_GT(counted(&leaderless::Counters::collected), 0U);
   EXPECT_GT(partitions_held(0), 0U);
 }

@@ -1,5 +1,4 @@
-// What a leaderless keyspace guarantees to a session, and what it says of a reply and of its
-// clocks.
+// Tests a leaderless keyspace's session guarantees, and what it reports about replies and clocks.
 #include "node/tests/fixtures/leaderless_world_test.h"
 
 #include <gmock/gmock.h>
@@ -23,7 +22,7 @@ class LeaderlessGuarantees : public LeaderlessWorldTest {
  protected:
   static constexpr const char* kQuorumOfOne = R"(,"read_quorum":1,"write_quorum":1)";
 
-  // On each client's connection.
+  // Starts a session on each client's connection.
   void begin_sessions() {
     for (std::size_t client = 0; client < clients_.size(); ++client) {
       ASSERT_EQ(say(client, "OSTRAKA.SESSION SET \"\""), "OK");
@@ -75,7 +74,7 @@ TEST_F(LeaderlessGuarantees, NobodyStandsInForASessionAndOthersAreToldWhenSomebo
   EXPECT_THAT(lasts, Contains(HasSubstr("quorum owners consistency eventual")));
   begin_sessions();
   EXPECT_THAT(pipeline(3, numbered("GET", 0, 12)), Each(StartsWith("-NOQUORUM")));
-  // Also of keys that are passed on to an owner.
+  // Also for keys that are forwarded to an owner.
   for (const std::string& line : numbered("SET", 20, 32, " v")) {
     EXPECT_THAT(last_of(0, line), ::testing::AnyOf(HasSubstr("copies 2"), HasSubstr("not-done")));
   }
@@ -160,7 +159,7 @@ TEST_F(LeaderlessGuarantees, TheLossWindowFollowsTheClocksAndIsShownForLastWrite
   machines_[1]->clock.jump_wall(Duration::milliseconds(300));
   machines_[2]->clock.jump_wall(Duration::milliseconds(-200));
   EXPECT_THAT(window_ms(), ::testing::AllOf(::testing::Gt(500), ::testing::Lt(510)));
-  // The stamps of a node go on from where its clock once was.
+  // A node's timestamps continue from the highest value that its clock has had.
   machines_[1]->clock.jump_wall(Duration::seconds(60));
   ASSERT_EQ(say(1, "SET a 1"), "OK");
   machines_[1]->clock.jump_wall(Duration::seconds(-60));

@@ -1,4 +1,4 @@
-// Leaderless keyspaces as their clients see them, and their repair.
+// Tests leaderless keyspaces from the client's view, and their repair.
 #include "node/tests/fixtures/leaderless_world_test.h"
 
 #include <gmock/gmock.h>

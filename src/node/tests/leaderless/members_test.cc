@@ -1,4 +1,4 @@
-// Nodes enter and leave the ring of a leaderless keyspace, and take nothing with them.
+// Tests that nodes join and leave the ring of a leaderless keyspace without data loss.
 #include "node/tests/fixtures/leaderless_world_test.h"
 
 #include <gmock/gmock.h>
@@ -14,7 +14,7 @@ using ::testing::HasSubstr;
 
 class LeaderlessMembers : public LeaderlessWorldTest {
  protected:
-  // Those who are in the ring, and nobody enters or leaves.
+  // Waits until the ring has this many owners and no node is joining or leaving.
   [[nodiscard]] bool settles_with(std::size_t owners) {
     return run_until([&] {
       wait(Duration::milliseconds(200));

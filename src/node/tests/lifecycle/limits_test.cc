@@ -1,5 +1,5 @@
-// Limits of different modules that have to fit together: what a client may send must get into the
-// log and to every member, and what a client may be sent must get from the leader to its node.
+// Tests that the limits of different modules are compatible. The largest request must fit into the
+// log and reach every member, and the largest reply must get from the leader to the client's node.
 #include "gateway/resp/options.h"
 #include "peer/transport.h"
 #include "replica/options.h"
@@ -11,7 +11,7 @@
 namespace ostraka::node {
 namespace {
 
-constexpr std::size_t kBesides = 1U << 20;  // headers, and small ones in the same frame
+constexpr std::size_t kBesides = 1U << 20;  // headers, and small commands in the same frame
 
 TEST(Limits, WhatAClientMaySendReachesEveryMember) {
   const gateway::resp::ConnectionLimits client;
@@ -25,7 +25,7 @@ TEST(Limits, WhatAClientMaySendReachesEveryMember) {
   EXPECT_GE(peer::kFrameBytesFirst, replica.request_bytes_first + kBesides);
 }
 
-// Whoever is not the only shard leaves an eighth to others (base/budget.h).
+// A shard leaves an eighth of the shared budget to the other shards (base/budget.h).
 TEST(Limits, TheLargestCommandFindsRoomBesideAnotherShardsLargest) {
   const replica::Options replica;
   const store::SharedBytes shared;

@@ -1,5 +1,5 @@
-// Three whole nodes on the simulated machine: serving, failing over, exactly-once increments in
-// program order, restarts from disk, membership, a wiped voter, a clean stop.
+// Tests three whole nodes: serving, failover, exactly-once increments in program order, restarts
+// from disk, membership, a wiped voter and a clean stop.
 #include "node/tests/fixtures/node_world_test.h"
 
 #include <gtest/gtest.h>
@@ -40,7 +40,7 @@ TEST_F(NodeTest, EveryNodeTakesWritesAndAllSeeThem) {
   }
 }
 
-// One client: a pipeline of increments of its own key, some of them unknown after crashes.
+// A client that pipelines increments of its own key. Crashes leave some outcomes unknown.
 struct Client {
   std::size_t machine;
   std::string key;
@@ -89,7 +89,7 @@ TEST_F(NodeTest, IncrementsAreDoneOnceAndInOrderOverLeaderCrashes) {
       }
       scheduler_.run_until(scheduler_.now() + Duration::milliseconds(5));
     }
-    // The leader dies in the middle of it; it is back before the next one dies.
+    // The leader crashes in mid-pipeline, and restarts before the next leader crashes.
     const std::optional<std::size_t> victim = leader();
     if (victim.has_value()) {
       for (Client& client : clients) {

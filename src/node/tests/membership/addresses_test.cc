@@ -1,4 +1,4 @@
-// Where a node listens and is looked for, and what the operator reads when somebody is missing.
+// Tests a node's listen and advertised addresses, and the messages about unreachable members.
 #include "node/tests/fixtures/node_world_test.h"
 
 #include <gtest/gtest.h>
@@ -165,7 +165,8 @@ TEST_F(NodeTest, ARemovedMemberThatJoinsWithItsOldDirectoryIsToldOnceAndEnds) {
     start(removed, joining(machines_[*leader()]->name + ":7"));
     ASSERT_TRUE(run_until([&] { return machine.fatal.has_value(); }));
     EXPECT_EQ(machine.fatal->code, base::ErrorCode::identity_mismatch);
-    // A member that has not heard of the removal speaks of another disk; the way out is the same.
+    // A member that has missed the removal reports a different disk instead; the remedy is the
+    // same.
     EXPECT_NE(machine.fatal->context.find("start with --join and a new, empty --data-dir"),
               std::string::npos)
         << machine.fatal->context;

@@ -1,4 +1,4 @@
-// Who is a member, and which changes are refused because nobody would be left to answer.
+// Tests membership changes, and the rejection of changes that would leave no reachable quorum.
 #include "node/tests/fixtures/node_world_test.h"
 
 #include <gtest/gtest.h>
@@ -64,7 +64,8 @@ TEST_F(MembershipTest, AVoterThatWasAwayFollowsAMemberThatEnteredMeanwhile) {
   EXPECT_EQ(value_of(2, "k"), 0);
 }
 
-// The cluster has it, and its disk does not know yet. It is nobody else when it comes again.
+// The cluster has admitted the node, but its disk does not record that. It retries with the same
+// identity.
 TEST_F(MembershipTest, ANodeThatDiesWhileItEntersComesInTheSecondTime) {
   for (const bool power : {false, true}) {
     SCOPED_TRACE(power ? "power" : "process");
@@ -96,7 +97,7 @@ TEST_F(MembershipTest, ANodeThatDiesWhileItEntersComesInTheSecondTime) {
   }
 }
 
-// Whoever was asked has proposed it, and lost its quorum.
+// The leader has proposed the admission and then lost its quorum.
 TEST_F(MembershipTest, WhoEntersAsksAgainWhenNobodyKnowsWhetherItDid) {
   start_three();
   const std::string asked = machines_[*leader()]->name;

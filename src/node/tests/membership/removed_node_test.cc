@@ -1,5 +1,5 @@
-// A node that was removed from its cluster refuses every client, and operators are told when a
-// removal may lose writes.
+// Tests that a removed node rejects all clients, and that operators are warned when a removal may
+// lose writes.
 #include "node/tests/fixtures/leaderless_world_test.h"
 
 #include <gmock/gmock.h>
@@ -54,7 +54,7 @@ TEST_F(RemovedNode, RefusesEveryCommandAndClosesItsConnections) {
   EXPECT_TRUE(run_until([&has_stopped] { return has_stopped; }));
 }
 
-// They still reach each other, and would be a write quorum of the default keyspace.
+// They can still reach each other, and would form a write quorum of the default keyspace.
 TEST_F(RemovedNode, TwoRemovedNodesAcknowledgeNoWrite) {
   begin(5);
   for (const char* name : {"n4", "n5"}) {
@@ -76,7 +76,7 @@ TEST_F(RemovedNode, LearnsOfItsRemovalWhenAPartitionHeals) {
   expect_refusals(3);
 }
 
-// It may have been removed without hearing of it, and could then never hand a write off.
+// It may have been removed without knowing, and could then never hand off a hint.
 TEST_F(RemovedNode, ADrainedNodeIsNoStandInForItsOwnClients) {
   begin(4, kOneReplica);
   drain("n4");

@@ -1,4 +1,4 @@
-// A node that has missed some news must not act as if it knew the whole cluster.
+// Tests that a node with stale information does not act as if it knew the current cluster state.
 #include "node/tests/fixtures/leaderless_world_test.h"
 
 #include <fmt/format.h>
@@ -38,7 +38,7 @@ class StaleKnowledge : public LeaderlessWorldTest {
   }
 };
 
-// A refusal for good would let the SET write to the previous database.
+// A permanent rejection would let the SET write to the previous database.
 TEST_F(StaleKnowledge, ANodeThatIsCutOffDoesNotDenyThatADatabaseExists) {
   begin(3);
   const std::size_t client = connect(2);

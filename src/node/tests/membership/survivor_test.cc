@@ -1,4 +1,5 @@
-// The majority of a cluster is gone for good, and one stopped member becomes a new cluster.
+// Tests `ostraka recover`: after a permanent loss of quorum, one stopped member becomes a new
+// cluster.
 #include "node/survivor.h"
 
 #include "node/tests/fixtures/keyspaces_world_test.h"
@@ -44,7 +45,7 @@ std::unique_ptr<Disk> copy_of(const Disk& disk) {
 
 class SurvivorTest : public KeyspacesTest {
  protected:
-  // One process life of `ostraka recover`. An error when it refuses, fails, or the disk dies.
+  // One run of `ostraka recover`. Returns an error if it refuses or fails, or the disk dies.
   base::Result<SurvivorReport> recover(Disk& disk, const std::string& engine = {},
                                        bool contributes = false) {
     sim_ports::SimClock clock;
@@ -72,7 +73,7 @@ class SurvivorTest : public KeyspacesTest {
                              : std::unexpected(done->error());
   }
 
-  // Three nodes with k = 7 everywhere; all of them die.
+  // Starts three nodes, sets k = 7 on all of them, and crashes them.
   void die_with_data(const std::string& engine) {
     for (std::size_t i = 0; i < 3; ++i) {
       Options options = member();
@@ -120,7 +121,7 @@ TEST_P(EverySurvivor, KeepsItsDataAndTakesNewMembers) {
       run_until([this] { return machines_[3]->ready && machines_[3]->node->router()->ready(); }));
   EXPECT_EQ(machines_[3]->node->id(), model::NodeId(4)) << "old identifiers are nobody's";
   EXPECT_EQ(value_of(3, "k"), 7);
-  // Those that were left behind are strangers, also two of three.
+  // The old members are foreign to the new cluster, even though they are two of three.
   machines_[1]->log.lines.clear();
   for (const std::size_t old : {1U, 2U}) {
     Options options = member();
@@ -153,13 +154,13 @@ TEST_F(SurvivorTest, MayDieAtEveryDurableStepAndIsRecoveredAgain) {
     disk.crash_at_event(UINT64_MAX);
     disk.crash_power(prng_);
     if (died) {
-      // No server opens a directory that is half recovered; one that is not begun is as it was.
+      // No server opens a half-recovered directory. If recovery never started, it is unchanged.
       const auto found = wal::open_data_directory(*disk.open_process());
       if (!found.has_value()) {
         EXPECT_NE(found.error().context.find("ostraka recover"), std::string::npos) << step;
       }
       disk.crash_process();
-      // The last step of all may have been the one that was not acknowledged.
+      // The final step may have completed without being acknowledged.
       const auto again = recover(disk);
       EXPECT_TRUE(again.has_value() || again.error().code == base::ErrorCode::invalid_argument)
           << step << ": " << again.error().to_string();

@@ -1,4 +1,4 @@
-// Upgrades of the cluster version, on whole nodes.
+// Tests cluster version upgrades on whole nodes.
 #include "node/tests/fixtures/keyspaces_world_test.h"
 
 #include <gtest/gtest.h>
@@ -119,7 +119,7 @@ TEST_F(UpgradeOfKeyspaces, UpgradesConsensusAndPrimaryBackupShardsOnlyAfterTheWa
     EXPECT_EQ(replicas_at(kReleased), kReplicas);
   }
 
-  // Nobody uses the shards meanwhile, so the elected ones are asleep when the version is raised.
+  // The shards are idle, so those with a leader are quiesced when the version is raised.
   EXPECT_TRUE(run_until([this] { return replicas_at(model::kClusterVersionNewest) == kReplicas; },
                         base::Duration::seconds(90)));
   expect_all_served();

@@ -1,4 +1,4 @@
-// The leader of the home shard keeps three or five voters, and respects what operators order.
+// Tests that the meta shard's leader maintains three or five voters and respects operators' orders.
 #include "node/tests/fixtures/keyspaces_world_test.h"
 #include "node/tests/fixtures/status_client_test.h"
 

@@ -1,4 +1,4 @@
-// The directory as each node follows it: right after every change, and without reading it over.
+// Tests that each node's directory is correct after every change, without a full reread.
 #include "cluster/directory/directory_access.h"
 
 #include "node/tests/fixtures/keyspaces_world_test.h"
@@ -13,7 +13,7 @@ namespace {
 
 class DirectoryAccessTest : public KeyspacesTest {
  protected:
-  // As the replica of machine `index` has it, once that has the newest version.
+  // Checks the directory of machine `index`, once its replica has the newest version.
   void expect_followed(cluster::LocalDirectory& local, std::size_t index) {
     ASSERT_TRUE(run_until([&] {
       return cluster::local_directory_version(*replica(index)) ==
@@ -40,7 +40,7 @@ TEST_F(DirectoryAccessTest, ANodeReadsOnlyWhatHasChanged) {
   change("shard/split", R"({"shard":3,"at":"k"})");
   ASSERT_TRUE(run_until([&] { return pieces(index).size() == 5; }));
   expect_followed(local, index);
-  const std::shared_ptr<const cluster::ReadDirectory> kept = local.read();  // stays as it is
+  const std::shared_ptr<const cluster::ReadDirectory> kept = local.read();  // must not change
   const model::Directory before = kept->directory;
   change("keyspace/create", R"({"name":"sessions","database":18,"partition":"slots"})");
   change("keyspace/drop", R"({"name":"orders"})");

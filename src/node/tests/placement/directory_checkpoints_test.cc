@@ -1,4 +1,4 @@
-// A node that restarts while the home shard has no quorum still routes to the other shards.
+// Tests that a node restarted while the meta shard has no quorum still routes to the other shards.
 #include "node/tests/fixtures/keyspaces_world_test.h"
 
 #include <gmock/gmock.h>

@@ -1,4 +1,5 @@
-// A node deletes a replica only on positive evidence, and adopts salvaged ones by their key range.
+// Tests that a node deletes a replica only on positive evidence, and adopts salvaged replicas by
+// key range.
 #include "cluster/agent/replica_adoption.h"
 #include "cluster/agent/replica_retention.h"
 #include "node/tests/fixtures/keyspaces_world_test.h"
@@ -51,7 +52,7 @@ class LastReplica : public KeyspacesTest {
   }
   std::string status() { return status_of(*machines_[0], scheduler_); }
 
-  // As a bug in the controller would.
+  // Simulates a bug in the controller.
   void remove_n3_from_replica_nodes() {
     const cluster::ReadDirectory now = *cluster::local_directory(*replica(*leader()));
     model::ShardRecord record = now.directory.shards.front();

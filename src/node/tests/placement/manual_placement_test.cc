@@ -1,5 +1,5 @@
-// What operators move by hand, on whole nodes: a copy and a leadership go where they are told,
-// safely, and stay there.
+// Tests manual placement on whole nodes: replicas and leaders move safely to the requested node,
+// and stay there.
 #include "node/tests/fixtures/keyspaces_world_test.h"
 
 #include <gtest/gtest.h>
@@ -14,7 +14,7 @@ class ManualPlacementTest : public KeyspacesTest {
  protected:
   static constexpr model::ShardId kOrders{2};
 
-  // Four nodes, and one shard with copies on three of them.
+  // Starts four nodes, and one shard with replicas on three of them.
   void start_four(Duration dead_after = member().dead_after) {
     for (std::size_t i = 0; i < 3; ++i) {
       Options options = member();
@@ -62,7 +62,7 @@ class ManualPlacementTest : public KeyspacesTest {
                                             [](const base::Status&) {});
     ASSERT_TRUE(run_until([&] { return leader() == next; }));
   }
-  // Rests end by the log time of the home shard, which follows the clocks when it is written to.
+  // Cooldowns expire by the meta shard's log time, which advances only when the shard is written.
   void skip_two_hours() {
     const base::WallTime before = replica(0)->log_time_now();
     for (const auto& machine : machines_) {
@@ -92,19 +92,19 @@ class ManualPlacementTest : public KeyspacesTest {
 
 TEST_F(ManualPlacementTest, AReplicaMovesToTheNamedNodeAndStays) {
   start_four();
-  const std::size_t from = leads();  // the hardest: it has to hand over first
+  const std::size_t from = leads();  // the hardest case: it must transfer leadership first
   ASSERT_LT(from, 3U);
   EXPECT_TRUE(says(move(from, 3), " 200 "));
   EXPECT_TRUE(says(move_until_over(from, 3), R"("state":"done")"));
   EXPECT_TRUE(run_until([&] { return pieces(from).empty() && copy(3) != nullptr; }));
   expect_filled(3, 17, 20);
-  // Three nodes have one copy each now, as before: nothing calls for a move back, nor is there one.
+  // Three nodes again have one replica each, so there is no reason to move back.
   run_until([] { return false; }, Duration::seconds(60));
   EXPECT_TRUE(pieces(from).empty());
   EXPECT_TRUE(says(move(3, 3), "409"));
 }
 
-// Nobody asks for it again.
+// The order is not repeated.
 TEST_F(ManualPlacementTest, AMoveSurvivesAMetaShardLeaderChange) {
   start_four();
   const std::size_t from = (leads() + 1) % 3;
@@ -127,7 +127,7 @@ TEST_F(ManualPlacementTest, AnyMetaShardLeaderReportsWhyAMoveFailed) {
   EXPECT_TRUE(says(move_until_over(from, 3), R"("state":"failed","text":"'n4' does not answer")"));
 }
 
-// Long before the node is given up.
+// Long before the node is declared dead.
 TEST_F(ManualPlacementTest, AMoveToANodeThatDiedIsCancelled) {
   start_four(Duration::seconds(3600));
   EXPECT_TRUE(says(move((leads() + 1) % 3, 3), " 200 "));
@@ -138,7 +138,7 @@ TEST_F(ManualPlacementTest, AMoveToANodeThatDiedIsCancelled) {
   EXPECT_TRUE(copy(leads())->protocol().configuration().learners.empty());
 }
 
-// Its keyspace wants another leader, which every controller would see to.
+// The keyspace prefers a different leader, which any controller would otherwise restore.
 TEST_F(ManualPlacementTest, ManualPlacementSurvivesAMetaShardLeaderChange) {
   start_four();
   const std::size_t before = leads();
@@ -199,8 +199,8 @@ TEST_F(ManualPlacementTest, APinnedLeaderLeadsAgainAndADrainStillMovesIt) {
   start_four();
   const std::size_t first = leads();
   const std::size_t second = (first + 1) % 3;
-  ASSERT_TRUE(says(transfer(first, R"(,"pin":true)"), R"("pin":true)"));  // as it is
-  ASSERT_TRUE(says(transfer(second), R"("pin":true)"));                   // the pin goes along
+  ASSERT_TRUE(says(transfer(first, R"(,"pin":true)"), R"("pin":true)"));  // pins in place
+  ASSERT_TRUE(says(transfer(second), R"("pin":true)"));                   // the pin moves too
   skip_two_hours();
   copy(second)->transfer_leadership(machines_[first]->node->id(), [](const base::Status&) {});
   ASSERT_TRUE(run_until([&] { return leads() == first; }));
@@ -275,7 +275,7 @@ TEST_F(ManualPlacementTest, AMergeThatAPinCancelsIsListedAsFailed) {
   }));
 }
 
-// The planner moved replicas of one shard while it froze the other again and again.
+// Regression test: the planner moved one shard's replicas while repeatedly freezing the other.
 TEST_F(ManualPlacementTest, LoweringTheReplicationFactorDuringAMergeDoesNotStallWrites) {
   start_four();
   ASSERT_TRUE(says(post(0, "shard/split", R"({"shard":2,"at":"key5"})"), " 200 "));

@@ -1,5 +1,5 @@
-// Where copies go and stay, on whole nodes: labels, full disks, the rate of copying, nodes that
-// leave, and a controller that is away or out of date.
+// Tests replica placement on whole nodes: labels, full disks, the copy rate, departing nodes, and
+// an absent or stale controller.
 #include "cluster/agent/replica_manager.h"
 #include "cluster/agent/shard_steps.h"
 #include "cluster/reports/shard_report.h"
@@ -41,7 +41,7 @@ class PlacementTest : public KeyspacesTest {
     }
     return index;
   }
-  // One shard on n3, n4 and n5: of the home shard's voters it needs one at most.
+  // One shard on n3, n4 and n5, so that it needs at most one voter of the meta shard.
   void create_away_from_meta_shard() {
     start_cluster();
     join(3);
@@ -148,7 +148,7 @@ TEST_F(PlacementTest, ASplitWithoutAPlaceHalvesTheLoad) {
   create(R"("name":"o","database":17,"partition":"range","replicas":1,"split_ops":0)");
   EXPECT_THAT(post(0, "shard/split", R"({"shard":2})"), HasSubstr("'at' must be the split point"));
   const std::size_t replica_node = who_leads();
-  for (int i = 0; i < 4'500; ++i) {  // every 64th is looked at
+  for (int i = 0; i < 4'500; ++i) {  // every 64th is sampled
     ASSERT_TRUE(add(replica_node, 17, i % 9 < 4 ? "a" : i % 9 < 7 ? "m" : "z", 1).has_value());
   }
   pass(Duration::seconds(2));
@@ -302,12 +302,12 @@ TEST_F(PlacementTest, AStepThatComesAgainIsLoggedOnce) {
     }
     ASSERT_TRUE(run_until([&] { return led(leading) == 0; }));
   }
-  // Three times one of two shards was handed back.
+  // Leadership of one of two shards was transferred back three times.
   EXPECT_THAT(machines_[*leader()]->log.count("to spread the leaders"), ::testing::AnyOf(1U, 2U));
 }
 
-// Between the reading and its answer the node may have been given the shard again, and its old copy
-// may have acknowledged entries to the leader.
+// Between the directory read and its reply, the shard may have been reassigned to the node, and the
+// old replica may have acknowledged entries to the leader.
 TEST_F(PlacementTest, AReplicaIsDeletedOnlyByADirectoryReadAfterItFellSilent) {
   start_cluster();
   create_slots(R"("shards":1)");
@@ -320,7 +320,7 @@ TEST_F(PlacementTest, AReplicaIsDeletedOnlyByADirectoryReadAfterItFellSilent) {
       with.shards.front().replica_nodes, model::NodeId(static_cast<std::uint32_t>(index + 1)),
       &model::ReplicaNode::node);
   std::erase(without.shards.front().replica_nodes, self);
-  cluster::ReceivedShardReport elsewhere;  // a group that does without this node
+  cluster::ReceivedShardReport elsewhere;  // a group that excludes this node
   elsewhere.leader = model::NodeId(9);
   elsewhere.report.replicas = {{.node = elsewhere.leader, .votes = true}};
   cluster::ReplicaManager keeper({.executor = *machine.executor,

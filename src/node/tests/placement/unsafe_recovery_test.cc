@@ -1,5 +1,5 @@
-// Two of five nodes are gone for good at once: the shards that lost their majority go on from what
-// is left, the others notice nothing, and what comes back is never mixed in.
+// Tests unsafe recovery after two of five nodes are permanently lost. Shards without a quorum
+// continue from their survivors, other shards are unaffected, and returning replicas never rejoin.
 #include "node/tests/fixtures/keyspaces_world_test.h"
 
 #include <gtest/gtest.h>
@@ -38,7 +38,7 @@ class ShardRecoveryTest : public KeyspacesTest {
     }));
     create(R"("name":"sessions","database":18,"partition":"slots","shards":10,"split_ops":0)");
     fill(18, kKeys);
-    wait(3);  // every copy has all of it
+    wait(3);  // all replicas have caught up
   }
 
   void wait(int seconds) {
@@ -53,7 +53,7 @@ class ShardRecoveryTest : public KeyspacesTest {
     return answer_of(post(through, "shard/recover", "{" + fields + "}"));
   }
 
-  // The two that are lost, and who stays.
+  // Crashes the two nodes that are lost.
   void lose_two() {
     gone_ = {3, 4};
     for (const std::size_t i : gone_) {
@@ -62,7 +62,7 @@ class ShardRecoveryTest : public KeyspacesTest {
     ASSERT_TRUE(run_until([this] { return leader().has_value(); }));
   }
 
-  // Of the first three nodes: which of the shards they can decide about.
+  // The shards that have no quorum on the first three nodes.
   std::set<model::ShardId> lost() {
     std::map<model::ShardId, int> replicas;
     for (std::size_t i = 0; i < 3; ++i) {
@@ -102,7 +102,7 @@ TEST_F(ShardRecoveryTest, AShardWithoutQuorumRecoversFromTheSurvivingReplica) {
   }
   EXPECT_NE(recover(1, R"("recover":true)").value("text", "").find("--force"), std::string::npos);
 
-  // Nobody waits for them: the other shards are served all the time.
+  // The other shards keep serving throughout.
   std::vector<int> served;
   for (int i = 0; i < kKeys && served.size() < 3; ++i) {
     if (is_served(i)) {
@@ -115,7 +115,7 @@ TEST_F(ShardRecoveryTest, AShardWithoutQuorumRecoversFromTheSurvivingReplica) {
   ASSERT_EQ(done["recovering"].size(), without.size()) << done;
   ASSERT_TRUE(run_until([this] { return recover(0, "")["lost"].empty() && is_served(0); }));
   expect_filled(1, 18, kKeys);
-  // Three copies each again, on the three nodes that are left.
+  // Each shard has three replicas again, on the three remaining nodes.
   EXPECT_TRUE(run_until(
       [this] { return pieces(0).size() == 10 && pieces(1).size() == 10 && pieces(2).size() == 10; },
       Duration::seconds(120)))
@@ -132,7 +132,7 @@ TEST_F(ShardRecoveryTest, AReturningNodeDropsItsOldReplicasAndNeverServesThem) {
   wait(12);
   ASSERT_EQ(recover(0, R"("recover":true)")["recovering"].size(), without.size());
   ASSERT_TRUE(run_until([this] { return recover(0, "")["lost"].empty(); }));
-  // What was answered as not done was not done, also over the change of the shard.
+  // A write that was reported as not executed stays so, even across the change of shard.
   std::map<std::string, std::int64_t> written;
   for (int i = 0; i < kKeys; ++i) {
     const std::string key = "key" + std::to_string(i);
@@ -148,7 +148,7 @@ TEST_F(ShardRecoveryTest, AReturningNodeDropsItsOldReplicasAndNeverServesThem) {
     EXPECT_GT(written[key], 100) << key;
     EXPECT_LE(written[key], most) << key;
   }
-  // Together they are a majority of the old groups, and at first they see each other only.
+  // Together they are a majority of the old groups, and at first they reach only each other.
   for (const std::size_t i : gone_) {
     start(i, one_of_five());
     for (std::size_t other = 0; other < 3; ++other) {

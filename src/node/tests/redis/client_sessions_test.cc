@@ -1,4 +1,4 @@
-// Sessions of clients at a node whose copies are cut off from their leaders.
+// Tests client sessions on a node whose replicas are partitioned from their leaders.
 #include "gateway/resp/consistency/session_token.h"
 #include "node/tests/fixtures/redis_world_test.h"
 
@@ -43,14 +43,14 @@ class ClientSessionsTest : public RedisWorldTest {
 TEST_F(ClientSessionsTest, AReplicaThatHasWhatTheSessionSawNeedsNoLeader) {
   ASSERT_EQ(read_with(0, "\"\"", "GET a"), "1");
   const std::string token = token_of(0);
-  ASSERT_EQ(read_with(2, "\"\"", "GET a"), "1");  // so it has come as far
+  ASSERT_EQ(read_with(2, "\"\"", "GET a"), "1");  // so this replica has caught up
   isolate_third_node();
   EXPECT_EQ(read_with(2, token, "GET a"), "1");
   EXPECT_THAT(say(2, "OSTRAKA.LAST"), HasSubstr("quorum one consistency session staleness-ms -1"));
-  // Of another shard the token tells nothing, and a read that fails takes nothing away.
+  // The token says nothing about another shard, and a failed read does not affect the session.
   EXPECT_THAT(say(2, "GET b"), StartsWith("-"));
   EXPECT_EQ(say(2, "GET a"), "1");
-  // The bound of READONLY holds as well.
+  // The staleness bound of READONLY also applies.
   EXPECT_THAT(pipeline(2, {"READONLY 100", "GET a"}).back(), StartsWith("-"));
 }
 
@@ -72,7 +72,7 @@ TEST_F(ClientSessionsTest, AReplicaBehindTheSessionDoesNotAnswer) {
 }
 
 TEST_F(ClientSessionsTest, WhileNothingIsWrittenShardsAreReadInTurnWithoutAnyLeader) {
-  // At the node that leads neither: leaders prove each time that they still are.
+  // Only on the node that leads neither shard: a leader must confirm its leadership for each read.
   std::size_t served = 0;
   for (std::size_t client = 0; client < 3; ++client) {
     static_cast<void>(token_of(client));
@@ -108,7 +108,7 @@ TEST_F(ClientSessionsTest, TheOtherMeansAskTheLeaderAlwaysOrAfterAWrite) {
   ASSERT_EQ(say(2, "SET a 3"), "OK");
   EXPECT_THAT(consistency_of_read(2), HasSubstr("consistency linearizable"));
 
-  // The window of a transaction begins with its commit.
+  // A transaction's window starts at its commit.
   ASSERT_EQ(pipeline(2, {"OSTRAKA.BEGIN", "SET a 4"}), (Lines{"OK", "OK"}));
   scheduler_.run_until(scheduler_.now() + Duration::milliseconds(1'100));
   EXPECT_THAT(pipeline(2, {"OSTRAKA.COMMIT", "OSTRAKA.LAST"}).back(), HasSubstr("quorum majority"));
@@ -119,7 +119,7 @@ TEST_F(ClientSessionsTest, AReadThatFollowsADatabaseToItsShardsTakesTheSessionFu
   const std::size_t meta_shard = leader().value_or(0);
   const std::size_t late = (meta_shard + 1) % 3;
   ASSERT_EQ(pipeline(late, {"SELECT 0", "MSET a 2 z 2"}), (Lines{"OK", "OK"}));
-  // Its copy of the home shard has to catch up for the read, and then has the keys no more.
+  // Its meta shard replica must catch up for the read, and then no longer has the keys.
   send(late, {"OSTRAKA.SESSION SET \"\"", "MGET a z", "OSTRAKA.SESSION GET"});
   scheduler_.pause(machines_[late]->executor->owner(), scheduler_.now() + Duration::seconds(3));
   ASSERT_THAT(
@@ -149,7 +149,7 @@ TEST_F(ClientSessionsTest, AClusterThatIsMadeAnewAtTheSameAddressesIsAnotherOne)
   for (std::size_t i = 0; i < 3; ++i) {
     connect(i);
   }
-  // A restore that has come further in its log than the token, but not yet to the key.
+  // Simulates a restored cluster whose log is past the token's index but does not have the key yet.
   while (replica(2)->applied().value() <= reached) {
     write_at_first("SET other 1");
   }

@@ -1,4 +1,4 @@
-// The order in which pipelined writes become visible, as Redis clients of whole nodes see it.
+// Tests the order in which pipelined writes become visible to Redis clients.
 #include "node/tests/fixtures/redis_world_test.h"
 
 #include <fmt/format.h>

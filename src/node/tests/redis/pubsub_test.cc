@@ -1,4 +1,4 @@
-// PUBLISH and SUBSCRIBE through several nodes.
+// Tests PUBLISH and SUBSCRIBE across several nodes.
 #include "node/tests/fixtures/node_world_test.h"
 
 #include <gtest/gtest.h>
@@ -40,7 +40,7 @@ class ChannelsTest : public testing::NodeTest {
     return client;
   }
 
-  // The words in lines, as telnet users write them; waits for an answer.
+  // Sends an inline command and waits for the reply.
   std::string ask(RedisClient& client, const std::string& line) {
     client.received.clear();
     client.stream->write(line + "\r\n");
@@ -71,7 +71,7 @@ TEST_F(ChannelsTest, AMessageReachesWhoListensOnAnyNode) {
   const auto speaker = connect(2);
   ask(*first, "SUBSCRIBE news");
   ask(*second, "PSUBSCRIBE n*");
-  // Confirmed is confirmed: the next message arrives, whether its node knows of listeners or not.
+  // After the confirmation the next message must arrive, even if its node knows of no subscriber.
   ask(*speaker, "PUBLISH news one");
   EXPECT_TRUE(hears(*first, "one"));
   EXPECT_TRUE(hears(*second, "one"));

@@ -1,4 +1,4 @@
-// Addresses for clients of Redis Cluster on whole nodes, and the addresses that nodes announce.
+// Tests the Redis Cluster listeners of whole nodes, and the addresses that they announce.
 #include "node/tests/fixtures/redis_world_test.h"
 
 #include <gmock/gmock.h>

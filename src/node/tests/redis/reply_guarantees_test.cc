@@ -1,4 +1,4 @@
-// WAIT, OSTRAKA.LAST and error replies claim no more than what happened.
+// Tests that WAIT, OSTRAKA.LAST and error replies never overstate what happened.
 #include "node/tests/fixtures/redis_world_test.h"
 
 #include <gmock/gmock.h>
@@ -66,7 +66,7 @@ TEST_F(ReplyGuarantees, WaitDoesNotCountBackupsThatLackTheWrite) {
   EXPECT_THAT(pipeline(first, {"SET k lost", "WAIT 1 200"}), ElementsAre("OK", "0"));
   EXPECT_GE((scheduler_.now() - began).as_milliseconds(), 200);
 
-  // After the takeover the replicas agree again, but none of them has the write.
+  // After the failover the replicas agree again, but none of them has the write.
   ASSERT_TRUE(run_until([&] { return say((first + 1) % 3, "GET k") == "kept"; }));
   fabric_.heal_all();
   scheduler_.run_until(scheduler_.now() + Duration::seconds(10));

@@ -1,5 +1,4 @@
-// Consistency checks on whole nodes. A replica is made to diverge by deleting a row from its
-// engine.
+// Tests consistency checks on whole nodes. Deleting a row from its engine makes a replica diverge.
 #include "node/tests/fixtures/keyspaces_world_test.h"
 
 #include <gmock/gmock.h>
@@ -236,7 +235,7 @@ TEST_F(ConsistencyTest, ADivergedReplicaServesNothingUntilRebuiltAlsoAfterAResta
   fabric_.heal_all();
   expect_rebuilt(bad, kChecked, "key3");
 
-  // A verdict that is repeated late is about the old data.
+  // A delayed duplicate of the verdict refers to the old data.
   EXPECT_FALSE(store(bad).quarantine(kChecked, checked_at, "it differs").has_value());
   EXPECT_FALSE(store(bad).is_diverged(kChecked));
 }

@@ -1,5 +1,6 @@
-// A full disk fails a checkpoint, and the engine reopens at the previous one while the node keeps
-// running. No replica may act on what it knew before, whatever split, merge or snapshot is running.
+// Tests storage engine rollback: a full disk fails a checkpoint, and the engine reopens at the
+// previous checkpoint while the node keeps running. No replica may act on its earlier state,
+// whatever split, merge or snapshot is in progress.
 #include "node/tests/fixtures/keyspaces_world_test.h"
 
 #include <gmock/gmock.h>
@@ -77,7 +78,7 @@ class EngineRollbackTest : public KeyspacesTest {
     return store_of(node).find(shard);
   }
   std::uint64_t epoch_of(std::size_t node) { return store_of(node).status().engine.epoch; }
-  // A node that leads neither the home shard nor the keyspace's shards.
+  // A node that leads neither the meta shard nor the keyspace's shards.
   std::size_t bystander() {
     std::size_t node = 0;
     while (node < 2 && (leader() == node || led(node) > 0)) {
@@ -147,7 +148,7 @@ class EngineRollbackTest : public KeyspacesTest {
   void load_as_after_failed_apply(std::size_t node, model::ShardId shard) {
     ASSERT_TRUE(copy(node, shard)->state_machine().load().has_value());
   }
-  // Returns the node on which that happens.
+  // Loses a split in a rollback while the child's snapshot is offered. Returns the affected node.
   std::size_t lose_split_and_offer_childs_snapshot() {
     begin(Duration::seconds(9));
     create_range();
@@ -193,14 +194,15 @@ class EngineRollbackTest : public KeyspacesTest {
   Options options_;
 };
 
-// The parent's replay overwrote the newer data of its child.
+// Guards against the parent's replay overwriting its child's newer data.
 TEST_F(EngineRollbackTest, ASnapshotOfAChildWaitsUntilTheLostSplitIsReplayed) {
   const std::size_t victim = lose_split_and_offer_childs_snapshot();
   expect_equal_replicas({kFirst, kSecond});
   EXPECT_EQ(store_of(victim).status().snapshots_installed, 1U);
 }
 
-// The parent was back at its bounds from before the split, and its snapshot cleared all of them.
+// A rollback restores the parent's bounds from before the split; its snapshot must not clear all of
+// that range.
 TEST_F(EngineRollbackTest, AParentsSnapshotDoesNotEraseItsChild) {
   const std::size_t victim = lose_split_and_offer_childs_snapshot();
   isolate(victim);
@@ -211,7 +213,7 @@ TEST_F(EngineRollbackTest, AParentsSnapshotDoesNotEraseItsChild) {
   EXPECT_EQ(store_of(victim).status().snapshots_installed, 2U);
 }
 
-// Damage has cost a voter its state. With an empty log it would have forgotten its vote and its
+// Corruption has destroyed a voter's state. With an empty log it would forget its vote and its
 // acknowledgements.
 TEST_F(EngineRollbackTest, AVoterWhoseStateIsMissingAtARestartLeavesTheGroupAndJoinsAgain) {
   begin(Duration::seconds(1));
@@ -239,7 +241,7 @@ TEST_F(EngineRollbackTest, AVoterWhoseStateIsMissingAtARestartLeavesTheGroupAndJ
   expect_filled(victim, 17, kKeyCount);
 }
 
-// The parent replayed its whole log, and overwrote its child's keys and state with older ones.
+// Guards against the parent replaying its whole log over its child's newer keys and state.
 TEST_F(EngineRollbackTest, AParentWhoseStateIsMissingDoesNotReplayItsLogOverItsChild) {
   begin(Duration::seconds(1), /*truncates_logs=*/false);
   create_range();
@@ -257,8 +259,8 @@ TEST_F(EngineRollbackTest, AParentWhoseStateIsMissingDoesNotReplayItsLogOverItsC
   expect_equal_replicas({kFirst, kSecond});
 }
 
-// The restart applies the split before the replica opens. The replica replayed nothing until a
-// newer entry was committed, and a replica that had left its group could never be deleted.
+// The restart applies the split before the replica opens. The replay must not wait for a newer
+// committed entry, or a replica that has left its group could never be deleted.
 TEST_F(EngineRollbackTest, AnIdleShardReplaysTheSplitThatItsRestartApplied) {
   begin(Duration::seconds(9));
   create_range();
@@ -281,7 +283,7 @@ TEST_F(EngineRollbackTest, AnIdleShardReplaysTheSplitThatItsRestartApplied) {
   EXPECT_TRUE(run_until([&] { return copy(victim, kFirst) == nullptr; }));
 }
 
-// A diverged replica applies nothing, so its deletion waited for a replay that never came.
+// A diverged replica applies nothing, so its deletion must not wait for a replay.
 TEST_F(EngineRollbackTest, ADivergedParentIsDeletedWithoutReplayingItsLostSplit) {
   begin(Duration::seconds(9));
   create_range();
@@ -300,7 +302,7 @@ TEST_F(EngineRollbackTest, ADivergedParentIsDeletedWithoutReplayingItsLostSplit)
   EXPECT_TRUE(run_until([&] { return copy(victim, kFirst) == nullptr; }));
 }
 
-// The node aborted, because the log was to be truncated beyond what the replica had applied.
+// Guards against an abort from truncating the log beyond what the replica has applied.
 TEST_F(EngineRollbackTest, TheLogOfAChildWithoutStateIsNotCompacted) {
   begin(Duration::seconds(9));
   create_range();
@@ -316,7 +318,8 @@ TEST_F(EngineRollbackTest, TheLogOfAChildWithoutStateIsNotCompacted) {
   expect_equal_replicas({kFirst, kSecond});
 }
 
-// The child was closed for good. Recreated with an empty log, it makes the node write BARRED.
+// Guards against closing the child permanently. Recreated with an empty log, it would make the node
+// write BARRED.
 TEST_F(EngineRollbackTest, AChildKeepsItsLogWhenOnlyItsParentGetsASnapshot) {
   begin(Duration::seconds(9));
   create_range();
@@ -337,7 +340,7 @@ TEST_F(EngineRollbackTest, AChildKeepsItsLogWhenOnlyItsParentGetsASnapshot) {
   expect_equal_replicas({kFirst, kSecond});
 }
 
-// The receiver stopped, because the snapshot was older than its announced index.
+// The receiver would stop, because the snapshot would be older than its announced index.
 TEST_F(EngineRollbackTest, ALeaderSendsNoSnapshotOfAStateThatItsEngineHasLost) {
   begin(Duration::seconds(9));
   create_range();
@@ -357,7 +360,7 @@ TEST_F(EngineRollbackTest, ALeaderSendsNoSnapshotOfAStateThatItsEngineHasLost) {
   expect_equal_replicas({kFirst});
 }
 
-// The node stopped after ten seconds, because a closed engine reports I/O errors.
+// A closed engine reports I/O errors, which must not stop the node after ten seconds.
 TEST_F(EngineRollbackTest, ANodeOutlastsADiskThatIsFullAgainBeforeTheEngineHasReopened) {
   begin(Duration::milliseconds(500));
   create_range();
@@ -376,7 +379,7 @@ TEST_F(EngineRollbackTest, ANodeOutlastsADiskThatIsFullAgainBeforeTheEngineHasRe
   expect_equal_replicas({model::kMetaShard, kFirst, kSecond});
 }
 
-// The replay of the merge needs the right shard. Its deletion erased the keys on every node.
+// Replaying the merge needs the right shard. Deleting it early would erase the keys on every node.
 TEST_F(EngineRollbackTest, AnAbsorbedShardStaysUntilTheMergeIsInACheckpoint) {
   begin_merge();
   ASSERT_TRUE(
@@ -404,8 +407,8 @@ class MissedMergeAndSplit : public EngineRollbackTest,
 INSTANTIATE_TEST_SUITE_P(BelowAndAtTheOldBound, MissedMergeAndSplit,
                          ::testing::Values("key3", "key5"));
 
-// The node kept its replica of the merged shard until the new shard had a majority, and did not
-// join the new shard while it kept that replica.
+// Guards against a deadlock: the node keeps its replica of the merged shard until the new shard has
+// a majority, so it must be able to join the new shard while keeping that replica.
 TEST_P(MissedMergeAndSplit, TheNodeCompletesTheNewShardsMajority) {
   begin_merge();
   const auto is_serving = [this](std::size_t i) {
@@ -429,8 +432,8 @@ TEST_P(MissedMergeAndSplit, TheNodeCompletesTheNewShardsMajority) {
   EXPECT_EQ(add(survivor, 17, "key7", 100), 108);
 }
 
-// Announcing the older version would admit programs that cannot read the cluster's data, and the
-// node would refuse clients' commands that the cluster supports.
+// Announcing the older version would admit binaries that cannot read the cluster's data, and the
+// node would reject client commands that the cluster supports.
 TEST_F(EngineRollbackTest, TheClusterVersionNeverGoesBack) {
   begin(Duration::seconds(9));
   const std::size_t node = bystander();

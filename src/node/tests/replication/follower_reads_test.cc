@@ -1,4 +1,4 @@
-// How long reads after READONLY take, in simulated time.
+// Tests the latency of reads after READONLY, in simulated time.
 #include "node/tests/fixtures/redis_world_test.h"
 
 #include <gtest/gtest.h>
@@ -12,7 +12,7 @@ namespace {
 
 class FollowerReads : public RedisWorldTest {
  protected:
-  // Until the reply "1", rounded up to the five milliseconds in which the world runs.
+  // The time until the reply "1", rounded up to the simulation's 5 ms step.
   std::int64_t milliseconds_of(std::size_t client, const std::string& line) {
     const base::Instant began = scheduler_.now();
     EXPECT_EQ(say(client, line), "1");
@@ -31,7 +31,7 @@ TEST_F(FollowerReads, TakeOneRoundTripOnASlowLinkAndAreThenLocal) {
   EXPECT_LE(milliseconds_of(follower, "GET k"), 5);
 
   ASSERT_EQ(pipeline(follower, {"OSTRAKA.SESSION BY TOKEN", "SET k 1"}), Lines(2, "OK"));
-  // The follower may have to wait for the heartbeat that tells it of the write's commit.
+  // The follower may have to wait for the heartbeat that carries the write's commit.
   EXPECT_LE(milliseconds_of(follower, "GET k"), 180) << "a session that has just written";
   EXPECT_LE(milliseconds_of(follower, "GET k"), 5);
 }

@@ -1,4 +1,4 @@
-// A shard whose primary and backups are all lost goes on from another copy, when it is told to.
+// Tests unsafe recovery of a shard that has lost its primary and all in-sync backups.
 #include "node/tests/fixtures/keyspaces_world_test.h"
 
 #include <gmock/gmock.h>
@@ -43,7 +43,8 @@ class PrimaryBackupRecovery : public KeyspacesTest {
                 R"({"shards":[1000000002],"recover":true)" + fields + "}");
   }
 
-  // It serves what the survivor had, gets all its backups, and owes nothing to the old primary.
+  // The shard serves the survivor's data, regains its backups, and is independent of the old
+  // primary.
   void expect_recovered(std::size_t survivor, std::size_t old_primary) {
     std::string answer;
     for (int i = 0; i < 10 && !answer.contains("1000000003"); ++i, wait(1)) {

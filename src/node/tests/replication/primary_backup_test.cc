@@ -1,4 +1,4 @@
-// Keyspaces whose copies are appointed, on whole nodes: what is refused, and what operators see.
+// Tests primary-backup keyspaces on whole nodes: rejected operations, and what operators see.
 #include "node/tests/fixtures/keyspaces_world_test.h"
 #include "router/callback_client.h"
 
@@ -20,7 +20,7 @@ class PrimaryBackupKeyspace : public KeyspacesTest {
   std::string shown(std::size_t index) {
     return post(index, "keyspace/show", R"({"name":"audit"})");
   }
-  // The machine that holds the only shard and leads it, or does not.
+  // A machine with a replica of the only shard: its leader if `leads`, otherwise another one.
   std::size_t replica_node(bool leads) {
     std::size_t index = 0;
     while (index < 2 && (pieces(index).empty() || (led(index) == 1) != leads)) {

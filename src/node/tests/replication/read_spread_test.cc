@@ -1,4 +1,4 @@
-// Reads that any copy may answer go to the copies that the keyspace's policy says.
+// Tests that stale reads are routed to replicas according to the keyspace's read policy.
 #include "node/tests/fixtures/keyspaces_world_test.h"
 
 #include <gtest/gtest.h>
@@ -41,7 +41,7 @@ class ReadSpreadTest : public KeyspacesTest {
       if (machines_[i]->node == nullptr) {
         continue;
       }
-      // The leader answers them as it answers others.
+      // The leader counts these reads together with its other reads.
       const replica::Counters& replica_counters =
           machines_[i]->node->store()->find(kOrders)->counters();
       counts[i] = replica_counters.local_reads + replica_counters.lease_reads +
@@ -50,7 +50,7 @@ class ReadSpreadTest : public KeyspacesTest {
     return counts;
   }
 
-  // Reads through the first node, `at_once` at a time; how many each node's copy answered.
+  // Reads through the first node, `at_once` at a time. Returns how many each replica served.
   Shares read(int reads, std::uint64_t source = 1, int at_once = 1) {
     const Shares before = answered();
     Machine& machine = *machines_[0];
@@ -96,7 +96,7 @@ TEST_F(ReadSpreadTest, InTurnAndByWeight) {
             std::string::npos);
   alter("weighted");
   EXPECT_EQ(read(60), (Shares{10, 40, 10}));
-  // Whoever answers at once has nothing in flight and is asked again.
+  // A replica that answers immediately has nothing in flight, and is chosen again.
   alter("weighted-least-connections");
   const Shares weighted = read(120, 1, 12);
   EXPECT_EQ(std::accumulate(weighted.begin(), weighted.end(), std::uint64_t{0}), 120U);
@@ -127,7 +127,7 @@ TEST_F(ReadSpreadTest, ASourceStaysWithAReplicaAndSourcesAreSpread) {
   EXPECT_GT(*std::ranges::min_element(all), 12U);
 }
 
-// It says nothing, and its connections stand: nobody waits for it longer than a moment.
+// The node is silent but stays connected. Reads must wait for it only briefly.
 TEST_F(ReadSpreadTest, WhoDoesNotAnswerIsLeftOut) {
   start_with("round-robin");
   machines_[2]->crash();

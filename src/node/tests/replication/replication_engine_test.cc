@@ -1,4 +1,5 @@
-// The replication engine of a cluster: chosen once, kept, and refused when it is another.
+// Tests that a cluster's replication engine is chosen once and kept, and that a mismatch is
+// rejected.
 #include "cluster/membership/engine_choice.h"
 #include "cluster/rpc/admin_frame.h"
 #include "node/node.h"
@@ -126,7 +127,7 @@ TEST(EngineChoice, OneOfALaterVersionIsNamedByItsNumber) {
   EXPECT_EQ((*cluster::requested_engine(""))->name, protocol::kDefaultEngine);
 }
 
-// A request or reply of a version before there was a choice has no engine.
+// Frames from releases that had only one engine carry no engine field.
 TEST(EngineFrames, CarryTheEngineOrNothing) {
   for (const std::uint8_t engine : {std::uint8_t{0}, std::uint8_t{1}, std::uint8_t{2}}) {
     const cluster::AdminRequest request{

@@ -1,4 +1,4 @@
-// Where a node sends commands when its own copy of the shard is out of touch.
+// Tests where a node routes commands when its own replica of the shard is stale.
 #include "node/tests/fixtures/redis_world_test.h"
 
 #include <gtest/gtest.h>
@@ -12,7 +12,7 @@ namespace {
 
 using StaleReplica = RedisWorldTest;
 
-// As a learner that was removed: nobody tells it, and it never asks.
+// Like a removed learner, which receives no messages and never campaigns.
 TEST_F(StaleReplica, ThatStillNamesAFormerLeaderMisleadsNoClient) {
   constexpr std::size_t kNew = 3;
   Options joining;

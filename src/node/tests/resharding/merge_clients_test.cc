@@ -1,5 +1,4 @@
-// What Redis clients see while the shards of a keyspace become fewer: walks, counts, collections
-// and the removal of everything.
+// Tests what Redis clients see while shards merge: scans, counts, collections and flushes.
 #include "node/tests/fixtures/keyspaces_world_test.h"
 #include "node/tests/fixtures/redis_client_test.h"
 
@@ -16,7 +15,7 @@ namespace ostraka::node::testing {
 namespace {
 
 constexpr int kStrings = 60;
-constexpr int kFields = 200;  // more than a record holds: rows of their own
+constexpr int kFields = 200;  // too many for one record: stored as separate rows
 
 class MergeClientsTest : public KeyspacesTest {
  protected:
@@ -51,7 +50,7 @@ class MergeClientsTest : public KeyspacesTest {
     return std::string(1, static_cast<char>('a' + i % 5)) + std::to_string(i);
   }
 
-  // Each key once, or more often when something moved.
+  // Returns each key at least once; a key can repeat if its shard changed.
   std::set<std::string> scan(std::size_t client) {
     std::set<std::string> keys;
     std::string cursor = "0";
@@ -63,7 +62,7 @@ class MergeClientsTest : public KeyspacesTest {
     return keys;
   }
 
-  // The first shard takes the next one.
+  // Merges the first shard with its right neighbour.
   void merge() {
     std::string answer;
     ASSERT_TRUE(run_until([&] {

@@ -1,5 +1,5 @@
-// Two of the three nodes that hold two shards are gone for good while the one takes the keys of the
-// other: whenever that happens, what is left goes on with all keys.
+// Tests the permanent loss of two of three replicas during a merge. Whenever the loss happens, the
+// survivor continues with all keys.
 #include "node/tests/fixtures/keyspaces_world_test.h"
 
 #include <gtest/gtest.h>
@@ -58,7 +58,7 @@ class MergeRecoveryTest : public KeyspacesTest {
              });
     }));
     fill(17, kKeys);
-    wait(Duration::seconds(2));  // every copy has all of it
+    wait(Duration::seconds(2));  // all replicas have caught up
   }
 
   bool is_frozen() {

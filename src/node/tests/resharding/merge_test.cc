@@ -1,5 +1,4 @@
-// Neighbouring shards that become one, on whole nodes: by hand, by the controller, and with the
-// steps broken off in between.
+// Tests shard merges on whole nodes: manual, automatic, and interrupted between steps.
 #include "node/tests/fixtures/keyspaces_world_test.h"
 
 #include <gtest/gtest.h>
@@ -47,7 +46,7 @@ class MergeTest : public KeyspacesTest {
     fill(17, kKeys);
   }
 
-  // Until it is done: the home shard may have no leader yet.
+  // Retries until it succeeds, because the meta shard may have no leader yet.
   void order(const std::string& path, const std::string& body) {
     std::string answer;
     const auto done = [&answer] { return answer.find(" 200 ") != std::string::npos; };
@@ -75,7 +74,7 @@ class MergeTest : public KeyspacesTest {
     replica::Replica* right = leading(kRight);
     return right != nullptr && right->state_machine().freeze().has_value();
   }
-  // On the disks, open or not.
+  // Counts the replicas on disk, open or not.
   bool all_have(std::size_t count) {
     for (std::size_t i = 0; i < 3; ++i) {
       if (machines_[i]->node->store()->stored_keyspace_shards().size() != count) {
@@ -89,7 +88,7 @@ class MergeTest : public KeyspacesTest {
     const auto& bounds = copy(index, kLeft)->state_machine().bounds();
     return bounds.has_value() && bounds->upper.empty();
   }
-  // Its log has the merge, and nobody is left to tell it that the right one was frozen.
+  // The crashed node's log has the merge, but no group remains to send it the right shard's freeze.
   std::size_t crash_one_that_cannot_merge_again() {
     begin_with_two();
     order("shard/merge", R"({"shard":2})");
@@ -110,7 +109,7 @@ class MergeTest : public KeyspacesTest {
 
   Duration merge_after_;
   std::string engine_;
-  bool keeps_log_ = true;  // behind a checkpoint
+  bool keeps_log_ = true;  // after a checkpoint
 };
 
 TEST_F(MergeTest, TwoBecomeOneByHandWhileTheyAreWritten) {
@@ -140,13 +139,14 @@ TEST_F(MergeTest, TwoBecomeOneByHandWhileTheyAreWritten) {
   ASSERT_TRUE(run_until([this] { return add(0, 17, "key0", 0) == 1; }));
   expect_filled(1, 17, kKeys);
   EXPECT_EQ(add(2, 17, "key7x", 0), done);
-  // And apart again.
+  // Split them again.
   order("shard/split", R"({"shard":2,"at":"key5"})");
   EXPECT_TRUE(run_until([this] { return all_have(2); }));
   expect_filled(0, 17, kKeys);
 }
 
-// Such a leader asks the others for the time whenever it wakes, and refuses until they answer.
+// Such a leader asks its peers for the time whenever it wakes, and rejects writes until they
+// answer.
 TEST_F(MergeTest, AQuiescedShardWhoseLeadersClockIsAheadTakesItsNeighbour) {
   begin_with_two();
   ASSERT_TRUE(run_until([this] { return leading(kLeft)->quiesced(); }, Duration::seconds(60)));
@@ -187,8 +187,8 @@ TEST_F(MergeTest, WhoeverCrashedInBetweenCatchesUp) {
   expect_filled(lost, 17, kKeys);
 }
 
-// It comes back with the log of the merge, but without its checkpoint, and the group of the other
-// shard is gone meanwhile: only a whole copy helps.
+// The node returns with the merge in its log but not in its checkpoint, and the right shard's group
+// is gone. Only a snapshot can help it.
 TEST_F(MergeTest, AReplicaWhoseNeighbourIsGoneIsFetchedAgain) {
   const std::size_t lost = crash_one_that_cannot_merge_again();
   start(lost, options());
@@ -200,7 +200,7 @@ TEST_F(MergeTest, AReplicaWhoseNeighbourIsGoneIsFetchedAgain) {
   expect_filled(lost, 17, kKeys);
 }
 
-// As the only voter it would wait for ever, and the copy that has the keys would be deleted.
+// As the only voter it would wait forever, and the replica that has the keys would be deleted.
 TEST_F(MergeTest, ALearnerThatHasTheLogButCannotApplyItGetsNoVote) {
   const std::size_t lost = crash_one_that_cannot_merge_again();
   const auto members = [&] { return copy((lost + 1) % 3, kLeft)->protocol().configuration(); };
@@ -214,7 +214,7 @@ TEST_F(MergeTest, ALearnerThatHasTheLogButCannotApplyItGetsNoVote) {
   EXPECT_TRUE(has_merged(lost));
 }
 
-// It leads only once it has applied all, and the others wait for it as long as it is heard.
+// It leads only after it has applied everything, and the others wait as long as they hear from it.
 TEST_F(MergeTest, AChosenLeaderOfZabThatCannotApplyGivesWay) {
   engine_ = "zab";
   const std::size_t lost = crash_one_that_cannot_merge_again();
@@ -227,7 +227,7 @@ TEST_F(MergeTest, AChosenLeaderOfZabThatCannotApplyGivesWay) {
   expect_filled(lost, 17, kKeys);
 }
 
-// Behind a merge the child waits for a checkpoint, and its state is deleted meanwhile.
+// After a merge the child waits for a checkpoint, and its state is deleted in the meantime.
 TEST_F(MergeTest, AChildThatIsDeletedBeforeItWasOpenIsFetchedAnew) {
   const auto flush = std::make_shared<Duration>();
   for (std::size_t i = 0; i < 3; ++i) {
@@ -253,8 +253,8 @@ TEST_F(MergeTest, AChildThatIsDeletedBeforeItWasOpenIsFetchedAnew) {
       Duration::seconds(60)));
 }
 
-// What has not reached the engine goes with the state that a snapshot replaces. Were that all that
-// says that the right one has no keys any more, its deletion would take them along.
+// A snapshot discards state that has not reached the storage engine. If only that state recorded
+// that the right shard has no keys, deleting the right shard would erase them.
 TEST_F(MergeTest, ASnapshotRightBehindItLeavesTheKeysWithTheLeftOne) {
   keeps_log_ = false;
   begin_with_two();
@@ -278,8 +278,8 @@ TEST_F(MergeTest, ASnapshotRightBehindItLeavesTheKeysWithTheLeftOne) {
             copy(ahead, kLeft)->state_machine().state_hash());
 }
 
-// The copy of the middle shard here waits for ever for the last one. So it never hears that it was
-// cut shorter, and then merged itself: it reaches beyond the whole copy that replaces it.
+// The local replica of the middle shard waits forever for the last shard. It never applies its own
+// split and later merge, so its range extends beyond the snapshot that replaces it.
 TEST_F(MergeTest, AReplicaThatMissedASplitYieldsToTheShardThatTookItsKeys) {
   begin();
   create(R"("name":"o","database":17,"partition":"range","split_at":["key3","key7"])");
@@ -309,8 +309,8 @@ TEST_F(MergeTest, AReplicaThatMissedASplitYieldsToTheShardThatTookItsKeys) {
   expect_filled(lost, 17, kKeys);
 }
 
-// Meanwhile the shard was copied to others, and this node is to have it again: what is left of its
-// neighbour stands in the way.
+// Meanwhile the shard moved to other nodes and is now assigned to this node again. The leftover
+// replica of its neighbour blocks it.
 TEST_F(MergeTest, ANodeThatMissedTheMergeAndLostItsReplicaGetsItAgain) {
   begin_with_two();
   Options joining = NodeTest::joining("n1:7");
@@ -344,7 +344,7 @@ TEST_F(MergeTest, ANodeThatMissedTheMergeAndLostItsReplicaGetsItAgain) {
   expect_filled(lost, 17, kKeys);
 }
 
-// A shard that nobody uses is awake for a moment alone when the node is back.
+// An idle shard wakes only briefly when the node returns.
 TEST_F(MergeTest, NothingIsLeftOfAMergeWhenANodeThatWasAwayIsBack) {
   begin();
   create(R"("name":"o","database":17,"partition":"range","split_at":["key5"])");
@@ -364,12 +364,13 @@ TEST_F(MergeTest, NothingIsLeftOfAMergeWhenANodeThatWasAwayIsBack) {
     return leading(kLeft) != nullptr && leading(kLeft)->quiesced();
   };
   ASSERT_TRUE(run_until(quiesce_count, Duration::seconds(60)));
-  run_until([] { return false; }, Duration::seconds(3));  // and is known to sleep
+  run_until([] { return false; }, Duration::seconds(3));  // and is reported as quiesced
   start(lost, options());
   EXPECT_TRUE(run_until([this] { return all_have(1); }, Duration::seconds(60)));
 }
 
-// After the loss of power everywhere its beginning is made from the log of its parent alone.
+// After a cluster-wide power loss, the child's initial state is rebuilt from the parent's log
+// alone.
 TEST_F(MergeTest, WhatIsSplitOffBehindAMergeBeginsWhenACheckpointHasThat) {
   begin_with_two();
   order("shard/merge", R"({"shard":2})");
@@ -402,7 +403,7 @@ TEST_F(MergeTest, WhatIsSplitOffBehindAMergeBeginsWhenACheckpointHasThat) {
   expect_filled(0, 17, kKeys);
 }
 
-// Whoever ordered the freeze is gone.
+// The controller that ordered the freeze is gone.
 TEST_F(MergeTest, AShardThatNobodyAbsorbsThaws) {
   begin_with_two();
   ASSERT_TRUE(run_until([this] {
@@ -417,7 +418,7 @@ TEST_F(MergeTest, AShardThatNobodyAbsorbsThaws) {
   EXPECT_EQ(add(0, 17, "key7", 1), 9) << base::name_of(last_error_);
   EXPECT_GT(scheduler_.now() - before, Duration::milliseconds(500));
   EXPECT_FALSE(is_frozen());
-  // And can be merged after all.
+  // The shard can still be merged afterwards.
   order("shard/merge", R"({"shard":2})");
   EXPECT_TRUE(run_until([this] { return all_have(1); }, Duration::seconds(60)));
   EXPECT_EQ(add(1, 17, "key7", 0), 9);

@@ -1,5 +1,5 @@
-// A database that moves while it is backed up, while a transaction of its source cannot end, and
-// while a shard of its target goes on by force.
+// Tests online resharding during a backup, while a source transaction cannot finish, and while a
+// target shard goes through unsafe recovery.
 #include "codec/cluster/migration_fence.h"
 #include "node/tests/fixtures/txn_world_test.h"
 
@@ -66,8 +66,8 @@ TEST_F(OverdueTransaction, PutsOffTheSwitchAndTheDatabaseServesMeanwhile) {
               AnyOf(ElementsAre("1", "1", "OK", ""), ElementsAre("1", "", "OK", "1")));
 }
 
-// Five nodes. Two that have got the first keys of database 0 are lost while the last ones are
-// copied; the third copy of that shard has heard of nothing.
+// Five nodes. Two that received the first keys of database 0 are lost while the last keys are
+// copied. The third replica of that shard has received nothing.
 class RecoveredTarget : public PrepareWorldTest {
  protected:
   static constexpr std::size_t kNodes = 5;
@@ -103,7 +103,8 @@ class RecoveredTarget : public PrepareWorldTest {
     lose(loss.value_or(Loss()));
   }
 
-  // Of one shard alone, which is not the last one, and without the controller.
+  // Chooses two nodes whose loss costs exactly one shard its quorum. That shard is not the last
+  // one, and has no replica on the controller.
   [[nodiscard]] std::optional<Loss> choose_loss(std::span<const model::ShardRecord> shards) const {
     const auto has = [](const model::ShardRecord& shard, std::size_t machine) {
       return std::ranges::count(shard.replica_nodes, machine, machine_of) > 0;

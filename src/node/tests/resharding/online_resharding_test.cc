@@ -1,4 +1,4 @@
-// What clients and operators see of database 0 while it is cut and put back.
+// Tests what clients and operators see while database 0 is sharded and unsharded.
 #include "node/tests/fixtures/redis_world_test.h"
 #include "router/callback_client.h"
 
@@ -129,7 +129,8 @@ TEST_F(Resharding, CommandsThatAreTooLateForTheOldPlaceGoToTheNewOne) {
   const std::size_t second = connect(late);
   for (const char* partition : {"range", "whole"}) {
     say(late, "MSET a 0 z 0");
-    // Its gateway hears of the move, and the commands, when all is over.
+    // Its gateway learns of the migration, and receives the commands, only after the migration
+    // ends.
     const std::size_t third = connect(late);
     send(late, {"INCR a", "PING", "EVAL \"return redis.call('INCR','a')\" 0", "INCR a", "DBSIZE"});
     send(second, {"MULTI", "SELECT 0", "INCRBYFLOAT z 1.5", "EXEC"});
@@ -145,7 +146,7 @@ TEST_F(Resharding, CommandsThatAreTooLateForTheOldPlaceGoToTheNewOne) {
   }
 }
 
-// As the steps of a transaction that tries again: no gateway holds those back.
+// Like the steps of a retrying transaction, which no gateway holds back.
 TEST_F(Resharding, WhatIsOnItsWayToTheShardsThatGoIsStillTurnedAway) {
   move("range");
   Machine& machine = *machines_[(*leader() + 1) % 3];

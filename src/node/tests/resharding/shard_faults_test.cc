@@ -1,8 +1,8 @@
-// Random faults on whole nodes with keyspaces in shards: splits, moves, drains, crashes of process
-// and power, pauses, cut links, nodes that are given up and come back; then everything is mended,
-// and no counter may be wrong and no copy too many or missing.
+// Random faults on whole nodes with sharded keyspaces: splits, moves, drains, process crashes,
+// power losses, pauses, partitions, and nodes that are declared dead and return. After all faults
+// are healed, every counter must be correct and no replica may be surplus or missing.
 //
-// OSTRAKA_SHARD_SEEDS=100 runs more; OSTRAKA_SHARD_SEED=17 runs one and prints what was done.
+// OSTRAKA_SHARD_SEEDS=100 runs more seeds; OSTRAKA_SHARD_SEED=17 runs one and prints its actions.
 #include "node/tests/resharding/shard_faults_test.h"
 
 #include "cluster/directory/directory_access.h"
@@ -61,8 +61,8 @@ class World : public NodeTest {
 
  private:
   struct Life {
-    base::Instant starts_at = base::Instant::never();  // when it is down
-    base::Instant resumes_at;                          // when it is paused
+    base::Instant starts_at = base::Instant::never();  // while it is down
+    base::Instant resumes_at;                          // while it is paused
     std::unique_ptr<CountingClient> client;
   };
 
@@ -154,7 +154,7 @@ class World : public NodeTest {
     say((power ? "power loss of " : "crash of ") + machines_[index]->name + " for " +
         std::to_string(pause.as_milliseconds()) + " ms");
     Machine& machine = *machines_[index];
-    scheduler_.kill(machine.executor->owner());  // nothing that destructors do reaches anybody
+    scheduler_.kill(machine.executor->owner());  // hides the effects of destructors
     lives_[index].client.reset();
     if (power) {
       machine.network->vanish();
@@ -172,7 +172,7 @@ class World : public NodeTest {
     const std::uint64_t draw = faults_.below(20);
     if (!runs(index)) {
       if (lives_[index].starts_at == base::Instant::never()) {
-        bring_up(index);  // the fourth enters
+        bring_up(index);  // the fourth node joins
       }
     } else if (draw < 3) {
       const bool long_enough_to_be_given_up = faults_.chance(1, 4);
@@ -252,7 +252,7 @@ class World : public NodeTest {
     }
   }
 
-  // An operator's request whose answer nobody waits for.
+  // Sends an admin request without waiting for the reply.
   void order(std::size_t index, const std::string& path, const std::string& body) {
     say("ask " + machines_[index]->name + ": " + path + " " + body);
     auto call = std::make_shared<Post>();
@@ -301,7 +301,7 @@ class World : public NodeTest {
     }
   }
 
-  // What is not yet as it has to be; empty: nothing.
+  // Describes what has not converged yet; empty if everything has.
   std::string unsettled() {
     if (!leader().has_value()) {
       return "no leader of the home shard";
@@ -357,7 +357,7 @@ class World : public NodeTest {
     std::map<std::uint32_t, std::int64_t> keys;
     for (const auto& [name, counter] : counters_.all()) {
       const std::int64_t value = read(name);
-      ++keys[name.first];  // made by the reading, if it was not there
+      ++keys[name.first];  // the read creates a missing key
       EXPECT_GE(value, counter.done) << name.first << "/" << name.second << " lost";
       EXPECT_LE(value, counter.asked - counter.refused) << name.first << "/" << name.second;
       EXPECT_GE(value, counter.newest) << name.first << "/" << name.second << " went back";
@@ -377,7 +377,7 @@ class World : public NodeTest {
     EXPECT_GT(done_, 100);
   }
 
-  // By a write, so that it is surely the last.
+  // Reads by a write, which always sees the latest value.
   std::int64_t read(const CounterName& name) {
     Machine& machine = *machines_[faults_.below(machines_.size())];
     const auto session = machine.node->router()->open_session();

@@ -1,9 +1,9 @@
-// A cluster with keyspaces in shards under faults, for random tests: clients that count, what they
-// were told, and the judgement over it.
+// Workload and checker for randomised fault tests of sharded keyspaces.
 //
-// Every client adds to counters and reads them through one node. From the answers alone follows
-// what must hold: each acknowledged addition is there once, an unknown one at most once, a refused
-// one never; an answer is never older than what anybody knew when it was asked for.
+// Each client increments and reads counters through one node. The checks use only the replies: an
+// acknowledged increment is applied exactly once, one with an unknown outcome at most once, and a
+// rejected one never. No reply is older than a value that any client knew when the request was
+// sent.
 #pragma once
 
 #include "node/tests/fixtures/node_world_test.h"
@@ -18,12 +18,12 @@
 
 namespace ostraka::node::testing {
 
-// What is known of one counter. Values begin at 1 and are given once.
+// What is known about one counter. Values start at 1, and each is returned to one increment only.
 struct Counter {
-  std::int64_t asked = 0;    // additions that were sent
-  std::int64_t refused = 0;  // that were certainly not done
+  std::int64_t asked = 0;    // increments sent
+  std::int64_t refused = 0;  // increments certainly not executed
   std::int64_t done = 0;
-  std::int64_t newest = 0;  // that anybody was told
+  std::int64_t newest = 0;  // the highest value returned to any client
   std::set<std::int64_t> given;
 };
 
@@ -45,7 +45,7 @@ class Counters {
   std::vector<std::string> faults_;
 };
 
-// One connection's worth of commands, several in flight. Lives while the node's process does.
+// Models one connection with several commands in flight. Lives as long as the node's process.
 class CountingClient {
  public:
   CountingClient(Machine& machine, Counters& counters, std::uint64_t seed)
@@ -97,7 +97,7 @@ class CountingClient {
     CountingClient& owner;
     CounterName name;
     std::uint64_t sequence;
-    std::int64_t known = 0;  // to anybody when this was asked
+    std::int64_t known = 0;  // the highest value known when this was sent
     bool ended = false;
   };
 
@@ -136,7 +136,7 @@ class CountingClient {
     check_order(call, number);
   }
 
-  // Commands on one key are done in the order of the connection.
+  // Commands on one key execute in connection order.
   void check_order(const Asked& call, std::int64_t number) {
     std::map<std::uint64_t, std::int64_t>& seen = seen_[call.name];
     const auto place = seen.emplace(call.sequence, number).first;

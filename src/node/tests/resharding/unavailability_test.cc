@@ -1,5 +1,5 @@
-// How long clients wait for a key while its shard is split, led by another node or moved: in
-// simulated time, so that the figures are those of the protocol and not of a busy machine.
+// Tests how long a key is unavailable during a split, leadership transfer or move. Simulated time
+// makes the figures reflect the protocol instead of the machine's load.
 #include "node/tests/fixtures/node_world_test.h"
 
 #include <gtest/gtest.h>
@@ -16,7 +16,7 @@ namespace {
 constexpr std::uint32_t kDatabase = 17;
 constexpr model::ClusterVersion kWithKeyspaces{2};
 
-// Increments one key again and again, each time soon after it has the answer.
+// Increments one key repeatedly, each time shortly after the previous reply.
 class Client final : public router::Call {
  public:
   Client(Machine& machine, std::string key)
@@ -58,7 +58,7 @@ class Client final : public router::Call {
 
   Machine& machine_;
   std::unique_ptr<port::Timer> timer_;
-  std::unique_ptr<router::Session> session_;  // its end is the last answer
+  std::unique_ptr<router::Session> session_;  // its destruction delivers the last reply
   std::string key_;
   base::Instant answered_at_;
 };
@@ -93,7 +93,7 @@ class GapTest : public NodeTest {
     return machines_[index]->node->store()->find(shard);
   }
 
-  // Of any key, since it was asked last.
+  // The longest gap on any key since the last call.
   Duration longest_gap() {
     Duration longest;
     for (const auto& client : clients_) {
@@ -112,7 +112,7 @@ TEST_F(GapTest, ASplitUnderLoadIsHardlyNoticed) {
   start_cluster();
   for (const char* at : {"key15", "key20", "key12", "key18"}) {
     const auto parent = [&] {
-      // The shards are listed in the order of their identifiers; the one that holds the key.
+      // Finds the shard that holds the key, trying identifiers in order.
       for (std::uint64_t id = 2; id < 8; ++id) {
         replica::Replica* replica = find(0, model::ShardId(id));
         if (replica != nullptr && replica->state_machine().bounds().has_value() &&

@@ -1,4 +1,4 @@
-// Commands over the same shards that come at once, and share a transaction.
+// Tests that concurrent commands on the same shards are batched into one transaction.
 #include "node/tests/fixtures/redis_world_test.h"
 
 #include <fmt/format.h>
@@ -17,7 +17,7 @@ using ::testing::ElementsAre;
 
 class CommitBatcher : public RedisWorldTest {
  protected:
-  // Each from a client of its own at the first node; the last reply of each.
+  // Sends each request from its own client on the first node. Returns the last reply of each.
   Lines at_once(const std::vector<Lines>& requests) {
     const std::size_t first = clients_.size();
     for (std::size_t i = 0; i < requests.size(); ++i) {
@@ -36,7 +36,7 @@ class CommitBatcher : public RedisWorldTest {
 
 TEST_F(CommitBatcher, ManyCommandsTakeFewSteps) {
   constexpr std::size_t kCommands = 24;
-  // Otherwise the connection's session would combine them before they could be bundled.
+  // Otherwise the connection's session would combine them before they could be batched.
   post(0, "keyspace/alter", R"({"name":"o","pipeline_order":"per-key"})");
   scheduler_.run_until(scheduler_.now() + Duration::seconds(1));
   Lines commands;
@@ -45,7 +45,7 @@ TEST_F(CommitBatcher, ManyCommandsTakeFewSteps) {
   }
   const std::uint64_t before = router_status().counters.writes;
   EXPECT_THAT(pipeline(0, commands), ::testing::Each("OK"));
-  // Alone, each is staged, committed and released.
+  // Without batching, each would be prepared, committed and resolved separately.
   EXPECT_LT(router_status().counters.writes - before, kCommands);
   EXPECT_EQ(router_status().counters.transactions, kCommands);
   EXPECT_EQ(say(1, "MGET a0 b0 a23 b23"), "0 0 23 23");

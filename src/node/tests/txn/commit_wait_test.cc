@@ -1,4 +1,4 @@
-// A keyspace that waits out the difference of the clocks, as Redis clients of whole nodes see it.
+// Tests commit wait, by which a keyspace waits out clock skew, through Redis clients.
 #include "node/tests/fixtures/redis_world_test.h"
 
 #include <gmock/gmock.h>
@@ -29,7 +29,7 @@ class CommitWait : public RedisWorldTest {
     ASSERT_THAT(post(1, "keyspace/alter", "{" + fields + "}"), HasSubstr(" 200 "));
     scheduler_.run_until(scheduler_.now() + Duration::seconds(1));
   }
-  // How often the wait has passed until all are answered, in simulated time.
+  // The simulated time until all lines are answered, in multiples of the commit wait.
   std::int64_t waits_of(const Lines& lines) {
     const base::Instant began = scheduler_.now();
     EXPECT_THAT(pipeline(0, lines), Each(Not(StartsWith("-"))));
@@ -76,7 +76,8 @@ TEST_F(CommitWait, ATransactionWaitsBeforeItsFirstLook) {
   }
 }
 
-// Each reads, and writes if the key is unchanged: with a wait in between, one would win each time.
+// Each reads, then writes if the key is unchanged. With a wait in between, only one would win per
+// wait.
 TEST_F(CommitWait, ComputedCommandsDoNotWaitAgainForEachTry) {
   const base::Instant began = scheduler_.now();
   for (std::size_t client = 0; client < 3; ++client) {

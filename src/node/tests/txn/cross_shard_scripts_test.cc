@@ -1,4 +1,4 @@
-// Scripts whose keys lie in several shards, as Redis clients of whole nodes see them.
+// Tests scripts with keys in several shards, through Redis clients.
 #include "node/tests/fixtures/redis_world_test.h"
 
 #include <gmock/gmock.h>
@@ -77,7 +77,7 @@ TEST_F(CrossShardScripts, OneThatIsEndedHasDoneNothing) {
     bool is_killed = false;
     return run_until([&] { return is_killed = is_killed || say(killer, "SCRIPT KILL") == "OK"; });
   };
-  // No time passes here while these run: they have to make room by themselves.
+  // Simulated time stands still while these scripts run, so they must yield by themselves.
   for (const char* endless : {"redis.call('SET', 'a', 1) while true do end",
                               "while true do redis.call('SET', 'a', 1) end"}) {
     send(0, {eval(endless, "2 a b")});
@@ -108,7 +108,7 @@ TEST_F(CrossShardScripts, OneThatWasHeldUpByShardsIsNotCalledEndless) {
   };
   EXPECT_THAT(hold_up({"OSTRAKA.BEGIN", script, "OSTRAKA.COMMIT"}),
               ElementsAre("OK", HasSubstr("a script waited for shards"), StartsWith("-TRYAGAIN")));
-  EXPECT_THAT(hold_up({script}), ElementsAre("7"));  // by a second try
+  EXPECT_THAT(hold_up({script}), ElementsAre("7"));  // on the second attempt
 }
 
 TEST_F(CrossShardScripts, OthersRunWhileOneWaitsAndItsNodeMayGo) {
@@ -125,7 +125,7 @@ TEST_F(CrossShardScripts, OthersRunWhileOneWaitsAndItsNodeMayGo) {
   EXPECT_TRUE(run_until([&] { return say(other, "EXISTS a b") == "0"; }));
 }
 
-// It reads a, takes its time, and fails unless b is the same.
+// The script reads a, runs for a while, and fails unless b has the same value.
 TEST_F(CrossShardScripts, AnAttemptWithInconsistentReadsLeavesNeitherReplyNorMessage) {
   say(2, "SUBSCRIBE m");
   say(1, "MSET a 1 b 1");
@@ -152,12 +152,12 @@ TEST_F(CrossShardScripts, MultiWithScriptsAndWatchedKeys) {
   say(1, "SET d 1");
   EXPECT_EQ(pipeline(0, transaction).back(), "");
   EXPECT_EQ(say(0, "MGET b c"), "1 1");
-  // Only what is watched lies elsewhere.
+  // Only the watched key is in another shard.
   pipeline(0, {"WATCH d", "SELECT 0"});
   EXPECT_EQ(pipeline(0, {"MULTI", eval("return redis.call('INCR', 'home')"), "EXEC"}).back(), "2");
 }
 
-// More of them than run at a time on one node.
+// More scripts than one node runs concurrently.
 TEST_F(CrossShardScripts, TransfersWithKeysBuiltAtRunTimeKeepTheSum) {
   const std::string transfer =
       "local from, to = string.char(97 + ARGV[1] % 4), string.char(97 + (ARGV[1] + 1) % 4) "

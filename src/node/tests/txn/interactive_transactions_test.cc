@@ -1,4 +1,4 @@
-// OSTRAKA.BEGIN as Redis clients of whole nodes see it.
+// Tests interactive transactions (OSTRAKA.BEGIN) through Redis clients.
 #include "node/tests/fixtures/redis_world_test.h"
 
 #include <gmock/gmock.h>

@@ -1,4 +1,4 @@
-// OSTRAKA.BEGIN LOCKING as Redis clients of whole nodes see it.
+// Tests pessimistic transactions (OSTRAKA.BEGIN LOCKING) through Redis clients.
 #include "node/tests/fixtures/txn_world_test.h"
 
 #include <fmt/format.h>
@@ -31,7 +31,7 @@ class LockingTransactions : public PrepareWorldTest {
     pass(ms);
     return clients_[client].answers().empty();
   }
-  // Whoever begins afterwards is younger, at any node.
+  // Any transaction that starts after this call is younger, on any node.
   void lock(std::size_t client, const std::string& key) {
     ASSERT_THAT(pipeline(client, {kLocking, "EXISTS " + key}), ElementsAre("OK", ::testing::_));
     pass(20);
@@ -49,7 +49,7 @@ TEST_F(LockingTransactions, WritersWaitForTheCommitAndReadersDoNot) {
   send(1, {"INCR a"});
   EXPECT_EQ(say(2, "MGET a b"), "1 1");
   send(2, {"MSET b 7 c 7"});
-  EXPECT_TRUE(waits(1, 2500));  // beyond the lease of a claim
+  EXPECT_TRUE(waits(1, 2500));  // longer than a lock's lease
   EXPECT_TRUE(waits(2, 0));
   EXPECT_THAT(pipeline(0, {"SET a 10", kEnd}), Each("OK"));
   EXPECT_THAT(answers(1, 1), ElementsAre("11"));
@@ -76,7 +76,7 @@ TEST_F(LockingTransactions, OfTwoThatWantEachOthersKeyTheOlderGoesOnAndTheOtherK
   EXPECT_THAT(pipeline(0, {"INCR b", kEnd}), ElementsAre("1", "OK"));
   EXPECT_THAT(answers(1, 1), ElementsAre("1"));
   EXPECT_THAT(say(1, kEnd), StartsWith("-TRYAGAIN"));
-  // It has begun again behind the third, and is older all the same; but only this once.
+  // It restarted after the third transaction began, but keeps its earlier age for this one retry.
   send(1, {kLocking, "INCR c", kEnd});
   pass(200);
   EXPECT_THAT(clients_[1].answers(), ElementsAre("OK", "1", "OK"));
@@ -159,7 +159,7 @@ TEST_F(LockingTransactions, ScriptsThatWaitForItsKeyLeaveTheOldestAPlaceToRun) {
   EXPECT_EQ(say(1, "GET a"), "41");
 }
 
-// It is turned away so often by what is staged that it takes a place behind the lock.
+// The read conflicts with write intents so often that it queues after the lock.
 TEST_F(LockingTransactions, AReadThatHasQueuedWaitsForNoLock) {
   const auto leads = [this](std::size_t machine, const std::string& lower) {
     return std::ranges::any_of(pieces(machine), [&](model::ShardId shard) {

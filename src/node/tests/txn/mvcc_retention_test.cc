@@ -1,4 +1,4 @@
-// The policy of history, as operators of whole nodes set and see it.
+// Tests how operators set and see MVCC retention on whole nodes.
 #include "node/tests/fixtures/redis_world_test.h"
 
 #include <gmock/gmock.h>
@@ -24,7 +24,7 @@ class History : public RedisWorldTest {
     return post(1, "keyspace/alter",
                 R"({"name":")" + name + R"(","history_ms":)" + history_ms + "}");
   }
-  // Where they are led.
+  // The leader replica of each shard.
   std::vector<replica::Replica*> leaders() {
     std::vector<replica::Replica*> all;
     for (std::size_t i = 0; i < 3; ++i) {

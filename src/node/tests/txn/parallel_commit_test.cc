@@ -1,4 +1,4 @@
-// Commands that are staged in all of their shards at once, while one of those does not answer.
+// Tests parallel commit while one participant does not answer.
 #include "codec/txn/transaction.h"
 #include "node/tests/fixtures/redis_world_test.h"
 
@@ -13,7 +13,7 @@ namespace {
 
 class ParallelCommitTest : public RedisWorldTest {
  protected:
-  // One that lies in the only shard of database 18 that the machine has; empty while it has none.
+  // A key in the machine's only shard of database 18; empty while it has no such shard.
   std::string key_at(std::size_t machine) {
     const auto database = machines_[machine]->node->router()->database(18);
     for (const model::ShardId shard : pieces(machine)) {

@@ -1,4 +1,5 @@
-// Transactions and scripts with commands that do not name their keys, in a database in shards.
+// Tests shard locks: transactions and scripts whose commands do not name their keys, in a sharded
+// database.
 #include "node/tests/fixtures/redis_world_test.h"
 
 #include <gmock/gmock.h>
@@ -15,7 +16,7 @@ using ::testing::HasSubstr;
 
 class ShardLockTransactions : public RedisWorldTest {
  protected:
-  // What EXEC answers.
+  // Returns the reply to EXEC.
   std::string exec(std::size_t client, Lines lines) {
     lines.insert(lines.begin(), "MULTI");
     lines.emplace_back("EXEC");
@@ -76,7 +77,7 @@ TEST_F(ShardLockTransactions, ScriptsScanAndFlush) {
               ElementsAre("OK", HasSubstr("only keys that its commands name")));
 }
 
-// Each mover keeps the number of keys as it is.
+// Each concurrent writer keeps the number of keys constant.
 TEST_F(ShardLockTransactions, ACountIsOfOneSnapshot) {
   say(0, "MSET a1 1 c1 1");
   Lines one;
@@ -106,7 +107,7 @@ TEST_F(ShardLockTransactions, AScriptOfDatabaseZeroReachesOneInShards) {
   EXPECT_EQ(say(1, "GETDEL n"), "3");
   EXPECT_THAT(pipeline(0, {R"lua(EVAL "return redis.call(unpack(ARGV))" 0 MOVE n 17)lua", "GET n"}),
               ElementsAre("1", ""));
-  // Nobody could have known; done later, it would come behind the SET.
+  // This MOVE cannot be predicted from the script's text; if retried, it would run after the SET.
   EXPECT_THAT(
       pipeline(0, {R"lua(EVAL "redis.call('mo' .. 've', 'n', 17)" 0)lua", "SET n 5", "GET n"}),
       ElementsAre(HasSubstr("wait for its reply"), "OK", "5"));
@@ -132,7 +133,7 @@ TEST_F(ShardLockTransactions, TheCommitOfAScriptScansOnlySoFar) {
   EXPECT_EQ(say(1, "EXISTS a"), "0");
 }
 
-// Who adds a key, and does not see the script's write, has come before it.
+// A client that adds a key without seeing the script's write is serialised before the script.
 TEST_F(ShardLockTransactions, AKeyAddedAfterAFullScanRunsTheScriptAgain) {
   pipeline(1, {"SELECT 0", "SET h1 1"});
   const auto overtaken = [this](const std::string& scan, const std::string& write) {

@@ -1,4 +1,4 @@
-// OSTRAKA.BEGIN SNAPSHOT and AT as Redis clients of whole nodes see them.
+// Tests OSTRAKA.BEGIN SNAPSHOT and AT through Redis clients.
 #include "node/tests/fixtures/redis_world_test.h"
 
 #include <gmock/gmock.h>

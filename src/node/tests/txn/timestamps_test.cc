@@ -1,4 +1,4 @@
-// Snapshots and the moments of backups while the clock of a shard with one copy is ahead.
+// Tests snapshot and backup timestamps while the clock of a single-replica shard is ahead.
 #include "codec/txn/mvcc.h"
 #include "node/tests/fixtures/txn_world_test.h"
 
@@ -22,7 +22,7 @@ using ::testing::StartsWith;
 
 class ClockAhead : public PrepareWorldTest {
  protected:
-  // Transactions take the others along.
+  // Small enough that transactions advance the other shards' clocks to match.
   static constexpr Duration kLittle = Duration::seconds(5);
 
   void SetUp() override {
@@ -36,7 +36,7 @@ class ClockAhead : public PrepareWorldTest {
                   HasSubstr(R"("history_in_force":true)"));
     }
   }
-  // The log time takes a moment to follow.
+  // Log time takes a short while to follow the clock.
   void put_ahead(Duration by) {
     sim_ports::SimClock& clock = machines_[lone_]->clock;
     clock.jump_wall(by);
@@ -56,7 +56,7 @@ class ClockAhead : public PrepareWorldTest {
     return say(client, line);
   }
 
-  // Of database 17, through a node whose clock is right.
+  // Reads database 17 through a node whose clock is correct.
   std::string get_at(const std::string& time, const std::string& key) {
     return pipeline((lone_ + 1) % 3,
                     {"SELECT 17", "OSTRAKA.BEGIN AT " + time, "GET " + key, "OSTRAKA.ROLLBACK"})[2];
@@ -67,7 +67,7 @@ class ClockAhead : public PrepareWorldTest {
     return get_at("-1000", "a") == "new";
   }
 
-  // A snapshot takes its moment from the database that it reads first.
+  // A snapshot takes its timestamp from the database that it reads first.
   Lines snapshot(std::size_t client, int first, int second, const std::string& key) {
     const Lines all = pipeline(
         client, {"SELECT " + std::to_string(first), "OSTRAKA.BEGIN SNAPSHOT READONLY", "GET " + key,
@@ -99,7 +99,7 @@ TEST_F(ClockAhead, ASnapshotIncludesAnAcknowledgedButUnresolvedTransaction) {
   keep_history();
   put_ahead(kLittle);
   ASSERT_EQ(pipeline(0, transaction(0, 18, "a", "ahead")).back(), "OK OK OK");
-  // The home shard decides, a second node has the key, and the third one the client.
+  // The meta shard decides the outcome, a second node has the key, and the third has the client.
   const std::size_t meta_shard = *leader();
   const auto shards = map().shards(map().database(17)->id);
   const auto apart = std::ranges::find_if(shards, [&](const model::ShardRecord& shard) {
