@@ -33,7 +33,7 @@ class ElementChecker {
  private:
   static constexpr std::int64_t kNotEver = std::numeric_limits<std::int64_t>::max();
 
-  // From when on.
+  // The times from which an element may be or must be present, and may be or must be gone.
   struct Life {
     std::int64_t may_have_come = kNotEver;
     std::int64_t has_come = kNotEver;
@@ -56,7 +56,7 @@ class ElementChecker {
       if (operation.unknown || operation.function == ElementFunction::miss) {
         continue;
       }
-      // What was seen is as good as acknowledged.
+      // An element that was observed counts as acknowledged.
       life.has_come = std::min(life.has_come, operation.return_time);
       if (takes) {
         blame_if(life.has_gone != kNotEver, "gave out twice", element);
@@ -73,7 +73,7 @@ class ElementChecker {
     }
   }
 
-  // Each taking without an answer explains one element, but none that somebody else got later.
+  // Each take of unknown outcome explains one missing element, unless that element was seen later.
   void check_absent(const ElementOperation& operation, std::span<const std::uint64_t> absent) {
     auto explained = std::ranges::count_if(
         blind_takes_, [&](std::int64_t called) { return called <= operation.return_time; });
@@ -117,7 +117,7 @@ class ElementChecker {
   }
 
   std::map<std::uint64_t, Life> lives_;
-  std::vector<std::int64_t> blind_takes_;  // when they were called
+  std::vector<std::int64_t> blind_takes_;  // their call times
   std::string verdict_;
 };
 

@@ -1,3 +1,4 @@
+// Tests of the list and set element checker.
 #include "check/elements.h"
 
 #include <gtest/gtest.h>
@@ -15,7 +16,7 @@ class Elements : public ::testing::Test {
     return {.function = function, .elements = std::move(which), .unknown = true};
   }
 
-  // Each is over before the next is called.
+  // Each operation returns before the next is called.
   static std::string in_turn(std::vector<ElementOperation> history,
                              Container container = Container::set) {
     std::int64_t now = 0;

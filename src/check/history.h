@@ -1,9 +1,8 @@
-// A recorded history of client operations, as values.
+// A recorded history of client operations.
 //
-// Times are any monotone numbers (nanoseconds, or positions in a file). An operation that ended
-// "fail" certainly did not
-// happen and is left out; one that never ended, or ended "unknown", may take effect at any time
-// after its call, or never.
+// Times are any monotonic numbers (nanoseconds, or positions in a file). An operation that ended
+// "fail" definitely did not happen and is omitted. An operation that never ended, or ended
+// "unknown", may take effect at any time after its call, or never.
 #pragma once
 
 #include <cstdint>
@@ -27,11 +26,11 @@ struct Operation {
   ValueId observed = kAbsent;  // read, register and kv models: what was read
   std::int64_t amount = 0;     // add: the amount; read, counter model: what was read
   bool swapped = false;        // compare_and_set: its result, when known
-  bool unknown = false;        // no answer: may have happened, now or later, or never
-  bool is_final = false;       // read: all had settled by then; for the level `eventual`
+  bool unknown = false;        // no reply: may take effect now, later or never
+  bool is_final = false;       // read: issued after quiescence; for the level `eventual`
   std::int64_t call_time = 0;
   std::int64_t return_time = 0;  // ignored when unknown
-  std::uint64_t line = 0;        // where it stands in its file, for reports
+  std::uint64_t line = 0;        // its line in the history file, for reports
 };
 
 enum class Model : std::uint8_t {

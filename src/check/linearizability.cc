@@ -13,7 +13,7 @@ namespace {
 
 using Operations = std::vector<Operation>;
 
-// By call time; equal ones stay in the order of the history.
+// Stable: operations with equal call times keep their order.
 void sort_by_call(Operations& operations) {
   std::vector<std::pair<std::int64_t, std::size_t>> order;
   order.reserve(operations.size());
@@ -29,7 +29,7 @@ void sort_by_call(Operations& operations) {
   operations = std::move(sorted);
 }
 
-// Operations that happened within `end`: later calls are gone, later returns have not come yet.
+// The history as of time `end`: later calls are dropped, and later returns become unknown.
 Operations prefix_until(const Operations& operations, std::int64_t end) {
   Operations prefix;
   for (const Operation& operation : operations) {
@@ -44,12 +44,12 @@ Operations prefix_until(const Operations& operations, std::int64_t end) {
   return prefix;
 }
 
-// Answers "is it still a violation?" within what is left of the budget.
+// Shrinks a violation within the remaining budget.
 class Minimizer {
  public:
   Minimizer(Model model, std::uint64_t steps_left) : model_(model), steps_left_(steps_left) {}
 
-  // The shortest prefix in time that is a violation: the failing answer is its last event.
+  // The shortest prefix in time that is a violation; its last event is the failing reply.
   Operations shortest_prefix(const Operations& operations) {
     std::vector<std::int64_t> ends;
     for (const Operation& operation : operations) {
@@ -71,9 +71,8 @@ class Minimizer {
     return prefix_until(operations, ends[low]);
   }
 
-  // Leaves out what is not needed. Removing a read, or a written value with everything that saw it,
-  // never turns a
-  // linearizable history into one that is not, so what still fails is a real violation.
+  // Drops irrelevant operations. Removing a read, or a written value with all its observers, keeps
+  // a linearizable history linearizable, so whatever still fails is a real violation.
   Operations without_bystanders(Operations operations) {
     for (const bool whole_values : {true, false}) {
       bool removed = true;

@@ -1,3 +1,4 @@
+// Tests the linearizability checker on known histories and against a brute-force search.
 #include "check/linearizability.h"
 
 #include "base/prng.h"
@@ -125,7 +126,7 @@ TEST(Linearizability, ABudgetThatRunsOutIsNotAPass) {
             Verdict::undecided);
 }
 
-// Tries every order: the definition itself.
+// The definition of linearizability, by brute force.
 bool explained_by_some_order(const History& history) {
   std::vector<std::size_t> order(history.size());
   for (std::size_t i = 0; i < order.size(); ++i) {

@@ -14,7 +14,7 @@ namespace ostraka::check {
 namespace session {
 namespace {
 
-// By the numbers of their enumerations.
+// Indexed by enumerator value.
 constexpr std::array<std::string_view, 7> kLevelNames{
     "sequential",          "causal",  "read-your-writes", "monotonic-reads", "monotonic-writes",
     "writes-follow-reads", "eventual"};
@@ -33,9 +33,9 @@ constexpr std::array kAnomalyTexts{
     AnomalyText{"divergence", "final reads of a key differ"},
     AnomalyText{"lost-write", "a final read found nothing of a key that was written"}};
 
-// With their ends, the nodes of a graph have 32 bits.
+// Graph nodes, including the end nodes of values, must fit into 32 bits.
 constexpr std::size_t kEventsMax = std::size_t{1} << 30U;
-// Numbering an event takes about as long as so many steps.
+// The approximate cost of numbering one event, in budget steps.
 constexpr std::uint64_t kStepsOfEvent = 64;
 
 std::unexpected<base::Error> unfit(const Operation& operation, const std::string& what) {
@@ -50,7 +50,7 @@ SessionReport report_of(SessionAnomaly anomaly, std::vector<Operation> operation
 
 struct Traced {
   std::vector<Event> events;
-  const Operation* from_thin_air = nullptr;  // with one, the events do not count
+  const Operation* from_thin_air = nullptr;  // if set, the events are meaningless
 };
 
 base::Result<Traced> trace_reads(std::span<const Operation> history) {
@@ -114,8 +114,8 @@ Finding judge(SessionLevel level, const Events& events, Meter& meter) {
                                                                  : finding;
 }
 
-// Leaves out ever smaller runs of events for as long as the rest is invalid. A part of a valid
-// history is valid, so one pass with single events leaves none that could go.
+// Removes ever smaller runs of events while the rest stays invalid. Any part of a valid history is
+// valid, so one pass over single events gives a minimal result.
 SessionReport shrink(SessionLevel level, Events events, SessionAnomaly anomaly, Meter meter) {
   for (std::size_t run = events.all.size() / 2; run > 0;
        run = std::min(run, events.all.size()) / 2) {
@@ -127,7 +127,7 @@ SessionReport shrink(SessionLevel level, Events events, SessionAnomaly anomaly, 
         first += run;
         continue;
       }
-      // Reads in front of the run may have gone with it.
+      // Reads before the run may have been removed with it.
       const std::size_t gone = events.all.size() - fewer.all.size();
       first -= std::min(first, gone - std::min(gone, run));
       events = std::move(fewer);

@@ -1,3 +1,4 @@
+// Tests the session consistency checker on known histories and against a brute-force search.
 #include "check/sessions.h"
 
 #include "base/prng.h"
@@ -68,7 +69,7 @@ SessionReport judged(Level level, const History& history, const SessionBudget& b
   return report.value_or(SessionReport());
 }
 
-// The initials of the levels that are broken.
+// The initials of the violated levels.
 std::string broken(const std::string& text) {
   constexpr std::array kInitials{"S", "C", "RYW", "MR", "MW", "WFR"};
   std::string levels;
@@ -112,7 +113,7 @@ TEST(Sessions, AnomaliesHaveTheirNames) {
   EXPECT_EQ(anomaly_in(Level::sequential, "wx1 ry0 | wy1 rx0"), "no-single-order");
 }
 
-// Nothing follows for any two writes by themselves: each of the four ways to order them fails.
+// No pair of writes can be ordered by inference alone, yet all four combinations fail.
 TEST(Sessions, TheSearchFindsWhatCannotBeInferred) {
   const std::string writers = "wx1 wa1 | wx2 wb1 | wy1 wc1 | wy2 wd1 | ";
   const std::string readers = "ra1 rb1 ry1 | ra1 rb1 ry2 | rc1 rd1 rx1";
@@ -142,12 +143,11 @@ TEST(Sessions, WritesThatCannotBeToldApartAreRefused) {
   EXPECT_TRUE(check_sessions(Level::causal, sessions("wx1 wy1")).has_value());
 }
 
-// Six sessions, each of which reads some way behind the newest state, and never further back than
-// before.
+// Six sessions whose reads lag the newest state but never go back.
 History long_history(std::size_t size) {
   base::Prng prng(7);
   History history;
-  std::map<std::string, std::vector<ValueId>> values;  // each is the number of its write
+  std::map<std::string, std::vector<ValueId>> values;  // each value is its write's number
   std::array<ValueId, 6> seen{};
   for (ValueId newest = 0; history.size() < size;) {
     const std::uint64_t process = prng.below(seen.size());
@@ -186,7 +186,7 @@ TEST(Sessions, ALongHistoryIsDecidedAndItsViolationShown) {
   EXPECT_EQ(spelled(judged(Level::sequential, history).operations), spelled(crossed));
 }
 
-// Tries every order, by the definitions as they are written.
+// Applies the definitions literally, by trying every order.
 class EveryOrder {
  public:
   static constexpr std::size_t kSizeMax = 16;
@@ -229,7 +229,7 @@ class EveryOrder {
 
  private:
   using Set = std::bitset<kSizeMax>;
-  using Relation = std::array<Set, kSizeMax>;  // by the later one
+  using Relation = std::array<Set, kSizeMax>;  // indexed by the later event
 
   [[nodiscard]] bool is_write(std::size_t at) const {
     return history_[at].function == Function::write;
@@ -265,7 +265,7 @@ class EveryOrder {
     return {};
   }
 
-  // Only `sequential` has to go back: else whatever can be done may be.
+  // Only `sequential` needs backtracking; at the other levels any enabled event may run.
   [[nodiscard]] bool goes_on(const Relation& before, Level level, Set done,
                              std::array<ValueId, 2> values) const {
     for (std::size_t at = 0; at < size_; ++at) {
@@ -306,7 +306,7 @@ History random_history(base::Prng& prng) {
       append(history, prng.below(processes), 'r', key, newest - back);
     }
   }
-  if (prng.chance(1, 4)) {  // so that some read what is written later
+  if (prng.chance(1, 4)) {  // so that some reads see later writes
     std::swap(history[prng.below(history.size())], history.back());
   }
   for (std::size_t at = 0; at < history.size(); ++at) {

@@ -17,7 +17,7 @@ namespace {
 
 using internal::Shape;
 
-// So that 32 bits number the writes, the edges and twice the nodes.
+// Keeps the numbers of writes, edges and twice the nodes within 32 bits.
 constexpr std::uint64_t kBudgetMax = 600'000'000;
 
 std::uint64_t steps_to_read(std::span<const Transaction> history) {
@@ -30,7 +30,7 @@ std::uint64_t steps_to_read(std::span<const Transaction> history) {
   return steps;
 }
 
-// Of the narrowest shape that has one: that is the anomaly which the most levels forbid.
+// Returns a cycle of the narrowest shape, because the most levels forbid that anomaly.
 std::vector<internal::Hop> forbidden_cycle(Isolation level, const internal::Graph& graph) {
   const internal::CycleFinder finder(graph);
   const Shape widest = level == Isolation::snapshot ? Shape::rw_nonadjacent : Shape::any;

@@ -1,12 +1,12 @@
-// Is a history of transactions over lists and registers serializable, strictly so, or one of
-// snapshot isolation?
+// Checks a history of transactions over lists and registers for snapshot isolation, serializability
+// or strict serializability.
 //
-// Every value is written to its key once, so a read tells who wrote what it saw, and a read of a
-// list in which order (Kingsbury and Alvaro, "Elle", 2020). That gives dependencies between
-// transactions; the levels forbid cycles of them (Adya, "Weak Consistency", 1999). A valid history
-// is never called invalid; README.md says which invalid ones may pass.
+// Each value is written to its key only once, so a read identifies its writer, and a list read also
+// reveals the write order (Kingsbury and Alvaro, "Elle", 2020). That yields dependencies between
+// transactions, and each level forbids certain cycles (Adya, "Weak Consistency", 1999). A valid
+// history is never reported invalid; README.md says which invalid histories may pass.
 //
-// Threads: pure functions. Time and memory: near the size of the history, bounded by the budget.
+// Threads: pure functions. Time and memory: about linear in the history, bounded by the budget.
 #pragma once
 
 #include "check/linearizability.h"
@@ -20,14 +20,14 @@
 
 namespace ostraka::check {
 
-// A key that is appended to is a list, one that is written a register. Both begin empty.
+// A key that is appended to is a list; a key that is written is a register. Both start empty.
 enum class Access : std::uint8_t { append, write, read };
 
 struct MicroOperation {
   Access access = Access::read;
   std::uint64_t key = 0;
-  std::uint64_t value = 0;            // append, write: once for its key in the whole history
-  std::vector<std::uint64_t> seen{};  // read: the whole list; of a register its value, or nothing
+  std::uint64_t value = 0;            // append, write: unique per key in the whole history
+  std::vector<std::uint64_t> seen{};  // read: the whole list, or a register's value if any
 };
 
 enum class Outcome : std::uint8_t {
@@ -39,10 +39,10 @@ enum class Outcome : std::uint8_t {
 struct Transaction {
   std::uint64_t process = 0;  // for reports: no level orders by process
   Outcome outcome = Outcome::ok;
-  // Any monotone numbers. One that returns at the time of another's call is concurrent with it.
+  // Any monotonic numbers. A return and a call at the same time are concurrent.
   std::int64_t call_time = 0;
   std::int64_t return_time = 0;              // counts only when ok
-  std::vector<MicroOperation> operations{};  // their reads count only when ok
+  std::vector<MicroOperation> operations{};  // reads count only if the outcome is ok
   std::uint64_t line = 0;                    // reports call it T<line>; with 0, T<its index>
 };
 
@@ -51,16 +51,16 @@ enum class Isolation : std::uint8_t { snapshot, serializable, strict_serializabl
 enum class Anomaly : std::uint8_t {
   none,
   internal,            // a read contradicts its own transaction
-  garbage_read,        // of what nobody wrote
-  duplicate_element,   // twice in one list
-  g1a,                 // a read of what a failed transaction wrote
-  g1b,                 // a read of a state in the middle of another transaction
+  garbage_read,        // a read of a value that was never written
+  duplicate_element,   // an element appears twice in one list
+  g1a,                 // aborted read: a read of a failed transaction's write
+  g1b,                 // intermediate read: of a state inside another transaction
   incompatible_order,  // no one order of a list's elements explains its reads and appends
-  lost_update,         // two read the same state of a key, and both changed it
+  lost_update,         // two transactions read the same state and both changed it
   g0,                  // a cycle of ww
   g1c,                 // a cycle of ww and wr
   g_single,            // a cycle with one rw
-  g_nonadjacent,       // a cycle with several rw, none directly behind another
+  g_nonadjacent,       // a cycle with several rw, no two of them consecutive
   g2_item,             // a cycle with two rw in a row, which snapshot isolation allows
 };
 
@@ -81,23 +81,23 @@ struct Dependency {
 
 struct IsolationReport {
   Verdict verdict = Verdict::valid;
-  Anomaly anomaly = Anomaly::none;          // one of the history; there may be others
-  bool needs_real_time = false;             // without the times there is no such cycle
+  Anomaly anomaly = Anomaly::none;          // the history may contain other anomalies too
+  bool needs_real_time = false;             // the cycle exists only with real-time edges
   std::string reason{};                     // one sentence; when undecided, why
-  std::vector<std::size_t> transactions{};  // indexes of those that the reasons name, ascending
-  std::vector<Dependency> cycle{};          // a short one; empty for anomalies that are none
+  std::vector<std::size_t> transactions{};  // indexes of the transactions named, ascending
+  std::vector<Dependency> cycle{};          // a short cycle; empty for anomalies without a cycle
 };
 
-// Beyond either bound the answer is "undecided", which is a failure, never a pass. Neither may be
-// above 600 millions.
+// Exceeding either bound gives "undecided", which is a failure, never a pass. Neither bound may be
+// above 600 million.
 struct IsolationBudget {
-  // One for each transaction, micro-operation and element read, and for each key that a
-  // transaction may share with one that it read from.
+  // One step per transaction, micro-operation and element read, and per key that a transaction may
+  // share with a transaction that it read from.
   std::uint64_t steps_max = 500'000'000;
   std::uint64_t dependencies_max = 16'000'000;  // about 40 bytes each
 };
 
-// How reports spell keys and values, by their numbers. One that has no name is its number.
+// The names of keys and values in reports, by number. Unnamed keys and values print as numbers.
 struct Spelling {
   std::vector<std::string> keys{};
   std::vector<std::string> values{};
@@ -113,7 +113,7 @@ struct Spelling {
 [[nodiscard]] std::string anomaly_name(const IsolationReport& report);
 // "ww", "wr", "rw", "realtime".
 [[nodiscard]] std::string_view dependency_name(DependencyKind kind);
-// Anomaly, transactions and cycle, as lines; long lists and transactions are cut. Empty when valid.
+// Formats the anomaly, transactions and cycle, abbreviating long lists. Empty for a valid history.
 [[nodiscard]] std::string explain(const IsolationReport& report,
                                   std::span<const Transaction> history,
                                   const Spelling& spelling = {});

@@ -1,4 +1,4 @@
-// The checker against a database that is simple enough to be right, and against trying every order.
+// Tests the isolation checker against a simple model database and a brute-force search.
 #include "base/prng.h"
 #include "base/testing/seeds_test.h"
 #include "check/transactions.h"
@@ -29,7 +29,7 @@ void apply_write(const MicroOperation& operation, Contents& contents) {
   }
 }
 
-// Whether one that began at `snapshot` would overwrite what it has not seen.
+// True if a transaction that began at `snapshot` would overwrite a write that it has not seen.
 bool conflicts(const Transaction& transaction, const Contents& snapshot, const Contents& latest) {
   return std::ranges::any_of(transaction.operations, [&](const MicroOperation& operation) {
     return operation.access != Access::read && snapshot[operation.key] != latest[operation.key];
@@ -45,8 +45,8 @@ Contents after(const Transaction& transaction, Contents contents) {
 
 enum class Database : std::uint8_t {
   serial,
-  snapshots,  // the first to commit wins
-  careless,   // one key from another snapshot, no conflicts, wrong answers and times
+  snapshots,  // first committer wins
+  careless,   // mixes snapshots, ignores conflicts, reports wrong outcomes and times
 };
 
 struct Workload {
@@ -64,7 +64,7 @@ void fill_reads(Transaction& transaction, Contents view) {
   }
 }
 
-// `states` gets the empty state and that after each commit.
+// `states` receives the empty state and the state after each commit.
 Recorded record(const Workload& workload, base::Prng& prng, std::vector<Contents>& states) {
   const bool is_careless = workload.database == Database::careless;
   Recorded history(workload.count);
@@ -103,7 +103,7 @@ Recorded record(const Workload& workload, base::Prng& prng, std::vector<Contents
   return history;
 }
 
-// Moves, drops, doubles or replaces one element of one read.
+// Moves, drops, duplicates or replaces one element of one read.
 void garble(Recorded& history, base::Prng& prng) {
   auto& operations = history[prng.below(history.size())].operations;
   std::vector<std::uint64_t>& seen = operations[prng.below(operations.size())].seen;
@@ -116,7 +116,7 @@ void garble(Recorded& history, base::Prng& prng) {
   }
 }
 
-// The definition: an order of commits, and for each a state that it may have begun with.
+// The definition, by brute force: a commit order, and a possible snapshot for each transaction.
 class EveryOrder {
  public:
   EveryOrder(Isolation level, const Recorded& history)
@@ -206,8 +206,8 @@ TEST(TransactionsOfAModel, WithSnapshotsShowWriteSkewAndNothingElse) {
   EXPECT_EQ(found, std::set<std::string>{"G2-item"});
 }
 
-// Never invalid where an order exists; for lists also never valid where none does. With snapshots
-// that takes a read of everything at the end.
+// A history with a valid order is never rejected. For lists, a history without one is never
+// accepted; under snapshot isolation that needs a final read of every key.
 TEST(TransactionsAtRandom, AreJudgedAsByTryingEveryOrder) {
   std::set<Anomaly> found;
   for (std::uint64_t seed = 0; seed < base::testing::seeds_tried(30'000, 100); ++seed) {
@@ -243,7 +243,7 @@ TEST(TransactionsAtRandom, AreJudgedAsByTryingEveryOrder) {
       found.insert(report.anomaly);
     }
   }
-  // Every anomaly, and none.
+  // Every anomaly occurs, and so do valid histories.
   EXPECT_GE(found.size(), base::testing::kIsSanitized ? 8U : 13U);
 }
 

@@ -1,3 +1,4 @@
+// Tests the isolation checker on histories with known anomalies.
 #include "check/transactions.h"
 
 #include "base/testing/seeds_test.h"
@@ -26,7 +27,7 @@ class Transactions : public ::testing::Test {
   static MicroOperation r(std::uint64_t key, std::vector<std::uint64_t> seen) {
     return {.key = key, .seen = std::move(seen)};
   }
-  // Without times all are concurrent.
+  // Transactions without times are all concurrent.
   static Transaction ok(Operations operations, std::int64_t call = 0, std::int64_t done = 100) {
     return {.call_time = call, .return_time = done, .operations = std::move(operations)};
   }
@@ -37,7 +38,7 @@ class Transactions : public ::testing::Test {
     return {.outcome = Outcome::unknown, .call_time = call, .operations = std::move(operations)};
   }
 
-  // The anomaly at the weakest level that has one, behind that level. The stronger ones must agree.
+  // The weakest violated level, followed by its anomaly. The stronger levels must agree.
   static std::string judged(const All& history) {
     std::string found;
     std::string first;
@@ -152,7 +153,7 @@ TEST_F(Transactions, SkewTheirWritesOnlyUnderSnapshots) {
     EXPECT_EQ(judged({ok({put(kX, 1), put(kY, 1)}), ok({r(kX, {1}), put(kY, 2)}),
                       ok({r(kY, {1}), put(kX, 2)})}),
               "serializable: G2-item");
-    // It takes the one that only reads.
+    // The anomaly needs the read-only transaction.
     EXPECT_EQ(judged({ok({r(kX, {}), r(kY, {}), put(kX, 1)}), ok({put(kY, 1)}),
                       ok({r(kX, {}), r(kY, {1})})}),
               "serializable: G2-item");
@@ -246,7 +247,7 @@ TEST_F(Transactions, InALongChainGiveAShortCycle) {
   EXPECT_EQ(check_isolation(Isolation::strict_serializable, history).cycle.size(), 2U);
 }
 
-// Each of the first half is before each of the second, by time and by what it did not see.
+// Each transaction of the first half precedes each of the second, by real time and by rw edges.
 TEST_F(Transactions, AllAtOnceNeedFewDependencies) {
   const std::uint64_t half = base::testing::seeds_tried(20'000, 100);
   All history;

@@ -7,10 +7,10 @@ namespace {
 
 using OperationsOfKey = std::span<const MicroOperation* const>;
 
-// Follows one committed transaction on one key, and notes the read that looks beyond it.
+// Replays one committed transaction on one key, and records its external read.
 Finding follow_reads(OperationsOfKey operations, const HistoryFormatter& words, Touch& touch) {
   std::vector<std::uint64_t> expected;
-  bool is_whole = false;  // else `expected` is only the end of the list
+  bool is_whole = false;  // otherwise `expected` is only a suffix of the list
   for (const MicroOperation* operation : operations) {
     if (operation->access == Access::append) {
       expected.push_back(operation->value);
@@ -69,7 +69,7 @@ Finding add_transaction(const Transaction& transaction, const HistoryFormatter& 
   for (const MicroOperation& operation : transaction.operations) {
     by_key.push_back(&operation);
   }
-  // Those of one key stay in their order, which is that of their addresses.
+  // Sorting by address as well keeps each key's operations in program order.
   std::ranges::sort(by_key, {}, [](const MicroOperation* it) { return std::pair(it->key, it); });
   for (auto first = by_key.begin(); first != by_key.end();) {
     const auto last =

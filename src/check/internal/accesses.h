@@ -1,4 +1,4 @@
-// A history of transactions, indexed by who did what to which key. See check/transactions.h.
+// Indexes a transaction history by transaction and key. See check/transactions.h.
 #pragma once
 
 #include "check/internal/history_formatter.h"
@@ -17,17 +17,17 @@ namespace ostraka::check::internal {
 using Index = std::uint32_t;
 inline constexpr Index kNoIndex = std::numeric_limits<Index>::max();
 
-// What one transaction did to one key, as far as others are concerned.
+// One transaction's externally visible accesses to one key.
 struct Touch {
   std::uint64_t key = 0;
   Index transaction = kNoIndex;
-  // Its writes are these and those between them in Accesses::writes.
+  // The first and last of its writes, as a range in Accesses::writes.
   Index first_write = kNoIndex;
   Index last_write = kNoIndex;
-  // The read that shows what the transaction found there: the first `found_count` of its values.
+  // The read that shows the key's state before the transaction: its first `found_count` values.
   const MicroOperation* read = nullptr;
   Index found_count = 0;
-  Index found_write = kNoIndex;  // of the last of them; set by resolve_reads()
+  Index found_write = kNoIndex;  // the write of the last found value; set by resolve_reads()
 
   [[nodiscard]] bool writes() const { return first_write != kNoIndex; }
   [[nodiscard]] std::span<const std::uint64_t> found() const {
@@ -41,7 +41,7 @@ struct Write {
 };
 
 struct KeyAccesses {
-  bool is_list = false;  // neither when nobody writes it
+  bool is_list = false;  // both false if the key is never written
   bool is_register = false;
   std::vector<Index> touches;
   std::vector<std::pair<std::uint64_t, Index>> writes_by_value;  // sorted
@@ -53,10 +53,11 @@ struct KeyAccesses {
 // Points into the history, which must outlive it.
 struct Accesses {
   std::vector<Touch> touches;      // by transaction, then by key
-  std::vector<Index> first_touch;  // by transaction, and one more for the end
+  std::vector<Index> first_touch;  // by transaction, plus an end sentinel
   std::vector<Write> writes;
   std::map<std::uint64_t, KeyAccesses> keys;
-  std::vector<bool> is_committed;  // ok; after resolve_reads() also unknown and read by one
+  // Outcome ok. After resolve_reads(), also unknown outcomes that a committed transaction read.
+  std::vector<bool> is_committed;
 
   [[nodiscard]] const Touch& touch_of(Index write) const { return touches[writes[write].touch]; }
   [[nodiscard]] Index writer(Index write) const { return touch_of(write).transaction; }
@@ -66,7 +67,7 @@ struct Accesses {
   }
 };
 
-// The report with which a stage ends the check; nothing when the next stage shall go on.
+// The report with which a stage ends the check; empty to continue with the next stage.
 using Finding = std::optional<IsolationReport>;
 
 [[nodiscard]] IsolationReport violation(Anomaly anomaly, std::string reason,
@@ -74,8 +75,8 @@ using Finding = std::optional<IsolationReport>;
 [[nodiscard]] IsolationReport undecided(std::string reason,
                                         std::vector<std::size_t> transactions = {});
 
-// Fills `accesses`. Finds histories that cannot be judged, and reads that contradict what their
-// own transaction did before them.
+// Fills `accesses`. Detects histories that cannot be checked, and reads that contradict earlier
+// operations of their own transaction.
 [[nodiscard]] Finding index_accesses(std::span<const Transaction> history,
                                      const HistoryFormatter& words, Accesses& accesses);
 

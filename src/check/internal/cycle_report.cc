@@ -82,7 +82,7 @@ class Reasons {
     return words_.read(transaction, it.key, it.read->seen);
   }
 
-  // Why two values of a register are in this order, where no read of one precedes the other.
+  // Explains the order of two register values that no read-then-write connects.
   [[nodiscard]] std::string witnessed(const Hop& hop) const {
     const Evidence& evidence = hop.edge.evidence;
     const Index first = evidence.first_witness;

@@ -1,4 +1,4 @@
-// Names a cycle and puts each of its dependencies into words. See check/transactions.h.
+// Classifies a dependency cycle and explains each of its edges. See check/transactions.h.
 #pragma once
 
 #include "check/internal/accesses.h"

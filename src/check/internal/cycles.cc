@@ -12,7 +12,7 @@
 namespace ostraka::check::internal {
 namespace {
 
-// Each costs a pass over the graph.
+// Each start costs a pass over the graph.
 constexpr std::size_t kStartsTriedMax = 16;
 
 void absorb(Hop& hop, const Edge& edge) {
@@ -24,8 +24,8 @@ void absorb(Hop& hop, const Edge& edge) {
   hop.needs_real_time = hop.needs_real_time || edge.link == Link::onward_in_time;
 }
 
-// A walk that keeps rw apart may pass a transaction twice, once behind an rw and once not. Of its
-// two loops at least one keeps them apart too.
+// A walk without consecutive rw edges may visit a transaction twice, once after an rw and once not.
+// At least one of its two loops has no consecutive rw edges either.
 std::vector<Hop> without_loops(const std::vector<Hop>& walk) {
   std::vector<Hop> kept;
   std::map<Index, std::size_t> position;
@@ -47,11 +47,11 @@ std::vector<Hop> without_loops(const std::vector<Hop>& walk) {
 
 }  // namespace
 
-// Walks over places: twice the node, plus one where an rw led there and the shape minds that.
+// Searches over "places": 2 * node, plus 1 if an rw edge led there and the shape depends on that.
 class CycleFinder::Walk {
  public:
   struct Move {
-    Index place = kNoIndex;  // that it leaves
+    Index place = kNoIndex;  // the source of the edge
     Index edge = kNoIndex;
   };
   using Moves = std::vector<Move>;
@@ -100,7 +100,7 @@ class CycleFinder::Walk {
     return {};
   }
 
-  // Breadth first, counting only the edges that leave transactions. Empty when none is shorter.
+  // Breadth first, counting only edges that leave transactions. Empty if no cycle is shorter.
   [[nodiscard]] Moves cycle_through(Index start, std::size_t shorter_than) const {
     Moves came_by(place_count());
     std::deque<std::pair<Index, Index>> queue{{start, 1}};  // a place, and the hops to leave it
@@ -126,8 +126,8 @@ class CycleFinder::Walk {
     return {};
   }
 
-  // Where it leaves transactions; first where it does so by an rw, since a long cycle mostly goes
-  // forward in time, and back by one of these.
+  // The places where the cycle leaves a transaction. Those with an rw edge come first, because a
+  // long cycle mostly goes forward in time and returns by an rw edge.
   [[nodiscard]] std::vector<Index> starts(const Moves& cycle) const {
     std::vector<Index> places;
     for (const bool wants_rw : {true, false}) {
@@ -169,7 +169,7 @@ class CycleFinder::Walk {
     return cycle;
   }
 
-  // The place behind an edge; none where the shape does not allow it.
+  // The place that an edge leads to; none if the shape forbids the edge.
   [[nodiscard]] Index follow(Index place, Index index) const {
     const Edge& edge = graph_.edges()[index];
     const Index plain = edge.to * 2;

@@ -8,17 +8,17 @@
 
 namespace ostraka::check::internal {
 
-// Each includes those before it.
+// Each shape includes the preceding shapes.
 enum class Shape : std::uint8_t {
   writes,  // ww
   flow,    // ww and wr
-  // No rw directly behind another: the cycles that snapshot isolation forbids (Cerone and Gotsman,
+  // No two consecutive rw edges: the cycles that snapshot isolation forbids (Cerone and Gotsman,
   // "Analysing snapshot isolation", 2016).
   rw_nonadjacent,
   any,
 };
 
-// The way from one transaction to the next, through whatever junctions.
+// The path from one transaction to the next, through any junctions.
 struct Hop {
   Edge edge;
   bool needs_real_time = false;
@@ -26,18 +26,18 @@ struct Hop {
 
 class CycleFinder {
  public:
-  explicit CycleFinder(const Graph& graph);  // which must outlive it, unchanged
+  explicit CycleFinder(const Graph& graph);  // `graph` must outlive the finder, unchanged
 
   [[nodiscard]] bool has_cycle(Shape shape, bool with_real_time) const;
-  // Empty when there is none. No transaction is passed twice. Short, not always the shortest.
+  // Empty if there is no cycle. No transaction appears twice. Short, but not always the shortest.
   [[nodiscard]] std::vector<Hop> short_cycle(Shape shape, bool with_real_time) const;
 
  private:
   class Walk;
 
   const Graph& graph_;
-  std::vector<Index> first_out_;  // by node, and one more for the end: positions in `out_`
-  std::vector<Index> out_;        // edges by the node that they leave
+  std::vector<Index> first_out_;  // positions in `out_` by node, plus an end sentinel
+  std::vector<Index> out_;        // edges by source node
 };
 
 }  // namespace ostraka::check::internal

@@ -9,8 +9,8 @@
 namespace ostraka::check::internal {
 namespace {
 
-// Appends that were committed and that no read shows come behind all that it shows, in any order;
-// but who read the whole list and then appended is the first of them.
+// Committed appends that no read observed follow all observed appends, in any order. A transaction
+// that read the whole list and then appended comes first among them.
 void add_unseen_appends(const KeyAccesses& key, const Accesses& accesses, Graph& graph) {
   const Index last = key.order.empty() ? kNoIndex : key.order.back();
   std::vector<Index> shown = key.order;
@@ -64,8 +64,8 @@ void add_list(const KeyAccesses& key, const Accesses& accesses, Graph& graph) {
   add_unseen_appends(key, accesses, graph);
 }
 
-// A junction for each call, each leading to the next. Edges between the transactions themselves
-// would, even when transitively reduced, be as many as transactions times clients.
+// Chains one junction per call. Direct edges between transactions would number transactions times
+// clients, even after transitive reduction.
 void add_real_time(std::span<const Transaction> history, const Accesses& accesses, Graph& graph) {
   std::vector<std::pair<std::int64_t, Index>> calls;
   for (Index i = 0; i < history.size(); ++i) {

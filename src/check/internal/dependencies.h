@@ -1,5 +1,6 @@
-// Infers the edges of a graph from accesses whose reads are resolved. Each holds in every execution
-// that the level allows and that explains the history. See check/transactions.h.
+// Infers the dependency graph's edges from accesses whose reads are resolved. Each edge holds in
+// every execution that the isolation level allows and that explains the history. See
+// check/transactions.h.
 #pragma once
 
 #include "check/internal/accesses.h"

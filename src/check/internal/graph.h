@@ -1,9 +1,9 @@
-// What must come before what, in a history of transactions. See check/transactions.h.
+// The dependency graph of a transaction history. See check/transactions.h.
 //
-// The first nodes are the transactions. The others are junctions: where each of m transactions
-// precedes each of n others, m edges lead to a junction and n from it, instead of m times n. The
-// edge that leaves a transaction says what kind of dependency the whole way to the next one is. No
-// way through junctions alone leads back to where it began.
+// The first nodes are the transactions; the others are junctions. If each of m transactions
+// precedes each of n others, m edges enter a junction and n leave it, instead of m * n edges. The
+// edge that leaves a transaction gives the dependency kind of the whole path to the next
+// transaction. No cycle consists of junctions only.
 #pragma once
 
 #include "check/internal/accesses.h"
@@ -21,15 +21,15 @@ enum class Link : std::uint8_t {
   rw,
   real_time,
   onward,          // from a junction
-  onward_in_time,  // from a junction, and true only where real time counts
+  onward_in_time,  // from a junction; holds only if real-time order applies
 };
 
-// What a link rests on. An edge from a junction adds to that of the edges before it.
+// The evidence for a link. An edge from a junction adds to the evidence of the preceding edges.
 struct Evidence {
-  Index earlier = kNoIndex;  // a write: ww, wr; rw: the one that was found, if any
+  Index earlier = kNoIndex;  // a write; for rw, the write that was read, if any
   Index later = kNoIndex;    // a write: ww, rw
-  // For two writes of a register that nobody read one after the other: two transactions of which
-  // the first has to do with `earlier`, the second with `later`, and whose order is known.
+  // For two register writes whose order no read shows: two transactions of known order, the first
+  // of which wrote or read `earlier` and the second `later`.
   Index first_witness = kNoIndex;
   Index second_witness = kNoIndex;
 };
@@ -48,12 +48,12 @@ class Graph {
         node_count_(transaction_count_),
         budget_(budget) {}
 
-  // `count` new junctions, numbered from the result.
+  // Adds `count` junctions and returns the number of the first.
   Index add_junctions(std::size_t count) {
     node_count_ += static_cast<Index>(count);
     return node_count_ - static_cast<Index>(count);
   }
-  // That a transaction precedes itself means nothing, and is dropped.
+  // Self-edges are dropped.
   void add(Index from, Index to, Link link, const Evidence& evidence = {}) {
     is_over_budget_ = is_over_budget_ || edges_.size() >= budget_.dependencies_max;
     if (from != to && !is_over_budget_) {
@@ -77,7 +77,7 @@ class Graph {
   Index node_count_;
   IsolationBudget budget_;
   std::uint64_t steps_ = 0;
-  bool is_over_budget_ = false;  // then edges are missing; those that are there are true
+  bool is_over_budget_ = false;  // edges are missing, but the existing edges are true
   std::vector<Edge> edges_;
 };
 

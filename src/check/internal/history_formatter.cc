@@ -33,7 +33,7 @@ std::string HistoryFormatter::state(std::uint64_t of_key,
   if (seen.size() <= 1 && is_register(of_key)) {
     return seen.empty() ? "null" : value(seen.front());
   }
-  // The end of a list is what tells its states apart.
+  // Show the end of a list, because that is where its states differ.
   const std::size_t shown = std::min(seen.size(), kElementsShownMax);
   std::string text =
       shown < seen.size() ? "(" + std::to_string(seen.size() - shown) + " more)" : "";

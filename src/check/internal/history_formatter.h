@@ -1,4 +1,4 @@
-// The words for the parts of a history of transactions. See check/transactions.h.
+// Formats the parts of a transaction history for reports. See check/transactions.h.
 #pragma once
 
 #include "check/transactions.h"
@@ -12,7 +12,7 @@
 
 namespace ostraka::check::internal {
 
-// History and spelling must outlive it.
+// The history and the spelling must outlive the formatter.
 class HistoryFormatter {
  public:
   HistoryFormatter(std::span<const Transaction> history, const Spelling& spelling)
@@ -21,7 +21,7 @@ class HistoryFormatter {
   [[nodiscard]] std::string name(std::size_t transaction) const;  // T3
   [[nodiscard]] std::string key(std::uint64_t which) const;       // key 7
   [[nodiscard]] std::string value(std::uint64_t which) const;
-  // [1 2]; of a register 2 or null.
+  // [1 2] for a list; 2 or null for a register.
   [[nodiscard]] std::string state(std::uint64_t of_key, std::span<const std::uint64_t> seen) const;
   // T3 read key 7 as [1 2]
   [[nodiscard]] std::string read(std::size_t transaction, std::uint64_t of_key,
@@ -36,7 +36,8 @@ class HistoryFormatter {
 
   std::span<const Transaction> history_;
   const Spelling& spelling_;
-  mutable std::optional<std::set<std::uint64_t>> registers_;  // a valid history needs no words
+  // Built lazily: a valid history needs no report.
+  mutable std::optional<std::set<std::uint64_t>> registers_;
 };
 
 }  // namespace ostraka::check::internal

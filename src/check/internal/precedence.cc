@@ -5,14 +5,14 @@
 namespace ostraka::check::session {
 namespace {
 
-// The places of a session up to which a read must know of what was read, and written, there.
+// The positions in a session up to which its reads, and its writes, must be visible to a read.
 struct Known {
   std::uint32_t reads = 0;
   std::uint32_t writes = 0;
 };
 
-// `before`: the last place of that session that precedes the read. `read_from`: the last one whose
-// write the reader's session has read.
+// `before` is the last position of that session that precedes the read. `read_from` is the last
+// position whose write the reader's session has read.
 Known known_at(SessionLevel level, bool is_own, std::uint32_t before, std::uint32_t read_from) {
   const std::uint32_t own = is_own ? before : 0;
   switch (level) {
@@ -128,8 +128,8 @@ bool Precedence::precedes(Node event, Node other) const {
   return first.is_answered() && clock(other)[first.session] >= first.place;
 }
 
-// The last read and the last write of each lane stand for the earlier ones: its session has ordered
-// its writes, and the sources of its reads are ordered when these reads are looked at.
+// The last read and last write of each lane stand for the earlier events: the session orders its
+// writes, and the sources of earlier reads are ordered when those reads are processed.
 Finding order_known_writes(SessionLevel level, const Events& events, Precedence& order,
                            Meter& meter) {
   // No larger than the clocks: there are no more sessions than events.

@@ -1,5 +1,5 @@
-// What has to come before what: causality at first, then what is inferred from it. Vector clocks
-// tell it of any two events.
+// The happens-before graph of a session history: causality, plus the edges inferred from it. Vector
+// clocks answer precedence queries for any two events.
 #pragma once
 
 #include "check/internal/session_events.h"
@@ -12,31 +12,31 @@
 
 namespace ostraka::check::session {
 
-// Events and meter must outlive it.
+// The events and the meter must outlive this object.
 class Precedence {
  public:
-  // `more`: nodes behind the events, which belong to no session.
+  // `more` is the number of extra nodes after the events; they belong to no session.
   Precedence(const Events& events, std::size_t more, Meter& meter);
 
-  // An edge that the caller knows to be new.
+  // Adds an edge that the caller knows to be new.
   void connect(Node from, Node to) { next_[from].push_back(to); }
-  // The same edge may be inferred often. False: there are more than the budget has.
+  // Adds an edge that may be a duplicate. False if the edge budget is exceeded.
   [[nodiscard]] bool infer(Node from, Node to);
   [[nodiscard]] std::size_t inferred() const { return inferred_.size(); }
 
-  // Makes the clocks those of the edges so far. Invalid, with `if_cyclic`, when there are none.
+  // Recomputes the clocks from the current edges. A cycle is reported as the anomaly `if_cyclic`.
   [[nodiscard]] Finding settle(SessionAnomaly if_cyclic);
-  // For each session the last place that comes before the node, or is the node.
+  // For each session, the last position that precedes the node or is the node.
   [[nodiscard]] std::span<const std::uint32_t> clock(Node node) const {
     return std::span(clocks_).subspan(std::size_t{node} * events_.sessions, events_.sessions);
   }
-  // The same without the event itself.
+  // Like clock(), for one session and excluding the event itself.
   [[nodiscard]] std::uint32_t place_before(Node event, std::uint32_t session) const;
-  // False also when that is not known: no clock tells of an event without an answer.
+  // Also false if the order is unknown: the clocks do not cover events of unknown outcome.
   [[nodiscard]] bool precedes(Node event, Node other) const;
 
   [[nodiscard]] const std::vector<std::vector<Node>>& next() const { return next_; }
-  // By node: how many edges lead to it.
+  // The in-degree of each node.
   [[nodiscard]] std::vector<std::uint32_t> edges_in() const;
 
  private:
@@ -47,8 +47,8 @@ class Precedence {
   std::vector<std::uint32_t> clocks_;
 };
 
-// Orders each write that a read must know of before the one that it returned, by the clocks as they
-// are. Of `sequential` as of `causal`.
+// Orders each write that must be visible to a read before the write that the read returned, using
+// the current clocks. Treats `sequential` like `causal`.
 [[nodiscard]] Finding order_known_writes(SessionLevel level, const Events& events,
                                          Precedence& order, Meter& meter);
 

@@ -32,7 +32,7 @@ class ReadResolver {
     return words_.read(touch.transaction, touch.key, touch.read->seen);
   }
 
-  // The writes of the values that `touch` found, which were committed since it saw them.
+  // Finds the writes of the values that `touch` observed. Being observed makes them committed.
   Finding trace(const KeyAccesses& key, const Touch& touch, std::vector<Index>& writes) {
     std::set<Index> known;
     for (const std::uint64_t value : touch.found()) {
@@ -82,7 +82,7 @@ class ReadResolver {
     return std::nullopt;
   }
 
-  // Only the longest read is traced: the others must be its beginnings.
+  // Only the longest read is traced; the other reads must be its prefixes.
   Finding resolve_list(KeyAccesses& key) {
     const Touch& longest = accesses_.touches[std::ranges::max(
         key.touches, {}, [this](Index index) { return accesses_.touches[index].found_count; })];
@@ -177,7 +177,7 @@ class ReadResolver {
   }
 
   [[nodiscard]] Finding find_lost_update(const KeyAccesses& key) const {
-    std::map<Index, Index> changer;  // by the write that it found
+    std::map<Index, Index> changer;  // keyed by the write that the transaction observed
     for (const Index index : key.touches) {
       const Touch& touch = accesses_.touches[index];
       if (touch.read == nullptr || !touch.writes()) {

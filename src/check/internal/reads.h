@@ -1,4 +1,4 @@
-// Traces each read to the writes that it shows. See check/transactions.h.
+// Resolves each read to the writes that it observed. See check/transactions.h.
 #pragma once
 
 #include "check/internal/accesses.h"
@@ -9,9 +9,10 @@
 
 namespace ostraka::check::internal {
 
-// Completes `accesses`, and finds the anomalies that need no cycle. When there is none: each read
-// found the last write of another, committed transaction to its key, or nothing; the reads of a
-// list are prefixes of its `order`; of those who found the same state at most one wrote the key.
+// Completes `accesses` and detects the anomalies that need no cycle. If there is none, then:
+// - each read observed nothing, or another committed transaction's last write to the key;
+// - the reads of a list are prefixes of its `order`;
+// - of the transactions that observed the same state, at most one wrote the key.
 [[nodiscard]] Finding resolve_reads(std::span<const Transaction> history,
                                     const HistoryFormatter& words, Accesses& accesses);
 

@@ -10,11 +10,11 @@
 namespace ostraka::check::internal {
 namespace {
 
-// Values of one register that follow each other directly, and those who wrote or read them.
+// Consecutive versions of one register, and the transactions that wrote or read them.
 struct Run {
   Index first_write = kNoIndex;  // none in the run of the empty state
   Index last_write = kNoIndex;
-  Index end = kNoIndex;  // a junction behind the writer and the readers of `last_write`
+  Index end = kNoIndex;  // a junction after the writer and the readers of `last_write`
   // Time and transaction.
   std::pair<std::int64_t, Index> first_return{std::numeric_limits<std::int64_t>::max(), kNoIndex};
   std::pair<std::int64_t, Index> last_call{std::numeric_limits<std::int64_t>::min(), 0};
@@ -58,7 +58,7 @@ class RegisterOrder {
     }
   }
 
-  // Who sees one write of a transaction sees all of them, or later ones.
+  // A reader that sees one write of a transaction sees all its writes, or later writes.
   void order_by_sight(Index reader) {
     const std::span<const Touch> own = accesses_.touches_of(reader);
     if (std::ranges::none_of(own, [this](const Touch& it) { return is_open(run_of(it)); })) {
@@ -74,7 +74,7 @@ class RegisterOrder {
     sources.erase(std::ranges::unique(sources).begin(), sources.end());
     for (const Index source : sources) {
       const std::span<const Touch> theirs = accesses_.touches_of(source);
-      // From the smaller side: many may read from one that wrote every key.
+      // Iterate over the smaller side: many transactions may read from a writer of every key.
       const bool is_own_smaller = own.size() < theirs.size();
       const std::span<const Touch> few = is_own_smaller ? own : theirs;
       const std::span<const Touch> many = is_own_smaller ? theirs : own;
@@ -91,7 +91,7 @@ class RegisterOrder {
   }
 
  private:
-  using Successors = std::map<Index, Index>;  // the write behind a write, or behind kNoIndex
+  using Successors = std::map<Index, Index>;  // the successor of a write, or of kNoIndex
 
   Index add_run(Index first_write, const Successors& successors) {
     const auto index = static_cast<Index>(runs_.size());
@@ -114,14 +114,14 @@ class RegisterOrder {
     return index;
   }
 
-  // None for lists, for what was not committed, and for values that follow each other in a circle,
-  // which is a cycle of wr.
+  // None for lists, for uncommitted transactions, and for versions that follow each other in a
+  // circle, which is a wr cycle.
   [[nodiscard]] Index run_of(const Touch& touch) const {
     const Index write = touch.writes() ? touch.last_write : touch.found_write;
     return write == kNoIndex ? kNoIndex : run_of_write_[write];
   }
 
-  // Whether its place among the runs of its key is still to be found.
+  // True if the run's position among its key's runs is still unknown.
   [[nodiscard]] bool is_open(Index run) const {
     return run != kNoIndex && runs_[run].first_write != kNoIndex;
   }
@@ -160,7 +160,7 @@ class RegisterOrder {
     }
   }
 
-  // A run is before all others whose last call is behind its first return.
+  // A run precedes every other run whose last call is after its first return.
   void order_by_time(std::vector<Run> runs) {
     std::ranges::sort(runs, {}, &Run::last_call);
     const Index from_here_on = graph_.add_junctions(runs.size());
@@ -180,7 +180,7 @@ class RegisterOrder {
       for (; next < i; ++next) {
         order_runs(runs[i], runs[next], Link::onward_in_time,
                    {witness, runs[next].last_call.second});
-        // Each is before the other: that is a cycle. Until then no run is passed here twice.
+        // Each run precedes the other, which is a cycle. Until then no run is visited here twice.
         if (runs[next].first_return.first < runs[i].last_call.first) {
           return;
         }

@@ -1,11 +1,11 @@
-// The ww and rw edges of registers, whose reads do not show the order of their writes.
+// Infers the ww and rw edges of registers, whose reads do not reveal the write order.
 //
-// Who read a value and then wrote the key wrote the very next value, at every level. So the values
-// of a key form runs that nothing comes between, each beginning with the empty state or with a
-// write of one who had not read. The run of the empty state is the first. Of two others one is
-// known to be earlier when a transaction that has to do with it is before one that has to do with
-// the other: because that one read from it, or, where it counts, in real time (the zones of Gibbons
-// and Korach, "Testing shared memories", 1997).
+// A transaction that reads a value and then writes the key writes the very next version, at every
+// isolation level. So a key's versions form uninterrupted runs, each starting with the empty state
+// or a blind write. The run of the empty state comes first. Another run precedes a second run if a
+// transaction that accessed it precedes a transaction that accessed the second: by a wr dependency
+// or, where it applies, in real time (the zones of Gibbons and Korach, "Testing shared memories",
+// 1997).
 #pragma once
 
 #include "check/internal/accesses.h"

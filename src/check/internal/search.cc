@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::size_t kNone = std::numeric_limits<std::size_t>::max();
 
-// What an operation does to the state of a key when it is linearized now; nothing if it cannot be.
+// Applies an operation to the key's state; false if it cannot be linearized now.
 bool apply(Model model, const Operation& operation, std::int64_t& state) {
   switch (operation.function) {
     case Function::read:
@@ -42,9 +42,8 @@ bool apply(Model model, const Operation& operation, std::int64_t& state) {
   return false;
 }
 
-// A set of (linearized operations, state) as 128-bit sums of random numbers: an equal pair has an
-// equal sum, and two
-// different ones collide with probability 2^-128.
+// Fingerprints (linearized operations, state) as a 128-bit sum of random numbers. Equal pairs have
+// equal sums, and different pairs collide with probability 2^-128.
 struct Fingerprint {
   std::uint64_t high = 0;
   std::uint64_t low = 0;
@@ -62,7 +61,7 @@ Fingerprint with_state(Fingerprint f, std::int64_t state) {
   return f;
 }
 
-// One node of the list of calls and returns in time order that have not been linearized.
+// A node in the time-ordered list of calls and returns that are not linearized yet.
 struct Event {
   std::size_t operation = 0;
   bool is_return = false;
@@ -96,8 +95,7 @@ class Search {
         at = try_linearize(at);
         continue;
       }
-      // An operation has returned that nothing before it explains: undo the last choice and go on
-      // behind it.
+      // An operation returned without being linearized: undo the last choice and continue after it.
       if (chosen_.empty()) {
         result.verdict = Verdict::invalid;
         return result;
@@ -143,9 +141,9 @@ class Search {
     }
   }
 
-  // Of two operations of unknown outcome with the same effect, the earlier call is used first: this
-  // loses nothing,
-  // because whatever the later one explains the earlier one explains too.
+  // Of two operations with unknown outcome and the same effect, the earlier call is used first.
+  // That loses nothing: the earlier operation explains everything that the later operation
+  // explains.
   void link_twins() {
     std::map<std::tuple<Function, ValueId, ValueId, std::int64_t>, std::size_t> last;
     twin_.assign(operations_.size(), kNone);
@@ -165,7 +163,7 @@ class Search {
     }
   }
 
-  // An optional write matters only to somebody who saw its value and has not been explained yet.
+  // An optional write matters only if an operation that is not linearized yet saw its value.
   bool has_observers(const Operation& operation) const {
     if (operation.function != Function::write || failed_cas_) {
       return true;
@@ -174,7 +172,7 @@ class Search {
     return found != observers_.end() && found->second > 0;
   }
 
-  // Leaving the present value for ever while somebody still has to see it is a dead end.
+  // Overwriting a value for good while an operation still has to see it is a dead end.
   bool strands_a_reader(const Operation& operation, std::int64_t next_state) {
     if (model_ == Model::counter || next_state == state_) {
       return false;
@@ -237,9 +235,8 @@ class Search {
     count_observer(operations_[index], 1);
     certain_left_ += operations_[index].unknown ? 0 : 1;
     unlift(choice.event);
-    // What has no effect was right to take as soon as it could be taken: the fault lies further
-    // back. (A write of the
-    // value that was there is not such an operation: later it may change something.)
+    // Linearizing an operation without effect as early as possible is never wrong, so backtrack
+    // further. Writing the current value is not such an operation: later it may change the state.
     const bool harmless = operations_[index].function != Function::write && state_ == state_after;
     return harmless ? kNone : events_[choice.event].next;
   }
@@ -278,8 +275,8 @@ class Search {
   std::vector<std::size_t> call_of_;
   std::vector<std::size_t> twin_;
   std::vector<bool> linearized_;
-  // Counts over what is not linearized, by value: who may look at it, who certainly saw it, who
-  // writes it.
+  // Counts by value, over the operations not linearized yet: possible observers, definite observers
+  // and writers.
   std::unordered_map<ValueId, int> observers_;
   std::unordered_map<ValueId, int> needs_;
   std::unordered_map<ValueId, int> writers_;
@@ -291,9 +288,8 @@ class Search {
   std::size_t certain_left_ = 0;
 };
 
-// Operations of unknown outcome that cannot matter: unknown reads, and writes of a value that
-// nobody saw, unless a failed
-// compare-and-set may have been refused because of them.
+// Drops irrelevant operations of unknown outcome: reads, and writes of a value that was never
+// observed, unless they may explain a failed compare-and-set.
 std::vector<Operation> without_irrelevant(const std::vector<Operation>& operations) {
   const bool failed_cas = std::ranges::any_of(operations, [](const Operation& op) {
     return op.function == Function::compare_and_set && !op.swapped;

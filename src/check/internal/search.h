@@ -1,4 +1,4 @@
-// The search over one key's operations. See check/linearizability.h.
+// The linearizability search over one key's operations. See check/linearizability.h.
 #pragma once
 
 #include "check/history.h"

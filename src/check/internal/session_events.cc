@@ -8,7 +8,7 @@
 namespace ostraka::check::session {
 namespace {
 
-// 0, 1, 2 … in the order in which names come.
+// Numbers names 0, 1, 2, ... in order of first appearance.
 class Numbering {
  public:
   std::uint32_t of(std::uint64_t name, std::size_t next) {

@@ -1,4 +1,4 @@
-// A history of sessions with numbers for its names, each read tied to the write that it saw.
+// A session history with numbered sessions and keys, in which each read points to its write.
 #pragma once
 
 #include "check/sessions.h"
@@ -10,7 +10,7 @@
 
 namespace ostraka::check::session {
 
-// An event by its position; in a graph also what is added behind them.
+// The index of an event. In a graph, also of the extra nodes after the events.
 using Node = std::uint32_t;
 // The source of a read that found nothing.
 inline constexpr Node kInitial = std::numeric_limits<Node>::max();
@@ -19,15 +19,15 @@ struct Event {
   const Operation* operation = nullptr;
   std::uint32_t session = 0;
   std::uint32_t key = 0;
-  Node source = kInitial;  // a write is its own
-  // How many answered events its session has up to here, with itself.
+  Node source = kInitial;  // a write is its own source
+  // The number of completed events in its session, up to and including this event.
   std::uint32_t place = 0;
 
   [[nodiscard]] bool is_write() const { return operation->function == Function::write; }
   [[nodiscard]] bool is_answered() const { return !operation->unknown; }
 };
 
-// The answered events of one session on one key, in their order.
+// The completed events of one session on one key, in order.
 struct Lane {
   std::uint32_t session = 0;
   std::vector<Node> reads = {};
@@ -35,17 +35,17 @@ struct Lane {
 };
 
 struct Events {
-  std::vector<Event> all;                // those of a session in their order
+  std::vector<Event> all;                // each session's events are in order
   std::vector<std::vector<Lane>> lanes;  // by key
   std::uint32_t sessions = 0;
 
-  // The source of the last one of `nodes` up to that place; kInitial also when there is none.
+  // The source of the last of `nodes` up to that position; kInitial also if there is none.
   [[nodiscard]] Node source_up_to(const std::vector<Node>& nodes, std::uint32_t place) const;
 };
 
-// Of `events` only `operation`, `key` and `source` count; keys may be any numbers.
+// Uses only `operation`, `key` and `source` of `events`; keys may be any numbers.
 [[nodiscard]] Events number_events(std::vector<Event> events);
-// Without those from `first` up to `end`, and without the reads of these.
+// Removes the events from `first` up to `end`, and the reads of the removed writes.
 [[nodiscard]] Events without(const Events& events, std::size_t first, std::size_t end);
 
 // Counts work against a budget.

@@ -12,12 +12,13 @@
 namespace ostraka::check::session {
 namespace {
 
-// What more rounds would infer, the search finds too.
+// The search finds whatever further rounds would infer.
 constexpr int kRoundsMax = 16;
-// A step of the search takes about as long as so many of the others.
+// The approximate cost of one search step, in budget steps.
 constexpr std::uint64_t kStepsOfSearch = 16;
 
-// Each value has a node behind the events: its end, which follows its write and all of its reads.
+// Each value has an extra node after the events: its end, which follows its write and all its
+// reads.
 class Ends {
  public:
   explicit Ends(const Events& events)
@@ -62,9 +63,9 @@ Finding order_replaced_values(const Events& events, const Ends& ends, Precedence
   return {};
 }
 
-// Carries nodes out in an order of the graph. A write waits for the end of the value that its key
-// has, so every read finds its own. Only writes that somebody reads are a choice: all else is
-// done as soon as it can be, which stands in nobody's way.
+// Executes the nodes in a topological order. A write waits for the end of its key's current value,
+// so every read finds its own value. Only writes that are read are choice points. All other nodes
+// run as early as possible, which never blocks a solution.
 class OrderSearch {
  public:
   OrderSearch(const Events& events, const Ends& ends, const Precedence& order, Meter& meter)
@@ -144,7 +145,7 @@ class OrderSearch {
     }
   }
 
-  // The node is done, or no longer.
+  // Marks the node as done, or undoes that.
   void turn(Node node, bool is_done) {
     base::Prng bits(node);
     state_.first ^= bits.next();
@@ -202,22 +203,22 @@ class OrderSearch {
     }
   }
 
-  // 128 bits of a hash of what is done.
+  // A 128-bit hash of the set of done nodes.
   using State = std::pair<std::uint64_t, std::uint64_t>;
 
   const Events& events_;
   const std::vector<std::vector<Node>>& next_;
   Meter& meter_;
-  std::vector<std::uint32_t> waits_;  // by node: for how many that are not done
+  std::vector<std::uint32_t> waits_;  // by node: predecessors that are not done
   std::vector<bool> is_read_;         // by write
-  std::vector<bool> is_taken_;        // by key: its value has not ended
+  std::vector<bool> is_taken_;        // by key: the current value has not ended
   std::vector<std::uint32_t> key_of_end_;
-  std::set<Node> writes_;     // that wait for no node
-  std::vector<Node> others_;  // the same
+  std::set<Node> writes_;     // ready writes
+  std::vector<Node> others_;  // other ready nodes
   std::vector<Node> done_;
   State state_;
   std::set<State> dead_ends_;
-  std::uint64_t work_ = 0;  // that the meter has not been told of
+  std::uint64_t work_ = 0;  // not charged to the meter yet
 };
 
 }  // namespace

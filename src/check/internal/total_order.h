@@ -1,6 +1,6 @@
-// Sequential consistency of a history that is causal. That is NP-complete, so first all is inferred
-// that follows without trying: a write comes behind the reads of each value that it replaces. A
-// search then orders the writes that this leaves open.
+// Checks a causally consistent history for sequential consistency. The problem is NP-complete, so
+// the checker first infers all it can without search: a write follows the reads of each value that
+// it replaces. A search then orders the remaining writes.
 #pragma once
 
 #include "check/internal/session_events.h"

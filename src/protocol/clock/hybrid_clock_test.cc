@@ -1,4 +1,4 @@
-// The hybrid clock: order over clocks that differ, nearness to the wall clock, and its bound.
+// Tests of the hybrid clock: ordering under skew, closeness to wall time, and the skew bound.
 #include "protocol/clock/hybrid_clock.h"
 
 #include <gtest/gtest.h>

@@ -1,8 +1,8 @@
-// Lamport's logical clock: if a happened before b, then time(a) < time(b); not the other way round.
-// With the place of the process behind it, a total order that no two events share.
+// Lamport's logical clock: if a happened before b, then time(a) < time(b); the converse does not
+// hold. With the process number as tie-breaker, the timestamps form a total order.
 //
 // Source: Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System", 1978: IR1
-// and IR2, and the relation "=>". Threads: a value; none.
+// and IR2, and the relation "=>". Threads: none; a value type.
 #pragma once
 
 #include <algorithm>
@@ -22,9 +22,9 @@ class LamportClock {
  public:
   LamportClock() = default;
   explicit LamportClock(std::uint64_t start) : time_(start) {}
-  // The time of an event of this process: a local one, or the sending of a message.
+  // The time of a local event, or of sending a message.
   std::uint64_t tick() { return ++time_; }
-  // The time of the reception of a message that carries `sent`.
+  // The time of receiving a message that carries `sent`.
   std::uint64_t receive(std::uint64_t sent) {
     time_ = std::max(time_, sent) + 1;
     return time_;

@@ -1,5 +1,5 @@
-// Lamport's clock on the example of a lecture: A has the events a, b, e and B has f, c, d; b sends
-// what c receives.
+// Tests of Lamport's clock on a textbook example: process A has the events a, b, e and process B
+// has f, c, d; b sends the message that c receives.
 #include "protocol/clock/lamport_clock.h"
 
 #include <gtest/gtest.h>

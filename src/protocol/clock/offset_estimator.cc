@@ -9,8 +9,8 @@ namespace ostraka::protocol::clock {
 using base::Duration;
 
 std::optional<OffsetSample> sample_of(const NtpTimestamps& it) {
-  const Duration there = it.was_asked - it.asked;    // delay there + offset
-  const Duration back = it.has_answer - it.answers;  // delay back - offset
+  const Duration there = it.was_asked - it.asked;    // request delay + offset
+  const Duration back = it.has_answer - it.answers;  // reply delay - offset
   if (it.answers < it.was_asked || there + back < Duration()) {
     return std::nullopt;
   }
@@ -28,7 +28,7 @@ std::optional<OffsetSample> OffsetEstimator::best() const {
     return std::nullopt;
   }
   std::optional<OffsetSample> best;
-  for (std::size_t i = 1; i <= count_; ++i) {  // the newest of equals
+  for (std::size_t i = 1; i <= count_; ++i) {  // the newest sample wins a tie
     const OffsetSample& each = samples_.at((next_ + kSamples - i) % kSamples);
     if (!best.has_value() || each.delay < best->delay) {
       best = each;
@@ -38,22 +38,22 @@ std::optional<OffsetSample> OffsetEstimator::best() const {
 }
 
 std::optional<OffsetSample> agreement_of(std::span<const OffsetSample> peers) {
-  // Marzullo's sweep: +1 where an interval begins, -1 behind its end.
+  // Marzullo's sweep: +1 where an interval begins, -1 after its end.
   std::vector<std::pair<Duration, int>> edges;
   for (const OffsetSample& each : peers) {
-    edges.emplace_back(each.offset - each.error(), -1);  // begins sort before ends
+    edges.emplace_back(each.offset - each.error(), -1);  // starts sort before ends
     edges.emplace_back(each.offset + each.error(), +1);
   }
   std::ranges::sort(edges);
   std::size_t open = 0;
-  std::size_t most = peers.size() / 2;  // a majority is more
+  std::size_t most = peers.size() / 2;  // a majority must exceed this
   std::optional<OffsetSample> found;
   for (std::size_t i = 0; i < edges.size(); ++i) {
     if (edges[i].second > 0) {
       --open;
     } else if (++open > most) {
       most = open;
-      const Duration width = edges[i + 1].first - edges[i].first;  // nothing begins between
+      const Duration width = edges[i + 1].first - edges[i].first;  // no interval starts in between
       found = OffsetSample{.offset = edges[i].first + width / 2, .delay = width};
     }
   }

@@ -1,13 +1,14 @@
-// How far a peer's clock is from one's own, and what to do about it: the arithmetic of NTP.
+// NTP arithmetic: estimates the offset of a peer's clock and chooses a correction.
 //
-// The client reads t1 as it asks, the server t2 as it is asked and t3 as it answers, the client t4
-// as it has the answer. With d1 the way there and d2 the way back, offset = true offset +
-// (d1 - d2) / 2: right if both take equally long, and never wrong by more than delay / 2.
+// The client sends its request at t1, the server receives it at t2 and replies at t3, and the
+// client receives the reply at t4. With one-way delays d1 (request) and d2 (reply), offset = true
+// offset + (d1 - d2) / 2. The estimate is exact for symmetric delays, and its error is at most
+// delay / 2.
 //
 // Source: RFC 5905, section 8 (offset and delay), 10 (clock filter), 11.2.1 (intersection), 11.3
-// (thresholds of step and panic). Units: nanoseconds within Duration; readings are Instants of
-// whatever clocks are compared. Threads: values; none. Bounds: eight samples; the intersection
-// takes as many as are given.
+// (step and panic thresholds).
+// Units: nanoseconds within Duration; readings are Instants of the clocks being compared.
+// Threads: none; value types. Bounds: eight samples; the intersection takes any number.
 #pragma once
 
 #include "base/time.h"
@@ -21,29 +22,29 @@
 namespace ostraka::protocol::clock {
 
 struct OffsetSample {
-  base::Duration offset;  // the peer's clock minus one's own
-  base::Duration delay;   // of the network, there and back
+  base::Duration offset;  // the peer's clock minus the local clock
+  base::Duration delay;   // network round-trip time
   [[nodiscard]] base::Duration error() const { return delay / 2; }
 };
 
 struct NtpTimestamps {
-  base::Instant asked;       // t1, own clock
-  base::Instant was_asked;   // t2, the peer's
-  base::Instant answers;     // t3, the peer's
-  base::Instant has_answer;  // t4, own
+  base::Instant asked;       // t1, local clock
+  base::Instant was_asked;   // t2, peer's clock
+  base::Instant answers;     // t3, peer's clock
+  base::Instant has_answer;  // t4, local clock
 };
 
-// Nothing if no clock running forward reads like this: the delay would be below zero.
+// Empty if the readings give a negative delay, which no forward-running clock can produce.
 [[nodiscard]] std::optional<OffsetSample> sample_of(const NtpTimestamps& readings);
 
-// The clock filter: of the last samples of one peer, the one with the least delay. Waiting in
-// queues lengthens one way, so the shortest round trip has the smallest error.
+// The clock filter: picks the recent sample of a peer with the lowest delay. Queueing lengthens one
+// direction, so the shortest round trip has the smallest error.
 class OffsetEstimator {
  public:
   static constexpr std::size_t kSamples = 8;
   void add(OffsetSample sample);
   [[nodiscard]] std::optional<OffsetSample> best() const;
-  // After a correction of one's own clock: what was measured before does not compare.
+  // Call it after correcting the local clock, which invalidates earlier samples.
   void clear() { count_ = 0; }
 
  private:
@@ -52,14 +53,15 @@ class OffsetEstimator {
   std::size_t count_ = 0;
 };
 
-// The range of offsets that more than half of the peers allow, each within its error; its middle
-// as offset, its width as delay. Nothing if no majority agrees: falsetickers are then not told.
+// The range of offsets on which a majority of the peers agree, each within its error. Returns its
+// middle as offset and its width as delay. Empty without a majority, because falsetickers cannot be
+// identified then.
 [[nodiscard]] std::optional<OffsetSample> agreement_of(std::span<const OffsetSample> peers);
 
 enum class Correction : std::uint8_t {
-  slew,   // run a little faster or slower until it is gone
+  slew,   // run slightly faster or slower until the offset is gone
   step,   // jump
-  panic,  // too much to believe: leave the clock, call the operator
+  panic,  // implausibly large: leave the clock alone and alert the operator
 };
 
 struct CorrectionLimits {

@@ -1,4 +1,4 @@
-// Offset and delay from four readings, the filter, the agreement of peers, and steering.
+// Tests of offset and delay estimation, the clock filter, peer agreement and clock steering.
 #include "protocol/clock/offset_estimator.h"
 
 #include "protocol/clock/steered_clock.h"
@@ -53,7 +53,7 @@ TEST(OffsetEstimator, TakesTheLeastDelayOfTheLastEight) {
   it.add(sample(5, 10));
   it.add(sample(50, 100));
   it.add(sample(7, 10));
-  EXPECT_EQ(it.best()->offset, ms(7));  // the newest of equals
+  EXPECT_EQ(it.best()->offset, ms(7));  // the newest sample wins a tie
   for (int i = 0; i < 7; ++i) {
     it.add(sample(60 + i, 200));
   }
@@ -102,7 +102,7 @@ TEST(SteeredClock, SlewsAtItsRateAndStepsAtOnce) {
   EXPECT_EQ(clock.left(at(90'000)), ms(0));
 }
 
-// Each nanosecond below counts: a correction in whole microseconds would go back at each of them.
+// A correction in whole microseconds would make the clock go back at each microsecond.
 TEST(SteeredClock, GoesOnAtEveryNanosecondWhileItIsSlowedDown) {
   SteeredClock clock(SteeredClock::kSlewMaxPpm);
   clock.slew(ms(-1), Instant());
@@ -110,7 +110,7 @@ TEST(SteeredClock, GoesOnAtEveryNanosecondWhileItIsSlowedDown) {
     const Instant under = Instant() + Duration::nanoseconds(ns);
     ASSERT_EQ(clock.read(under), Instant() + Duration::nanoseconds(ns - ns / 2)) << ns;
   }
-  // Two centuries of it are no overflow.
+  // Two centuries of slewing do not overflow.
   clock.slew(ms(-1), at(1));
   EXPECT_EQ(clock.left(at(std::int64_t{200} * 365 * 86'400'000)), ms(0));
 }

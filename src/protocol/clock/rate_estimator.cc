@@ -9,11 +9,11 @@ using base::Instant;
 
 namespace {
 
-// The shortest span; each further one is four times as long: up to 13 seconds, which decides about
-// a rate of 1 % at delays of a quarter of a second.
+// The shortest span. Each further span is four times as long, up to 13 seconds, which is enough to
+// detect a drift of 1 % at delays of 250 ms.
 constexpr Duration kFirstSpan = Duration::milliseconds(50);
 constexpr std::int64_t kSpanGrowth = 4;
-// No clock that only runs at a wrong rate is off by more than this part of the time that passed.
+// A change of offset above this fraction of the elapsed time is a jump, not drift.
 constexpr std::int64_t kJumpPerMille = 500;
 constexpr std::int64_t kMillion = 1'000'000;
 

@@ -1,10 +1,11 @@
-// Whether a peer's clock runs as fast as one's own, from offsets that were measured one after the
-// other: two clocks of one rate keep their offset.
+// Detects whether a peer's clock runs at the same rate as the local clock, from a series of offset
+// samples: two clocks with the same rate keep a constant offset.
 //
-// An offset is known to within half of the delay, so a slow network needs a longer time to tell.
-// Each sample is compared with earlier ones, the newest first, until one of them decides: that one
-// speaks of the shortest time, so of the rate that the peer has now. Nothing is concluded that the
-// errors could explain. Threads: a value; none. Bounds: a fixed number of samples.
+// An offset is accurate to half the delay, so a verdict takes longer on a slow network. Each sample
+// is compared with earlier samples, newest first, until one comparison is conclusive. That
+// comparison covers the shortest interval and so reflects the current rate. A difference that
+// measurement errors could explain is never conclusive.
+// Threads: none; a value type. Bounds: a fixed number of samples.
 #pragma once
 
 #include "base/time.h"
@@ -18,15 +19,15 @@ namespace ostraka::protocol::clock {
 
 enum class RateVerdict : std::uint8_t {
   unknown,
-  within,  // the bound
+  within,  // within the allowed drift
   beyond,
-  jumped,  // the clock was set, or one of the two stood still; nothing measured before compares
+  jumped,  // a clock was set or was suspended; earlier samples are invalid
 };
 
 class RateEstimator {
  public:
-  // `now` on one's own clock, never decreasing. The verdict stays until a sample decides otherwise;
-  // after a jump it is unknown.
+  // `now` is local time and never decreases. The verdict holds until a sample is conclusive; after
+  // a jump it is unknown.
   RateVerdict add(const OffsetSample& sample, base::Instant now, std::int64_t allowed_per_mille);
   [[nodiscard]] RateVerdict verdict() const { return verdict_; }
   // How much faster the peer's clock runs, as of the last verdict.
@@ -37,7 +38,7 @@ class RateEstimator {
     OffsetSample sample;
     base::Instant at;
   };
-  // Of the samples within a span of time the best one is kept, for the length of the next span.
+  // Keeps the best sample of one time span for the duration of the next span.
   struct Level {
     std::optional<Point> kept;
     std::optional<Point> best;

@@ -1,3 +1,4 @@
+// Tests of clock drift detection under network delays and clock jumps.
 #include "protocol/clock/rate_estimator.h"
 
 #include "base/prng.h"
@@ -19,7 +20,7 @@ struct Peer {
   Duration delay_max;
   base::Prng prng{7};
   Instant now = Instant::from_nanoseconds(1'000'000'000);
-  Duration ahead = Duration();  // its clock, of the true time
+  Duration ahead = Duration();  // its clock minus true time
 
   Duration delay() {
     return Duration::nanoseconds(
@@ -38,7 +39,7 @@ struct Peer {
     readings.has_answer = now;
     return estimator.add(*sample_of(readings), now, kAllowed);
   }
-  // Every 50 ms.
+  // Samples every 50 ms.
   RateVerdict ask_for(RateEstimator& estimator, Duration time) {
     RateVerdict verdict = RateVerdict::unknown;
     for (const Instant end = now + time; now < end; pass(Duration::milliseconds(50))) {
@@ -73,7 +74,7 @@ TEST(RateEstimator, TwoHeartbeatsTellInANearNetwork) {
   }
 }
 
-// Whatever the delays do, a good clock is never blamed, and a bad one is found.
+// Under any delays, a correct clock is never reported and a drifting clock is detected.
 TEST(RateEstimator, DelaysOnlyMakeItSlower) {
   for (const std::int64_t rate : {1008, 1050}) {
     RateEstimator estimator;
@@ -100,7 +101,7 @@ TEST(RateEstimator, FollowsARateThatChanges) {
   EXPECT_EQ(peer.ask_for(estimator, Duration::milliseconds(151)), RateVerdict::within);
 }
 
-// One of the two machines was suspended, or started anew.
+// One of the two machines was suspended or restarted.
 TEST(RateEstimator, AJumpIsNoRate) {
   RateEstimator estimator;
   Peer peer = near(1000);

@@ -20,8 +20,8 @@ SteeredClock::SteeredClock(std::int64_t slew_ppm) : slew_ppm_(slew_ppm) {
 }
 
 Duration SteeredClock::correction_at(Instant under) const {
-  // Exact to the nanosecond, or the clock would go back where a coarser count rises. In two parts:
-  // the product of a long time and a rate would overflow.
+  // Computed to the nanosecond: with a coarser unit the clock would go back at each increment.
+  // Split in two parts because a long time multiplied by the rate would overflow.
   const std::int64_t passed = (under - since_).as_nanoseconds();
   const Duration grown = Duration::nanoseconds(passed / kMillion * slew_ppm_ +
                                                passed % kMillion * slew_ppm_ / kMillion);

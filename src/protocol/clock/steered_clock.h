@@ -1,8 +1,8 @@
-// A clock made of one that cannot be set: it follows the underlying clock, plus a correction that
-// jumps (step) or grows at a bounded rate (slew). While only slewed, it never goes back.
+// An adjustable clock on top of a clock that cannot be set. It adds a correction that jumps (step)
+// or grows at a bounded rate (slew). Slewing never makes it go back.
 //
 // Source: RFC 5905, section 12 (clock adjustment), without its frequency loop.
-// Threads: a value; none. Units: parts per million, at most kSlewMaxPpm.
+// Threads: none; a value type. Units: parts per million, at most kSlewMaxPpm.
 #pragma once
 
 #include "base/time.h"
@@ -17,14 +17,14 @@ class SteeredClock {
   // Requires 0 < slew_ppm <= kSlewMaxPpm.
   explicit SteeredClock(std::int64_t slew_ppm);
 
-  // What this clock reads when the underlying one reads `under`, which never decreases.
+  // `under` is the reading of the underlying clock and never decreases.
   [[nodiscard]] base::Instant read(base::Instant under) const {
     return under + correction_at(under);
   }
-  // Replaces what is left of an earlier slew.
+  // Replaces the remainder of an earlier slew.
   void slew(base::Duration by, base::Instant under);
   void step(base::Duration by, base::Instant under);
-  // Still to be slewed.
+  // The correction that remains to be slewed.
   [[nodiscard]] base::Duration left(base::Instant under) const {
     return target_ - correction_at(under);
   }

@@ -1,4 +1,4 @@
-// The four relations of version vectors, laws of merging, and what a dot tells more.
+// Tests of version vectors (the four relations, merge laws) and of dotted versions.
 #include "protocol/clock/version_vector.h"
 
 #include <gtest/gtest.h>
@@ -81,8 +81,8 @@ RC_GTEST_PROP(VersionVector, ComparisonTurnsRound, ()) {
   RC_ASSERT((there == Causality::equal) == (back == Causality::equal));
 }
 
-// Two clients overwrite nothing through server 1: as plain vectors the second seems to have seen
-// the first.
+// Two clients write concurrently through server 1. With plain vectors the second write appears to
+// have seen the first.
 TEST(DottedVersion, TellsConcurrentWritesOfOneServerApart) {
   const DottedVersion first{.dot = {ActorId{1}, 1}, .past = {}};
   const DottedVersion second{.dot = {ActorId{1}, 2}, .past = {}};

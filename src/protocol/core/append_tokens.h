@@ -1,9 +1,8 @@
-// The durable writes of an engine that are under way: which of them are on disk, and what waits for
-// them. Parts of engines.
+// Tracks an engine's log writes in flight: which are durable, and which messages wait for them.
 //
-// Values without I/O; no threads. They grow with the writes under way and never shrink: the steady
-// state allocates nothing. Errors: an echo that differs from its write is a bug of the driver, and
-// ends the process.
+// Value types without I/O or threads. They grow with the writes in flight and never shrink, so the
+// steady state allocates nothing. A completion that does not match its write is a driver bug and
+// aborts the process.
 #pragma once
 
 #include "model/ids.h"
@@ -14,19 +13,19 @@
 
 namespace ostraka::protocol {
 
-// Of any engine: tokens rise, and what is durable is a prefix of them.
+// Tokens increase, and writes become durable in token order.
 class AppendTokens {
  public:
   [[nodiscard]] AppendToken issued() const { return issued_; }
   [[nodiscard]] AppendToken done() const { return done_; }
   [[nodiscard]] bool is_durable(AppendToken token) const { return token <= done_; }
 
-  // This step writes: its append gets a token, once.
+  // Assigns a token to this step's append. Repeated calls in one step have no effect.
   void open(Append& append);
-  // The end of a step that writes, under `term`; `index` as Append says.
+  // Finishes the append at the end of the step. See Append for `term` and `index`.
   void close(Append& append, model::Term term, model::LogIndex index);
   void complete(const Durable& event);
-  // An empty message that leaves now, or as soon as `behind` is durable.
+  // Adds an empty message that is sent now, or as soon as `behind` is durable.
   Message& message_after(AppendToken behind, Effects& out) const {
     if (is_durable(behind)) {
       return out.send_now.add();
@@ -48,20 +47,20 @@ class AppendTokens {
   Ring<UnderWay> under_way_;
 };
 
-// Of an engine whose log only grows at its end and is cut from there: up to where it is durable.
+// The durable index of a log that changes only by appending and by truncating a suffix.
 class DurableIndex {
  public:
   // Every entry up to here is durable.
   [[nodiscard]] model::LogIndex index() const { return index_; }
 
-  // The whole log comes from the disk.
+  // Call it after recovery, when the whole log is durable.
   void start_at(model::LogIndex last) { index_ = last; }
-  // A write under way; the log ends at `last`.
+  // Records a write in flight that ends at `last`.
   void add(AppendToken token, model::LogIndex last) { under_way_.push_back({token, last}); }
   void complete(AppendToken done);
-  // A truncation overtakes writes that are still under way: they cover less now.
+  // Shortens the range covered by writes that are still in flight.
   void truncate(model::LogIndex from);
-  // The log starts anew behind a snapshot: earlier writes say nothing of it.
+  // The log restarts after a snapshot; earlier writes no longer cover any of it.
   void restart_at(model::LogIndex base);
 
  private:

@@ -1,3 +1,4 @@
+// Tests of append tokens and of the durable index.
 #include "protocol/core/append_tokens.h"
 
 #include <gtest/gtest.h>
@@ -5,11 +6,11 @@
 namespace ostraka::protocol {
 namespace {
 
-// One step that writes; the log ends at `last` behind it.
+// One step that writes and leaves the log ending at `last`.
 Durable write(AppendTokens& tokens, std::uint64_t last) {
   Append append;
   tokens.open(append);
-  tokens.open(append);  // asked for twice in one step
+  tokens.open(append);  // a second call in the same step
   tokens.close(append, model::Term{1}, model::LogIndex{last});
   EXPECT_EQ(append.term, model::Term{1});
   EXPECT_EQ(append.index, model::LogIndex{last});

@@ -1,9 +1,8 @@
-// Everything that a protocol wants done, as values, in named outboxes. The caller owns and reuses
-// one Effects, so that the steady state allocates nothing.
+// The outputs of a protocol step, like Ready in etcd's raft. The caller owns and reuses one
+// Effects, so the steady state allocates nothing.
 //
-// Durability order is in the type: a message whose promise needs stable storage goes to
-// send_after_durable with the token of the Append it waits for; the driver cannot send it early by
-// mistake.
+// The type enforces durability ordering: a message that depends on stable storage goes into
+// send_after_durable with the token of its Append, so the driver cannot send it early by mistake.
 #pragma once
 
 #include "base/recycled_vector.h"
@@ -23,17 +22,17 @@
 namespace ostraka::protocol {
 
 // One atomic durable write: truncation, then entries, then hard state. The driver echoes (token,
-// term, index) in Durable. Payloads: entries of this node's own proposals come from Propose (see
-// Effects::proposed), configuration entries from `configurations`, all others from the message of
-// the Received event being stepped.
+// term, index) in Durable. Payloads of local proposals come from Propose (see Effects::proposed),
+// those of configuration entries from `configurations`, and all others from the message of the
+// Received event being stepped.
 struct Append {
   bool present = false;  // false: this step writes nothing
   AppendToken token;
   model::Term term;       // the term under which this write is made; echoed
   model::LogIndex index;  // the last index of `entries`, or of the log when there are none; echoed
-  // first index of the suffix that is cut (Raft); none for slot engines
+  // First index of the suffix to truncate (Raft); unset for slot engines.
   std::optional<model::LogIndex> truncate_from;
-  // in rising index order; a slot engine may leave gaps and may overwrite
+  // In increasing index order. A slot engine may leave gaps and overwrite slots.
   std::vector<EntryMeta> entries;
   std::vector<ConfigurationAt> configurations;
   std::optional<HardState> hard_state;
@@ -42,7 +41,7 @@ struct Append {
 };
 
 struct DelayedMessage {
-  AppendToken token;  // sent when this token, and so every earlier one, is durable
+  AppendToken token;  // sent once this token, and so every earlier token, is durable
   Message message;
 
   void reset() { message.reset(); }
@@ -53,45 +52,45 @@ struct TimerRequest {
   base::Instant deadline;  // replaces the timer's earlier deadline; Instant::never() disarms
 };
 
-// The answer to Propose: the entry has this place. Committed when apply_upto reaches it AND the
-// entry there has this term.
+// The answer to Propose: the log position of the entry. The proposal is committed when apply_upto
+// reaches that index AND the entry there has this term.
 struct Proposed {
   RequestId id;
   model::LogIndex index;
   model::Term term;
 };
 
-// A read barrier is passed: serve the read when applied >= index, from a state read after that.
+// A read barrier has passed. Serve the read from a state with applied >= index.
 struct ReadReady {
   RequestId id;
   model::LogIndex index;
 };
 
-// A request ended without success. The code says whether it is definite.
+// A request failed. The code says whether the outcome is definite.
 struct RequestFailed {
   RequestId id;
   base::ErrorCode code;
   model::NodeId leader_hint;  // none when unknown
 };
 
-// A membership change is in force, or a leadership transfer is over.
+// A membership change has taken effect, or a leadership transfer has finished.
 struct RequestDone {
   RequestId id;
 };
 
 struct SendSnapshot {
   model::NodeId to;
-  model::LogIndex at_least;  // a snapshot behind this index is useless to the peer
+  model::LogIndex at_least;  // a snapshot older than this index is useless to the peer
 };
 
 enum class Role : std::uint8_t { learner, follower, pre_candidate, candidate, leader };
 
-// The log here is shorter than what this node has acknowledged as durable: its disk forgot synced
-// writes. Nothing that this node promised can be relied on; it may take no further part.
+// The local log is shorter than what this node acknowledged as durable: the disk lost synced
+// writes. None of the node's promises can be trusted, so it must stop participating.
 struct LogLost {
   model::NodeId reported_by;
   model::LogIndex acknowledged;
-  model::LogIndex last;  // of the log as it is
+  model::LogIndex last;  // the actual end of the log
 };
 
 struct RoleChange {
@@ -109,10 +108,10 @@ struct TraceRecord {
 };
 
 struct Effects {
-  Append append;  // at most one a step
+  Append append;  // at most one per step
   base::RecycledVector<Message> send_now;
   base::RecycledVector<DelayedMessage> send_after_durable;
-  // everything up to here is committed and durable here; never falls; 0 = no news
+  // Entries up to here are committed and locally durable. Never decreases; 0 = unchanged.
   model::LogIndex apply_upto;
   std::vector<TimerRequest> timers;
   std::vector<Proposed> proposed;
@@ -122,14 +121,14 @@ struct Effects {
   std::vector<SendSnapshot> send_snapshot;
   std::optional<SnapshotMeta> install_snapshot;
   bool discard_snapshot = false;
-  // what was received comes from no correct peer; nothing was done
+  // the received message was invalid and had no effect
   bool message_refused = false;
   std::optional<LogLost> log_lost;
   std::optional<RoleChange> role_change;
   // set when the configuration in use changed
   std::shared_ptr<const model::Configuration> configuration;
-  // To be recorded if the directory has the serial before it. What it has afterwards comes as
-  // PrimaryConfigKnown, or nothing does: the engine asks again.
+  // Asks the directory to record this configuration if it holds the preceding serial. The result
+  // arrives as PrimaryConfigKnown. If the request or its result is lost, the engine retries.
   std::shared_ptr<const model::PrimaryConfig> primary_config;
   std::vector<TraceRecord> trace;
 

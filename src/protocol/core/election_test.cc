@@ -1,3 +1,4 @@
+// Tests of lease promises and election timeouts.
 #include "protocol/core/election.h"
 
 #include <gtest/gtest.h>
@@ -11,7 +12,8 @@ TEST(LeasePromise, IsReleasedByItsLeaderOrALaterOne) {
   LeasePromise promise;
   promise.extend(at(250), model::Term{3}, 7);
   EXPECT_FALSE(promise.is_released(model::Term{2}, 100, at(0)));
-  EXPECT_FALSE(promise.is_released(model::Term{3}, 6, at(0)));  // given again after it gave up
+  // Renewed after the leader gave up its lease.
+  EXPECT_FALSE(promise.is_released(model::Term{3}, 6, at(0)));
   EXPECT_TRUE(promise.is_released(model::Term{3}, 7, at(0)));
   EXPECT_TRUE(promise.is_released(model::Term{4}, 0, at(0)));
 }

@@ -1,4 +1,4 @@
-// Everything that can happen to a protocol, as values. Time comes in with the event.
+// The inputs of a protocol step. Each event carries the current time.
 #pragma once
 
 #include "base/result.h"
@@ -14,7 +14,7 @@
 
 namespace ostraka::protocol {
 
-// Names one Append effect; strictly increasing within the life of a protocol instance.
+// Identifies an Append effect; strictly increasing within a protocol instance.
 using AppendToken = base::StrongOrdinal<struct AppendTokenTag>;
 // Chosen by the driver, echoed in the answer.
 using RequestId = base::StrongId<struct RequestIdTag>;
@@ -27,21 +27,21 @@ struct TimerFired {
   TimerId id;
 };
 
-// A message of a peer. The driver holds the payloads of message.entries until the step returns.
+// A message from a peer. The driver holds the payloads of message.entries until the step returns.
 struct Received {
   const Message* message = nullptr;  // not owned; valid during the step
 };
 
-// The driver wants an entry in the log. Answered by Effects::proposed or Effects::failed in the
-// same step.
+// Asks to append an entry. Answered by Effects::proposed or Effects::failed in the same step.
 struct Propose {
   RequestId id;
   std::uint32_t payload_bytes = 0;
-  bool needs_backups = false;  // is not answered ahead of them (Protocol::acks_before_commit)
+  // Commit only once the backups have it (Protocol::acks_before_commit).
+  bool needs_backups = false;
 };
 
-// An Append effect is on stable storage; token, term and index are those of the effect (all three,
-// so that a late completion for an overwritten suffix is recognised).
+// An Append effect is on stable storage. It echoes token, term and index, so that the engine
+// recognises a late completion for an overwritten suffix.
 struct Durable {
   AppendToken token;
   model::Term term;
@@ -53,16 +53,15 @@ struct Applied {
   model::LogIndex index;
 };
 
-// A linearizable read wants an index to wait for. Answered by Effects::reads (now or later) or
+// Requests a read index for a linearizable read. Answered, now or later, by Effects::reads or
 // Effects::failed.
 struct ReadBarrier {
   RequestId id;
 };
 
-// A change of membership. The engine validates it against its configuration; `configuration` is the
-// target.
-// `joint` = by joint consensus (any difference); otherwise the difference in voters must be a
-// single server.
+// Requests a membership change, which the engine validates against its current configuration. With
+// `joint` (joint consensus) any change is allowed; otherwise the voters may differ by only one
+// server.
 struct ChangeMembership {
   RequestId id;
   std::shared_ptr<const model::Configuration> target;
@@ -74,15 +73,14 @@ struct TransferLeadership {
   model::NodeId to;
 };
 
-// The snapshot that Effects::send_snapshot asked for has been delivered and installed there, or
-// not.
+// Reports whether the peer installed the snapshot that Effects::send_snapshot requested.
 struct SnapshotSent {
   model::NodeId to;
   model::LogIndex index;
   bool ok = false;
 };
 
-// A complete snapshot of a peer is staged here. Answered by Effects::install_snapshot or
+// A complete snapshot from a peer is staged locally. Answered by Effects::install_snapshot or
 // Effects::discard_snapshot.
 struct SnapshotReceived {
   model::NodeId from;
@@ -90,7 +88,7 @@ struct SnapshotReceived {
   SnapshotMeta meta;
 };
 
-// The staged snapshot is the state now, durably, together with a log that starts behind it.
+// The staged snapshot is durably installed, together with a log that starts after it.
 struct SnapshotInstalled {
   SnapshotMeta meta;
 };
@@ -100,8 +98,8 @@ struct LogCompacted {
   model::LogIndex index;
 };
 
-// The connections to a peer broke and could not be made again (hint only; never evidence against a
-// promise).
+// The connections to a peer broke and reconnecting failed. Only a hint: it never ends a lease
+// promise.
 struct PeerUnreachable {
   model::NodeId peer;
 };
@@ -112,16 +110,16 @@ struct Campaign {};
 // Give up leadership, if held (shutdown).
 struct StepDown {};
 
-// What this node's disk can do. Engines tell the leader (PeerStatus::disk_full and unfit).
+// The state of the local disk. Engines report it to the leader (PeerStatus::disk_full and unfit).
 struct DiskSpace {
   bool full = false;  // no room for entries: the leader refuses writes that no quorum could store
-  // It does not do the work of a leader: writes of the log do not end, or stored data is damaged.
-  // Leadership is not handed to this node.
+  // The node is unfit to lead: log writes hang, or stored data is damaged. Leadership is not
+  // transferred to it.
   bool unfit = false;
 };
 
-// What the directory says about a shard that is appointed, or said at some time. Engines that elect
-// their leader never get it.
+// A primary-backup shard's configuration as recorded in the directory; it may be stale. Engines
+// that elect their leader never receive this event.
 struct PrimaryConfigKnown {
   std::shared_ptr<const model::PrimaryConfig> primary_config;  // not null
 };

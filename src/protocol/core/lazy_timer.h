@@ -1,8 +1,8 @@
-// A timer of the driver that is moved only when it stands too late: when it fires too early its
-// owner looks, and arms it again. So putting a deadline off, as every heartbeat does, costs no
-// request.
+// A driver timer that is rescheduled only when the new deadline is earlier. If it fires too early,
+// its owner checks the deadline and arms it again. Postponing a deadline, as every heartbeat does,
+// therefore costs no timer request.
 //
-// A value; no threads. The deadline itself is the owner's.
+// A value type; no threads. The owner keeps the actual deadline.
 #pragma once
 
 #include "base/time.h"
@@ -15,14 +15,14 @@ class LazyTimer {
  public:
   explicit LazyTimer(TimerId id) : id_(id) {}
 
-  // Fires at `deadline` at the latest; never = no matter when.
+  // Fires at `deadline` or earlier; Instant::never() requests nothing.
   void arm(base::Instant deadline, Effects& out) {
     if (deadline < armed_) {
       armed_ = deadline;
       out.timers.push_back({id_, deadline});
     }
   }
-  // First thing when it fires.
+  // Call it first when the timer fires.
   void fired() { armed_ = base::Instant::never(); }
 
  private:

@@ -1,8 +1,9 @@
-// The replicated log without payloads: runs of equal terms, and four bytes for each entry.
+// The metadata of a replicated log, without payloads: runs of equal terms, and four bytes per
+// entry.
 //
-// Entries up to base() are gone (compacted, or covered by a snapshot); base_term() is kept for the
-// consistency check of the entry behind. The configurations in the log are kept with their places;
-// the first one is the configuration at base(). Threads: none.
+// Entries up to base() are compacted or covered by a snapshot; base_term() is kept for the
+// consistency check of the next entry. Configurations are stored with their log indices, starting
+// with the configuration at base(). Threads: none.
 #pragma once
 
 #include "model/ids.h"
@@ -31,26 +32,27 @@ class Log {
   [[nodiscard]] model::Term last_term() const {
     return runs_.empty() ? base_term_ : runs_.back().term;
   }
-  // 0 when the entry is not known; the term at base() is.
+  // 0 for an unknown entry. The term at base() is known.
   [[nodiscard]] model::Term term_at(model::LogIndex index) const;
-  // Requires an entry that is kept.
+  // Requires an entry that has not been compacted.
   [[nodiscard]] EntryMeta meta_at(model::LogIndex index) const;
   [[nodiscard]] std::uint32_t bytes_at(model::LogIndex index) const;
-  // Adds entries from `first` on to the message, with their configurations: one if it is there,
-  // and more as long as their payloads stay within `bytes_max`.
+  // Adds entries from `first` on to the message, with their configurations: at least one if
+  // available, and more while their payloads stay within `bytes_max`.
   struct Batch {
-    model::LogIndex last;  // that was added; before `first` when there was none
+    model::LogIndex last;  // the last entry added; below `first` if none was added
     std::uint32_t bytes = 0;
   };
   Batch copy_to(Message& message, model::LogIndex first, std::uint32_t bytes_max) const;
-  // The greatest index <= `index` whose term is <= `term`, for skipping whole terms while looking
-  // for the last entry in common. Below base() nothing is known: the result is then before base().
+  // The greatest index <= `index` whose term is <= `term`. Used to skip whole terms when looking
+  // for the last matching entry. The result is below base() if the search reaches compacted
+  // entries.
   [[nodiscard]] model::LogIndex last_at_most(model::LogIndex index, model::Term term) const;
 
-  // Requires entry.index == last() + 1 and a term that does not fall.
+  // Requires entry.index == last() + 1 and a term that does not decrease.
   void append(const EntryMeta& entry);
   void add_configuration(ConfigurationAt at);
-  // Drops `index` and everything behind it. True when a configuration went with it.
+  // Drops `index` and all later entries. True if that removed a configuration.
   bool truncate_from(model::LogIndex index);
   // Drops everything up to `index`, which is at most last().
   void compact(model::LogIndex index);
@@ -73,7 +75,7 @@ class Log {
 
   model::LogIndex base_;
   model::Term base_term_;
-  std::vector<Run> runs_;        // rising in both; the first starts at first()
+  std::vector<Run> runs_;        // indices and terms increase; the first run starts at first()
   Ring<std::uint32_t> entries_;  // kind in the two high bits, payload bytes in the others
   std::vector<ConfigurationAt> configurations_;
 };

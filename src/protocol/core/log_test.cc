@@ -1,4 +1,4 @@
-// The log of term runs against a plain model of it.
+// Tests the run-length encoded log against a simple model.
 #include "protocol/core/log.h"
 
 #include "base/prng.h"
@@ -77,7 +77,7 @@ TEST(Log, AMessageTakesWhatItsBytesAllow) {
   EXPECT_EQ(taken(1, 25), std::pair(std::size_t{3}, 20U));
   EXPECT_EQ(taken(1, 20), std::pair(std::size_t{2}, 20U));
   EXPECT_EQ(taken(1, 19), std::pair(std::size_t{1}, 10U));
-  EXPECT_EQ(taken(4, 1), std::pair(std::size_t{1}, 30U));  // one, however large
+  EXPECT_EQ(taken(4, 1), std::pair(std::size_t{1}, 30U));  // at least one entry, however large
   EXPECT_EQ(taken(5, 100), std::pair(std::size_t{0}, 0U));
   Message message;
   log.copy_to(message, model::LogIndex{2}, 100);

@@ -1,5 +1,5 @@
-// What every engine asks of a change of membership before it looks at its own state, and how its
-// peers follow one. Pure functions; no threads.
+// Membership helpers shared by the engines: stateless validation of a change, and updating the peer
+// list after a change. Pure functions; no threads.
 #pragma once
 
 #include "model/ids.h"
@@ -14,34 +14,34 @@
 
 namespace ostraka::protocol {
 
-// Null when it is not among them.
+// Null if there is no such member.
 [[nodiscard]] const model::Member* find_member(const std::vector<model::Member>& members,
                                                model::NodeId id);
-// A target that can be in force: voters, sorted sets, nobody both voter and learner, not joint.
+// A valid target has voters and sorted sets, is not joint, and has no voter that is also a learner.
 [[nodiscard]] bool is_valid_membership(const model::Configuration& target);
-// An identity stands for one disk history: another one needs another identity.
+// An identity stands for one disk history, so a member with a new disk needs a new identity.
 [[nodiscard]] bool keeps_identities(const std::vector<model::Member>& before,
                                     const std::vector<model::Member>& after);
-// How many are in one of them only.
+// The size of the symmetric difference.
 [[nodiscard]] std::size_t difference(const std::vector<model::Member>& a,
                                      const std::vector<model::Member>& b);
-// It decides alone.
+// True if this node forms a quorum by itself.
 [[nodiscard]] bool is_sole_voter(const model::Configuration& configuration, model::NodeId id);
-// A server outside the newest configuration may still be needed until that is committed: it can be
-// the only one that has the entry (Raft thesis 4.2.2). So every configuration of `known` (rising)
-// from the newest committed one on counts.
+// A server outside the newest configuration may be needed until that configuration is committed,
+// because it may be the only server with the entry (Raft thesis 4.2.2). So this considers every
+// configuration of `known` (oldest first) from the newest committed configuration on.
 [[nodiscard]] bool may_still_vote(const std::vector<ConfigurationAt>& known,
                                   model::LogIndex committed, model::NodeId id);
-// Protocol::possible_members() by what a log knows: each member as the newest configuration has it.
+// Implements Protocol::possible_members(). Each member is taken from its newest configuration.
 [[nodiscard]] std::vector<model::Member> possible_members(const std::vector<ConfigurationAt>& known,
                                                           model::LogIndex committed);
-// Every quorum of one meets every quorum of the other.
+// True if every quorum of `before` intersects every quorum of `after`.
 [[nodiscard]] bool may_follow(const model::Configuration& before,
                               const model::Configuration& after);
 
-// Makes `peers` those of `configuration`, sorted: what is known of those that stay is kept, `fresh`
-// is called with each new one. A Peer has `id` and the marks `incoming` (in voters) and `outgoing`
-// (in voters_outgoing).
+// Rebuilds `peers`, sorted, from `configuration`. Remaining peers keep their state, and `fresh` is
+// called for each new peer. A Peer has `id` and the flags `incoming` (in voters) and `outgoing` (in
+// voters_outgoing).
 template <typename Peer, typename Fresh>
 void adopt_members(std::vector<Peer>& peers, const model::Configuration& configuration,
                    Fresh fresh) {

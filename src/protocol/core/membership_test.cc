@@ -1,3 +1,4 @@
+// Tests of membership validation and of updating the peer list.
 #include "protocol/core/membership.h"
 
 #include <gtest/gtest.h>

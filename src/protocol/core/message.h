@@ -1,9 +1,9 @@
-// What replication protocols say to each other and write down: metadata, never payloads.
+// The messages and durable records of the replication protocols: metadata only, never payloads.
 //
-// One flat message serves every engine of replicated-log shape (Raft, Multi-Paxos, ZAB, chain,
-// primary-backup), so that the driver, the peer codec and the simulator know none of them.
-// docs/design/0001-protocol-interface.md maps each engine's messages and durable writes onto these
-// fields. `kind` is the engine's own enumeration.
+// One flat message type serves every engine (Raft, Multi-Paxos, ZAB, chain, primary-backup), so the
+// driver, the peer codec and the simulator are engine-independent. docs/design/0001 maps each
+// engine's messages and durable writes onto these fields. Each engine defines its own `kind`
+// values.
 #pragma once
 
 #include "base/time.h"
@@ -39,9 +39,10 @@ struct ConfigurationAt {
   std::shared_ptr<const model::Configuration> configuration;
 };
 
-// What must survive a restart besides entries. Raft: term, vote. Multi-Paxos: term = promised
-// ballot, second_term = a chosen prefix. ZAB: term = accepted epoch, vote = whom it was given to,
-// second_term = current epoch.
+// The state that must survive a restart besides the entries.
+// Raft: term, vote.
+// Multi-Paxos: term = promised ballot, second_term = a chosen prefix.
+// ZAB: term = accepted epoch, vote = the leader of that epoch, second_term = current epoch.
 struct HardState {
   model::Term term;
   model::NodeId vote;
@@ -49,7 +50,7 @@ struct HardState {
   friend bool operator==(const HardState&, const HardState&) = default;
 };
 
-// What a snapshot stands for: the state after applying everything up to `index`.
+// Describes a snapshot: the state after applying everything up to `index`.
 struct SnapshotMeta {
   model::LogIndex index;
   model::Term term;
@@ -68,14 +69,14 @@ struct Message {
   model::LogIndex commit;      // sender's commit index
   model::LogIndex hint_index;  // back-tracking hint
   model::Term hint_term;       // back-tracking hint
-  std::uint64_t context = 0;   // echoed by the answer: read round, probe number
-  // sender's monotonic clock at sending, echoed by the answer (leases)
+  std::uint64_t context = 0;   // echoed by the reply: read round, probe number
+  // The sender's monotonic clock at send time; echoed by the reply, for leases.
   base::Instant stamp;
   std::vector<EntryMeta> entries;  // the driver attaches the payloads
-  // content of the configuration entries among `entries`
+  // The content of the configuration entries among `entries`.
   std::vector<ConfigurationAt> configurations;
-  // Of sending, not on the wire: arrives behind the entries that were sent to `to` before, as a
-  // message with entries does; others may overtake them.
+  // A send option, not on the wire: deliver after the entries already sent to `to`, like a message
+  // with entries. Other messages may overtake entries.
   bool after_entries = false;
 
   void reset();  // back to defaults, keeps capacity

@@ -1,6 +1,6 @@
-// What an engine has told its driver: at the end of a step only news goes out. Part of engines.
+// The state that an engine last reported to its driver, so that a step reports only changes.
 //
-// A value; no threads.
+// A value type; no threads.
 #pragma once
 
 #include "model/ids.h"
@@ -10,16 +10,16 @@ namespace ostraka::protocol {
 
 struct ReportedState {
   RoleChange role;
-  model::LogIndex apply_upto;  // never falls
+  model::LogIndex apply_upto;  // never decreases
 
-  // Everything up to here is committed and durable here.
+  // Entries up to `ready` are committed and locally durable.
   void report_apply(model::LogIndex ready, Effects& out) {
     if (ready > apply_upto) {
       apply_upto = ready;
       out.apply_upto = ready;
     }
   }
-  // True when it is news.
+  // True if it differs from the last report.
   bool report_role(const RoleChange& now, Effects& out) {
     if (role.role == now.role && role.term == now.term && role.leader == now.leader) {
       return false;

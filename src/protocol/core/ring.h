@@ -1,5 +1,4 @@
-// A queue in one block that grows by doubling and never shrinks: the steady state allocates
-// nothing.
+// A ring buffer that grows by doubling and never shrinks, so the steady state allocates nothing.
 //
 // Threads: none. References are valid until the next push_back().
 #pragma once
@@ -56,7 +55,7 @@ class Ring {
   const T& back() const { return (*this)[size_ - 1]; }
 
  private:
-  // Requires a capacity, which is a power of two.
+  // Requires a non-zero capacity, which is a power of two.
   [[nodiscard]] std::size_t place(std::size_t i) const { return (head_ + i) & (items_.size() - 1); }
   void grow() {
     std::vector<T> larger(items_.empty() ? 8 : items_.size() * 2);

@@ -1,8 +1,12 @@
-// A transfer of leadership, as the leader sees it that gives way: asked for, under way, over. And
-// the two rules that keep it safe for the lease, the leader's and the target's. Part of engines;
-// when the target has everything, and how it takes over, is theirs.
+// Leadership transfer: the outgoing leader's state, and the rules that keep the lease safe. Each
+// engine decides when the target has caught up and how it takes over.
 //
-// A value; no threads. At most one is under way; whoever asked for it is answered once.
+// Invariant: the old leader and the target never hold a lease at the same time. The leader gives up
+// its lease before it tells the target to campaign, and names its newest heartbeat round. Voters
+// release only promises of that round or earlier, so a late message of an aborted transfer cannot
+// break a renewed lease. If the target does not lead by the deadline, the transfer fails.
+//
+// A value type; no threads. At most one transfer is in progress; its request is answered once.
 #pragma once
 
 #include "base/time.h"
@@ -25,33 +29,34 @@ enum class TransferPhase : std::uint8_t { started = 1, told, aborted, done };
 
 class Transfer {
  public:
-  // What the engine knows when it is asked.
+  // The engine's state at the time of the request.
   struct Situation {
     bool leads = false;
-    model::NodeId leader;  // none: not known
+    model::NodeId leader;  // none if unknown
     model::Term term;
-    bool is_voter = false;     // the target, in the newest configuration
-    bool is_changing = false;  // the members: a campaign now could make rival configurations
-    base::Instant deadline;    // the target leads by then, or the transfer has failed
+    bool is_voter = false;     // the target is a voter in the newest configuration
+    bool is_changing = false;  // membership change pending: a campaign could create rivals
+    base::Instant deadline;    // the transfer fails unless the target leads by then
   };
 
   Transfer() = default;
-  // `trace_kind`: of the engine's records about it; 0: it writes none.
+  // `trace_kind` is the engine's trace record kind for transfers; 0 = no records.
   Transfer(model::NodeId self, std::uint16_t trace_kind) : self_(self), trace_kind_(trace_kind) {}
 
-  // True when it begins: then nothing is proposed, and everybody gets the whole log. Else the
-  // request has been answered.
+  // True if the transfer starts: the leader then stops proposing and sends every peer the whole
+  // log. Otherwise the request has been answered.
   bool begin(const TransferLeadership& request, const Situation& now, Effects& out);
-  // The target has the whole log and is told to take over. `round`: the newest heartbeat round;
-  // what was promised to this leader in it or before is released.
+  // Records that the target has the whole log and is told to take over. Promises to this leader up
+  // to `round`, the newest heartbeat round, are released.
   void tell(std::uint64_t round, Effects& out);
-  // A leader is known: if it is one of another term the transfer is over, one way or the other.
+  // Call it when a leader is known. A leader of another term ends the transfer, with success or
+  // failure.
   void settle(model::NodeId leader, model::Term term, Effects& out);
   void expire(base::Instant now, model::NodeId leader, Effects& out);
 
   [[nodiscard]] bool is_under_way() const { return under_way_.has_value(); }
   [[nodiscard]] bool is_timeout_now_sent() const { return under_way_ && under_way_->told; }
-  // None, 0 and never when nothing is under way.
+  // None, 0 and never if no transfer is in progress.
   [[nodiscard]] model::NodeId to() const { return under_way_ ? under_way_->to : model::NodeId{}; }
   [[nodiscard]] std::uint64_t round() const { return under_way_ ? under_way_->round : 0; }
   [[nodiscard]] base::Instant deadline() const {
@@ -63,7 +68,7 @@ class Transfer {
     RequestId id;
     model::NodeId to;
     base::Instant deadline;
-    model::Term term;  // of the leader that gives way
+    model::Term term;  // of the outgoing leader
     bool told = false;
     std::uint64_t round = 0;
   };
@@ -76,8 +81,8 @@ class Transfer {
   std::optional<UnderWay> under_way_;
 };
 
-// For a leader that tells another to campaign: the promises that it holds, and those of its rounds
-// so far that are still on their way, no longer count. The engine then computes its lease anew.
+// For a leader that tells a target to campaign: discards the promises that it holds, and those of
+// earlier rounds that are still in transit. The engine then recomputes its lease.
 template <typename Leading, typename Peer>
 void release_promises(Leading& leading, std::vector<Peer>& peers) {
   leading.lease_floor = leading.round;
@@ -86,16 +91,16 @@ void release_promises(Leading& leading, std::vector<Peer>& peers) {
   }
 }
 
-// What an engine knows of itself when it is told to campaign.
+// The target's state when it is told to campaign.
 struct TransferTarget {
   bool leads = false;
-  model::NodeId leader;  // none: not known
+  model::NodeId leader;  // none if unknown
   bool is_voter = false;
-  bool is_installing = false;  // a snapshot
-  bool is_changing = false;    // the members: a campaign now could make rival configurations
+  bool is_installing = false;  // installing a snapshot
+  bool is_changing = false;    // membership change pending: a campaign could create rivals
 };
 
-// Whether it campaigns at once. `told.context`: the round up to which promises are released.
+// True if the target campaigns at once. Promises up to round `told.context` are released.
 [[nodiscard]] bool may_take_over(const TransferTarget& self, const Message& told,
                                  const LeasePromise& promise, base::Instant now);
 

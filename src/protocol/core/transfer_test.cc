@@ -1,3 +1,4 @@
+// Tests of leadership transfer, from the request to its answer.
 #include "protocol/core/transfer.h"
 
 #include <gtest/gtest.h>
@@ -49,7 +50,7 @@ TEST(Transfer, IsDoneWhenTheTargetLeadsALaterTerm) {
   EXPECT_TRUE(asked.transfer.is_timeout_now_sent());
   EXPECT_EQ(asked.transfer.round(), 12U);
   asked.transfer.settle(kSelf, model::Term{4}, asked.out);  // nothing has changed yet
-  asked.transfer.settle({}, model::Term{5}, asked.out);     // nobody is known to lead
+  asked.transfer.settle({}, model::Term{5}, asked.out);     // no known leader
   EXPECT_TRUE(asked.out.done.empty());
   asked.transfer.settle(kTarget, model::Term{5}, asked.out);
   ASSERT_EQ(asked.out.done.size(), 1U);

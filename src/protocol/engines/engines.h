@@ -1,5 +1,5 @@
-// The engines that a cluster can be made with. A cluster has one for its whole life: the number is
-// in every data directory and in every greeting between nodes.
+// The registry of consensus engines. A cluster keeps one engine for its whole life: the engine's
+// number is in every data directory and in every peer handshake.
 //
 // Threads: none; constants.
 #pragma once
@@ -17,21 +17,21 @@ namespace ostraka::protocol {
 
 struct Engine {
   std::string_view name;    // as on the command line
-  std::uint8_t number = 0;  // on disk and between nodes; never used again for something else
+  std::uint8_t number = 0;  // stored on disk and sent to peers; never reused
   std::unique_ptr<Protocol> (*make)(const ProtocolParts& parts) = nullptr;
-  bool keeps_slots = false;  // Protocol::keeps_slots() of what it makes
-  // Kinds of the messages by which a candidate asks for support.
+  bool keeps_slots = false;  // Protocol::keeps_slots() of its instances
+  // The message kinds with which a candidate requests votes.
   std::array<std::uint8_t, 2> vote_request_kinds = {};
-  // Kind of the leader's heartbeat. Its `hint_index` is what the receiver has acknowledged.
+  // The message kind of heartbeats. Their `hint_index` is what the receiver has acknowledged.
   std::uint8_t heartbeat = 0;
 };
 
-// What a cluster has that was not told otherwise, and what a directory or a greeting of a version
-// before there was a choice means.
+// The default for new clusters. Also assumed for data directories and handshakes of versions that
+// had only one engine.
 inline constexpr std::string_view kDefaultEngine = "raft";
 
 [[nodiscard]] std::span<const Engine> engines();
-// Null when there is none of that name or number.
+// Null for an unknown name or number.
 [[nodiscard]] const Engine* find_engine(std::string_view name);
 [[nodiscard]] const Engine* find_engine(std::uint8_t number);
 // "raft, multi-paxos, zab", for messages.

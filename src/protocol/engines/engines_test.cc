@@ -1,3 +1,4 @@
+// Tests of the engine registry.
 #include "protocol/engines/engines.h"
 
 #include <gtest/gtest.h>
@@ -21,7 +22,7 @@ TEST(Engines, NamesAndNumbersAreUniqueAndFoundBothWays) {
   EXPECT_EQ(find_engine(std::uint8_t{0}), nullptr);
 }
 
-// They are on disks.
+// The numbers are stored on disk.
 TEST(Engines, NumbersStay) {
   EXPECT_EQ(find_engine(kDefaultEngine)->number, 1);
   EXPECT_EQ(find_engine("multi-paxos")->number, 2);

@@ -1,3 +1,4 @@
+// Stateless validation of Multi-Paxos messages (internal/admission.h).
 #include "protocol/multi_paxos/internal/admission.h"
 
 #include "protocol/multi_paxos/internal/slot_log.h"
@@ -8,8 +9,8 @@
 namespace ostraka::protocol::multi_paxos {
 namespace {
 
-// Ballots and slots beyond are nobody's: at a million a second slots take 146,000 years to reach
-// it, and rounds two years.
+// Larger ballots and slots are invalid. At a million per second, slots take 146,000 years to reach
+// this bound, and rounds two years.
 constexpr std::uint64_t kOrdinalMax = std::uint64_t{1} << 62;
 
 template <typename... Ordinals>
@@ -28,7 +29,7 @@ bool has_content(const Message& message, const EntryMeta& entry, std::size_t& co
   return at.index == entry.index && at.configuration != nullptr;
 }
 
-// Rising slots, each at a ballot that the sender can know of, with their configurations.
+// Slots increase, no ballot exceeds the sender's, and configuration entries have their content.
 bool are_well_formed_entries(const Message& message) {
   model::LogIndex last;
   std::size_t configurations = 0;
@@ -44,7 +45,7 @@ bool are_well_formed_entries(const Message& message) {
   return configurations == message.configurations.size();
 }
 
-// Slots of a ballot below the leader's own are told because they are chosen.
+// A leader sends slots of a lower ballot than its own only if they are chosen.
 bool is_possible_accept(const Message& message) {
   for (const EntryMeta& entry : message.entries) {
     if (entry.index <= message.index ||
@@ -62,7 +63,7 @@ bool is_possible_report(const Message& message) {
                                        message.entries.back().index <= message.hint_index)));
 }
 
-// A ballot belongs to one proposer for ever.
+// A ballot belongs to exactly one proposer.
 bool is_own_ballot(const Message& message) {
   return !message.term.is_none() && proposer_of(message.term) == message.from;
 }

@@ -1,4 +1,4 @@
-// Multi-Paxos under the suite of all engines.
+// Runs the engine conformance suite on Multi-Paxos.
 #include "protocol/testing/conformance.h"
 
 #include "protocol/multi_paxos/probe.h"

@@ -1,4 +1,4 @@
-// Single rules.
+// Tests of individual Multi-Paxos rules on a single node.
 #include "base/prng.h"
 #include "protocol/multi_paxos/probe.h"
 #include "protocol/multi_paxos/testing/single_node_harness.h"
@@ -107,7 +107,7 @@ TEST(Phase1, WhatIsReportedIsDurableBeforeItIsProposed) {
   EXPECT_EQ(node.out.append.entries[2].term.value(), ballot);
 }
 
-// Node 3 may have gone on alone and then deleted its replica. A leader would fill it again.
+// Node 3 may have continued alone and then deleted its replica. A leader would refill it.
 TEST(Phase1, ACandidateThatFindsAChangeOfVotersNeedsTheNewOnesToo) {
   SingleNodeHarness node;
   node.start_campaign();
@@ -152,7 +152,7 @@ TEST(Acceptor, RefusesLowerBallots) {
   EXPECT_EQ(answers[0].term.value(), b(5, 3));
 }
 
-// The answer tells of what was sent before the question, and nothing of what was sent since.
+// The reply covers what was sent before the query, and nothing sent since.
 TEST(Leader, DoesNotTakeWhatItSentSinceAQuestionForLost) {
   SingleNodeHarness node;
   const auto to_2 = [&node] {
@@ -184,7 +184,7 @@ TEST(Leader, DoesNotTakeWhatItSentSinceAQuestionForLost) {
   EXPECT_TRUE(to_2().empty()) << "nothing is lost";
 }
 
-// The leader that made it the only voter may still read by the promise of its earlier life.
+// The leader that made this node the sole voter may still hold a lease from before its restart.
 TEST(Acceptor, ASoleVoterKeepsItsPromiseToAnother) {
   SingleNodeHarness node({.voters = {1}, .promised = b(6, 3)});
   EXPECT_EQ(node.role(), Role::follower);
@@ -210,7 +210,7 @@ TEST(Acceptor, TellsAWrongHistoryOfItsOwnDisk) {
   EXPECT_EQ(node.out.log_lost->acknowledged, model::LogIndex{5});
 }
 
-// It may have the longest log, and its repair needs a leader.
+// The voter may have the longest log, and its repair needs a leader.
 TEST(Election, AVoterThatCannotApplyAConfigurationStillCampaigns) {
   SingleNodeHarness node;
   Message change = SingleNodeHarness::accept(2, b(1, 2), {{1, b(1, 2)}}, 1);

@@ -1,5 +1,5 @@
-// A peer that is authenticated and wrong cannot bring a node down (Multi-Paxos is not Byzantine: it
-// may well bring a cluster to disagree).
+// Tests that an authenticated but faulty peer cannot crash a node. Multi-Paxos is not Byzantine
+// fault tolerant, so such a peer can still make replicas disagree.
 #include "protocol/multi_paxos/testing/hostile.h"
 
 #include "protocol/multi_paxos/testing/single_node_harness.h"

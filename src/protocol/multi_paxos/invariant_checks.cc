@@ -1,4 +1,5 @@
-// What Invariants demands of proposals, acknowledgements, trimming and what a leader believes.
+// The checks of Invariants on proposals, acknowledgements, trimming and a leader's view of its
+// peers.
 #include "protocol/multi_paxos/invariants.h"
 
 #include <fmt/core.h>
@@ -15,8 +16,8 @@ std::string name(model::Term ballot) { return name_of_ballot(ballot.value()); }
 
 }  // namespace
 
-// P3: among the reports of some quorum, this is the value of the highest ballot for this slot, or
-// there is none.
+// P3: for some quorum of reports, the proposal has the value of the highest ballot for this slot,
+// or no value was reported.
 void Invariants::check_proposal(model::NodeId node, const EntryMeta& entry, const Value& value) {
   const Voters& voters = in_force(entry.index);
   const auto& reports = reports_[entry.term];
@@ -47,9 +48,9 @@ void Invariants::check_proposal(model::NodeId node, const EntryMeta& entry, cons
     return;
   }
   if (told[needed - 1].is_none()) {
-    return;  // the choice is free
+    return;  // any value may be proposed
   }
-  // Any quorum's highest is at least told[needed - 1].
+  // The highest ballot of any quorum is at least told[needed - 1].
   for (std::size_t i = needed - 1; i < told.size(); ++i) {
     const auto earlier = proposals_.find({entry.index, told[i]});
     if (earlier != proposals_.end() && earlier->second.same(value)) {
@@ -68,7 +69,7 @@ void Invariants::check_commit(model::NodeId node, model::LogIndex commit) {
     return;
   }
   const model::LogIndex slot = prefix_.next();
-  // The voters of a configuration that is not in force yet?
+  // P6 if the node may have counted the voters of a configuration that is not in force yet.
   const auto newest =
       configurations_.empty() ? configurations_.end() : std::prev(configurations_.end());
   if (newest != configurations_.end() && slot.value() < newest->first.value() + tuning_.alpha &&
@@ -100,7 +101,7 @@ void Invariants::check_peers(model::NodeId node, const ProtocolStatus& status) {
   }
 }
 
-// P6: a quorum has the state, so whoever leads next meets it.
+// P6: a quorum has applied the trimmed slots, so the next leader's quorum includes such a node.
 void Invariants::check_trimmed(model::NodeId node, model::LogIndex trimmed) {
   Node& it = nodes_[node];
   if (trimmed <= it.trimmed) {

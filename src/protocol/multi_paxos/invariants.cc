@@ -61,13 +61,13 @@ void Invariants::observe_started(model::NodeId node, const Recovered& recovered)
   if (recovered.snapshot.configuration != nullptr &&
       !recovered.snapshot.configuration->voters.empty() && configurations_.empty()) {
     configurations_.emplace(model::LogIndex{}, ids_of(recovered.snapshot.configuration->voters));
-    // A group may begin behind a slot of another one: all of its founders have what is before.
+    // A group may start after a slot of another group; all its founders have the earlier state.
     prefix_ = recovered.snapshot.index;
     if (!prefix_.is_none()) {
       chosen_.emplace(prefix_, Choice{{}, recovered.snapshot.term});
     }
   }
-  // The first slots of a cluster are there from the start: nobody proposes them.
+  // A cluster's initial slots are never proposed.
   for (const EntryMeta& entry : recovered.entries) {
     if (first && !wiped_.contains(node)) {
       Value value{.kind = entry.kind, .hash = std::nullopt, .voters = {}};
@@ -107,7 +107,7 @@ void Invariants::observe_append(model::NodeId node, const Append& append,
   nodes_[node].issued.push({append, std::nullopt, 0});
 }
 
-// The first word of a proposal comes from its proposer, or it is a lie.
+// A proposal must first be observed at its proposer.
 void Invariants::propose(model::NodeId node, const EntryMeta& entry, const Value& value) {
   const auto key = std::pair(entry.index, entry.term);
   const auto known = proposals_.find(key);
@@ -171,7 +171,7 @@ void Invariants::settle(model::NodeId node, const IssuedWrite& write) {
       violated(fmt::format("P1: node {} accepts slot {} at ballot {} and has promised {}",
                            node.value(), entry.index.value(), name(entry.term), name(after)));
     }
-    // At the ballot of its promise it accepts; below it only keeps what it was told.
+    // A slot written at the promised ballot is accepted; at a lower ballot it is only recorded.
     if (entry.term == write.append.term) {
       accept(node, entry);
     }
@@ -199,10 +199,10 @@ std::size_t Invariants::quorum(const Voters& voters, bool phase2) const {
   return phase2 ? sizes.phase2 : sizes.phase1;
 }
 
-// Is one value accepted by a quorum at one ballot?
+// Marks the slot as chosen if a quorum has accepted one value at one ballot.
 void Invariants::count(model::LogIndex slot) {
   if (slot.value() > prefix_.value() + tuning_.alpha) {
-    return;  // who decides is not settled
+    return;  // the slot's voters are not known yet
   }
   const Voters& voters = in_force(slot);
   for (const auto& [ballot, nodes] : accepted_[slot]) {
@@ -275,7 +275,7 @@ void Invariants::observe_state(model::NodeId node, const ProtocolStatus& status,
   note_commit(status.commit);
 }
 
-// Promises are on disk before they are on the wire, and ballots before they are used.
+// Promises must be durable before they are sent, and ballots before they are used.
 void Invariants::observe_sent(const Message& message) {
   Node& it = nodes_[message.from];
   const model::Term promised = it.slots.hard_state().term;

@@ -1,19 +1,22 @@
-// The invariants of Multi-Paxos over a whole cluster, checked after every step by whoever sees all
-// nodes at once: the simulator and the tests. Not part of a server.
+// The cluster-wide invariant checker of Multi-Paxos. The simulator and the tests run it after every
+// step; it is not part of a server. Usage: protocol/core/invariants/cluster_invariants.h.
 //
-// It is told what happens and keeps shadow state of its own, so that it does not believe the
-// product: "chosen" here means that a quorum of the voters that decide about a slot wrote one value
-// at one ballot. One instance per group. How to use it:
-// protocol/core/invariants/cluster_invariants.h.
+// It keeps shadow state instead of trusting the engine: "chosen" means that a quorum of a slot's
+// voters wrote the same value at the same ballot. One instance per group.
 //
-// Invariants, by the names that violations have: P1 promises, ballots, P2 one value is chosen
-// per slot, P3 a proposal carries the value of the highest ballot reported for its slot, P4 slots
-// are applied in order when chosen, and a no-op is proposed only where P3 leaves the choice, P5
-// what a leader counts was accepted at its ballot, P6 trimming behind a quorum's states,
-// configurations in force from slot + alpha on; S durable before sent, A state machines agree, T1
-// one lease at one time, C1 a read index is not older than what any node had applied when it was
-// asked, D a restart finds what was durable. Cost: O(log n) per slot and node; memory grows with
-// the log. Threads: none.
+// The invariants, by the names used in violations:
+//   P1  promises are kept and ballots are not reused
+//   P2  one value is chosen per slot
+//   P3  a proposal carries the value of the highest ballot reported for its slot
+//   P4  chosen slots are applied in order; a no-op is proposed only where P3 allows any value
+//   P5  what a leader counts was accepted at its ballot
+//   P6  only slots that a quorum has applied are trimmed; configurations start at slot + alpha
+//   S   state is durable before it is sent
+//   A   state machines agree
+//   T1  at most one lease at a time
+//   C1  a read index is at least what any node had applied at the time of the request
+//   D   a restart recovers what was durable
+// Cost: O(log n) per slot and node; memory grows with the log. Threads: none.
 #pragma once
 
 #include "model/ids.h"
@@ -38,17 +41,18 @@ namespace ostraka::protocol::multi_paxos {
 
 class Invariants final : public CommonInvariants {
  public:
-  // Those of the cluster's nodes.
+  // `tuning` must be that of the cluster's nodes.
   explicit Invariants(const Tuning& tuning = {}) : tuning_(tuning) {}
 
   void observe_started(model::NodeId node, const Recovered& recovered) override;
   void observe_crashed(model::NodeId node) override { end_service(node); }
-  // D and P5 do not compare with the history of a replaced disk.
+  // D and P5 ignore the history of a replaced disk.
   void observe_wiped(model::NodeId node) override {
     end_service(node);
     nodes_.erase(node);
     wiped_.insert(node);
-    // Its next replica cannot know them. That is harmless for a ballot without any proposal.
+    // The node's next replica cannot know its old ballots. Reusing a ballot without any proposal is
+    // harmless.
     std::erase_if(ballots_, [&](const auto& ballot) {
       return ballot.second.first == node && std::ranges::none_of(proposals_, [&](const auto& each) {
                return each.first.second == ballot.first;
@@ -74,8 +78,8 @@ class Invariants final : public CommonInvariants {
 
   struct Value {
     EntryKind kind = EntryKind::data;
-    std::optional<std::uint64_t> hash;  // not known of what was there from the start
-    Voters voters;                      // of a configuration
+    std::optional<std::uint64_t> hash;  // unknown for initial entries
+    Voters voters;                      // of a configuration entry
     [[nodiscard]] bool same(const Value& other) const;
   };
   struct Node {
@@ -83,7 +87,8 @@ class Invariants final : public CommonInvariants {
     std::uint64_t lives = 0;
     ShadowSlots slots;
     IssuedWrites issued;
-    std::map<model::LogIndex, model::Term> written;  // issued or durable: what it proposes from
+    // Issued or durable: the basis of its proposals.
+    std::map<model::LogIndex, model::Term> written;
     model::Term term;
     model::LogIndex commit;
     model::LogIndex applied;
@@ -91,7 +96,7 @@ class Invariants final : public CommonInvariants {
     model::LogIndex installed;
     model::LogIndex trimmed;
   };
-  // What one acceptor told one candidate.
+  // One acceptor's phase 1 report to one candidate.
   struct Report {
     std::vector<std::pair<model::LogIndex, model::LogIndex>> covers;
     std::map<model::LogIndex, model::Term> slots;
@@ -121,14 +126,15 @@ class Invariants final : public CommonInvariants {
   const Tuning tuning_;
   std::map<model::NodeId, Node> nodes_;
   std::set<model::NodeId> wiped_;
-  std::map<model::Term, std::pair<model::NodeId, std::uint64_t>> ballots_;  // used in which life
+  // The node that used each ballot, and in which of its runs between restarts.
+  std::map<model::Term, std::pair<model::NodeId, std::uint64_t>> ballots_;
   std::map<std::pair<model::LogIndex, model::Term>, Value> proposals_;
   std::map<model::Term, std::map<model::NodeId, Report>> reports_;
-  // per slot not chosen, per ballot: who accepted; those of chosen slots are kept
+  // The acceptors of each slot and ballot. They are kept after the slot is chosen.
   std::map<model::LogIndex, std::map<model::Term, std::set<model::NodeId>>> accepted_;
   std::map<model::LogIndex, Choice> chosen_;
   model::LogIndex prefix_;                            // everything up to here is chosen
-  std::map<model::LogIndex, Voters> configurations_;  // by the slot that chose them; 0: the first
+  std::map<model::LogIndex, Voters> configurations_;  // by the slot that chose them; 0 = initial
   std::map<model::LogIndex, std::uint64_t> applied_;
 };
 

@@ -1,10 +1,12 @@
 // Reconfiguration with a window alpha (Lamport, Malkhi, Zhou, "Reconfiguring a State Machine",
-// 2010): the configuration chosen in slot i decides about the slots from i + alpha on.
+// 2010). Invariant: each slot has one set of voters. The configuration chosen in slot i decides the
+// slots from i + alpha on.
 //
-// The entry in slot i names the new voters and, as voters_outgoing, the ones still in force. The
-// leader fills the window with no-ops, collects promises of the new voters, and closes the change
-// with an entry that names them alone. A node that starts from a snapshot between the two does not
-// know i: it asks quorums of both, which is right for either side of the boundary.
+// The entry in slot i lists the new voters and, as voters_outgoing, the voters still in force. The
+// leader fills the window with no-ops, collects promises from the new voters, and closes the change
+// with an entry that lists only them. If the leader fails, its successor continues the change. A
+// node that starts from a snapshot between the two entries does not know i, so it requires quorums
+// of both sets, which is correct on either side of the boundary.
 #include "protocol/core/membership.h"
 
 #include "base/assert.h"
@@ -19,7 +21,7 @@
 namespace ostraka::protocol::multi_paxos {
 namespace {
 
-// A ballot carries its node.
+// A node id must fit into a ballot.
 bool has_possible_ids(const model::Configuration& target) {
   const auto fits = [](const model::Member& member) {
     return member.id.value() < (1U << kNodeBits);
@@ -62,7 +64,7 @@ std::vector<model::Member> MultiPaxos::possible_members() const {
   return protocol::possible_members(known, chosen_.index);
 }
 
-// In every configuration that is known.
+// True only if it holds in every known configuration.
 bool MultiPaxos::is_sole_voter() const {
   return protocol::is_sole_voter(configuration(), self_) &&
          std::ranges::all_of(log_.configurations(), [this](const ConfigurationAt& at) {
@@ -81,7 +83,7 @@ Electorate MultiPaxos::electorate_of(model::LogIndex slot) const {
   return chosen_.exact ? Electorate::outgoing : Electorate::both;
 }
 
-// Who could make somebody else leader, of this slot or a later one.
+// The voters that could elect another leader, for this slot or a later slot.
 Electorate MultiPaxos::electorate_now() const {
   return electorate_of(commit_.next()) == Electorate::incoming ? Electorate::incoming
                                                                : Electorate::both;
@@ -92,13 +94,13 @@ std::size_t MultiPaxos::needed(bool outgoing, Phase phase) const {
                                       : chosen_.configuration->voters.size();
   const quorum::Flexible sizes = quorum::flexible(voters, tuning_.phase1, tuning_.phase2);
   if (!quorum::is_safe(sizes)) {
-    return std::max<std::size_t>(voters, 1);  // of nobody: never reached
+    return std::max<std::size_t>(voters, 1);  // no voters: a quorum is never reached
   }
   return phase == Phase::one ? sizes.phase1 : sizes.phase2;
 }
 
-// A quorum of the voters to come holds everything up to the entry that makes them so. What they
-// accept as the ones who decide then tells them that it is chosen (MultiPaxos::known_chosen).
+// True if a quorum of the new voters has everything up to the configuration entry. The first slots
+// that they accept as voters then imply that it is chosen (MultiPaxos::known_chosen).
 bool MultiPaxos::are_ready() const {
   return !chosen_.configuration->is_joint() ||
          quorum_value(Electorate::incoming, Phase::two, [this](const Peer& peer) {
@@ -106,7 +108,7 @@ bool MultiPaxos::are_ready() const {
          }) >= chosen_.index.value();
 }
 
-// A quorum of those who decide about the slot has told everything that it accepted.
+// True if a quorum of the slot's voters has sent complete reports.
 bool MultiPaxos::has_promises(model::LogIndex slot) const {
   return quorum_value(electorate_of(slot), Phase::one,
                       [](const Peer& peer) { return std::uint64_t{peer.promised ? 1U : 0U}; }) != 0;
@@ -135,7 +137,7 @@ quorum::Outcome MultiPaxos::outcome_of(Electorate electorate) const {
   return won ? quorum::Outcome::won : quorum::Outcome::pending;
 }
 
-// A configuration that may be chosen behind the newest one that is.
+// An accepted configuration that may be chosen after the newest chosen configuration.
 const ConfigurationAt* MultiPaxos::open_change() const {
   const std::vector<ConfigurationAt>& known = log_.configurations();
   return !known.empty() && known.back().index > commit_ ? &known.back() : nullptr;
@@ -154,9 +156,9 @@ const model::Configuration* MultiPaxos::next_change() const {
   return nullptr;
 }
 
-// The change may be long over, and its voters may have deleted their replicas since. A leader of
-// the old voters alone would refill those, get their promises, and choose other values for slots
-// that are decided. Voters that are no peers yet cannot be asked.
+// The change may have finished long ago, and its voters may have deleted their replicas since. A
+// leader elected by the old voters alone would refill those replicas, get their promises, and
+// choose other values for decided slots. Voters that are not peers yet cannot be asked.
 bool MultiPaxos::next_voters_have_promised() const {
   const model::Configuration* change = next_change();
   if (change == nullptr) {
@@ -216,7 +218,7 @@ void MultiPaxos::on(const ChangeMembership& event) {
   extend();
 }
 
-// Rebuilds the peers from the newest chosen configuration; keeps what is known of those that stay.
+// Rebuilds the peers from the newest chosen configuration; remaining peers keep their state.
 void MultiPaxos::adopt_configuration() {
   const model::Configuration& now = configuration();
   adopt_members(peers_, now, [this](Peer& peer) {
@@ -239,7 +241,7 @@ void MultiPaxos::adopt_configuration() {
   }
 }
 
-// Slots behind `before` are chosen now.
+// Adopts the configurations in the newly chosen slots after `before`.
 void MultiPaxos::adopt_chosen(model::LogIndex before) {
   bool changed = false;
   for (const ConfigurationAt& at : log_.configurations()) {
@@ -260,7 +262,7 @@ void MultiPaxos::adopt_chosen(model::LogIndex before) {
   }
 }
 
-// A change takes effect only when the slots before it are there: no-ops, if nobody else wants them.
+// A change takes effect only once the window is full, so the leader pads it with no-ops.
 void MultiPaxos::fill_window() {
   const ConfigurationAt* open = open_change();
   const bool opened = open != nullptr && open->configuration->is_joint();
@@ -275,7 +277,7 @@ void MultiPaxos::fill_window() {
   while (leading.proposed.next() < end && may_propose(leading.proposed.next())) {
     put_at_own_ballot({leading.proposed.next(), hard_.term, EntryKind::noop, 0}, nullptr);
   }
-  // The new voters decide about the next slot: the old ones are named no more.
+  // The new voters decide the next slot: close the change with an entry without the old voters.
   if (open == nullptr && leading.proposed.next() >= end && may_propose(leading.proposed.next())) {
     auto target = std::make_shared<model::Configuration>(configuration());
     target->voters_outgoing.clear();
@@ -284,7 +286,7 @@ void MultiPaxos::fill_window() {
   }
 }
 
-// The end of a change, seen by the leader.
+// Finishes a change on the leader.
 void MultiPaxos::continue_change() {
   if (chosen_.configuration->is_joint()) {
     return;
@@ -298,8 +300,8 @@ void MultiPaxos::continue_change() {
   }
 }
 
-// A leader outside the new configuration steps down once that is in force. It tells the others what
-// is chosen and hands over to the member that has most of the log.
+// A removed leader steps down once the new configuration is in force. It announces the chosen
+// prefix and hands over to the member with the longest log.
 void MultiPaxos::leave_as_removed() {
   Peer* best = nullptr;
   for (Peer& peer : peers_) {
@@ -308,7 +310,7 @@ void MultiPaxos::leave_as_removed() {
     }
   }
   if (best == nullptr) {
-    return;  // nobody could take over
+    return;  // no member could take over
   }
   send_heartbeats();
   send_timeout_now(*best);

@@ -28,7 +28,7 @@ MultiPaxos::MultiPaxos(model::NodeId self, const Settings& settings, const Recov
   OSTRAKA_ASSERT(!self.is_none() && self.value() < (1U << kNodeBits), "a ballot carries the node");
   OSTRAKA_ASSERT(applied_ >= log_.base() && applied_ <= log_.filled(),
                  "the applied index lies outside the log");
-  // A late answer to an earlier life must not be taken for one to this: numbers start anywhere.
+  // Random start values keep late replies from before a restart from matching.
   reads_.start_numbers_at(prng_.next() >> 1);
   parts_.election.campaign = prng_.next() >> 1;
   parts_.question = prng_.next() >> 1;
@@ -38,8 +38,8 @@ MultiPaxos::MultiPaxos(model::NodeId self, const Settings& settings, const Recov
   start_from(recovered);
   role_ = is_voter() ? Role::follower : Role::learner;
   reported_.role = {role_, hard_.term, leader_};
-  // A node that never knew a ballot has never answered a leader. A sole voter has no other leader
-  // than itself, but for the one that made it so.
+  // A node without a ballot has never answered a leader. A sole voter can have promised only to the
+  // leader that made it the sole voter.
   if (!hard_.term.is_none() && !(is_sole_voter() && proposer_of(hard_.term) == self_) &&
       !planted(base::PlantedBug::paxos_promise_forgotten_on_restart)) {
     const base::Instant over = started + settings_.lease;
@@ -95,7 +95,7 @@ void MultiPaxos::write(const EntryMeta& entry,
   }
 }
 
-// No answer to a lower ballot from now on.
+// From now on, lower ballots are rejected.
 void MultiPaxos::promise(model::Term ballot) {
   OSTRAKA_ASSERT(ballot > hard_.term, "promised ballots never decrease");
   hard_.term = ballot;
@@ -104,7 +104,7 @@ void MultiPaxos::promise(model::Term ballot) {
   persist_hard_state();
 }
 
-// With what is known to be chosen: after a restart, who decides about the next slot is known.
+// Includes the chosen prefix, so that a restarted node knows the voters of the next slot.
 void MultiPaxos::persist_hard_state() {
   hard_.second_term = model::Term{commit_.value()};
   open_append();
@@ -130,7 +130,7 @@ Message& MultiPaxos::compose(model::NodeId to, MessageKind kind, AppendToken beh
   return message;
 }
 
-// Every message tells the sender's ballot, so none leaves before that is durable.
+// Every message carries the sender's ballot, so it is sent only once that ballot is durable.
 Message& MultiPaxos::compose(model::NodeId to, MessageKind kind) {
   return compose(to, kind, durability_.hard_state);
 }
@@ -139,7 +139,7 @@ void MultiPaxos::fail(RequestId id, base::ErrorCode code) {
   out_->failed.push_back({id, code, leader_ == self_ ? model::NodeId{} : leader_});
 }
 
-// No correct peer sends it: nothing of it is believed.
+// Drops a message that no correct peer sends.
 void MultiPaxos::refuse(const Message& message) {
   out_->message_refused = true;
   trace(TraceKind::ignored, message.from.value(), message.kind);
@@ -188,8 +188,8 @@ void MultiPaxos::on_heartbeat_timer() {
     return;
   }
   if (is_leader()) {
-    // A leader that no quorum has answered for an election timeout gives way, so that its clients
-    // look elsewhere.
+    // Check-quorum: a leader that hears no quorum for an election timeout steps down, so that its
+    // clients try other nodes.
     if (now_ - quorum_heard() > settings_.election_timeout_max) {
       become_follower({});
       return;
@@ -211,7 +211,7 @@ void MultiPaxos::on_deadline_timer() {
   arm_deadline(parts_.transfer.deadline());
 }
 
-// A leader speaks: at its ballot, or this node has promised more.
+// Follows the sender as leader, unless this node has promised a higher ballot.
 bool MultiPaxos::follow(const Message& message) {
   if (message.term < hard_.term) {
     if (planted(base::PlantedBug::paxos_accept_below_promise) &&
@@ -230,7 +230,7 @@ bool MultiPaxos::follow(const Message& message) {
   return true;
 }
 
-// False when the message ends here because of its ballot.
+// False if the message is dropped because of its ballot.
 bool MultiPaxos::settle_ballot(const Message& message) {
   seen_ = std::max(seen_, message.term);
   switch (static_cast<MessageKind>(message.kind)) {
@@ -250,7 +250,7 @@ bool MultiPaxos::settle_ballot(const Message& message) {
     case MessageKind::promise:
     case MessageKind::accepted:
     case MessageKind::heartbeat_ack:
-      // It has promised more than this node asked for: somebody else is coming, or was there.
+      // The peer has promised a higher ballot, so another candidate or leader exists or existed.
       if (message.reject && message.term > hard_.term && find(message.from) != nullptr &&
           (is_leader() || role_ == Role::candidate)) {
         become_follower({});
@@ -353,7 +353,8 @@ void MultiPaxos::on(const PeerUnreachable& event) {
   if (planted(base::PlantedBug::paxos_promise_broken_on_reset)) {
     parts_.promise = {};
   }
-  // Permission to campaign early, a little apart from the others, never within the promise.
+  // Allows an early campaign, staggered against the other followers, but never before the lease
+  // promise expires.
   parts_.election.leader_unreachable = true;
   parts_.election.short_rounds = kShortRoundsMax;
   const base::Instant deadline =

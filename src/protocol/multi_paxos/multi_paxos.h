@@ -1,13 +1,25 @@
-// Multi-Paxos with a stable leader as a deterministic state machine over metadata
-// (protocol/core/protocol.h).
+// Multi-Paxos with a stable leader, as a deterministic state machine over log metadata
+// (protocol/core/protocol.h). Design: docs/design/0005.
 //
-// Phase 1 for the whole open log at once, pipelined phase 2, slots chosen in any order and applied
-// without gaps, leader lease as the acceptors' promise, read index, leadership transfer, learners,
-// reconfiguration with a window alpha, flexible quorums, trimming and snapshots. README.md maps the
-// papers to the files.
-// Threads: none. Owns its copy of the slots' metadata, no payloads. Errors: a request that cannot
-// be done is answered in Effects::failed; a message that no correct peer sends has no effect but
-// Effects::message_refused.
+// A candidate runs phase 1 for all open slots at once, then leads and pipelines phase 2. Slots are
+// chosen in any order and applied without gaps. The engine also has leader leases, read index,
+// leadership transfer, learners, reconfiguration with a window alpha, flexible quorums, log
+// trimming and snapshots. README.md maps the papers to the files.
+//
+// Invariant: at most one value is chosen per slot. Every phase 1 quorum intersects every phase 2
+// quorum, and a new leader proposes the value of the highest ballot reported for each slot.
+//
+// Failures:
+// - The leader crashes or is partitioned: another node runs phase 1 at a higher ballot, and fills
+//   unreported slots with no-ops. A leader that hears no quorum for an election timeout steps down.
+// - An acceptor restarts: its promise and accepted slots were durable before it replied. It honours
+//   a possible lease promise for a full lease.
+// - Messages are lost: the leader queries the acceptor, then resends. An acceptor that needs
+//   trimmed slots gets a snapshot.
+// - A disk loses acknowledged slots: the node reports Effects::log_lost and stops participating.
+//
+// Threads: none. Owns the slots' metadata, but no payloads. Errors: failed requests are reported in
+// Effects::failed; an invalid message only sets Effects::message_refused.
 #pragma once
 
 #include "base/prng.h"
@@ -29,21 +41,20 @@
 
 namespace ostraka::protocol::multi_paxos {
 
-// The quorums fit so many voters, and the window is possible.
+// True if the quorum sizes are safe for this many voters and alpha is in range.
 [[nodiscard]] bool is_usable(const Tuning& tuning, std::size_t voters);
 
 class MultiPaxos final : public Protocol, private ReadIndexHost {
  public:
-  // `started` is the node's monotonic clock now: a node that may have made a promise before a
-  // restart keeps it for a full lease from then. Requires is_usable(tuning, voters) for the
-  // configuration that it starts from.
+  // `started` is the node's current monotonic time. A node that may have made a lease promise
+  // before a restart honours it for a full lease from then. Requires is_usable(tuning, voters) for
+  // the initial configuration.
   MultiPaxos(model::NodeId self, const Settings& settings, const Recovered& recovered,
              std::uint64_t seed, base::Instant started, const Tuning& tuning = {});
 
   void step(const Event& event, Effects& effects) override;
   [[nodiscard]] ProtocolStatus status() const override;
-  // The newest that is chosen. While it waits for its slot, voters_outgoing are those still in
-  // force.
+  // The newest chosen configuration. Until it takes effect, voters_outgoing are still in force.
   [[nodiscard]] const model::Configuration& configuration() const override {
     return *chosen_.configuration;
   }
@@ -56,7 +67,7 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   [[nodiscard]] std::string describe(const TraceRecord& record) const override;
 
  private:
-  // multi_paxos.cc: dispatch, ballots, time-outs, outboxes
+  // multi_paxos.cc: dispatch, ballots, timeouts, outboxes
   void on(const Started&);
   void on(const TimerFired& event);
   void on(const Received& event);
@@ -81,7 +92,7 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   [[nodiscard]] bool is_durable(AppendToken token) const {
     return durability_.writes.is_durable(token);
   }
-  // Every slot up to here that is written is durable.
+  // Every written slot up to here is durable.
   [[nodiscard]] model::LogIndex durable_upto() const;
   Message& compose(model::NodeId to, MessageKind kind, AppendToken behind);
   Message& compose(model::NodeId to, MessageKind kind);
@@ -92,7 +103,7 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   [[nodiscard]] Peer* find(model::NodeId id);
   [[nodiscard]] const Peer* find(model::NodeId id) const;
 
-  // step_election.cc: who stands, who promises
+  // step_election.cc: campaigns and promises
   void on(const Campaign&);
   void on_election_timer();
   void on_pre_prepare(const Message& message);
@@ -109,7 +120,7 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   void restart_election_period();
   void postpone_election(base::Instant deadline);
 
-  // step_phase1.cc: what was accepted before
+  // step_phase1.cc: recovery of accepted values
   void report(const Message& message);
   void ask_report(const Peer& peer, const Message* timeout_now);
   [[nodiscard]] bool lacks_promises() const;
@@ -147,7 +158,7 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   [[nodiscard]] bool has_lost(model::LogIndex acknowledged) const;
   void lose_log(const Message& message);
 
-  // step_flow.cc: what a leader sends ahead to a peer, asks it about, sends again
+  // step_flow.cc: pipelining, queries and resends
   void note_match(Peer& peer, model::LogIndex match, model::LogIndex received);
   void note_range(Peer& peer, SlotRange range);
   void take_answer(Peer& peer, const Message& message);
@@ -192,7 +203,7 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   void send_timeout_now(Peer& peer);
   void repeat_transfer();
 
-  // membership.cc: who decides about which slot
+  // membership.cc: the voters of each slot
   void on(const ChangeMembership& event);
   [[nodiscard]] std::optional<base::ErrorCode> refusal_of(const ChangeMembership& event) const;
   void start_from(const Recovered& recovered);
@@ -225,9 +236,9 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   base::Instant now_;
   Effects* out_ = nullptr;  // during a step only
 
-  // term = promised ballot, a leader's and a candidate's own; second_term = a chosen prefix
+  // term = promised ballot (a leader's or candidate's own ballot); second_term = a chosen prefix
   HardState hard_;
-  model::Term seen_;  // the highest ballot heard of
+  model::Term seen_;  // the highest ballot seen
   Role role_ = Role::follower;
   model::NodeId leader_;
   SlotLog log_;
@@ -235,22 +246,22 @@ class MultiPaxos final : public Protocol, private ReadIndexHost {
   Durability durability_;
   model::LogIndex commit_;  // the chosen prefix
   model::LogIndex applied_;
-  model::LogIndex trim_limit_;  // a quorum has applied so far
+  model::LogIndex trim_limit_;  // a quorum has applied up to here
   Stream stream_;
   ReportedState reported_;
   std::optional<SnapshotMeta> installing_;
   DiskSpace disk_;
-  bool log_lost_ = false;  // acknowledged slots are missing: no part in anything any more
+  bool log_lost_ = false;  // acknowledged slots are missing: the node no longer participates
   std::uint64_t resent_bytes_ = 0;
   std::vector<Peer> peers_;  // sorted by id
   struct {
     Election election;
     LeasePromise promise;
     Leading leading;
-    LazyTimer deadlines{kDeadlineTimer};  // of reads and of a transfer
-    LazyTimer trailing{kTrailingTimer};   // of peers that no commit waits for
+    LazyTimer deadlines{kDeadlineTimer};  // for reads and leadership transfer
+    LazyTimer trailing{kTrailingTimer};   // for peers that no commit waits for
     Transfer transfer;
-    std::uint64_t question = 0;  // newest number given to a probe or question
+    std::uint64_t question = 0;  // number of the newest probe or query
   } parts_;
   ReadIndex reads_{*this};
   mutable std::vector<std::uint64_t> scratch_;  // for quorum_value

@@ -1,5 +1,4 @@
-// Every planted bug is caught by the invariants within the stated number of random seeds: the
-// checkers can fail.
+// Tests the checkers: the invariants catch every planted bug within the stated number of seeds.
 #include "protocol/multi_paxos/probe.h"
 #include "protocol/testing/engine_checks.h"
 

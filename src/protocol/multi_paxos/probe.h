@@ -1,5 +1,4 @@
-// Multi-Paxos as the simulator and the tests see it (protocol/core/invariants/engine_probe.h). Not
-// part of a server.
+// The EngineProbe of Multi-Paxos, for the simulator and the tests. Not part of a server.
 #pragma once
 
 #include "protocol/core/invariants/engine_probe.h"
@@ -11,7 +10,7 @@ namespace ostraka::protocol::multi_paxos {
 [[nodiscard]] const EngineProbe& probe();
 inline constexpr Tuning kProbeTuning{.phase1 = 0, .phase2 = 0, .alpha = 32};
 
-// Five voters: four elect, two choose.
+// For five voters: a phase 1 quorum of four and a phase 2 quorum of two.
 [[nodiscard]] const EngineProbe& flexible_probe();
 inline constexpr Tuning kFlexibleTuning{.phase1 = 4, .phase2 = 2, .alpha = 32};
 

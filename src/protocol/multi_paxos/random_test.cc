@@ -1,5 +1,5 @@
-// Random schedules: loss, duplication, reordering, crashes, partitions, drifting clocks, changes of
-// membership, transfers, reads; the invariants judge every step.
+// Random schedules with message loss, duplication and reordering, crashes, partitions, clock drift,
+// membership changes, transfers and reads. The invariants are checked after every step.
 #include "base/testing/seeds_test.h"
 #include "protocol/multi_paxos/probe.h"
 #include "protocol/testing/random_run.h"
@@ -25,7 +25,7 @@ TEST(RandomSchedules, InvariantsHold) {
   const RunResult runs = random_runs(probe(), seeds());
   ASSERT_FALSE(runs.violation.has_value()) << *runs.violation;
   const Cluster::Counters& sum = runs.counters;
-  // A campaign that never reached these would prove nothing.
+  // Runs that never reach these cases would prove nothing.
   EXPECT_GT(sum.reads_done, seeds());
   EXPECT_GT(sum.lease_reads, seeds());
   EXPECT_GT(sum.proposals, 10 * seeds());
@@ -36,10 +36,10 @@ TEST(RandomSchedules, InvariantsHold) {
   RecordProperty("steps", std::to_string(sum.steps));
 }
 
-// Seeds that once found something.
+// Regression seeds.
 TEST(RandomSchedules, KeptSeeds) {
-  // 4358: a refusal to report that came late brought down one new leader after the other.
-  // 4864: the only voter of a new configuration broke its promise to the old leader by a restart.
+  // 4358: a late refusal to report deposed each new leader in turn.
+  // 4864: a restart made the sole voter of a new configuration break its promise to the old leader.
   for (const std::uint64_t seed : {4358U, 4864U}) {
     const RunResult result = random_run(probe(), seed);
     EXPECT_FALSE(result.violation.has_value()) << "seed " << seed << ": " << *result.violation;

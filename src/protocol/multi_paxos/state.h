@@ -1,5 +1,4 @@
-// What a Multi-Paxos node remembers, grouped by purpose. Plain values; the rules are in the step
-// files.
+// The state of a Multi-Paxos node, grouped by purpose. Plain values; the logic is in step_*.cc.
 #pragma once
 
 #include "base/time.h"
@@ -21,7 +20,7 @@ namespace ostraka::protocol::multi_paxos {
 
 enum class Answer : std::uint8_t { open, granted, refused };
 
-// Whose quorum decides. While a change waits for its slot both sets of voters are known.
+// The voter set whose quorum decides. Both sets are known until a change takes effect.
 enum class Electorate : std::uint8_t { incoming, outgoing, both };
 
 enum class Phase : std::uint8_t { one, two };
@@ -36,40 +35,40 @@ struct Peer : Progress {
   model::NodeId id;
   bool incoming = false;         // in `voters`
   bool outgoing = false;         // in `voters_outgoing`
-  Answer answer = Answer::open;  // to pre_prepare; refused: to prepare too
+  Answer answer = Answer::open;  // reply to pre_prepare; `refused` also for prepare
 
   // Phase 1 at this node's ballot.
-  bool promised = false;        // its whole report is here
-  model::LogIndex report_next;  // the first slot that it has not told of
+  bool promised = false;        // its report is complete
+  model::LogIndex report_next;  // the first slot that it has not reported
 
-  // The rest, like the Progress, belongs to the leader. Every slot up to `match` is durable on the
-  // peer at this ballot, or chosen; `received` has no gap.
-  std::uint64_t question = 0;        // number of the newest probe or question; 0 = answered
-  std::vector<SlotRange> beyond;     // rising; accepted behind a gap behind `match`
-  std::uint64_t received_round = 0;  // newest heartbeat round when it told of `received`
-  base::Instant heard;               // last answer
-  base::Instant lease_stamp;         // send time of the newest heartbeat that it promised on
+  // The remaining fields and the Progress are leader state. Every slot up to `match` is durable on
+  // the peer at this ballot, or chosen; `received` has no gap.
+  std::uint64_t question = 0;        // number of the newest probe or query; 0 = answered
+  std::vector<SlotRange> beyond;     // sorted; accepted beyond a gap after `match`
+  std::uint64_t received_round = 0;  // newest heartbeat round when it reported `received`
+  base::Instant heard;               // time of its last reply
+  base::Instant lease_stamp;         // send time of the heartbeat with its newest promise
   std::uint64_t round = 0;           // newest heartbeat round that it confirmed
-  model::LogIndex applied;           // as it said with its newest heartbeat_ack
+  model::LogIndex applied;           // from its newest heartbeat_ack
   bool disk_full = false;            // likewise
-  bool unfit = false;                // to lead; likewise
+  bool unfit = false;                // unfit to lead; likewise
 };
 
 struct Election {
-  base::Duration timeout;  // drawn anew for each period
-  base::Instant deadline;  // campaign then
+  base::Duration timeout;  // drawn again for each period
+  base::Instant deadline;  // when to campaign
   LazyTimer timer{kElectionTimer};
-  base::Instant heard_leader;       // last word of the current leader
-  base::Instant heard_candidate;    // last step of a phase 1; the origin = none
-  bool leader_unreachable = false;  // connections to it broke since
-  std::uint32_t short_rounds = 0;   // left, since it became unreachable
-  std::uint64_t campaign = 0;       // numbers rounds of pre_prepare
-  model::LogIndex learned;          // candidate: chosen up to here, as a reporter said
-  AppendToken recorded;             // what was adopted is durable when this is
+  base::Instant heard_leader;       // last message from the current leader
+  base::Instant heard_candidate;    // last phase 1 activity; zero = none
+  bool leader_unreachable = false;  // connections to the leader broke since then
+  std::uint32_t short_rounds = 0;   // short election rounds left for an unreachable leader
+  std::uint64_t campaign = 0;       // number of the pre_prepare round
+  model::LogIndex learned;          // candidate: the chosen prefix, according to the reports
+  AppendToken recorded;             // the write that makes the adopted values durable
   model::Term best;                 // the highest ballot reported (planted bug only)
 };
 
-// The lowest slot of the writes up to this token that are under way.
+// The lowest slot among the writes in flight up to this token.
 struct PendingLow {
   AppendToken token;
   model::LogIndex low;
@@ -78,31 +77,31 @@ struct PendingLow {
 struct Durability {
   AppendTokens writes;
   AppendToken hard_state;    // the write that carries the promised ballot
-  Ring<PendingLow> lows;     // rising in both; the front is the lowest slot not durable
+  Ring<PendingLow> lows;     // tokens and slots increase; the front is the lowest slot not durable
   model::LogIndex step_low;  // of the append being built; none = no entries yet
   bool ack_owed = false;     // follower: an acknowledgement waits for a write
 };
 
-// Follower: what of the leader's log is here, told in this life and at this ballot.
+// Follower: how much of the leader's log has arrived at this ballot since the last restart.
 struct Stream {
-  bool heard = false;      // the leader has sent slots, or asked
+  bool heard = false;      // the leader has sent slots or a query
   model::LogIndex prefix;  // every slot up to here is accepted at its ballot, or chosen
 };
 
 struct Leading {
   std::uint64_t round = 0;        // newest heartbeat round
   std::uint64_t lease_floor = 0;  // promises of rounds up to here do not count
-  base::Instant lease_until;      // never = needs nobody else; the origin = none
+  base::Instant lease_until;      // never = needs no other node; zero = no lease
   model::LogIndex proposed;       // every slot up to here is proposed at this ballot, or chosen
-  model::LogIndex inherited;      // slots up to here may have been chosen by others
-  model::LogIndex beyond;         // the last slot that was traced as chosen behind a gap
+  model::LogIndex inherited;      // slots up to here may have been chosen under earlier leaders
+  model::LogIndex beyond;         // the last slot traced as chosen beyond a gap
   std::uint64_t uncommitted_bytes = 0;
-  std::optional<RequestId> change;  // the request behind the configuration under way
+  std::optional<RequestId> change;  // the request for the pending configuration change
 };
 
 // The newest configuration that is chosen.
 struct Chosen {
-  model::LogIndex index;  // its slot, or one behind it when it is not known
+  model::LogIndex index;  // its slot, or a later slot if that is unknown
   bool exact = false;
   std::shared_ptr<const model::Configuration> configuration;
 };

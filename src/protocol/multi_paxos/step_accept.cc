@@ -1,4 +1,4 @@
-// Phase 2: proposals, accept, heartbeats, what is chosen (Paxos Made Simple 2.2 and 2.3).
+// Phase 2: proposals, accepts, heartbeats and the chosen prefix (Paxos Made Simple 2.2 and 2.3).
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "protocol/multi_paxos/internal/quorum_value.h"
@@ -9,8 +9,8 @@
 
 namespace ostraka::protocol::multi_paxos {
 
-// Fewer than alpha slots are open, so that the voters of each are known when it is proposed; they
-// have promised; and what is recorded of others is on disk.
+// Requires fewer than alpha open slots, so that the slot's voters are known; promises from those
+// voters; and that the values adopted from reports are durable.
 bool MultiPaxos::may_propose(model::LogIndex slot) const {
   return slot - commit_ < tuning_.alpha && is_durable(parts_.election.recorded) &&
          has_promises(slot) && (slot < in_force_from() || are_ready());
@@ -22,7 +22,7 @@ void MultiPaxos::on(const Propose& event) {
     return;
   }
   if (parts_.transfer.is_under_way()) {
-    fail(event.id, base::ErrorCode::no_leader);  // the log stands still for the target
+    fail(event.id, base::ErrorCode::no_leader);  // no proposals during a leadership transfer
     return;
   }
   if (event.payload_bytes > SlotLog::kPayloadBytesMax) {
@@ -42,7 +42,7 @@ void MultiPaxos::on(const Propose& event) {
   propose_own(EntryKind::data, event.payload_bytes, nullptr);
 }
 
-// The leader writes and sends in parallel; it counts itself when Durable comes.
+// The leader writes and sends in parallel; it counts itself only on Durable.
 void MultiPaxos::propose_own(EntryKind kind, std::uint32_t payload_bytes,
                              std::shared_ptr<const model::Configuration> configuration) {
   put_at_own_ballot({parts_.leading.proposed.next(), hard_.term, kind, payload_bytes},
@@ -62,11 +62,11 @@ void MultiPaxos::on_accept(const Message& message) {
   parts_.election.leader_unreachable = false;
   postpone_election(now_ + parts_.election.timeout);
   if (installing_) {
-    return;  // the leader will ask again
+    return;  // the leader will retry
   }
   if (!stream_.heard) {
     stream_ = {.heard = true, .prefix = commit_};
-    follow_prefix();  // of an earlier life at this ballot
+    follow_prefix();  // slots accepted at this ballot before a restart
   }
   if (!store(message)) {
     refuse(message);
@@ -84,7 +84,8 @@ void MultiPaxos::on_accept(const Message& message) {
   }
 }
 
-// Its leader says so, or proposes a slot that alpha allows only then.
+// The leader's commit index, or what the window implies: slot s is proposed only once the slots up
+// to s - alpha + 1 are chosen.
 model::LogIndex MultiPaxos::known_chosen(const Message& message) const {
   const model::LogIndex last =
       message.entries.empty() ? model::LogIndex{} : message.entries.back().index;
@@ -93,8 +94,8 @@ model::LogIndex MultiPaxos::known_chosen(const Message& message) const {
   return implied ? std::max(message.commit, last - (tuning_.alpha - 1)) : message.commit;
 }
 
-// Slots of the leader's ballot are accepted wherever they are. Slots of older ballots are chosen,
-// and taken in order only: nothing in them says so later.
+// Slots of the leader's ballot are accepted at any position. Slots of older ballots are already
+// chosen. They are taken only in order, because nothing stored marks them as chosen.
 bool MultiPaxos::store(const Message& message) {
   for (const EntryMeta& entry : message.entries) {
     if (entry.index <= stream_.prefix) {
@@ -107,7 +108,7 @@ bool MultiPaxos::store(const Message& message) {
     if (chosen && entry.index != stream_.prefix.next()) {
       continue;
     }
-    // At a higher ballot than that of a chosen entry this node holds the same value.
+    // If this node has a higher ballot than the chosen entry, it already holds the same value.
     if (log_.term_at(entry.index) < entry.term ||
         (planted(base::PlantedBug::paxos_accept_below_promise) && message.term < hard_.term)) {
       std::shared_ptr<const model::Configuration> configuration;
@@ -136,7 +137,7 @@ void MultiPaxos::follow_prefix() {
   }
 }
 
-// What lies behind a gap is acknowledged by ranges, each once everything written so far is durable.
+// Acknowledges slots beyond a gap as ranges, each once all writes so far are durable.
 void MultiPaxos::acknowledge_ranges(const Message& message) {
   const std::vector<EntryMeta>& entries = message.entries;
   const auto is_beyond = [this, &message](const EntryMeta& entry) {
@@ -162,7 +163,7 @@ void MultiPaxos::acknowledge_ranges(const Message& message) {
   }
 }
 
-// At once: says what is here, durable or not.
+// Replies at once with what has been received, durable or not.
 void MultiPaxos::answer_probe(const Message& message) {
   Message& answer = compose(message.from, MessageKind::accepted);
   answer.index = std::min(stream_.prefix, durable_upto());
@@ -171,7 +172,7 @@ void MultiPaxos::answer_probe(const Message& message) {
   durability_.ack_owed = answer.index < stream_.prefix;
 }
 
-// Cumulative: one answer for everything that is durable now.
+// Sends one cumulative acknowledgement for everything that is durable now.
 void MultiPaxos::acknowledge() {
   Durability& d = durability_;
   Message& answer = compose(leader_, MessageKind::accepted);
@@ -182,13 +183,13 @@ void MultiPaxos::acknowledge() {
   d.ack_owed = answer.index < stream_.prefix;
 }
 
-// A leader names only what was acknowledged to it as durable, at its own ballot; from there on no
-// slot is ever empty again. While a snapshot is being installed the log is about to change.
+// A heartbeat names only slots acknowledged as durable at the leader's ballot, and such a slot
+// never becomes empty again. During a snapshot installation the log is about to change.
 bool MultiPaxos::has_lost(model::LogIndex acknowledged) const {
   return acknowledged > log_.filled() && !installing_;
 }
 
-// "Stable storage" has failed, and with it the ground that promises stand on.
+// Stable storage has lost writes, so this node's promises can no longer be trusted.
 void MultiPaxos::lose_log(const Message& message) {
   log_lost_ = true;
   durability_.ack_owed = false;
@@ -213,7 +214,7 @@ void MultiPaxos::on_heartbeat(const Message& message) {
   answer.hint_index = stream_.prefix;
   answer.commit = applied_;
   if ((message.flags & kFlagPromise) != 0) {
-    // The promise runs from the receipt on this clock; the leader counts from its sending.
+    // The promise runs from receipt on this node's clock; the leader counts from the send time.
     parts_.promise.extend(now_ + settings_.lease, message.term, message.context);
     answer.flags = kFlagPromise;
   }
@@ -252,8 +253,8 @@ void MultiPaxos::on_heartbeat_ack(const Message& message) {
   peer->disk_full = (message.flags & kFlagDiskFull) != 0;
   peer->unfit = (message.flags & kFlagUnfit) != 0;
   peer->applied = std::max(peer->applied, std::min(message.commit, commit_));
-  // It answers a round that left after it had told of more: it restarted since, what it was told to
-  // be chosen is gone, and it says anew what it has.
+  // The peer reports less than before, in reply to a later round, so it has restarted. It has
+  // forgotten which slots are chosen, and reports its prefix again.
   const bool forgot = message.hint_index < peer->received &&
                       message.context > peer->received_round && peer->flow == Flow::replicate;
   peer->round = std::max(peer->round, message.context);
@@ -283,7 +284,7 @@ void MultiPaxos::on_heartbeat_ack(const Message& message) {
 void MultiPaxos::send_heartbeats() {
   Leading& leading = parts_.leading;
   ++leading.round;
-  // A trimmed slot is in the state of a quorum: whatever quorum elects the next leader meets it.
+  // Trim only slots that a quorum has applied; any quorum that elects a leader intersects it.
   trim_limit_ =
       std::max(trim_limit_,
                model::LogIndex{quorum_value(electorate_now(), Phase::two, [this](const Peer& p) {
@@ -305,7 +306,7 @@ void MultiPaxos::send_heartbeats() {
   }
 }
 
-// Accepted at this ballot by a quorum of those who decide about it.
+// True if a quorum of the slot's voters has accepted it at this ballot.
 bool MultiPaxos::is_chosen(model::LogIndex slot) const {
   return quorum_value(electorate_of(slot), Phase::two, [this, slot](const Peer& peer) {
            const bool has = peer.id == self_ ? slot <= durable_upto() : has_accepted(peer, slot);
@@ -339,7 +340,7 @@ void MultiPaxos::advance_commit() {
   reads_.advance();
 }
 
-// For golden logs only: a slot that is chosen before the one ahead of it.
+// For golden logs only: traces a slot that is chosen before its predecessor.
 void MultiPaxos::trace_chosen_beyond() {
   Leading& leading = parts_.leading;
   for (const Peer& peer : peers_) {

@@ -1,4 +1,4 @@
-// Who stands for leadership and who promises (Paxos Made Simple 2.2, phase 1; README "Lease").
+// Campaigns and promises (Paxos Made Simple 2.2, phase 1; leases: protocol/core/reads/lease.h).
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "protocol/multi_paxos/internal/admission.h"
@@ -43,13 +43,13 @@ void MultiPaxos::on_election_timer() {
 }
 
 bool MultiPaxos::may_campaign() const {
-  // "Unapplied": chosen, but its effects on the members' addresses are not in force here yet.
-  // A damaged replica may be unable to apply it until there is a leader to repair it.
+  // "Unapplied": chosen, but the members' new addresses are not in effect on this node yet. A
+  // damaged replica may be unable to apply the change until there is a leader to repair it.
   const bool unapplied = !disk_.unfit && chosen_.index > applied_;
   return is_voter() && !installing_ && !log_lost_ && !unapplied && now_ >= parts_.promise.until;
 }
 
-// True when a promise or a live leader forbids any answer but a refusal to this candidate.
+// True if a lease promise or a live leader requires rejecting this candidate.
 bool MultiPaxos::competes_with(const Message& message) const {
   const bool transfer = (message.flags & kFlagTransfer) != 0;
   if (is_leader()) {
@@ -69,7 +69,7 @@ bool MultiPaxos::competes_with(const Message& message) const {
   return now_ - parts_.election.heard_leader < settings_.election_timeout_min;
 }
 
-// The slots are here, and not more of them than a candidate keeps places for.
+// True if the slots are not trimmed, and do not exceed what a candidate can store.
 bool MultiPaxos::can_report_from(model::LogIndex first) const {
   return first > log_.base() && (log_.last() < first || log_.last() - first < kSlotsAheadMax);
 }
@@ -118,11 +118,11 @@ void MultiPaxos::on_pre_promise(const Message& message) {
   }
 }
 
-// A ballot above all that was heard of, on disk before anybody learns of it: never used twice.
+// Picks a ballot above all ballots seen, and persists it before sending it, so it is never reused.
 void MultiPaxos::start_phase1(const Message* timeout_now) {
   const model::Term ballot = make_ballot(round_of(std::max(seen_, hard_.term)) + 1, self_);
   if (!is_possible_ballot(ballot)) {
-    return;  // only a wrong peer can have driven it up there
+    return;  // only a faulty peer can have raised the ballot this high
   }
   if (planted(base::PlantedBug::paxos_ballot_not_durable)) {
     hard_.term = ballot;
@@ -154,7 +154,7 @@ void MultiPaxos::start_phase1(const Message* timeout_now) {
 
 void MultiPaxos::on_prepare(const Message& message) {
   const bool can_report = can_report_from(message.index);
-  // Promised before: it asks again, or for the next piece.
+  // Already promised: the candidate is retrying, or requests the next piece.
   if (message.term == hard_.term && can_report) {
     note_candidate();
     report(message);
@@ -162,7 +162,7 @@ void MultiPaxos::on_prepare(const Message& message) {
   }
   if (message.term != hard_.term && competes_with(message)) {
     trace(TraceKind::refused, message.from.value(), message.term.value(), 1);
-    return;  // neither the promise nor word of a higher one is given
+    return;  // no reply: neither a promise nor a rejection
   }
   if (!can_report) {
     trace(TraceKind::refused, message.from.value(), message.term.value(), 2);
@@ -178,7 +178,7 @@ void MultiPaxos::on_prepare(const Message& message) {
   report(message);
 }
 
-// Phase 1 goes on, here or at the candidate that this node has promised: its time-out starts anew.
+// Restarts the election timeout while phase 1 progresses, here or at the promised candidate.
 void MultiPaxos::note_candidate() {
   if (!is_leader() && leader_.is_none()) {
     parts_.election.heard_candidate = now_;

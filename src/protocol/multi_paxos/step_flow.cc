@@ -1,5 +1,5 @@
-// One peer's slots as the leader sees them: what is sent ahead, what is asked about, what is sent
-// again. The reasons are those of protocol/raft/README.md, "Slow is not lost".
+// The leader's flow control for one peer: pipelining, queries and resends. The rules are in
+// protocol/core/flow/progress.h.
 #include "protocol/core/flow/trailing.h"
 #include "protocol/multi_paxos/multi_paxos.h"
 
@@ -8,13 +8,13 @@
 namespace ostraka::protocol::multi_paxos {
 namespace {
 
-// Ranges behind a gap that a leader keeps of a peer; more are learnt again when the gap closes.
+// Ranges beyond a gap that a leader tracks per peer. It learns of the others when the gap closes.
 constexpr std::size_t kRangesMax = 256;
 
 }  // namespace
 
-// What a peer tells of its slots: `match` durable, `received` in memory at least. It may know more
-// to be chosen than is proposed here yet.
+// Records a peer's progress: `match` is durable, `received` is at least in memory. The peer may
+// know of more chosen slots than this leader has proposed yet.
 void MultiPaxos::note_match(Peer& peer, model::LogIndex match, model::LogIndex received) {
   const model::LogIndex proposed = parts_.leading.proposed;
   match = std::min(match, proposed);
@@ -40,7 +40,7 @@ void MultiPaxos::note_match(Peer& peer, model::LogIndex match, model::LogIndex r
   }
 }
 
-// Slots that it accepted behind a gap.
+// Records slots that the peer accepted beyond a gap.
 void MultiPaxos::note_range(Peer& peer, SlotRange range) {
   range.last = std::min(range.last, parts_.leading.proposed);
   if (range.first <= peer.match.next()) {
@@ -70,13 +70,13 @@ bool MultiPaxos::has_accepted(const Peer& peer, model::LogIndex slot) {
          });
 }
 
-// It knows that slot by its ballot; one of an older ballot it would have to be told again after a
-// restart.
+// True if the peer has accepted the slot at the current ballot. A slot of an older ballot would
+// have to be resent after the peer restarts.
 bool MultiPaxos::needs_no(const Peer& peer, model::LogIndex slot) const {
   return log_.term_at(slot) == hard_.term && has_accepted(peer, slot);
 }
 
-// The answer to a probe or a question says what arrived of everything sent before it.
+// The reply to a probe or query shows how much of the earlier traffic has arrived.
 void MultiPaxos::take_answer(Peer& peer, const Message& message) {
   if (message.context == 0 || message.context != peer.question) {
     return;
@@ -93,8 +93,8 @@ void MultiPaxos::take_answer(Peer& peer, const Message& message) {
   peer.begin_replicate(now_, settings_);
 }
 
-// Slow, or lost? A message without slots, in the same stream behind everything that was sent, is
-// answered by what arrived. Nothing is repeated before that.
+// Distinguishes slow from lost. An empty message follows everything sent on the same stream, and
+// its reply shows what arrived. Nothing is resent before that reply.
 void MultiPaxos::ask(Peer& peer) {
   peer.on_asked(parts_.leading.round, now_, settings_);
   peer.question = ++parts_.question;
@@ -116,7 +116,7 @@ void MultiPaxos::send_to_all() {
   }
 }
 
-// The log stands still for a transfer, and everybody gets all of it.
+// During a leadership transfer every peer gets the whole log without delay.
 bool MultiPaxos::may_wait(const Peer& peer) {
   const base::Instant due = peer.sent_at + settings_.trailing_interval;
   if (now_ >= due || parts_.transfer.is_under_way() ||
@@ -169,7 +169,7 @@ void MultiPaxos::send_accept(Peer& peer) {
   peer.on_sent(message.entries.back().index, bytes, now_, settings_);
 }
 
-// As many slots as one message takes, without those that the peer has accepted.
+// Adds as many slots as fit into one message, skipping those that the peer has accepted.
 std::uint32_t MultiPaxos::fill_accept(Message& message, Peer& peer) {
   std::uint32_t bytes = 0;
   for (model::LogIndex at = peer.next;

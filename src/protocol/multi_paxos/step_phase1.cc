@@ -1,6 +1,6 @@
-// Phase 1 for all open slots at once, in pieces (Paxos Made Simple, section 3), and what a new
-// leader does with it: for each slot the value of the highest ballot that was reported for it, or a
-// no-op where nobody reported one.
+// Phase 1 for all open slots at once, with reports sent in pieces (Paxos Made Simple, section 3).
+// For each slot the new leader proposes the value of the highest reported ballot, or a no-op if no
+// value was reported.
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "protocol/multi_paxos/internal/quorum_value.h"
@@ -11,7 +11,7 @@
 
 namespace ostraka::protocol::multi_paxos {
 
-// One piece of what this acceptor has accepted, from the slot asked for on.
+// Sends one piece of this acceptor's accepted slots, starting at the requested slot.
 void MultiPaxos::report(const Message& message) {
   Message& answer = planted(base::PlantedBug::paxos_promise_before_durable)
                         ? compose(message.from, MessageKind::promise, AppendToken{})
@@ -54,13 +54,13 @@ void MultiPaxos::ask_report(const Peer& peer, const Message* timeout_now) {
   }
 }
 
-// A leader needs the promises of the voters of a configuration that is to come, too.
+// A leader also needs promises from the voters of an upcoming configuration.
 bool MultiPaxos::lacks_promises() const {
   return is_leader() ? !has_promises(std::max(parts_.leading.proposed.next(), in_force_from()))
                      : role_ == Role::candidate;
 }
 
-// A lost prepare, or a lost piece.
+// Recovers from a lost prepare or a lost piece of a report.
 void MultiPaxos::repeat_prepares() {
   if (!lacks_promises()) {
     return;
@@ -86,8 +86,8 @@ void MultiPaxos::on_promise(const Message& message) {
   }
   if (message.reject) {
     peer->answer = Answer::refused;
-    // A leader that needs the voters to come, and one of them has trimmed what it does not know yet
-    // to be chosen: that one knows more. To a leader with its promises a refusal only comes late.
+    // A leader that still needs promises from new voters steps down: the peer has trimmed slots
+    // that the leader does not know to be chosen. For any other leader the refusal is merely late.
     const bool lost = is_leader()
                           ? lacks_promises()
                           : outcome_of(electorate_of(commit_.next())) == quorum::Outcome::lost;
@@ -97,7 +97,7 @@ void MultiPaxos::on_promise(const Message& message) {
     return;
   }
   if (peer->promised || message.index != peer->report_next) {
-    return;  // a piece that is here already
+    return;  // a duplicate piece
   }
   if (!adopt(message)) {
     refuse(message);
@@ -118,10 +118,10 @@ void MultiPaxos::on_promise(const Message& message) {
   }
 }
 
-// What others accepted is recorded here with its ballot before it is proposed again: a proposal
-// that was made may be reported by any acceptor, since a new proposer takes the value of the
-// highest ballot, and every ballot above that of a chosen value has the same value. It is not
-// counted for anything. False when no correct peer reports this.
+// Records reported values at their original ballots before proposing them again. That is safe: any
+// acceptor may report a proposal that was made, because a new proposer takes the value of the
+// highest ballot, and all ballots above a chosen value's ballot have the same value. Recorded
+// values never count towards a quorum. False for a report that no correct peer sends.
 bool MultiPaxos::adopt(const Message& message) {
   const model::LogIndex known = is_leader() ? parts_.leading.proposed : commit_;
   const model::Term best = message.entries.empty()
@@ -164,13 +164,13 @@ void MultiPaxos::try_lead() {
       !has_promises(commit_.next())) {
     return;
   }
-  // What a reporter knows to be chosen is: every value reported for it at its ballot or a higher
-  // one is that value.
+  // Adopts the reporters' chosen prefix: every value reported for a chosen slot at its ballot or a
+  // higher ballot is the chosen value.
   commit_to(std::min(parts_.election.learned, log_.filled()));
   if (has_promises(commit_.next()) && next_voters_have_promised()) {
     lead();
   } else {
-    repeat_prepares();  // other voters decide about the next slot, or will soon
+    repeat_prepares();  // other voters decide the next slot, or soon will
   }
 }
 
@@ -201,7 +201,7 @@ void MultiPaxos::lead() {
   send_heartbeats();
   propose_inherited();
   if (leading.proposed >= leading.inherited && may_propose(leading.proposed.next())) {
-    // One slot of its own, so that its ballot is seen to choose even if nothing was open.
+    // Proposes one new slot, so that the ballot chooses a value even if no slot was open.
     put_at_own_ballot({leading.proposed.next(), hard_.term, EntryKind::noop, 0}, nullptr);
   }
   extend();
@@ -210,7 +210,7 @@ void MultiPaxos::lead() {
   out_->timers.push_back({kHeartbeatTimer, now_ + settings_.heartbeat_interval});
 }
 
-// Phase 2 for the slots that others may have filled, as far as the window reaches.
+// Runs phase 2 for the slots that earlier leaders may have filled, as far as the window allows.
 void MultiPaxos::propose_inherited() {
   Leading& leading = parts_.leading;
   while (leading.proposed < leading.inherited && may_propose(leading.proposed.next())) {
@@ -229,8 +229,8 @@ void MultiPaxos::propose_inherited() {
   }
 }
 
-// Whatever can be proposed without a client: the rest of the inherited slots, and what a change of
-// configuration waits for.
+// Proposes what needs no client: the remaining inherited slots, and the entries that a
+// configuration change waits for.
 void MultiPaxos::extend() {
   if (!is_leader()) {
     return;

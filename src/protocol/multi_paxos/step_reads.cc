@@ -1,9 +1,9 @@
-// Linearizable reads without slots: read index by a round to a quorum, and the leader's lease.
+// Linearizable reads without log slots: read index and the leader lease.
 //
-// Whoever wants to lead needs promises of a quorum of phase 1, and every quorum of phase 2 meets
-// it: a quorum of phase 2 that answers a round at this ballot has promised nobody else before, and
-// one that answered a heartbeat refuses every other candidate for a while
-// (protocol/core/reads/lease.h). The read-index protocol is in protocol/core/reads/read_index.h.
+// A new leader needs a phase 1 quorum, which intersects every phase 2 quorum. So a phase 2 quorum
+// that confirms a heartbeat round at this ballot proves that no other leader was elected before.
+// Its members also reject other candidates for the lease duration (protocol/core/reads/lease.h).
+// The read-index protocol is in protocol/core/reads/read_index.h.
 #include "base/planted_bug.h"
 #include "protocol/core/reads/lease.h"
 #include "protocol/multi_paxos/internal/quorum_value.h"
@@ -23,7 +23,7 @@ void MultiPaxos::update_lease() {
   parts_.leading.lease_until = lease_end(stamp, lease);
 }
 
-// What may have been chosen before this ballot is known and chosen again.
+// True once every slot that an earlier ballot may have chosen is chosen at this leader.
 bool MultiPaxos::has_recovered() const {
   return (commit_ >= parts_.leading.inherited && has_promises(commit_.next())) ||
          planted(base::PlantedBug::paxos_read_before_recovery);

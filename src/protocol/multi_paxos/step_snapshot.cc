@@ -1,6 +1,6 @@
-// Snapshots. The transfer itself is the driver's; the protocol pauses replication to the peer while
-// one is under way and decides what a received one is good for. An acceptor that installs one keeps
-// what it accepted behind it: it has promised to remember that.
+// Snapshots. The driver transfers them. The protocol pauses replication to the peer meanwhile, and
+// decides whether to install a received snapshot. An acceptor keeps the slots that it accepted
+// after the snapshot's index, because it has promised to remember them.
 #include "base/assert.h"
 #include "protocol/multi_paxos/internal/admission.h"
 #include "protocol/multi_paxos/multi_paxos.h"
@@ -11,7 +11,7 @@ namespace ostraka::protocol::multi_paxos {
 
 void MultiPaxos::want_snapshot(Peer& peer) {
   if (now_ - peer.heard > settings_.election_timeout_max) {
-    // Not there: the answer to a later heartbeat brings us back here.
+    // The peer is unreachable; the reply to a later heartbeat triggers a retry.
     peer.pause_probe(parts_.leading.round);
     return;
   }
@@ -31,7 +31,7 @@ void MultiPaxos::on(const SnapshotSent& event) {
     send_slots(*peer);
   } else {
     begin_probe(*peer, peer->received.next());
-    peer->pause_probe(parts_.leading.round);  // not at once again: after the next heartbeat
+    peer->pause_probe(parts_.leading.round);  // retry after the next heartbeat
   }
 }
 
@@ -58,7 +58,7 @@ void MultiPaxos::on(const SnapshotReceived& event) {
     out_->discard_snapshot = true;
     return;
   }
-  if (meta.index <= stream_.prefix) {  // all of it is here already, and it is chosen
+  if (meta.index <= stream_.prefix) {  // the log already has all of it, and it is chosen
     out_->discard_snapshot = true;
     commit_to(meta.index);
     return;

@@ -1,5 +1,5 @@
-// Leadership transfer, safe for the lease: the leader first gives up its lease, then tells the
-// target to campaign and names the round up to which promises are released.
+// Leadership transfer (protocol/core/transfer.h). The leader first gives up its lease, then tells
+// the target to campaign and names the round up to which lease promises are released.
 #include "base/planted_bug.h"
 #include "protocol/core/transfer.h"
 #include "protocol/multi_paxos/multi_paxos.h"
@@ -23,7 +23,7 @@ void MultiPaxos::on(const TransferLeadership& event) {
   }
 }
 
-// The target has every slot before it campaigns, so that its phase 1 brings nothing new.
+// The target gets every slot before it campaigns, so that its phase 1 finds nothing new.
 void MultiPaxos::advance_transfer() {
   if (!is_leader() || parts_.transfer.is_timeout_now_sent()) {
     return;
@@ -36,7 +36,7 @@ void MultiPaxos::advance_transfer() {
   }
 }
 
-// From here on no read is served by the lease until a quorum renews it in a later round.
+// From here on the lease serves no reads until a quorum renews it in a later round.
 void MultiPaxos::send_timeout_now(Peer& peer) {
   Leading& leading = parts_.leading;
   Message& message = compose(peer.id, MessageKind::timeout_now);
@@ -49,8 +49,8 @@ void MultiPaxos::send_timeout_now(Peer& peer) {
   trace(TraceKind::lease_given_up, leading.round);
 }
 
-// A target that has just started refuses until it knows that its configuration is chosen, which the
-// heartbeat before tells it; and the message may be lost. The round stays that of the first.
+// Repeats TimeoutNow with its original round. The message may be lost, and a target that has just
+// started refuses until a heartbeat tells it that its configuration is chosen.
 void MultiPaxos::repeat_transfer() {
   if (parts_.transfer.is_timeout_now_sent()) {
     compose(parts_.transfer.to(), MessageKind::timeout_now).context = parts_.transfer.round();

@@ -1,5 +1,5 @@
-// A copy under messages of a peer that is authenticated and wrong: the first byte chooses the rules
-// and the rest spells a schedule; no assertion that a peer can fire.
+// Fuzzes one replica with messages from an authenticated but faulty peer. The first byte selects
+// the rules and the rest encodes a schedule; no peer may be able to trigger an assertion.
 #include "protocol/primary_backup/testing/hostile.h"
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// A peer that is authenticated and wrong cannot bring a node down; it may well bring copies to
+// Tests that an authenticated but faulty peer cannot crash a node. It can still make replicas
 // disagree. OSTRAKA_SEEDS=N runs more scripts.
 #include "protocol/primary_backup/testing/hostile.h"
 

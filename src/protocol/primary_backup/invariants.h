@@ -1,14 +1,15 @@
-// What must hold over all copies of an appointed shard, judged from outside
-// (protocol/core/invariants/cluster_invariants.h), with disks rebuilt from the writes that were
-// seen.
+// The cluster-wide invariant checker of a primary-backup shard. It rebuilds each disk from the
+// observed writes (protocol/core/invariants/cluster_invariants.h).
 //
-//   A1  one primary in an epoch, the one that the directory names, and in one life
-//   A2  a stable entry never changes, and only the mode performance commits others
-//   A3  each node that the newest appointment names has all stable entries on its disk
-//   A4  in the mode protection they are as many as the keyspace says
-//   A5  whoever begins the newest epoch has all stable entries
+//   A1  an epoch has one primary, the node that the directory names, which never resumes the epoch
+//       after a restart
+//   A2  a stable entry never changes, and only performance mode commits entries that are not stable
+//   A3  each node that the newest configuration names has all stable entries on its disk
+//   A4  in protection mode there are as many such nodes as the keyspace requires
+//   A5  the node that begins the newest epoch has all stable entries
 //
-// Reads and leases are judged as for all engines (C1, T1), against what is stable. Threads: none.
+// Reads and leases are checked as for all engines (C1, T1), against the stable index.
+// Threads: none.
 #pragma once
 
 #include "model/primary_config.h"
@@ -46,10 +47,10 @@ class Invariants final : public CommonInvariants {
   struct Node {
     ShadowLog disk;
     IssuedWrites issued;
-    ShadowLog memory;  // with what is not durable yet
-    model::Term led;   // in this life
+    ShadowLog memory;  // includes writes that are not durable yet
+    model::Term led;   // the epoch that it led since its last restart
     model::LogIndex stable;
-    bool is_wiped = false;  // and may still be named
+    bool is_wiped = false;  // the configuration may still name it
   };
 
   [[nodiscard]] bool has_stable(const ShadowLog& log) const;
@@ -62,7 +63,7 @@ class Invariants final : public CommonInvariants {
   std::map<model::Term, model::NodeId> primary_backup_;
   std::map<model::LogIndex, model::Term> terms_;  // of stable entries
   model::LogIndex stable_;
-  model::LogIndex founded_at_;  // up to here every founder has the log by itself, at its own time
+  model::LogIndex founded_at_;  // each founder gets the log up to here independently
 };
 
 }  // namespace ostraka::protocol::primary_backup

@@ -1,4 +1,4 @@
-// What each mode promises when a node is lost, one schedule each; the invariants run beside them.
+// Tests each mode's guarantees when a node is lost: one schedule per test, under the invariants.
 #include "protocol/primary_backup/probe.h"
 #include "protocol/primary_backup/testing/rules.h"
 #include "protocol/primary_backup/types.h"
@@ -36,7 +36,7 @@ class Modes : public ::testing::Test {
   void TearDown() override { EXPECT_EQ(cluster_->violation().value_or(""), ""); }
 
   void run(std::int64_t milliseconds) { cluster_->run_for(milliseconds * 1000); }
-  // In steps that are shorter than any way over the network.
+  // Advances in steps shorter than any network delay.
   template <typename Condition>
   bool run_until(Condition holds) {
     for (int i = 0; i < 50'000 && !holds(); ++i) {
@@ -53,7 +53,7 @@ class Modes : public ::testing::Test {
     run(40);
     return !answer.failed && status(node).commit >= answer.index;
   }
-  // The primary first.
+  // The primary comes first.
   Nodes named() {
     Nodes nodes{cluster_->primary_config().primary.value()};
     for (const model::NodeId backup : cluster_->primary_config().backups) {
@@ -223,7 +223,7 @@ TEST_F(Modes, PerformanceAnswersAheadAndFindsOutWhatWasLost) {
   run(1500);
   EXPECT_EQ(propose(1).failed, base::ErrorCode::no_quorum) << "it does not go on for ever";
   ASSERT_EQ(named(), (Nodes{2, 3}));
-  cluster_->crash(1);  // its checkpoint has none of it: only its log tells
+  cluster_->crash(1);  // only its log has the write, not its checkpoint
   cluster_->heal();
   cluster_->restart(1);
   run(1000);
@@ -275,7 +275,7 @@ TEST_F(Modes, PerformanceInheritsNoEndsFromAPrimaryThatNeverSettled) {
   cluster_->crash(1);
   cluster_->restart(2);
   ASSERT_TRUE(run_until([&] { return cluster_->leader() == 2; }));
-  cluster_->set_directory(false);  // before its own ends are there
+  cluster_->set_directory(false);  // before its own epoch ends are recorded
   propose(2);
   run(200);
   cluster_->compact(2, 0);
@@ -337,7 +337,7 @@ TEST_F(Modes, AHeadThatTakesOverFromItsSilentHeirKeepsWhatItGrantedToIt) {
   start(kChain, 3);
   run(300);
   cluster_->transfer(1, 3);
-  isolate(3);  // the tail: it reads on, and never hears that it is named
+  isolate(3);  // the tail: keeps serving reads, and never learns that it is named
   run(20);
   ASSERT_EQ(named(), (Nodes{3, 2, 1}));
   for (int i = 0; i < 30; ++i) {

@@ -10,7 +10,7 @@
 namespace ostraka::protocol::primary_backup {
 namespace {
 
-// A primary that had no event for so many heartbeats did not run: its peers were not silent.
+// A primary without events for this many heartbeats was paused; the gap is not its peers' silence.
 constexpr std::int64_t kPausedHeartbeats = 4;
 
 bool is_possible(const Message& message) {
@@ -72,7 +72,7 @@ Role PrimaryBackup::role() const {
   return find_member(configuration().voters, self_) != nullptr ? Role::follower : Role::learner;
 }
 
-// A copy that may have parted must not pass for one that only lags: it would answer reads.
+// A replica that may have diverged must not look as if it only lagged, or it would serve reads.
 model::NodeId PrimaryBackup::leader() const {
   if (leads_) {
     return self_;
@@ -95,7 +95,7 @@ Message& PrimaryBackup::compose(model::NodeId to, MessageKind kind, AppendToken 
   return message;
 }
 
-// Every message tells the sender's epoch, so none leaves before that epoch is durable.
+// Every message carries the sender's epoch, so it is sent only once that epoch is durable.
 Message& PrimaryBackup::compose(model::NodeId to, MessageKind kind) {
   return compose(to, kind, durability_.hard_state);
 }
@@ -119,7 +119,7 @@ void PrimaryBackup::on(const TimerFired& event) {
   }
 }
 
-// From here on nothing of an earlier epoch is taken, also after a restart.
+// From here on the replica rejects earlier epochs, also after a restart.
 void PrimaryBackup::enter_epoch(model::Term epoch) {
   OSTRAKA_ASSERT(epoch > hard_.term, "epochs only increase");
   watch_.was_deposed = leads_;
@@ -132,7 +132,7 @@ void PrimaryBackup::enter_epoch(model::Term epoch) {
   watch_.is_unreachable = false;
 }
 
-// False when the message ends here because of its epoch.
+// False if the message is dropped because of its epoch.
 bool PrimaryBackup::settle_epoch(const Message& message) {
   const auto kind = static_cast<MessageKind>(message.kind);
   const bool is_order = kind == MessageKind::append || kind == MessageKind::heartbeat;
@@ -143,7 +143,7 @@ bool PrimaryBackup::settle_epoch(const Message& message) {
     return false;
   }
   if (known_ != nullptr && message.term < known_->epoch) {
-    return false;  // this node is about to lead: another promise would put that off
+    return false;  // this node is about to lead: another promise would delay that
   }
   if (message.term > hard_.term) {
     enter_epoch(message.term);
@@ -152,7 +152,7 @@ bool PrimaryBackup::settle_epoch(const Message& message) {
   if (!is_order) {
     return leads_;
   }
-  // Along a chain the sender is only the link before.
+  // In a chain the sender is the predecessor, which need not be the primary.
   const bool is_passed_on = kind == MessageKind::append && (message.flags & kFlagChain) != 0;
   if (leads_ ||
       (!is_passed_on && !following_.primary.is_none() && following_.primary != message.from)) {
@@ -178,7 +178,7 @@ void PrimaryBackup::on(const Received& event) {
     return;
   }
   const auto kind = static_cast<MessageKind>(message.kind);
-  // An heir that took the epoch from the word about it could not begin that epoch any more.
+  // A transfer target that adopted the epoch from `look` could no longer begin that epoch.
   if (kind != MessageKind::look && !settle_epoch(message)) {
     return;
   }

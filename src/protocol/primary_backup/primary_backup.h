@@ -1,11 +1,28 @@
-// Primary–backup and chain replication as one deterministic state machine over metadata
-// (protocol/core/protocol.h). Who leads and who counts is not elected: it comes as
-// PrimaryConfigKnown, and a change is asked for by Effects::appointment.
-// docs/design/0021-appointed.md says why that is safe.
+// Primary-backup and chain replication with an external configuration (Vertical Paxos), as one
+// deterministic state machine over log metadata (protocol/core/protocol.h). Design:
+// docs/design/0021.
 //
-// Threads: none. Owns its copy of the log's metadata, no payloads. Errors: a request that cannot be
-// done is answered in Effects::failed; a message that no correct peer sends has no effect but
-// Effects::message_refused.
+// There are no elections. The directory on the meta shard records the epoch, the primary and the
+// in-sync backups; these nodes are "named". The configuration arrives as PrimaryConfigKnown. A
+// change is requested with Effects::primary_config and is a compare-and-swap on the serial.
+//
+// Invariant: every named node has every stable entry on its disk. An entry is stable once the
+// primary and all in-sync backups have it. Only performance mode commits entries before that.
+//
+// Failures:
+// - The primary fails: a named backup requests the next epoch, and leads once the request is
+//   recorded and its lease promise has expired.
+// - A backup fails: the primary waits for it until a configuration without it is recorded. If both
+//   nodes suspect each other, only one of their requests is recorded.
+// - The directory's reply is lost: the primary waits for the backups of both configurations and
+//   repeats the request.
+// - The primary restarts: it needs a new epoch, because it may have sent entries that it lost.
+// - The meta shard is unavailable: reads and writes continue, but configuration changes wait.
+// - Failover in performance mode: writes that were not stable may be lost. A replica that applied
+//   them has diverged and is replaced (ProtocolStatus::diverged_after).
+//
+// Threads: none. Owns the log's metadata, but no payloads. Errors: failed requests are reported in
+// Effects::failed; an invalid message only sets Effects::message_refused.
 #pragma once
 
 #include "base/time.h"
@@ -53,7 +70,7 @@ class PrimaryBackup final : public Protocol {
   }
 
  private:
-  // appointed.cc: dispatch, epochs, outboxes
+  // primary_backup.cc: dispatch, epochs, outboxes
   void on(const Started&) {}
   void on(const Applied&) {}
   void on(const TimerFired& event);
@@ -80,7 +97,7 @@ class PrimaryBackup final : public Protocol {
   }
   [[nodiscard]] model::LogIndex durable() const { return durability_.log.index(); }
 
-  // step_takeover.cc
+  // step_failover.cc
   void on(const PrimaryConfigKnown& event);
   void on(const Campaign&);
   void on(const StepDown&);
@@ -99,7 +116,7 @@ class PrimaryBackup final : public Protocol {
   void stop_leading();
   void advance_transfer();
 
-  // step_counting.cc: who counts
+  // step_in_sync.cc: the set of in-sync backups
   void on(const ChangeMembership& event);
   void take_peers();
   void settle_change();
@@ -147,7 +164,7 @@ class PrimaryBackup final : public Protocol {
   Message& compose_append(model::NodeId to, model::LogIndex next);
   void note_sent(Progress& log, const Message& message, const Log::Batch& batch);
 
-  // step_backup.cc: of whoever is not primary
+  // step_backup.cc: every replica but the primary
   void on(const SnapshotReceived& event);
   void on(const SnapshotInstalled& event);
   void on_append(const Message& message);
@@ -177,7 +194,7 @@ class PrimaryBackup final : public Protocol {
   base::Instant now_;
   Effects* out_ = nullptr;  // during a step only
 
-  // second_term: the last epoch in which this node answered ahead of its backups.
+  // second_term: the last epoch in which this node acknowledged writes before its backups had them.
   HardState hard_;
   Log log_;
   Durability durability_;
@@ -186,8 +203,9 @@ class PrimaryBackup final : public Protocol {
   std::optional<SnapshotMeta> installing_;
   DiskSpace disk_;
 
-  std::shared_ptr<const model::PrimaryConfig> known_;  // the newest one; null until the first
-  // Of a primary, or one that hands over: it may be recorded at any time, until a later one is.
+  std::shared_ptr<const model::PrimaryConfig> known_;  // the newest known; null at first
+  // The pending request of a primary, also during a transfer. The directory may record it at any
+  // time, until it records a later serial.
   std::shared_ptr<const model::PrimaryConfig> asked_;
   model::Configuration commit_quorum_;
 
@@ -199,7 +217,7 @@ class PrimaryBackup final : public Protocol {
   struct {
     ReportedState told;
     std::uint64_t resent_bytes = 0;
-    bool log_lost = false;  // acknowledged entries are missing: no part in anything any more
+    bool log_lost = false;  // acknowledged entries are missing: the node no longer participates
     std::optional<model::LogIndex> diverged_after;
   } facts_;
 };

@@ -1,4 +1,4 @@
-// The engine for the simulator and for tests (protocol/core/invariants/engine_probe.h).
+// The EngineProbe of primary-backup, for the simulator and the tests. Not part of a server.
 #pragma once
 
 #include "model/replication.h"
@@ -6,7 +6,7 @@
 
 namespace ostraka::protocol::primary_backup {
 
-// `rules`: of the appointments that the harness of the engines' tests begins with.
+// `rules` are the replication rules of the test harness's initial configuration.
 [[nodiscard]] EngineProbe probe(const model::Replication& rules = {});
 
 }  // namespace ostraka::protocol::primary_backup

@@ -1,4 +1,4 @@
-// What all engines are asked: the conformance suite, random schedules, and planted bugs in them.
+// The tests common to all engines: the conformance suite, random schedules and planted bugs.
 // OSTRAKA_SEEDS=N runs more schedules; OSTRAKA_SEED=N prints one.
 #include "protocol/primary_backup/probe.h"
 #include "protocol/primary_backup/testing/rules.h"
@@ -58,14 +58,14 @@ TEST(PrimaryBackupConformance, HoldsWhereItsPromisesApply) {
   };
   for (const Conforming& tested :
        {Conforming{{"availability", availability(300)}}, Conforming{{"chain", kChain}},
-        // That begins with one voter, who commits nothing here.
+        // "elects" starts with a single voter, which commits nothing in this mode.
         Conforming{{"protection_of_one", protection(1)}, {"elects"}},
-        // A primary commits alone, and keeps its log for a backup that has just gone.
+        // The primary commits alone, and keeps its log for a backup that has just failed.
         Conforming{{"performance", kPerformance}, {"deposed_leader", "catches_up_by_snapshot"}}}) {
     const EngineProbe engine = probe(tested.kind.rules);
     for (const testing::ConformanceCase& each : testing::conformance_cases()) {
       if (each.name == "random_schedules" || tested.unpromised.contains(each.name)) {
-        continue;  // schedules have their test above
+        continue;  // the test above covers the schedules
       }
       for (const std::string& failure : each.run(engine).failures) {
         ADD_FAILURE() << each.name << ", " << tested.kind.name << ": " << failure;

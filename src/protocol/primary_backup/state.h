@@ -1,4 +1,4 @@
-// What a copy remembers, grouped by purpose. Plain values; the rules are in the step files.
+// The state of a primary-backup replica, by purpose. Plain values; the logic is in step_*.cc.
 #pragma once
 
 #include "base/time.h"
@@ -19,13 +19,12 @@
 
 namespace ostraka::protocol::primary_backup {
 
-// A time of a peer's clock that it has told; heartbeats of later rounds left after it.
+// A clock reading that a peer reported. Heartbeats of later rounds were sent after that reading.
 struct ReportedTime {
-  model::LogIndex time;  // none: its clock is not to be relied on
+  model::LogIndex time;  // none if the peer's clock is not trusted
   std::uint64_t round = 0;
 };
 
-// Another member, at the primary.
 // The stable index of one heartbeat round trip ago, measured for one peer. Under load a distant
 // peer is always that far behind, so a fixed interval would never let it become a backup.
 class CatchUpMark {
@@ -51,23 +50,23 @@ class CatchUpMark {
 struct Peer {
   model::NodeId id;
   bool votes = false;
-  bool is_in_sync =
-      false;  // named by the appointment that is known, or by the one that is asked for
-  std::optional<base::Instant> joining_since;  // waited for, so that it can come to count
-  base::Instant joins_again_at;                // after it did not catch up in time
+  // A backup in the known configuration or in the requested configuration.
+  bool is_in_sync = false;
+  std::optional<base::Instant> joining_since;  // commits wait for it, so that it can catch up
+  base::Instant joins_again_at;                // backoff after it failed to catch up in time
   CatchUpMark catch_up;
   Progress log;
   base::Instant heard;
-  base::Instant stored_at;  // match rose, or it had all that is durable here
+  base::Instant stored_at;  // when match last rose or reached the local durable index
   std::optional<base::Instant> full_since;
-  bool is_unreachable = false;  // connections broke since it was heard
+  bool is_unreachable = false;  // connections broke since its last reply
   bool unfit = false;
   std::uint64_t round = 0;    // newest heartbeat round that it confirmed
-  base::Instant lease_stamp;  // send time of the newest heartbeat that it promised on
-  std::uint64_t serial = 0;   // of the appointment that it knows
-  ReportedTime told;          // the newest
-  ReportedTime to_grant;      // an earlier one, until all have promised since
-  base::Instant reads_until;  // it may hold the lease of a tail until then
+  base::Instant lease_stamp;  // send time of the heartbeat with its newest promise
+  std::uint64_t serial = 0;   // of the configuration that it knows
+  ReportedTime told;          // its newest clock reading
+  ReportedTime to_grant;      // an earlier reading, held until all have promised since
+  base::Instant reads_until;  // it may hold a tail lease until then
 };
 
 struct Durability {
@@ -82,49 +81,50 @@ struct Change {
   base::Instant deadline;
 };
 
-// Of the primary, for one epoch.
+// The primary's state for one epoch.
 struct Leading {
   std::vector<Peer> peers;  // sorted by id
   std::uint64_t round = 0;
   base::Instant since;
-  base::Instant awake_since;  // time before this counts against no peer
-  base::Instant lease_until;  // never = no backup counts; the origin = none
+  base::Instant awake_since;  // earlier time does not count as a peer's silence
+  base::Instant lease_until;  // never = no in-sync backup; zero = no lease
   model::LogIndex first_of_epoch;
   std::uint64_t unstable_bytes = 0;
-  bool lacks_backups = false;  // in the mode protection: nothing can be committed now
+  bool lacks_backups = false;  // protection mode: nothing can be committed now
   std::optional<Change> change;
   PendingReads reads;
-  Ring<PendingRead> reads_after;  // confirmed; they wait for the commit of their index
+  Ring<PendingRead> reads_after;  // confirmed reads that wait for their index to commit
   LazyTimer trailing{kTrailingTimer};
-  // Of a chain:
+  // Chain replication only:
   model::LogIndex released;    // the tail may have committed up to here
-  base::Instant direct_until;  // something was lost on its way along the chain
-  // In the mode performance: entries that are committed only when they are stable.
+  base::Instant direct_until;  // bypass the chain until then, after a message loss
+  // Performance mode: entries that are committed only once they are stable.
   Ring<model::LogIndex> guarded;
 };
 
-// Of the others, for one epoch.
+// A backup's state for one epoch.
 struct Following {
-  model::NodeId primary;    // none until it was heard
+  model::NodeId primary;    // none until its first message
   model::LogIndex matched;  // up to here the log equals the primary's
-  bool ack_owed = false;    // waits for a write
-  // What was answered or applied here is in the primary's log. Until then nothing is taken.
+  bool ack_owed = false;    // an acknowledgement waits for a write
+  // The primary's log has all entries that were acknowledged or applied here. Until that is known,
+  // the replica accepts no entries.
   bool matches_primary = false;
-  // Of a tail:
-  model::LogIndex passed;  // came along the whole chain: committed once it is durable here
+  // The tail of a chain only:
+  model::LogIndex passed;  // came through the whole chain: committed once locally durable
   base::Instant reads_until;
 };
 
-// When to take over.
+// Failure detection: decides when to request a failover.
 struct Watch {
   LazyTimer timer{kWatchTimer};
   base::Instant due = base::Instant::never();  // of the timer
   base::Instant started;
-  base::Instant heard;  // of the primary, or of its appointment
+  base::Instant heard;  // last sign of the primary: a message or its configuration
   bool is_unreachable = false;
-  bool was_deposed = false;      // and has not heard its successor
-  base::Instant promised_until;  // only ever extended; also what an earlier life may have promised
-  model::NodeId suspect;         // whose place this node has asked for
+  bool was_deposed = false;      // and has not heard from its successor yet
+  base::Instant promised_until;  // only extended; covers promises from before a restart
+  model::NodeId suspect;         // the primary that this node has asked to replace
 };
 
 }  // namespace ostraka::protocol::primary_backup

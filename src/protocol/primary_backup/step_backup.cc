@@ -1,5 +1,5 @@
-// Whoever is not primary: takes entries and snapshots, promises, passes on along a chain, and finds
-// out whether it has answered what the primary lacks.
+// The backup's side: receives entries and snapshots, makes lease promises, forwards entries along a
+// chain, and detects divergence (it has acknowledged entries that the primary lacks).
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "protocol/core/admission.h"
@@ -32,19 +32,20 @@ void PrimaryBackup::note_primary_contact(const Message& message) {
   }
   const model::LogIndex kept = kept_by_primary(vouched);
   following_.matches_primary = kept == vouched;
-  // Before the epoch is settled, another primary may come that has more.
+  // Until the epoch has a stable entry, another primary with a longer log may still take over.
   if (kept != vouched && (message.flags & kFlagSettled) != 0 && !known_->names(self_)) {
     facts_.diverged_after = kept;
   }
 }
 
-// No primary speaks to a copy that was replaced while it was away. Members change only in a settled
-// epoch, so what the appointment says is lost is lost for good.
+// No primary contacts a replica that was replaced while it was down, so it checks for divergence
+// against the configuration. Members change only once the epoch has a stable entry, so the recorded
+// loss is final.
 void PrimaryBackup::compare_as_outsider() {
   const model::Configuration& members = known_->members;
   const bool is_member = find_member(members.voters, self_) != nullptr ||
                          find_member(members.learners, self_) != nullptr;
-  // The appointment may be older than this copy: then its ends say nothing about this log.
+  // If the configuration is older than this log, its epoch ends say nothing about the log.
   const bool is_covered = log_.term_at(log_.last()) < known_->ends_of;
   if (!acks_before_commit() || is_member || !is_covered || following_.matches_primary ||
       installing_) {
@@ -56,14 +57,14 @@ void PrimaryBackup::compare_as_outsider() {
   }
 }
 
-// The last entry that was applied here, or may have been answered by this node before a restart.
+// The last entry that this node applied, or may have acknowledged to a client before a restart.
 model::LogIndex PrimaryBackup::acknowledged_index() const {
   const model::LogIndex own = log_.last_at_most(log_.last(), hard_.second_term);
   const bool has_led = !hard_.second_term.is_none() && log_.term_at(own) == hard_.second_term;
   return has_led ? std::max(commit_, own) : commit_;
 }
 
-// The last entry up to `upto` that the primary has as well; before the log when none is known.
+// The last entry up to `upto` that the primary also has; below the log's base if none is known.
 model::LogIndex PrimaryBackup::kept_by_primary(model::LogIndex upto) const {
   model::LogIndex at = upto;
   for (; !at.is_none() && at >= log_.base(); at = log_.last_at_most(at, log_.term_at(at).prev())) {
@@ -79,7 +80,7 @@ void PrimaryBackup::on_append(const Message& message) {
   if (installing_ || !following_.matches_primary || facts_.diverged_after) {
     return;  // the primary will ask again
   }
-  // Up to the commit index the logs are equal: only what lies behind matters.
+  // The logs match up to the commit index, so only later entries need the check.
   if (message.index > commit_ && log_.term_at(message.index) != message.log_term) {
     reject_append(message);
     return;
@@ -100,7 +101,7 @@ void PrimaryBackup::on_append(const Message& message) {
   }
 }
 
-// From the first difference on, the primary's entries replace ours. False: they cannot.
+// Replaces the local entries from the first conflict on. False if that is not allowed.
 bool PrimaryBackup::store_entries(const Message& message) {
   const auto first = std::ranges::find_if(message.entries, [this](const EntryMeta& entry) {
     return entry.index > commit_ && log_.term_at(entry.index) != entry.term;
@@ -125,7 +126,7 @@ bool PrimaryBackup::store_entries(const Message& message) {
   return true;
 }
 
-// Names the last place where the logs can agree, skipping whole epochs.
+// Reports the last position at which the logs can match, skipping whole epochs.
 void PrimaryBackup::reject_append(const Message& message) {
   Message& answer = compose(following_.primary, MessageKind::append_ack);
   answer.reject = true;
@@ -134,7 +135,8 @@ void PrimaryBackup::reject_append(const Message& message) {
   answer.hint_term = log_.term_at(answer.hint_index);
 }
 
-// By any other appointment than the head's a link might be left out; the head makes up for it.
+// Forwards only under the head's configuration, because another configuration might skip a link.
+// Otherwise the head sends the entries directly.
 void PrimaryBackup::pass_on(const Message& message) {
   if (known_ == nullptr || known_->serial != message.context || !known_->has_backup(self_)) {
     return;
@@ -159,7 +161,7 @@ void PrimaryBackup::pass_on(const Message& message) {
   passed.entries = message.entries;
 }
 
-// Cumulative: one answer for everything that is durable now.
+// Sends one cumulative acknowledgement for everything that is durable now.
 void PrimaryBackup::acknowledge() {
   Message& answer = compose(following_.primary, MessageKind::append_ack);
   answer.index = std::min(following_.matched, durable());
@@ -167,21 +169,21 @@ void PrimaryBackup::acknowledge() {
   following_.ack_owed = answer.index < following_.matched;
 }
 
-// Requires an entry that is stable, and equal to the primary's.
+// Requires an entry that is stable and matches the primary's log.
 void PrimaryBackup::commit_to(model::LogIndex index) {
   stable_ = std::max(stable_, index);
   commit_ = std::max(commit_, index);
 }
 
 void PrimaryBackup::on_heartbeat(const Message& message) {
-  // A primary names only what was acknowledged to it as durable, and cuts none of that.
+  // A primary names only entries acknowledged to it as durable, and never truncates them.
   if (message.hint_index > log_.last() && !installing_) {
     facts_.log_lost = true;
     following_ = {};
     out_->log_lost = LogLost{message.from, message.hint_index, log_.last()};
     return;
   }
-  // The promise runs from the receipt on this clock; the primary counts from its sending.
+  // The promise runs from receipt on this node's clock; the primary counts from the send time.
   watch_.promised_until = std::max(watch_.promised_until, now_ + settings_.lease);
   Message& answer = compose(message.from, MessageKind::heartbeat_ack);
   answer.context = message.context;
@@ -200,7 +202,7 @@ void PrimaryBackup::on_heartbeat(const Message& message) {
 
 void PrimaryBackup::on(const SnapshotReceived& event) {
   const SnapshotMeta& meta = event.meta;
-  // It comes behind heartbeats of its sender, or is sent again.
+  // Accept a snapshot only after heartbeats from its sender; otherwise the sender retries.
   const bool is_expected = event.leader_term == hard_.term && event.from == following_.primary &&
                            following_.matches_primary && !facts_.diverged_after && !installing_;
   if (!is_well_formed(event)) {
@@ -214,7 +216,7 @@ void PrimaryBackup::on(const SnapshotReceived& event) {
   out_->discard_snapshot = true;
 }
 
-// What the snapshot holds may not be stable yet, nor of the primary that there is by now.
+// The snapshot's contents may not be stable yet, and may come from a previous primary.
 void PrimaryBackup::on(const SnapshotInstalled& event) {
   const SnapshotMeta& meta = event.meta;
   installing_.reset();

@@ -1,4 +1,10 @@
-// How a node comes to lead and ceases to: news of the directory, takeover, transfer.
+// Failover and leadership transfer: how a replica becomes the primary, and how it stops.
+//
+// Invariant: a new primary has every stable entry, and no lease of an earlier epoch is still valid.
+// Only a named node requests the next epoch. It leads once the directory has recorded the request
+// and its lease promise has expired. Of concurrent requests only one is recorded; a lost request is
+// repeated. In a transfer the old primary stops leading before it requests the target's epoch, so
+// the target need not wait for the promise.
 #include "base/planted_bug.h"
 #include "protocol/core/membership.h"
 #include "protocol/primary_backup/primary_backup.h"
@@ -10,10 +16,10 @@
 namespace ostraka::protocol::primary_backup {
 namespace {
 
-// In heartbeats: a request is repeated so often, and backups ask so far apart.
+// In heartbeats: the retry interval of a request, and the stagger between backups.
 constexpr std::int64_t kAskAgainHeartbeats = 2;
-// In election time-outs. Two nodes that reach the directory and not each other, and of which
-// neither may go, would else depose each other as fast as they can.
+// In election timeouts: the extra wait of a deposed primary. Without it, two nodes that reach the
+// directory but not each other, and that both must stay named, would depose each other in a loop.
 constexpr std::int64_t kDeposedTimeouts = 6;
 
 model::PrimaryConfig next_epoch_of(const model::PrimaryConfig& now, model::NodeId primary) {
@@ -35,7 +41,7 @@ void PrimaryBackup::on(const PrimaryConfigKnown& event) {
   }
   const bool has_handed_over = asked_ != nullptr && asked_->primary != self_ && *asked_ == *update;
   if (known_ == nullptr) {
-    watch_.heard = now_;  // its peers may not have been able to reach it before
+    watch_.heard = now_;  // its peers may have been unable to reach it until now
   }
   if (known_ == nullptr || known_->members != update->members) {
     out_->configuration = {update, &update->members};
@@ -65,7 +71,7 @@ void PrimaryBackup::on(const PrimaryConfigKnown& event) {
   proceed();
 }
 
-// What is no change only reads the directory.
+// Requesting an unchanged configuration only reads the directory.
 void PrimaryBackup::on_periodic_check() { out_->primary_config = known_; }
 
 void PrimaryBackup::on(const Campaign&) {
@@ -78,7 +84,7 @@ void PrimaryBackup::on(const StepDown&) {
   if (leads_) {
     stop_leading();
     asked_.reset();
-    watch_.heard = now_ + settings_.election_timeout_max * 2;  // the backups come first
+    watch_.heard = now_ + settings_.election_timeout_max * 2;  // let the backups try first
     watch();
   }
 }
@@ -86,7 +92,7 @@ void PrimaryBackup::on(const StepDown&) {
 void PrimaryBackup::on_watch_timer() {
   watch_.timer.fired();
   const base::Duration again = settings_.heartbeat_interval * kAskAgainHeartbeats;
-  // The process did not run: what the primary has sent meanwhile is read first.
+  // The process was paused: first read what the primary has sent meanwhile.
   if (now_ - again > std::exchange(watch_.due, base::Instant::never())) {
     watch_at(now_ + again);
     return;
@@ -99,7 +105,7 @@ void PrimaryBackup::watch_at(base::Instant due) {
   watch_.timer.arm(due, *out_);
 }
 
-// Does what is due for a node that does not lead, and sees to it that it is called again.
+// Takes the next failover step on a node that is not leading, and arms the timer again.
 void PrimaryBackup::watch() {
   if (leads_) {
     return;
@@ -130,7 +136,8 @@ bool PrimaryBackup::has_replica_data() const {
   return is_begun && !installing_ && !facts_.log_lost && !facts_.diverged_after;
 }
 
-// Whoever asked for it, and in whichever life: an epoch that is not on the disk was never begun.
+// True if the directory names this node as primary of an epoch that it has not begun. The request's
+// origin does not matter, even across a restart: an epoch that is not on disk was never begun.
 bool PrimaryBackup::is_called() const {
   return known_ != nullptr && known_->primary == self_ && known_->epoch > hard_.term &&
          has_replica_data();
@@ -144,7 +151,7 @@ bool PrimaryBackup::may_take_over() const {
          (planted(base::PlantedBug::appointed_anybody_takes_over) && role() == Role::follower);
 }
 
-// No lease stands on this node's promise from then on.
+// From this time on, no lease depends on this node's promise.
 base::Instant PrimaryBackup::free_at() const {
   return planted(base::PlantedBug::appointed_leads_within_promise) ? base::Instant()
                                                                    : watch_.promised_until;
@@ -166,10 +173,10 @@ base::Instant PrimaryBackup::failover_at() const {
   return at;
 }
 
-// Nothing is remembered of the request: whenever it is recorded, this node may lead.
+// The request leaves no state: this node may lead whenever the directory records it.
 void PrimaryBackup::request_failover() {
   model::PrimaryConfig next = next_epoch_of(*known_, self_);
-  // Where a backup may go as soon as it is silent, this saves a second change.
+  // In modes that drop a silent backup at once, dropping the old primary now saves a second change.
   if (is_chain() || acks_before_commit()) {
     std::erase(next.backups, known_->primary);
   }
@@ -186,7 +193,8 @@ void PrimaryBackup::begin_leading() {
   leads_ = true;
   leading_.since = now_;
   leading_.first_of_epoch = log_.last().next();
-  // What was applied ahead in an earlier epoch is counted from the start of the log.
+  // In performance mode, entries applied in an earlier epoch need not be stable, so unstable bytes
+  // may be counted from the start of the log.
   stable_ = acks_before_commit() ? stable_ : commit_;
   for (model::LogIndex i = std::max(stable_, log_.base()).next(); i <= log_.last(); i = i.next()) {
     leading_.unstable_bytes += log_.bytes_at(i) + kEntryOverheadBytes;
@@ -230,7 +238,8 @@ void PrimaryBackup::on(const TransferLeadership& event) {
   }
 }
 
-// The heir has the whole log: this node gives up for good, and only then names it.
+// Once the target has the whole log, this node stops leading for good, and only then requests the
+// target's epoch.
 void PrimaryBackup::advance_transfer() {
   const Peer* heir = find(transfer_.to());
   if (heir == nullptr || transfer_.is_timeout_now_sent() || asked_ != nullptr ||

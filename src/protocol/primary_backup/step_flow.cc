@@ -1,5 +1,5 @@
-// How entries get to the others: along the chain, or to each by itself. What is sent ahead, asked
-// about and sent again is as under Raft (protocol/raft/README.md, "Slow is not lost").
+// Sends entries to the backups, along the chain or directly. Pipelining, queries and resends follow
+// protocol/core/flow/progress.h.
 #include "protocol/primary_backup/primary_backup.h"
 
 #include <algorithm>
@@ -7,20 +7,20 @@
 namespace ostraka::protocol::primary_backup {
 namespace {
 
-// In election time-outs: so long the head sends to each link by itself after one missed something.
-// A broken connection between two links then costs a pause now and then, not one for each write.
+// In election timeouts: how long the head sends directly to each link after a link missed entries.
+// A broken connection between two links then causes an occasional pause, not a pause per write.
 constexpr std::int64_t kDirectTimeouts = 12;
 
 }  // namespace
 
-// What a peer tells of its log: `match` durable, `received` in memory at least.
+// Records a peer's progress: `match` is durable, `received` is at least in memory.
 void PrimaryBackup::note_match(Peer& peer, model::LogIndex match, model::LogIndex received) {
   Progress& log = peer.log;
   received = std::max(match, received);
   if (received.is_none()) {
     return;
   }
-  // Counted, it would commit entries that are yet to come.
+  // Counting an index beyond the log would commit entries that do not exist yet.
   if (received > log_.last()) {
     out_->message_refused = true;
     return;
@@ -35,7 +35,7 @@ void PrimaryBackup::note_match(Peer& peer, model::LogIndex match, model::LogInde
   log.next = std::max(log.next, log.received.next());
 }
 
-// A message without entries, behind all that was sent: its answer says what did not arrive.
+// Sends an empty message after everything already sent; its reply shows what did not arrive.
 void PrimaryBackup::send_probe(Peer& peer) {
   Progress& log = peer.log;
   if (peer.is_in_sync && log.flow == Flow::replicate) {
@@ -63,7 +63,7 @@ void PrimaryBackup::want_snapshot(Peer& peer) {
   Progress& log = peer.log;
   if (now_ - peer.heard > settings_.election_timeout_max) {
     log.begin_probe(log.next, now_);
-    // Not there: the answer to a later heartbeat brings us back here.
+    // The peer is unreachable; the reply to a later heartbeat triggers a retry.
     log.pause_probe(leading_.round);
     return;
   }
@@ -82,7 +82,7 @@ void PrimaryBackup::on(const SnapshotSent& event) {
     send_directly(*peer);
   } else {
     log.begin_probe(log.match.next(), now_);
-    log.pause_probe(leading_.round);  // not at once again: after the next heartbeat
+    log.pause_probe(leading_.round);  // retry after the next heartbeat
   }
 }
 
@@ -98,8 +98,8 @@ void PrimaryBackup::send_entries() {
   }
 }
 
-// The chain holds all that commits wait for, every link knows its place, and all have been sent the
-// same.
+// True if the chain includes every peer that commits wait for, every link knows its position, and
+// all links have been sent the same entries.
 bool PrimaryBackup::is_chain_intact() const {
   if (known_->tail().is_none() || asked_ != nullptr || transfer_.is_under_way() ||
       now_ < leading_.direct_until) {
@@ -115,7 +115,7 @@ bool PrimaryBackup::is_chain_intact() const {
          });
 }
 
-// Only what is durable here: the tail will commit it.
+// Sends only locally durable entries, because the tail will commit them.
 void PrimaryBackup::send_along_chain() {
   const Progress& first = find(known_->backups.front())->log;
   const auto is_full = [this](const Peer& peer) {
@@ -139,12 +139,12 @@ void PrimaryBackup::send_along_chain() {
   }
 }
 
-// Who holds up no answer gets entries in larger pieces.
+// A peer that no acknowledgement waits for gets entries in larger batches.
 bool PrimaryBackup::may_wait(const Peer& peer) {
   const bool is_awaited = (peer.is_in_sync || peer.joining_since) &&
                           (!acks_before_commit() || !is_settled() || !leading_.guarded.empty());
-  // More: backups take less from a primary that shares their disk or cores, and a takeover loses
-  // more.
+  // A higher value takes less from a primary that shares disks or CPUs with its backups, but a
+  // failover loses more writes.
   constexpr int kIntervalsAhead = 3;
   const base::Instant due =
       peer.log.sent_at + settings_.trailing_interval * (acks_before_commit() ? kIntervalsAhead : 1);
@@ -166,7 +166,7 @@ void PrimaryBackup::send_directly(Peer& peer) {
     if (waits) {
       return;
     }
-    // Without the entry before it the peer could not see that its log leads up to this one.
+    // Without the preceding entry the peer cannot check that its log matches.
     if (log.next <= log_.base()) {
       want_snapshot(peer);
       return;

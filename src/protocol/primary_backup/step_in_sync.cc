@@ -1,5 +1,9 @@
-// Which backups count, as the primary judges it: who goes, who comes, and who the members are.
-// Nothing here holds before the directory has recorded it.
+// The primary's management of the in-sync set and of membership.
+//
+// Invariant: every backup that the directory may name has all stable entries. A failing backup is
+// waited for until its removal is recorded. A joining backup is waited for before it is requested,
+// and is requested only once it has caught up. While a request is pending, commits wait for the
+// backups of both configurations.
 #include "base/planted_bug.h"
 #include "protocol/core/membership.h"
 #include "protocol/primary_backup/primary_backup.h"
@@ -11,8 +15,8 @@
 namespace ostraka::protocol::primary_backup {
 namespace {
 
-// In election time-outs: a backup that answers and stores nothing is borne for so long, since one
-// large entry may take that; and one that did not catch up in time is left alone for so long.
+// In election timeouts: how long a backup may reply without storing anything, which one large entry
+// can cause. Also the backoff for a peer that failed to catch up in time.
 constexpr std::int64_t kStalledTimeouts = 4;
 
 bool is_voter(const model::Configuration& members, model::NodeId node) {
@@ -31,7 +35,7 @@ const Peer* PrimaryBackup::find(model::NodeId id) const {
   return at == leading_.peers.end() ? nullptr : &*at;
 }
 
-// Those of the appointment that is known; what is known of those that stay is kept.
+// Rebuilds the peers from the known configuration; remaining peers keep their state.
 void PrimaryBackup::take_peers() {
   const model::Configuration& members = known_->members;
   std::erase_if(leading_.peers, [&members](const Peer& peer) {
@@ -48,7 +52,7 @@ void PrimaryBackup::take_peers() {
       peer.stored_at = now_;
       peer.catch_up = CatchUpMark(stable_);
       if (is_chain()) {
-        peer.reads_until = now_ + settings_.lease;  // by the head that handed over
+        peer.reads_until = now_ + settings_.lease;  // the previous head may have granted it
         watch_.promised_until = std::max(watch_.promised_until, peer.reads_until);
       }
       peer.log.begin_probe(log_.last().next(), now_);
@@ -68,7 +72,7 @@ void PrimaryBackup::on(const ChangeMembership& event) {
     return;
   }
   const model::Configuration* target = event.target.get();
-  // One that was recovered by force has too few from the start, and has to grow step by step.
+  // After an unsafe recovery a shard starts with too few voters, and must grow step by step.
   const auto leaves_too_few = [this](std::size_t voters) {
     return has_mode(model::BackupMode::protection) && voters < known_->members.voters.size() &&
            voters <= model::backups_wanted(known_->rules, voters);
@@ -108,13 +112,14 @@ base::Duration PrimaryBackup::silence_duration(const Peer& peer) const {
   return now_ - std::max(peer.heard, leading_.awake_since);
 }
 
-// For how long it has stored nothing of what it lacks; zero while that is borne.
+// How long the peer has stored none of its missing entries; zero while that is tolerated.
 base::Duration PrimaryBackup::stall_duration(const Peer& peer) const {
   const base::Duration stall = now_ - std::max(peer.stored_at, leading_.awake_since);
   return stall > settings_.election_timeout_max * kStalledTimeouts ? stall : base::Duration();
 }
 
-// For how long its disk is full; zero where this one is, too: nothing is won without it then.
+// How long the peer's disk has been full. Zero if the local disk is full too, because dropping the
+// peer would not help.
 base::Duration PrimaryBackup::disk_full_duration(const Peer& peer) const {
   return peer.full_since && !disk_.full ? now_ - *peer.full_since : base::Duration();
 }
@@ -124,13 +129,13 @@ bool PrimaryBackup::is_absent(const Peer& peer) const {
          stall_duration(peer) > base::Duration();
 }
 
-// Better replaced, or left out.
+// True if the peer should be replaced or dropped.
 bool PrimaryBackup::is_failing(const Peer& peer) const {
   return is_absent(peer) || disk_full_duration(peer) > base::Duration() ||
          (has_mode(model::BackupMode::availability) && may_drop_without_substitute(peer));
 }
 
-// Of a failing backup: also without a substitute.
+// True if a failing backup may be dropped even without a replacement.
 bool PrimaryBackup::may_drop_without_substitute(const Peer& peer) const {
   if (has_mode(model::BackupMode::availability)) {
     return std::max({silence_duration(peer), stall_duration(peer), disk_full_duration(peer)}) >=
@@ -139,13 +144,13 @@ bool PrimaryBackup::may_drop_without_substitute(const Peer& peer) const {
   return !has_mode(model::BackupMode::protection);
 }
 
-// It has all that anybody may have committed, in this epoch or before.
+// True if the peer has everything that any node may have committed, in this epoch or earlier.
 bool PrimaryBackup::has_caught_up(const Peer& peer) const {
   return peer.log.match >= std::max({stable_, leading_.released, leading_.first_of_epoch}) ||
          planted(base::PlantedBug::appointed_counts_at_once);
 }
 
-// Under load nobody has all that is committed unless commits wait for it. So they do, for a while.
+// Under load a peer catches up only if commits wait for it, so they do for a limited time.
 void PrimaryBackup::choose_joiners(const model::Configuration& members) {
   const std::size_t wanted = model::backups_wanted(known_->rules, members.voters.size());
   const auto can_serve = [&](const Peer& peer) {
@@ -180,7 +185,7 @@ void PrimaryBackup::choose_joiners(const model::Configuration& members) {
   }
 }
 
-// Those that stay keep their order, and who comes stands behind them: a chain grows at its tail.
+// Remaining backups keep their order and new backups go last: a chain grows at its tail.
 std::vector<model::NodeId> PrimaryBackup::next_backups(const model::Configuration& members) const {
   const std::size_t wanted = model::backups_wanted(known_->rules, members.voters.size());
   std::vector<model::NodeId> next;
@@ -200,7 +205,8 @@ std::vector<model::NodeId> PrimaryBackup::next_backups(const model::Configuratio
   return next;
 }
 
-// Other members must not cost a backup that serves, nor be recorded before those that count then.
+// A membership change must not reduce the working backups, or be recorded before its new backups
+// have caught up.
 bool PrimaryBackup::is_ready_for(const model::Configuration& members,
                                  const std::vector<model::NodeId>& backups) const {
   std::size_t serving = 0;
@@ -211,7 +217,7 @@ bool PrimaryBackup::is_ready_for(const model::Configuration& members,
     serving += peer.is_in_sync && !is_failing(peer) ? 1 : 0;
   }
   const std::size_t wanted = model::backups_wanted(known_->rules, members.voters.size());
-  // There one more voter may be one more backup without which nothing is committed.
+  // In protection mode an extra voter may mean an extra backup that every commit needs.
   const bool needs_all =
       has_mode(model::BackupMode::protection) && serving >= known_->backups_wanted();
   return backups.size() >= (needs_all ? wanted : std::min(serving, wanted));
@@ -229,7 +235,7 @@ void PrimaryBackup::reconsider() {
   if (asked_ != nullptr || transfer_.is_under_way()) {
     return;
   }
-  // Who is left out judges by the ends what it has lost: they have to be final by then.
+  // A removed replica detects lost writes from the epoch ends, so they must be final first.
   const bool changes = leading_.change && (!acks_before_commit() || is_settled());
   // NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a primary knows its appointment
   const model::Configuration& members =
@@ -255,7 +261,8 @@ void PrimaryBackup::reconsider() {
   }
 }
 
-// As far back as this log tells; before that as the last primary's did, whose beginning it shares.
+// The last index of each epoch, as far back as this log reaches. Older ends come from the previous
+// primary, which shares that prefix.
 std::vector<model::EpochEnd> PrimaryBackup::epoch_ends() const {
   std::vector<model::EpochEnd> ends;
   model::LogIndex at = leading_.first_of_epoch.prev();
@@ -271,7 +278,7 @@ std::vector<model::EpochEnd> PrimaryBackup::epoch_ends() const {
   return ends;
 }
 
-// Until a later serial is known, either of the two may be the one that is recorded.
+// Until a later serial is known, either the old or the requested configuration may be recorded.
 void PrimaryBackup::request_config(model::PrimaryConfig next) {
   ++next.serial;
   for (Peer& peer : leading_.peers) {

@@ -1,4 +1,4 @@
-// The primary's log: proposals, heartbeats, what is stable and what is committed.
+// The primary's side: proposals, heartbeats, and the stable and commit indices.
 #include "base/planted_bug.h"
 #include "protocol/primary_backup/primary_backup.h"
 
@@ -8,12 +8,12 @@ namespace ostraka::protocol::primary_backup {
 
 std::optional<base::ErrorCode> PrimaryBackup::refusal_of(const Propose& event) const {
   if (transfer_.is_under_way()) {
-    return base::ErrorCode::no_leader;  // the log stands still for the heir
+    return base::ErrorCode::no_leader;  // no proposals during a leadership transfer
   }
   if (event.payload_bytes > Log::kPayloadBytesMax) {
     return base::ErrorCode::too_large;
   }
-  // Somebody may have taken over, and then all that is answered here is lost.
+  // Another node may have taken over, in which case writes acknowledged here would be lost.
   const bool is_in_doubt =
       acks_before_commit() &&
       now_ - settings_.election_timeout_max > std::max(leading_.lease_until, leading_.since);
@@ -60,7 +60,7 @@ void PrimaryBackup::on_heartbeat_timer() {
       peer.stored_at = now_;
     }
     if (is_absent(peer)) {
-      peer.catch_up = CatchUpMark(stable_);  // an old mark would make commits wait for a backlog
+      peer.catch_up = CatchUpMark(stable_);  // a stale mark would make commits wait for a backlog
     } else {
       peer.catch_up.advance(stable_, leading_.round + 1, peer.round);
     }
@@ -85,7 +85,7 @@ void PrimaryBackup::on_append_ack(const Message& message) {
     backtrack(*peer, message);
   } else {
     note_match(*peer, message.index, message.hint_index);
-    // An acknowledgement of what the probe carried, or asked about: the logs agree up to there.
+    // The acknowledgement covers the probe or query, so the logs match up to there.
     if (peer->log.flow == Flow::probe && peer->log.received >= peer->log.probe_last) {
       peer->log.begin_replicate(now_, settings_);
     }
@@ -109,14 +109,14 @@ void PrimaryBackup::on_heartbeat_ack(const Message& message) {
   if (message.context >= peer->round) {
     peer->round = message.context;
     peer->serial = message.log_term.value();
-    // The driver takes the stamp away when the two clocks run at different rates.
+    // The driver clears the stamp if the two clocks run at different rates.
     peer->told = {message.stamp == base::Instant() ? model::LogIndex{} : message.commit,
                   leading_.round};
     peer->unfit = (message.flags & kFlagUnfit) != 0;
     peer->full_since = (message.flags & kFlagDiskFull) != 0
                            ? std::optional(peer->full_since.value_or(now_))
                            : std::nullopt;
-    // It restarted within the epoch: what it had in memory only is gone, and it compares anew.
+    // The peer restarted within the epoch and lost its non-durable entries, so probe it again.
     if (message.hint_index.is_none() && !log.received.is_none() && log.flow == Flow::replicate) {
       log.received = log.match;
       log.begin_probe(log.match.next(), now_);
@@ -159,7 +159,7 @@ void PrimaryBackup::advance_commit() {
   }
   const bool has_backups = !has_mode(model::BackupMode::protection) ||
                            known_->backups.size() >= known_->backups_wanted();
-  // What is stable may be trimmed, and then later primaries go by the ends that are recorded.
+  // Stable entries may be trimmed, after which later primaries rely on the recorded epoch ends.
   const bool has_ends = !acks_before_commit() || known_->ends_of == hard_.term;
   if (held > stable_ && held >= leading_.first_of_epoch && has_backups && has_ends) {
     for (model::LogIndex i = std::max(stable_, log_.base()).next(); i <= held; i = i.next()) {
@@ -179,7 +179,7 @@ void PrimaryBackup::advance_commit() {
   commit_ = std::max(commit_, passes ? durable() : std::min(durable(), guarded.front().prev()));
 }
 
-// All that may follow from news. Last in a step: the node may not lead afterwards.
+// Acts on any new state. Call it last in a step, because the node may stop leading.
 void PrimaryBackup::proceed() {
   advance_commit();
   send_entries();

@@ -1,4 +1,5 @@
-// Linearizable reads: the primary's lease, rounds without one, and the lease of a chain's tail.
+// Linearizable reads: the primary's lease, heartbeat rounds without a lease, and the tail lease of
+// a chain.
 #include "protocol/core/reads/lease.h"
 #include "protocol/primary_backup/primary_backup.h"
 
@@ -17,7 +18,7 @@ void PrimaryBackup::update_lease() {
   leading_.lease_until = lease_end(stamp, lease_of_leader(settings_));
 }
 
-// A new primary does not know what is committed before its own first entry is.
+// A new primary does not know the commit index until its own first entry is stable.
 bool PrimaryBackup::has_lease(base::Instant now) const {
   return leads_ && is_settled() && now < leading_.lease_until;
 }
@@ -26,7 +27,7 @@ bool PrimaryBackup::lease_covers(base::Instant now) const {
   return has_lease(now) && commit_ >= leading_.released;
 }
 
-// Nobody has committed what is not on this disk.
+// No node can have committed an entry that is not on the tail's disk.
 bool PrimaryBackup::tail_lease_covers(base::Instant now) const {
   return now < following_.reads_until && commit_ >= durable() && !installing_;
 }
@@ -39,14 +40,14 @@ std::uint64_t PrimaryBackup::confirmed_round() const {
   return confirmed;
 }
 
-// From a time of the tail since which all backups have promised: the lease ends before any of them
-// leads, whatever this node's clock does.
+// The lease counts from a reading of the tail's clock, after which all backups have promised. It
+// therefore ends before any backup can lead, whatever this node's clock does.
 void PrimaryBackup::grant_lease(Peer& peer, Message& heartbeat) {
   if (peer.id != known_->tail() || confirmed_round() <= peer.to_grant.round) {
     return;
   }
   const model::LogIndex from = std::exchange(peer.to_grant, peer.told).time;
-  // Not to a tail that may have to go: that would wait for the end of the grant.
+  // Grant nothing to a tail that may have to be removed; removal would wait for the lease.
   if (from.is_none() || !has_lease(now_) || asked_ != nullptr || leading_.change ||
       is_failing(peer)) {
     return;
@@ -54,7 +55,7 @@ void PrimaryBackup::grant_lease(Peer& peer, Message& heartbeat) {
   heartbeat.flags |= kFlagGrant;
   heartbeat.index = from;
   peer.reads_until = now_ + settings_.lease;
-  // Also when it leads again in a later epoch, which may be without this tail.
+  // This node also honours the lease if it leads a later epoch, which may exclude this tail.
   watch_.promised_until = std::max(watch_.promised_until, peer.reads_until);
 }
 
@@ -81,7 +82,7 @@ void PrimaryBackup::on(const ReadBarrier& event) {
   advance_reads();
 }
 
-// Answers what the backups have confirmed since it was asked, then starts one round for the rest.
+// Answers the reads whose round the backups have confirmed, then starts one round for the rest.
 void PrimaryBackup::advance_reads() {
   PendingReads& pending = leading_.reads;
   Ring<PendingRead>& behind = leading_.reads_after;

@@ -1,4 +1,4 @@
-// Tables and properties of quorums.
+// Table and property tests of the quorum functions.
 #include "protocol/quorum/quorum.h"
 
 #include <gtest/gtest.h>
@@ -87,7 +87,7 @@ TEST(Properties, AnyTwoMajoritiesMeet) {
 }
 
 TEST(Properties, SafeFlexibleQuorumsMeet) {
-  // By enumeration of all pairs of sets up to six members.
+  // Enumerates all pairs of sets of up to six members.
   for (std::size_t n = 1; n <= 6; ++n) {
     for (std::size_t p1 = 1; p1 <= n; ++p1) {
       for (std::size_t p2 = 1; p2 <= n; ++p2) {

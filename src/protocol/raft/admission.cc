@@ -1,3 +1,4 @@
+// Stateless validation of Raft messages (internal/admission.h).
 #include "protocol/raft/internal/admission.h"
 
 #include "protocol/core/admission.h"

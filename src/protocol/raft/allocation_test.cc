@@ -1,4 +1,4 @@
-// The steady state allocates nothing.
+// Tests that the steady state allocates nothing.
 #include "base/testing/allocation_count_test.h"
 #include "protocol/raft/testing/single_node_harness.h"
 
@@ -10,7 +10,7 @@ namespace {
 constexpr std::uint64_t kWarmUp = 5000;
 constexpr std::uint64_t kRounds = 10'000;
 
-std::size_t g_in_steps = 0;  // allocations of the steps alone
+std::size_t g_in_steps = 0;  // allocations inside step() only
 
 void counted_step(SingleNodeHarness& node, const Event& event) {
   node.out.clear();

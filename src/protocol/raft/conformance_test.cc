@@ -1,4 +1,4 @@
-// Raft under the suite of all engines.
+// Runs the engine conformance suite on Raft.
 #include "protocol/testing/conformance.h"
 
 #include "protocol/raft/probe.h"

@@ -1,5 +1,5 @@
-// A node under messages of a peer that is authenticated and wrong: the input spells a schedule; no
-// assertion that a peer can fire.
+// Fuzzes one node with messages from an authenticated but faulty peer. The input encodes a
+// schedule; no peer may be able to trigger an assertion.
 #include "protocol/raft/testing/hostile.h"
 
 #include <cstddef>

@@ -1,5 +1,5 @@
-// A peer that is authenticated and wrong cannot bring a node down (Raft is not Byzantine: it may
-// well bring a cluster to disagree).
+// Tests that an authenticated but faulty peer cannot crash a node. Raft is not Byzantine fault
+// tolerant, so such a peer can still make replicas disagree.
 #include "protocol/raft/testing/hostile.h"
 
 #include "protocol/raft/testing/single_node_harness.h"
@@ -75,7 +75,7 @@ TEST(HostilePeer, NoSnapshotIsLaterThanItsLeader) {
   EXPECT_FALSE(node.out.install_snapshot.has_value());
 }
 
-// Else the entry that this leader itself has shown could be committed while the log is replaced.
+// Otherwise the entry that this leader sent could be committed while the log is being replaced.
 TEST(HostilePeer, NoSnapshotContradictsWhatItsLeaderSent) {
   SingleNodeHarness node;
   node.receive(SingleNodeHarness::append(2, 0, 0, {1, 1, 2})).durable();

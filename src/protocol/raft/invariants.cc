@@ -39,12 +39,12 @@ void Invariants::observe_started(model::NodeId node, const Recovered& recovered)
     base_chain = known->second;
   }
   it.log.adopt(recovered, base_chain);
-  // A group may begin behind a place in another one's log: all of its founders have what is before.
+  // A group may start after an index of another group's log; all its founders have the prefix.
   if (committed_.empty() && !recovered.snapshot.index.is_none()) {
     committed_.resize(recovered.snapshot.index.value());
     committed_.back() = {it.log.at(it.log.base()), recovered.snapshot.term};
   }
-  // The first entries of a cluster are there from the start: nobody appends them.
+  // A cluster's initial entries are never appended.
   for (model::LogIndex index = it.log.base(); index <= it.log.last(); index = index.next()) {
     chains_.try_emplace({index, it.log.at(index).term}, it.log.at(index).chain);
   }
@@ -126,7 +126,7 @@ void Invariants::check_writer(model::NodeId node, const Append& append) {
   }
 }
 
-// R3: index and term name an entry and everything before it.
+// R3: index and term identify an entry and all entries before it.
 void Invariants::check_matching(model::NodeId node, const Append& append) {
   const ShadowLog& log = nodes_[node].log;
   for (const EntryMeta& entry : append.entries) {
@@ -171,7 +171,7 @@ void Invariants::check_change(model::NodeId node, const ConfigurationAt& change,
   }
 }
 
-// Which entry of `term` has a quorum now, in the configuration that its leader uses.
+// Commits the entries of `term` that now have a quorum in their leader's configuration.
 void Invariants::count_replicas(model::Term term) {
   const auto leader = leaders_.find(term);
   if (leader == leaders_.end()) {
@@ -214,9 +214,9 @@ void Invariants::commit(model::LogIndex index, model::Term term) {
   }
 }
 
-// R1 and R4 at the moment of an election.
+// R1 and R4 at the time of an election.
 void Invariants::check_elected(model::NodeId node, model::Term term) {
-  // What later terms committed is none of this leader's business.
+  // This leader need not have what later terms committed.
   std::size_t count = committed_.size();
   while (count > 0 && committed_[count - 1].by >= term) {
     --count;
@@ -272,7 +272,7 @@ void Invariants::observe_state(model::NodeId node, const ProtocolStatus& status,
   note_commit(status.commit);
 }
 
-// R7: what a leader believes of its followers is on their disks.
+// R7: the entries up to each match index are on the follower's disk.
 void Invariants::check_peers(model::NodeId node, const ProtocolStatus& status) {
   const ShadowLog& own = nodes_[node].log;
   for (const PeerStatus& peer : status.peers) {
@@ -282,7 +282,7 @@ void Invariants::check_peers(model::NodeId node, const ProtocolStatus& status) {
     }
     const ShadowLog& log = at->second.log;
     if (log.hard_state().term > status.term) {
-      continue;  // a later leader may have cut it since
+      continue;  // a later leader may have truncated it since
     }
     if (!may_match(own, log, peer.match)) {
       violated(
@@ -294,7 +294,7 @@ void Invariants::check_peers(model::NodeId node, const ProtocolStatus& status) {
   }
 }
 
-// R9: promises are on disk before they are on the wire.
+// R9: votes and acknowledgements are durable before they are sent.
 void Invariants::observe_sent(const Message& message) {
   const ShadowLog& log = nodes_[message.from].log;
   const HardState& hard = log.hard_state();

@@ -1,17 +1,23 @@
-// The invariants of Raft over a whole cluster, checked after every step by whoever sees all nodes
-// at once: the simulator and the tests. Not part of a server.
+// The cluster-wide invariant checker of Raft. The simulator and the tests run it after every step;
+// it is not part of a server. Usage: protocol/core/invariants/cluster_invariants.h.
 //
-// It is told what happens and keeps shadow logs of its own, so that it does not believe the
-// product: in particular "committed" here means that a quorum wrote an entry of term t under term
-// t, in the configuration that t's leader had then (Raft paper 5.4.2). One instance per group.
+// It keeps shadow logs instead of trusting the engine: "committed" means that a quorum wrote an
+// entry of term t under term t, in the configuration that t's leader had then (Raft paper 5.4.2).
+// One instance per group.
 //
-// How to use it: protocol/core/invariants/cluster_invariants.h.
-//
-// Invariants, by the names that violations have: R1 election safety, R2 leader append-only, R3
-// log matching, R4 leader completeness, R5 state-machine safety, R6 monotone and applied <= commit
-// <= committed by quorum, R7 match is true, R8 configurations, R9 durable before sent, T1 one lease
-// at one time, C1 a read index is not older than what any node had committed when it was asked, D a
-// restart finds what was durable.
+// The invariants, by the names used in violations:
+//   R1  election safety
+//   R2  leader append-only
+//   R3  log matching
+//   R4  leader completeness
+//   R5  state machine safety
+//   R6  monotonicity, and applied <= commit <= committed by a quorum
+//   R7  a leader's match indices are true
+//   R8  configuration changes are safe
+//   R9  state is durable before it is sent
+//   T1  at most one lease at a time
+//   C1  a read index is at least what any node had committed at the time of the request
+//   D   a restart recovers what was durable
 // Cost: O(entries * log n) per write; memory grows with the log. Threads: none.
 #pragma once
 
@@ -40,7 +46,7 @@ class Invariants final : public CommonInvariants {
  public:
   void observe_started(model::NodeId node, const Recovered& recovered) override;
   void observe_crashed(model::NodeId node) override { end_service(node); }
-  // D and R7 do not compare with the history of a replaced disk.
+  // D and R7 ignore the history of a replaced disk.
   void observe_wiped(model::NodeId node) override {
     end_service(node);
     nodes_.erase(node);
@@ -96,7 +102,7 @@ class Invariants final : public CommonInvariants {
   std::map<model::NodeId, Node> nodes_;
   std::set<model::NodeId> wiped_;
   std::map<model::Term, Leader> leaders_;
-  // per term, per node: the last entry of that term which it wrote under that term
+  // For each term and node: the last entry of that term that the node wrote under that term.
   std::map<model::Term, std::map<model::NodeId, model::LogIndex>> accepted_;
   std::map<std::pair<model::LogIndex, model::Term>, std::uint64_t> chains_;
   std::vector<Committed> committed_;  // [i] is the entry at index i + 1

@@ -1,5 +1,8 @@
-// Membership changes (Raft paper section 6: joint consensus; thesis chapter 4: single server). The
-// newest configuration in the log is in force, committed or not.
+// Membership changes (Raft paper section 6: joint consensus; thesis chapter 4: single server).
+//
+// The newest configuration in the log is in force, committed or not. Invariant: the quorums of
+// consecutive configurations intersect, and only one change is pending at a time. If the leader
+// fails, its successor either overwrites the uncommitted entry or completes the change.
 #include "protocol/core/membership.h"
 
 #include "base/assert.h"
@@ -21,15 +24,16 @@ std::vector<model::Member> Raft::possible_members() const {
 
 bool Raft::may_lead() const { return may_still_vote(log_.configurations(), commit_, self_); }
 
-// In every configuration that this log knows.
+// True only if it holds in every configuration of this log.
 bool Raft::is_sole_voter() const {
   return std::ranges::all_of(log_.configurations(), [this](const ConfigurationAt& at) {
     return protocol::is_sole_voter(*at.configuration, self_);
   });
 }
 
-// A sole voter has no other leader than itself, but for the one that made it so: that one is past
-// when the log has a later term, and never was when the log knows no other configuration.
+// A sole voter can have had only one other leader: the leader that made it the sole voter. That
+// leader is gone if the log has a later term, and never existed if the log has no other
+// configuration.
 bool Raft::has_led_alone() const {
   const model::LogIndex made = log_.configurations().front().index;
   return is_sole_voter() && (made.is_none() || log_.last_term() > log_.term_at(made));
@@ -48,8 +52,8 @@ std::optional<base::ErrorCode> Raft::refusal_of(const ChangeMembership& event) c
     if (log_.configuration().index > commit_ || now.is_joint() || parts_.transfer.is_under_way()) {
       return base::ErrorCode::membership_pending;
     }
-    // Without an entry of its own term committed, a leader may build on a configuration that a
-    // rival has already left (the bug of thesis 4.1, found after publication).
+    // Until it has committed an entry of its own term, a leader might build on a configuration that
+    // a rival has already replaced (the bug in thesis 4.1, found after publication).
     if (commit_ < parts_.leading.first_of_term) {
       return base::ErrorCode::busy;
     }
@@ -79,7 +83,7 @@ void Raft::on(const ChangeMembership& event) {
   append_own(EntryKind::configuration, 0, std::move(configuration_of_entry));
 }
 
-// Rebuilds the peers from the configuration in force; keeps what is known of those that stay.
+// Rebuilds the peers from the configuration in force; remaining peers keep their state.
 void Raft::adopt_configuration() {
   const model::Configuration& now = configuration();
   adopt_members(peers_, now, [this](Peer& peer) {
@@ -103,7 +107,7 @@ void Raft::adopt_configuration() {
   }
 }
 
-// Called when the commit index rose: the next step of a change, or its end.
+// Continues or finishes a change after the commit index has risen.
 void Raft::continue_change() {
   const ConfigurationAt& newest = log_.configuration();
   if (newest.index > commit_ || commit_ < parts_.leading.first_of_term) {
@@ -125,8 +129,8 @@ void Raft::continue_change() {
   }
 }
 
-// Section 6: a leader outside the new configuration steps down once it is committed. It tells the
-// others the commit index and hands over to the member that has most of the log.
+// Section 6: a removed leader steps down once the new configuration is committed. It announces the
+// commit index and hands over to the member with the longest log.
 void Raft::leave_as_removed() {
   Peer* best = nullptr;
   for (Peer& peer : peers_) {

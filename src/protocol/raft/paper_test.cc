@@ -1,4 +1,4 @@
-// The Raft paper sentence by sentence: Figure 2, sections 5.1 to 5.4, 6, 7 and 8.
+// Tests the Raft paper statement by statement: Figure 2, sections 5.1 to 5.4, 6, 7 and 8.
 #include "protocol/raft/testing/single_node_harness.h"
 
 #include <gtest/gtest.h>
@@ -110,7 +110,7 @@ INSTANTIATE_TEST_SUITE_P(Rows, VoteTable,
                                            VoteCase{0, 1, 3, true}, VoteCase{2, 2, 2, true},
                                            VoteCase{3, 2, 2, false}, VoteCase{3, 9, 9, false}));
 
-// All servers: "If commitIndex > lastApplied: apply"; never beyond the own durable log.
+// All servers: "If commitIndex > lastApplied: apply"; never beyond the local durable log.
 TEST(Figure2, AppliesWhatIsCommittedAndDurableHere) {
   SingleNodeHarness node;
   node.receive(SingleNodeHarness::append(1, 0, 0, {1, 1}, 2));
@@ -328,7 +328,7 @@ TEST(Section6, AConfigurationIsInForceWhenAppended) {
   EXPECT_EQ(node.raft->configuration(), *target);
   ASSERT_TRUE(node.out.configuration != nullptr);
   EXPECT_EQ(node.out.append.configurations.size(), 1U);
-  // ... and a truncated one gives way to the one before it.
+  // Truncating the entry restores the previous configuration.
   node.durable();
   Message newer = SingleNodeHarness::append(5, 1, 1, {5});
   node.receive(newer);

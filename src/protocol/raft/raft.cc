@@ -24,7 +24,7 @@ Raft::Raft(model::NodeId self, const Settings& settings, const Recovered& recove
   OSTRAKA_ASSERT(applied_ >= log_.base() && applied_ <= log_.last(),
                  "the applied index lies outside the log");
   durability_.log.start_at(log_.last());
-  // A late answer to an earlier life must not be taken for one to this: numbers start anywhere.
+  // Start at a random number, so that a late reply from before a restart matches no read.
   reads_.start_numbers_at(prng_.next() >> 1);
   parts_.election.campaign = prng_.next() >> 1;
   reported_.apply_upto = applied_;
@@ -33,7 +33,7 @@ Raft::Raft(model::NodeId self, const Settings& settings, const Recovered& recove
   adopt_configuration();
   role_ = is_voter() ? Role::follower : Role::learner;
   reported_.role = {role_, hard_.term, leader_};
-  // A node that never knew a term has never answered a leader.
+  // A node without a term has never answered a leader.
   if (!hard_.term.is_none() && !has_led_alone() &&
       !planted(base::PlantedBug::raft_vote_after_restart_within_promise)) {
     const base::Instant over = started + settings_.lease;
@@ -81,7 +81,7 @@ Message& Raft::compose(model::NodeId to, MessageKind kind, AppendToken behind) {
   return message;
 }
 
-// Every message tells the sender's term, so none leaves before that term is durable.
+// Every message carries the sender's term, so it is sent only once that term is durable.
 Message& Raft::compose(model::NodeId to, MessageKind kind) {
   return compose(to, kind, durability_.hard_state);
 }
@@ -90,7 +90,7 @@ void Raft::fail(RequestId id, base::ErrorCode code) {
   out_->failed.push_back({id, code, leader_ == self_ ? model::NodeId{} : leader_});
 }
 
-// No correct peer sends it: nothing of it is believed.
+// Drops a message that no correct peer sends.
 void Raft::refuse(model::NodeId from, std::uint8_t kind) {
   out_->message_refused = true;
   trace(TraceKind::ignored, from.value(), kind);
@@ -157,8 +157,8 @@ void Raft::on_heartbeat_timer() {
   if (!is_leader()) {
     return;
   }
-  // Check-quorum (thesis 6.2): a leader that no quorum has answered for an election timeout gives
-  // way, so that its clients look elsewhere.
+  // Check-quorum (thesis 6.2): a leader that hears no quorum for an election timeout steps down, so
+  // that its clients try other nodes.
   if (now_ - quorum_heard() > settings_.election_timeout_max &&
       !planted(base::PlantedBug::raft_no_check_quorum)) {
     become_follower(hard_.term, {});
@@ -179,12 +179,12 @@ void Raft::on_deadline_timer() {
   arm_deadline(parts_.transfer.deadline());
 }
 
-// False when the message ends here because of its term (Figure 2, "Rules for all servers").
+// False if the message is dropped because of its term (Figure 2, "Rules for all servers").
 bool Raft::settle_term(const Message& message) {
   const auto kind = static_cast<MessageKind>(message.kind);
   if (message.term < hard_.term) {
-    // A read request asks whoever leads now; its sender's term does not matter. A pre-vote may come
-    // from a voter that is behind: it answers without taking over a term.
+    // A read request is for the current leader, whatever the sender's term. A pre-vote reply may
+    // come from a voter with an older term, because answering does not change its term.
     if (kind == MessageKind::read_request || kind == MessageKind::pre_vote_ack) {
       return true;
     }
@@ -192,11 +192,11 @@ bool Raft::settle_term(const Message& message) {
     return false;
   }
   if (kind == MessageKind::pre_vote) {
-    return true;  // asks only; nobody's term changes by it (thesis 9.6)
+    return true;  // a pre-vote changes no term (thesis 9.6)
   }
   if (kind == MessageKind::vote && competes_with(message)) {
     trace(TraceKind::vote_refused, message.from.value(), message.term.value(), 1);
-    return false;  // neither the vote nor the term is given (section 6, last paragraph)
+    return false;  // neither grant the vote nor adopt the term (section 6, last paragraph)
   }
   const bool from_leader = kind == MessageKind::append || kind == MessageKind::heartbeat;
   if (message.term > hard_.term) {
@@ -204,7 +204,7 @@ bool Raft::settle_term(const Message& message) {
   } else if (from_leader && leader_ != message.from) {
     if (is_leader() || (!leader_.is_none() && leader_ != message.from)) {
       refuse(message.from, message.kind);
-      return false;  // two leaders in one term: not by correct peers
+      return false;  // two leaders in one term: a faulty peer
     }
     become_follower(message.term, message.from);
   }
@@ -322,7 +322,8 @@ void Raft::on(const PeerUnreachable& event) {
   if (planted(base::PlantedBug::raft_vote_within_promise_on_reset)) {
     parts_.promise = {};
   }
-  // Permission to campaign early, a little apart from the others, never within the promise.
+  // Allows an early campaign, staggered against the other followers, but never before the lease
+  // promise expires.
   parts_.election.leader_unreachable = true;
   parts_.election.short_rounds = kShortRoundsMax;
   const base::Instant deadline =

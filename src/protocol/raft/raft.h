@@ -1,11 +1,24 @@
-// Raft as a deterministic state machine over metadata (protocol/core/protocol.h).
+// Raft as a deterministic state machine over log metadata (protocol/core/protocol.h).
 //
-// Elections with pre-vote and check-quorum, pipelined replication, leader lease as the voters'
-// promise, read index, leadership transfer, learners, membership change by single server and by
-// joint consensus, snapshots. README.md maps the paper's sections to the files.
-// Threads: none. Owns its copy of the log's metadata, no payloads. Errors: a request that cannot be
-// done is answered in Effects::failed; a message that no correct peer sends has no effect but
-// Effects::message_refused.
+// It has pre-vote, check-quorum, pipelined replication, leader leases, read index, leadership
+// transfer, learners, single-server and joint-consensus membership changes, and snapshots.
+// README.md maps the paper's sections to the files.
+//
+// Invariant: a term has at most one leader, and every later leader has every committed entry. An
+// entry is committed once a quorum has stored it, or a later entry, of the leader's own term.
+//
+// Failures:
+// - The leader crashes or is partitioned: a follower with an up-to-date log wins the next term and
+//   overwrites conflicting uncommitted entries. A leader that hears no quorum for an election
+//   timeout steps down.
+// - A node restarts: its term, vote and entries were durable before it replied. It honours a
+//   possible lease promise for a full lease.
+// - Messages are lost: the leader queries the follower, then resends. A follower that needs
+//   compacted entries gets a snapshot.
+// - A disk loses acknowledged entries: the node reports Effects::log_lost and stops participating.
+//
+// Threads: none. Owns the log's metadata, but no payloads. Errors: failed requests are reported in
+// Effects::failed; an invalid message only sets Effects::message_refused.
 #pragma once
 
 #include "base/prng.h"
@@ -29,8 +42,9 @@ namespace ostraka::protocol::raft {
 
 class Raft final : public Protocol, private ReadIndexHost {
  public:
-  // `started` is the node's monotonic clock now: a node that may have made a promise before a
-  // restart keeps it for a full lease from then. Requires recovered.applied within the log.
+  // `started` is the node's current monotonic time. A node that may have made a lease promise
+  // before a restart honours it for a full lease from then. Requires recovered.applied within the
+  // log.
   Raft(model::NodeId self, const Settings& settings, const Recovered& recovered, std::uint64_t seed,
        base::Instant started);
 
@@ -44,7 +58,7 @@ class Raft final : public Protocol, private ReadIndexHost {
   [[nodiscard]] std::string describe(const TraceRecord& record) const override;
 
  private:
-  // raft.cc: dispatch, time-outs, outboxes
+  // raft.cc: dispatch, timeouts, outboxes
   void on(const Started&);
   void on(const TimerFired& event);
   void on(const Received& event);
@@ -190,18 +204,18 @@ class Raft final : public Protocol, private ReadIndexHost {
   std::optional<SnapshotMeta> installing_;
   DiskSpace disk_;
   std::uint64_t resent_bytes_ = 0;
-  bool log_lost_ = false;    // acknowledged entries are missing: no part in anything any more
+  bool log_lost_ = false;    // acknowledged entries are missing: the node no longer participates
   std::vector<Peer> peers_;  // sorted by id
   struct {
     Election election;
     LeasePromise promise;
     Leading leading;
-    LazyTimer deadlines{kDeadlineTimer};  // of reads and of a transfer
-    LazyTimer trailing{kTrailingTimer};   // of peers that no commit waits for
+    LazyTimer deadlines{kDeadlineTimer};  // for reads and leadership transfer
+    LazyTimer trailing{kTrailingTimer};   // for peers that no commit waits for
     Transfer transfer;
   } parts_;
   ReadIndex reads_{*this};
-  mutable std::vector<std::uint64_t> scratch_;  // for quorum_value: both electorates
+  mutable std::vector<std::uint64_t> scratch_;  // for quorum_value: both voter sets
 };
 
 }  // namespace ostraka::protocol::raft

@@ -1,5 +1,5 @@
-// Random schedules: loss, duplication, reordering, crashes, partitions, drifting clocks, changes of
-// membership, transfers, reads; the invariants judge every step.
+// Random schedules with message loss, duplication and reordering, crashes, partitions, clock drift,
+// membership changes, transfers and reads. The invariants are checked after every step.
 #include "base/testing/seeds_test.h"
 #include "protocol/raft/probe.h"
 #include "protocol/testing/random_run.h"
@@ -25,7 +25,7 @@ TEST(RandomSchedules, InvariantsHold) {
   const RunResult runs = random_runs(probe(), seeds());
   ASSERT_FALSE(runs.violation.has_value()) << *runs.violation;
   const Cluster::Counters& sum = runs.counters;
-  // A campaign that never reached these would prove nothing.
+  // Runs that never reach these cases would prove nothing.
   EXPECT_GT(sum.reads_done, seeds());
   EXPECT_GT(sum.lease_reads, seeds());
   EXPECT_GT(sum.proposals, 10 * seeds());

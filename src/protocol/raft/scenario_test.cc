@@ -1,7 +1,7 @@
-// The scenario scripts of testdata/ against their golden event logs, and the same schedules with
-// the planted bug that each one is about.
+// Runs the scenario scripts of testdata/ against their golden event logs, and again with the
+// planted bug that each script targets.
 //
-// OSTRAKA_GOLDEN=update writes the golden files anew.
+// OSTRAKA_GOLDEN=update rewrites the golden files.
 #include "protocol/raft/probe.h"
 #include "protocol/testing/random_run.h"
 #include "protocol/testing/script.h"
@@ -54,7 +54,7 @@ void PrintTo(const Planted& planted, std::ostream* out) { *out << planted.script
 
 class PlantedScenario : public ::testing::TestWithParam<Planted> {};
 
-// The exact schedule must fail with the bug that it was made for.
+// The schedule must fail with the planted bug that it targets.
 TEST_P(PlantedScenario, IsCaught) {
   const Planted& planted = GetParam();
   const base::PlantBug there(bug_named(probe(), planted.bug));

@@ -1,5 +1,5 @@
-// Correct nodes on a network and disks as bad as the input spells: every invariant of a cluster
-// holds.
+// Fuzzes correct nodes with the network and disk faults that the input encodes. All cluster
+// invariants must hold.
 #include "base/assert.h"
 #include "protocol/raft/probe.h"
 #include "protocol/testing/schedule_run.h"

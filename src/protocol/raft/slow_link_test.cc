@@ -1,4 +1,4 @@
-// Entries that take long, and entries that are lost: what is sent again, and what only asked about.
+// Tests of slow and lost entries: when the leader resends, and when it only queries.
 #include "base/plant_bug.h"
 #include "protocol/raft/testing/single_node_harness.h"
 
@@ -11,14 +11,14 @@ constexpr std::uint32_t kValue = 1U << 20;
 
 class SlowLink : public ::testing::Test {
  protected:
-  // Leads, with four values on their way to node 2; entry 1 is the no-op.
+  // Becomes leader, with four values in flight to node 2; entry 1 is the no-op.
   void fill_window() {
     node.lead();
     for (std::uint64_t id = 1; id <= 4; ++id) {
       node.step(Propose{RequestId{id}, kValue});
     }
   }
-  // A heartbeat that node 2 answers: it has up to `received`.
+  // Node 2 answers a heartbeat, reporting entries up to `received`.
   void beat(std::uint64_t received) {
     node.heartbeat_timeout();
     for (const Message& heartbeat : node.sent(MessageKind::heartbeat)) {
@@ -30,7 +30,7 @@ class SlowLink : public ::testing::Test {
       }
     }
   }
-  // For `ms`: counts what node 2 is asked, and what is sent to it.
+  // Runs heartbeats for `ms`, and counts the queries and entries sent to node 2.
   void beat_for(std::int64_t ms, std::uint64_t received) {
     for (; ms > 0; ms -= 50) {
       beat(received);
@@ -111,8 +111,8 @@ TEST_F(SlowLink, WhatHasAllArrivedIsNotAskedAbout) {
   EXPECT_EQ(questions, 0);
 }
 
-// Only the answer to the question tells of a loss; then one message goes, and only its own
-// acknowledgement brings the rest.
+// Only the reply to a query reveals a loss. The leader then sends one message, and sends the rest
+// only after that message is acknowledged.
 TEST_F(SlowLink, ALossIsRepairedByOneMessageFirst) {
   fill_window();
   beat_for(400, 2);
@@ -133,7 +133,7 @@ TEST_F(SlowLink, ALossIsRepairedByOneMessageFirst) {
   EXPECT_EQ(resent(), 3 * kValue);
 }
 
-// A late acknowledgement of what came before the probe is not the probe's.
+// A late acknowledgement of earlier entries does not acknowledge the probe.
 TEST_F(SlowLink, AnOlderAcknowledgementDoesNotOpenTheWindow) {
   fill_window();
   reject(5, 3);
@@ -144,7 +144,7 @@ TEST_F(SlowLink, AnOlderAcknowledgementDoesNotOpenTheWindow) {
   EXPECT_EQ(appends().size(), 1U);
 }
 
-// The probe was lost: the answer to the question says up to where the logs agree.
+// The probe was lost: the reply to the query shows how far the logs match.
 TEST_F(SlowLink, ALostProbeIsSentAgainAfterTheAnswerToAQuestion) {
   fill_window();
   beat_for(50, 2);
@@ -167,7 +167,7 @@ TEST_F(SlowLink, AnAnswerToAHeartbeatFromBeforeTheProbeProvesNothing) {
   EXPECT_TRUE(appends().empty());
 }
 
-// The follower's side: the question is an append like any other.
+// To the follower, a query is an ordinary append.
 TEST(SlowLinkFollower, TheQuestionIsAcknowledgedOrRejected) {
   SingleNodeHarness node({.log = {1, 1}, .term = 1});
   node.receive(SingleNodeHarness::append(1, 2, 1, {}));

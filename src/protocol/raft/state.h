@@ -1,4 +1,4 @@
-// What a Raft node remembers, grouped by purpose. Plain values; the rules are in the step files.
+// The state of a Raft node, grouped by purpose. Plain values; the logic is in step_*.cc.
 #pragma once
 
 #include "base/time.h"
@@ -26,22 +26,22 @@ struct Peer : Progress {
   bool outgoing = false;  // in `voters_outgoing`
   Ballot ballot = Ballot::open;
 
-  // The rest, like the Progress, belongs to the leader. match < next always.
-  base::Instant heard;        // last answer
-  base::Instant lease_stamp;  // send time of the newest heartbeat that it promised on
+  // The remaining fields and the Progress are leader state. Always match < next.
+  base::Instant heard;        // time of its last reply
+  base::Instant lease_stamp;  // send time of the heartbeat with its newest promise
   std::uint64_t round = 0;    // newest heartbeat round that it confirmed
-  bool disk_full = false;     // as it said with its newest heartbeat_ack
-  bool unfit = false;         // to lead; likewise
+  bool disk_full = false;     // from its newest heartbeat_ack
+  bool unfit = false;         // unfit to lead, as last reported
 };
 
 struct Election {
-  base::Duration timeout;  // drawn anew for each period
-  base::Instant deadline;  // campaign then
+  base::Duration timeout;  // drawn again for each period
+  base::Instant deadline;  // when to campaign
   LazyTimer timer{kElectionTimer};
-  base::Instant heard_leader;       // last word of the current leader
-  bool leader_unreachable = false;  // connections to it broke since
-  std::uint32_t short_rounds = 0;   // left, since it became unreachable
-  std::uint64_t campaign = 0;       // numbers pre-vote rounds
+  base::Instant heard_leader;       // last message from the current leader
+  bool leader_unreachable = false;  // connections to the leader broke since then
+  std::uint32_t short_rounds = 0;   // short election rounds left for an unreachable leader
+  std::uint64_t campaign = 0;       // number of the pre-vote round
 };
 
 struct Durability {
@@ -54,10 +54,10 @@ struct Durability {
 struct Leading {
   std::uint64_t round = 0;        // newest heartbeat round
   std::uint64_t lease_floor = 0;  // promises of rounds up to here do not count
-  base::Instant lease_until;      // never = sole voter; the origin = none
+  base::Instant lease_until;      // never = sole voter; zero = no lease
   model::LogIndex first_of_term;  // the no-op that opens the term
   std::uint64_t uncommitted_bytes = 0;
-  std::optional<RequestId> change;  // the request behind the configuration in the log
+  std::optional<RequestId> change;  // the request for the pending configuration change
 };
 
 }  // namespace ostraka::protocol::raft

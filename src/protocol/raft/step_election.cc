@@ -1,4 +1,4 @@
-// Elections: pre-vote, votes, promises (Raft paper 5.2, 5.4.1, 6; thesis 9.6; README "Lease").
+// Elections: pre-vote, votes and lease promises (Raft paper 5.2, 5.4.1, 6; thesis 9.6).
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "protocol/raft/raft.h"
@@ -44,8 +44,8 @@ void Raft::on_election_timer() {
 }
 
 bool Raft::may_campaign() const {
-  // "Unapplied": committed, but its effects on the members' addresses are not in force here yet.
-  // A damaged replica may be unable to apply it until there is a leader to repair it.
+  // "Unapplied": committed, but the members' new addresses are not in effect on this node yet. A
+  // damaged replica may be unable to apply the change until there is a leader to repair it.
   const ConfigurationAt& newest = log_.configuration();
   const bool unapplied = !disk_.unfit && newest.index > applied_ && newest.index <= commit_;
   return may_lead() && !installing_ && !log_lost_ && !unapplied && now_ >= parts_.promise.until;
@@ -75,7 +75,7 @@ bool Raft::competes_with(const Message& message) const {
   return now_ - parts_.election.heard_leader < settings_.election_timeout_min;
 }
 
-// Section 5.4.1: the log whose last entry has the later term, or the longer one.
+// Section 5.4.1: compares the terms of the last entries, then the lengths of the logs.
 bool Raft::is_up_to_date(const Message& message) const {
   if (message.log_term != log_.last_term()) {
     return message.log_term > log_.last_term();
@@ -156,7 +156,7 @@ void Raft::on_pre_vote_ack(const Message& message) {
   count_ballots();
 }
 
-// Who refuses may have heard the leader a heartbeat later, and will notice soon.
+// A voter that refuses may have heard the leader one heartbeat later, and will time out soon.
 void Raft::retry_vote_requests_soon() {
   const base::Instant soon = now_ + random_election_timeout(settings_, true, prng_);
   if (soon < parts_.election.deadline) {
@@ -165,7 +165,7 @@ void Raft::retry_vote_requests_soon() {
 }
 
 void Raft::on_vote(const Message& message) {
-  // settle_term() has refused what a promise stands against and taken over a newer term.
+  // settle_term() has already enforced lease promises and adopted a newer term.
   const bool free = hard_.vote.is_none() || hard_.vote == message.from ||
                     planted(base::PlantedBug::raft_vote_twice);
   const bool grant = free && leader_.is_none() && role_ != Role::leader && is_up_to_date(message);
@@ -243,7 +243,7 @@ void Raft::become_leader() {
   }
   parts_.transfer.settle(leader_, hard_.term, *out_);
   send_heartbeats();
-  // Section 8: an entry of its own term, so that it learns what is committed.
+  // Section 8: committing an entry of its own term tells the leader the commit index.
   append_own(EntryKind::noop, 0, nullptr);
   update_lease();
   out_->timers.push_back({kHeartbeatTimer, now_ + settings_.heartbeat_interval});

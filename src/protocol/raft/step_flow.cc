@@ -1,5 +1,5 @@
-// One follower's log as its leader sees it: what is sent ahead, what is asked about, what is sent
-// again (Raft paper 5.3; thesis 10.2.1). README.md, "Slow is not lost", has the reasons.
+// The leader's flow control for one follower: pipelining, queries and resends (Raft paper 5.3;
+// thesis 10.2.1). The rules are in protocol/core/flow/progress.h.
 #include "base/planted_bug.h"
 #include "protocol/core/flow/trailing.h"
 #include "protocol/raft/raft.h"
@@ -8,31 +8,30 @@
 
 namespace ostraka::protocol::raft {
 
-// What a follower tells of its log: `match` durable, `received` in memory at least.
+// Records a follower's progress: `match` is durable, `received` is at least in memory.
 void Raft::note_match(Peer& peer, model::LogIndex match, model::LogIndex received) {
   received = std::max(match, received);
   if (received.is_none()) {
     return;
   }
-  // More than there is to have: counted, it would commit entries that are yet to come, before any
-  // other disk has them.
+  // Counting an index beyond the log would commit future entries before any other disk has them.
   if (received > log_.last()) {
     refuse(peer.id, static_cast<std::uint8_t>(MessageKind::append_ack));
     return;
   }
   peer.on_acknowledged(match, received, now_, settings_);
-  // Not on a late acknowledgement from before the base: the entries behind it are gone, and the
-  // snapshot that is under way would be asked for again.
+  // Ignore a late acknowledgement below the base: the entries after it are compacted, so the
+  // snapshot in progress would be requested again.
   if (peer.flow == Flow::snapshot && peer.received >= log_.base()) {
     peer.begin_replicate(now_, settings_);
   }
   peer.next = std::max(peer.next, peer.received.next());
-  advance_commit();  // may change the configuration, and so move the peers
+  advance_commit();  // may change the configuration, which invalidates `peer`
 }
 
-// Slow, or lost? Heartbeats overtake entries, so an answer to one tells nothing of them. A message
-// without entries, in the same stream behind everything that was sent, does: its acknowledgement
-// says that it all arrived, its rejection what did not. Nothing is repeated before that.
+// Distinguishes slow from lost. Heartbeats overtake entries, so their replies say nothing about
+// entries. An empty append follows everything sent on the same stream: its acknowledgement means
+// that all arrived, and its rejection shows what did not. Nothing is resent before that reply.
 void Raft::ask(Peer& peer) {
   if (planted(base::PlantedBug::raft_resend_window)) {
     peer.begin_probe(std::max(peer.match, peer.received).next(), now_);
@@ -40,7 +39,7 @@ void Raft::ask(Peer& peer) {
     return;
   }
   peer.on_asked(parts_.leading.round, now_, settings_);
-  // The log no longer has that entry: there is no term to ask with, and nothing to repeat from.
+  // The entry is compacted, so there is no term to query with and nothing to resend from.
   if (peer.probe_last < log_.base()) {
     want_snapshot(peer);
     return;
@@ -58,8 +57,8 @@ void Raft::backtrack(Peer& peer, const Message& message) {
   }
   const model::LogIndex hint = std::min(message.hint_index, message.index.prev());
   const model::LogIndex common = log_.last_at_most(hint, message.hint_term);
-  // Never to what is durable and equal there: a peer that asks for that has lost its log, which the
-  // heartbeats find out.
+  // Never back-track below `match`. A peer that asks for that has lost its log, which heartbeats
+  // detect.
   peer.begin_probe(std::max(common, peer.match).next(), now_);
   trace(TraceKind::backtracked, peer.id.value(), peer.next.value());
   send_entries(peer);
@@ -71,7 +70,7 @@ void Raft::send_to_all() {
   }
 }
 
-// The log stands still for a transfer, and everybody gets all of it.
+// During a leadership transfer every peer gets the whole log without delay.
 bool Raft::may_wait(const Peer& peer) {
   const base::Instant due = peer.sent_at + settings_.trailing_interval;
   if (now_ >= due || parts_.transfer.is_under_way() ||
@@ -104,7 +103,7 @@ void Raft::send_entries(Peer& peer) {
 
 void Raft::send_append(Peer& peer) {
   const model::LogIndex previous = peer.next.prev();
-  // Without the entry before it the peer could not see that its log leads up to this one.
+  // Without the preceding entry the peer cannot check that its log matches.
   if (previous < log_.base()) {
     want_snapshot(peer);
     return;

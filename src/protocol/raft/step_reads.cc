@@ -1,4 +1,4 @@
-// Linearizable reads without log entries: read index (thesis 6.4) and the leader's lease.
+// Linearizable reads without log entries: read index (thesis 6.4) and the leader lease.
 //
 // The lease is the voters' promise to refuse every other candidate (protocol/core/reads/lease.h);
 // the read-index protocol is in protocol/core/reads/read_index.h.

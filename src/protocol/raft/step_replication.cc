@@ -16,7 +16,7 @@ void Raft::on(const Propose& event) {
     return;
   }
   if (parts_.transfer.is_under_way()) {
-    fail(event.id, base::ErrorCode::no_leader);  // thesis 3.10: the log stands still for the target
+    fail(event.id, base::ErrorCode::no_leader);  // thesis 3.10: no proposals during a transfer
     return;
   }
   if (event.payload_bytes > Log::kPayloadBytesMax) {
@@ -33,7 +33,7 @@ void Raft::on(const Propose& event) {
   append_own(EntryKind::data, event.payload_bytes, nullptr);
 }
 
-// The leader writes and sends in parallel; it counts itself when Durable comes.
+// The leader writes and sends in parallel; it counts itself only on Durable.
 void Raft::append_own(EntryKind kind, std::uint32_t payload_bytes,
                       std::shared_ptr<const model::Configuration> configuration) {
   const EntryMeta entry{log_.last().next(), hard_.term, kind, payload_bytes};
@@ -58,9 +58,9 @@ void Raft::on_append(const Message& message) {
   parts_.election.leader_unreachable = false;
   postpone_election(now_ + parts_.election.timeout);
   if (installing_) {
-    return;  // the log is being replaced; the leader will ask again
+    return;  // the log is being replaced; the leader will retry
   }
-  // Up to the commit index the logs are equal (leader completeness): only what lies behind matters.
+  // The logs match up to the commit index (leader completeness), so only later entries are checked.
   if (message.index > commit_ && log_.term_at(message.index) != message.log_term) {
     reject_append(message);
     return;
@@ -68,15 +68,14 @@ void Raft::on_append(const Message& message) {
   const model::LogIndex last = message.index + message.entries.size();
   store_entries(message);
   if (last > log_.last() || (last > commit_ && log_.term_at(last) != last_term_of(message))) {
-    return;  // refused as impossible
+    return;  // the message was invalid
   }
   matched_ = std::max({matched_, last, commit_});
   schedule_ack();
   commit_to(std::min(message.commit, last));
 }
 
-// Figure 2, AppendEntries receiver 3 and 4: from the first difference on, the leader's entries
-// replace ours.
+// Figure 2, AppendEntries receiver 3 and 4: replaces the local entries from the first conflict on.
 void Raft::store_entries(const Message& message) {
   std::size_t at = 0;
   while (at < message.entries.size()) {
@@ -124,8 +123,8 @@ bool Raft::truncate(model::LogIndex from) {
   return log_.truncate_from(from);
 }
 
-// Section 5.3, the optimisation: name the last place where the logs can agree, skipping whole
-// terms.
+// The optimisation of section 5.3: reports the last position at which the logs can match, skipping
+// whole terms.
 void Raft::reject_append(const Message& message) {
   model::LogIndex hint = log_.last_at_most(message.index.prev(), message.log_term);
   hint = std::max(hint, commit_);
@@ -137,7 +136,7 @@ void Raft::reject_append(const Message& message) {
   trace(TraceKind::rejected, message.index.value(), hint.value(), answer.hint_term.value());
 }
 
-// What is still under way is owed; it goes out, merged, with the next completion.
+// Entries that are not durable yet are acknowledged together, on the next write completion.
 void Raft::schedule_ack() {
   Durability& d = durability_;
   d.ack_owed = true;
@@ -146,7 +145,7 @@ void Raft::schedule_ack() {
   }
 }
 
-// Cumulative: one answer for everything that is durable now.
+// Sends one cumulative acknowledgement for everything that is durable now.
 void Raft::acknowledge() {
   Durability& d = durability_;
   Message& answer = compose(leader_, MessageKind::append_ack);
@@ -157,13 +156,13 @@ void Raft::acknowledge() {
   d.ack_owed = answer.index < matched_;
 }
 
-// A leader names only what was acknowledged to it as durable, in its own term; in that term nothing
-// of it is ever cut. While a snapshot is being installed the log is about to be replaced.
+// A heartbeat names only entries acknowledged as durable in the leader's term, and they are never
+// truncated in that term. During a snapshot installation the log is about to be replaced.
 bool Raft::has_lost(model::LogIndex acknowledged) const {
   return acknowledged > log_.last() && !installing_;
 }
 
-// "Stable storage" has failed, and with it the ground that votes and acknowledgements stand on.
+// Stable storage has lost writes, so this node's votes and acknowledgements cannot be trusted.
 void Raft::lose_log(const Message& message) {
   log_lost_ = true;
   durability_.ack_owed = false;
@@ -186,13 +185,13 @@ void Raft::on_heartbeat(const Message& message) {
   answer.index = std::min(matched_, durability_.log.index());
   answer.hint_index = matched_;
   if ((message.flags & kFlagPromise) != 0) {
-    // The promise runs from the receipt on this clock; the leader counts from its sending.
+    // The promise runs from receipt on this node's clock; the leader counts from the send time.
     parts_.promise.extend(now_ + settings_.lease, message.term, message.context);
     answer.flags = kFlagPromise;
   }
   answer.flags |= disk_.full ? kFlagDiskFull : 0;
   answer.flags |= disk_.unfit ? kFlagUnfit : 0;
-  // The leader names only what it knows to be here.
+  // The leader sends a commit index only for entries that it knows this node has.
   commit_to(std::min(message.commit, matched_));
 }
 
@@ -213,7 +212,7 @@ void Raft::on_append_ack(const Message& message) {
     return;
   }
   note_match(*peer, message.index, message.hint_index);
-  // An acknowledgement of what the probe carried, or asked about: the logs agree up to there.
+  // The acknowledgement covers the probe or query, so the logs match up to there.
   if (peer = find(message.from); peer != nullptr && is_leader()) {
     if (peer->flow == Flow::probe && peer->received >= peer->probe_last) {
       peer->begin_replicate(now_, settings_);
@@ -232,7 +231,7 @@ void Raft::on_heartbeat_ack(const Message& message) {
   note_heard(*peer);
   peer->disk_full = (message.flags & kFlagDiskFull) != 0;
   peer->unfit = (message.flags & kFlagUnfit) != 0;
-  // It restarted within the term: what it had in memory only is gone, and it compares anew.
+  // The peer restarted within the term and lost its non-durable entries, so probe it again.
   const bool forgot = message.hint_index.is_none() && !peer->received.is_none() &&
                       message.context >= peer->round && peer->flow == Flow::replicate;
   peer->round = std::max(peer->round, message.context);
@@ -275,7 +274,7 @@ void Raft::send_heartbeats() {
   }
 }
 
-// Figure 2, last rule for leaders, and section 5.4.2: only entries of the own term are counted.
+// Figure 2, last rule for leaders, and section 5.4.2: only entries of the current term are counted.
 void Raft::advance_commit() {
   const std::uint64_t held = quorum_value([](const Peer& peer) { return peer.match.value(); });
   const model::LogIndex index{held};

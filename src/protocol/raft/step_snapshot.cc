@@ -1,5 +1,6 @@
-// Snapshots (Raft paper section 7). The transfer itself is the driver's; the protocol pauses
-// replication to the peer while one is under way and decides what a received one is good for.
+// Snapshots (Raft paper section 7). The driver transfers them. The protocol pauses replication to
+// the peer meanwhile, and decides whether to install a received snapshot. A failed transfer is
+// retried after the next heartbeat.
 #include "base/assert.h"
 #include "protocol/core/admission.h"
 #include "protocol/raft/raft.h"
@@ -10,7 +11,7 @@ namespace ostraka::protocol::raft {
 
 void Raft::want_snapshot(Peer& peer) {
   if (now_ - peer.heard > settings_.election_timeout_max) {
-    // Not there: the answer to a later heartbeat brings us back here.
+    // The peer is unreachable; the reply to a later heartbeat triggers a retry.
     peer.pause_probe(parts_.leading.round);
     return;
   }
@@ -30,7 +31,7 @@ void Raft::on(const SnapshotSent& event) {
     send_entries(*peer);
   } else {
     peer->begin_probe(peer->match.next(), now_);
-    peer->pause_probe(parts_.leading.round);  // not at once again: after the next heartbeat
+    peer->pause_probe(parts_.leading.round);  // retry after the next heartbeat
   }
 }
 
@@ -56,14 +57,15 @@ void Raft::on(const SnapshotReceived& event) {
     return;
   }
   if (log_.term_at(meta.index) == meta.term) {
-    // "If existing log entry has same index and term ..., retain log entries following it": all of
-    // it is here already.
+    // "If existing log entry has same index and term ..., retain log entries following it": the log
+    // already has everything that the snapshot covers.
     out_->discard_snapshot = true;
     commit_to(meta.index);
     return;
   }
   if (meta.index <= matched_) {
-    // The same leader has shown another entry there, which may be committed while this is written.
+    // The same leader sent a different entry at that index, which might be committed during the
+    // installation.
     refuse_snapshot();
     return;
   }

@@ -1,5 +1,5 @@
-// Leadership transfer (thesis 3.10), made safe for the lease: the leader first gives up its lease,
-// then tells the target to campaign and names the round up to which promises are released.
+// Leadership transfer (thesis 3.10; protocol/core/transfer.h). The leader first gives up its lease,
+// then tells the target to campaign and names the round up to which lease promises are released.
 #include "base/planted_bug.h"
 #include "protocol/core/transfer.h"
 #include "protocol/raft/raft.h"
@@ -37,7 +37,7 @@ void Raft::advance_transfer() {
   }
 }
 
-// From here on no read is served by the lease until a quorum renews it in a later round.
+// From here on the lease serves no reads until a quorum renews it in a later round.
 void Raft::send_timeout_now(Peer& peer) {
   Leading& leading = parts_.leading;
   Message& message = compose(peer.id, MessageKind::timeout_now);
@@ -50,8 +50,8 @@ void Raft::send_timeout_now(Peer& peer) {
   trace(TraceKind::lease_given_up, leading.round);
 }
 
-// A target that has just started refuses until it knows that its configuration is committed, which
-// the heartbeat before tells it; and the message may be lost. The round stays that of the first.
+// Repeats TimeoutNow with its original round. The message may be lost, and a target that has just
+// started refuses until a heartbeat tells it that its configuration is committed.
 void Raft::repeat_transfer() {
   if (parts_.transfer.is_timeout_now_sent()) {
     compose(parts_.transfer.to(), MessageKind::timeout_now).context = parts_.transfer.round();

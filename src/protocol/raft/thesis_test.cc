@@ -1,5 +1,5 @@
-// The thesis sentence by sentence: 3.8 (persistence), 3.10 (transfer), 4 (membership), 6.2
-// (check-quorum), 6.4 (reads), 9.6 (pre-vote), 10.2 (pipelining); and this product's promises.
+// Tests the Raft thesis statement by statement: 3.8 (persistence), 3.10 (transfer), 4 (membership),
+// 6.2 (check-quorum), 6.4 (reads), 9.6 (pre-vote), 10.2 (pipelining). Also tests lease promises.
 #include "protocol/raft/testing/single_node_harness.h"
 
 #include <gtest/gtest.h>
@@ -57,7 +57,7 @@ TEST(Transfer, GivesUpTheLeaseUntilALaterRound) {
   late.from = model::NodeId{3};
   node.receive(late);
   EXPECT_FALSE(node.raft->lease_covers(node.now));
-  // While the transfer runs no promise is asked for.
+  // No lease promises are requested during the transfer.
   node.heartbeat_timeout();
   EXPECT_EQ(node.sent(MessageKind::heartbeat)[0].flags, 0);
   node.receive(promised(node.sent(MessageKind::heartbeat)[0]));
@@ -104,7 +104,7 @@ TEST(Transfer, AVoterReleasesOnlyTheRoundsThatWereGivenUp) {
   }
 }
 
-// What a node promised before it restarted, in whatever round, is over a lease after its start.
+// A promise from before a restart, of whatever round, expires one lease after the restart.
 TEST(Transfer, ANodeThatRestartedIsTheTargetWhenItsFormerPromiseIsOver) {
   SingleNodeHarness node({.log = {1}, .term = 1});
   Message heartbeat = SingleNodeHarness::make(2, MessageKind::heartbeat, 1);
@@ -210,7 +210,7 @@ TEST(ReadIndex, NothingIsDroppedSilently) {
   const Message request = follower.sent()[0];
   follower.after(1000).step(TimerFired{kDeadlineTimer});
   EXPECT_EQ(follower.out.failed.at(0).id, RequestId{2});
-  // The late answer is for nobody.
+  // The late reply matches no read.
   Message late = SingleNodeHarness::reply(request, MessageKind::read_ack);
   late.index = model::LogIndex{1};
   follower.receive(late);
@@ -227,7 +227,7 @@ TEST(ReadIndex, TheQueueIsBounded) {
   EXPECT_EQ(node.out.failed[0].code, ErrorCode::busy);
 }
 
-// 6.4.1, as a promise: counted from the sending, shortened by the drift of both clocks.
+// 6.4.1, as a promise: counted from the send time, shortened by the drift of both clocks.
 TEST(Lease, CountsFromTheSendingAndAllowsForDrift) {
   SingleNodeHarness node;
   node.lead();
@@ -264,7 +264,7 @@ TEST(Lease, APromiseOutlivesABrokenConnectionAndARestart) {
   EXPECT_EQ(node.role(), Role::follower);
   node.receive(SingleNodeHarness::vote(3, 2, 9, 1));
   EXPECT_EQ(node.term(), 1U);
-  // Over: the broken connection allows both before the ordinary timeout.
+  // The promise has expired: the broken connection allows both before the normal timeout.
   node.after(2).receive(SingleNodeHarness::vote(3, 2, 9, 1));
   EXPECT_EQ(node.term(), 2U);
 
@@ -276,7 +276,7 @@ TEST(Lease, APromiseOutlivesABrokenConnectionAndARestart) {
 }
 
 // 9.6: "a candidate only increments its term if it learns from a majority that they would be
-// willing to grant it their votes"; a refusal tells the term.
+// willing to grant it their votes"; a refusal carries the term.
 TEST(PreVote, AnIsolatedServerDoesNotRaiseItsTerm) {
   SingleNodeHarness node({.term = 3});
   for (int i = 0; i < 10; ++i) {
@@ -344,7 +344,7 @@ TEST(Pipelining, TheWindowIsBoundedInMessagesAndBytes) {
     sent += bytes.sent(MessageKind::append).size();
   }
   EXPECT_EQ(sent, 2U);
-  // One cumulative answer opens the window; what waited goes out together.
+  // One cumulative acknowledgement opens the window; the waiting entries are sent together.
   Message ack = SingleNodeHarness::make(2, MessageKind::append_ack, 1);
   ack.index = ack.hint_index = model::LogIndex{3};
   bytes.receive(ack);
@@ -363,7 +363,7 @@ TEST(Pipelining, AFollowerAcknowledgesOnceForManyWrites) {
   EXPECT_EQ(node.sent()[0].index, model::LogIndex{4});
 }
 
-// A completion that a truncation has overtaken proves less than it says.
+// A write completion that arrives after a truncation covers fewer entries than it names.
 TEST(Durability, ALateCompletionOfATruncatedSuffixIsIgnored) {
   SingleNodeHarness node;
   node.receive(SingleNodeHarness::append(1, 0, 0, {1, 1, 1}));
@@ -376,7 +376,7 @@ TEST(Durability, ALateCompletionOfATruncatedSuffixIsIgnored) {
   EXPECT_EQ(node.raft->status().durable_index, model::LogIndex{3});
 }
 
-// A disk that forgot synced writes: the leader knows what this node acknowledged.
+// The disk lost synced writes; the leader knows what this node acknowledged.
 TEST(Durability, AServerThatLostAcknowledgedEntriesTakesNoPartAnyMore) {
   SingleNodeHarness node({.log = {1, 1}, .term = 1});
   Message heartbeat = SingleNodeHarness::make(2, MessageKind::heartbeat, 1);
@@ -481,7 +481,8 @@ TEST(SingleNode, LeadsAtOnceAndKeepsItsLease) {
   EXPECT_TRUE(node.raft->lease_covers(node.now + base::Duration::seconds(100)));
 }
 
-// 6.4.1: whoever made this node the only voter may still read by the promise of its earlier life.
+// 6.4.1: the leader that made this node the sole voter may still hold a lease that the node
+// promised before its restart.
 TEST(Lease, ASoleVoterKeepsItsPromiseToAnother) {
   Recovered recovered;
   recovered.hard_state.vote = model::NodeId{2};
@@ -505,7 +506,7 @@ TEST(Lease, ASoleVoterKeepsItsPromiseToAnother) {
   }
 }
 
-// It may have the longest log, and its repair needs a leader.
+// The voter may have the longest log, and its repair needs a leader.
 TEST(Election, AVoterThatCannotApplyAConfigurationStillCampaigns) {
   SingleNodeHarness node;
   Message change = SingleNodeHarness::append(1, 0, 0, {1}, 1);

@@ -1,4 +1,4 @@
-// Lines of golden event logs.
+// Formats trace records as lines of the golden event logs.
 #include "protocol/raft/raft.h"
 
 #include <fmt/core.h>

@@ -11,11 +11,11 @@
 namespace ostraka::protocol::ring {
 namespace {
 
-constexpr int kShareShift = 8;  // widths are counted in 2^8 positions, so that sums fit
-constexpr int kRounds = 16;     // of evening out when tokens go
+constexpr int kShareShift = 8;  // widths are in units of 2^8 positions, so that sums fit
+constexpr int kRounds = 16;     // balancing passes when tokens are removed
 constexpr std::uint64_t kWhole = std::uint64_t{1} << (64 - kShareShift);
 
-// Fixed by what is done, so that every machine draws the same.
+// Seeded by the change itself, so that every machine draws the same numbers.
 base::Prng prng_of(model::NodeId node, std::size_t tokens) {
   return base::Prng((std::uint64_t{node.value()} << 32) ^ tokens);
 }
@@ -48,7 +48,7 @@ std::vector<model::NodeId> Ring::preference(std::uint64_t position, std::size_t 
   return nodes;
 }
 
-// A single token owns everything, which is one more than fits.
+// A single token owns the whole ring, whose width is one too large to represent.
 std::uint64_t Ring::width(std::size_t place) const {
   return tokens_.size() == 1 ? std::numeric_limits<std::uint64_t>::max()
                              : tokens_[place].position - tokens_[position_before(place)].position;
@@ -99,7 +99,7 @@ void Ring::set_weight(model::NodeId node, std::uint32_t weight) {
   }
 }
 
-// Parts of different width, so that those who enter later mix.
+// The ranges have different widths, so that the tokens of later nodes interleave.
 void Ring::enter_first(model::NodeId node, std::size_t count) {
   base::Prng prng = prng_of(node, 0);
   std::set<std::uint64_t> positions;
@@ -111,9 +111,9 @@ void Ring::enter_first(model::NodeId node, std::size_t count) {
   }
 }
 
-// A token of `owner` whose part is at least so wide, the first from a drawn place on: so a node's
-// parts come to lie beside those of many others. If there is none, the token with the widest part,
-// which is at least what its parts are on average, and so hardly narrower than a fair piece.
+// Finds the first token of `owner`, from a random start, whose range is wide enough. The random
+// start gives each node many different neighbours. Falls back to the widest range, which is at
+// least the owner's average and so barely narrower than a fair piece.
 std::size_t Ring::range_to_split(model::NodeId owner, std::uint64_t enough,
                                  std::size_t start) const {
   std::size_t widest = tokens_.size();
@@ -131,7 +131,7 @@ std::size_t Ring::range_to_split(model::NodeId owner, std::uint64_t enough,
   return widest;
 }
 
-// A new token at the beginning of another's part takes that beginning over.
+// Each new token takes over the start of another token's range.
 void Ring::take(model::NodeId node, std::size_t count) {
   base::Prng prng = prng_of(node, tokens_.size());
   const std::map<model::NodeId, std::uint64_t> due = fair_shares();
@@ -168,7 +168,7 @@ void Ring::drop(model::NodeId node, std::size_t count) {
       own.push_back(token.position);
     }
   }
-  for (std::size_t i = 0; i < count; ++i) {  // the first `count` of a drawn order
+  for (std::size_t i = 0; i < count; ++i) {  // the first `count` of a random permutation
     std::swap(own[i], own[i + prng.below(own.size() - i)]);
   }
   own.resize(count);
@@ -176,7 +176,7 @@ void Ring::drop(model::NodeId node, std::size_t count) {
   hand_over(own);
 }
 
-// Of tokens that lie side by side and all go, the last one stands for their parts.
+// Merges adjacent leaving tokens into the last token of each run.
 void Ring::join(std::vector<std::uint64_t>& leaving) {
   std::ranges::sort(leaving);
   std::vector<std::uint64_t> last;
@@ -192,19 +192,18 @@ void Ring::join(std::vector<std::uint64_t>& leaving) {
   leaving = std::move(last);
 }
 
-// What a token owned goes to its neighbours: the token before it moves forward by a part, the one
-// behind has the rest. The parts are such that both neighbours come as near as can be to the same
-// distance from their dues; as each node has many such neighbourhoods, this is gone over
-// repeatedly.
+// Divides each leaving token's range between its neighbours: the preceding token moves forward, and
+// the following token gets the rest. The split equalises both nodes' distance from their fair
+// shares. Each node has many such neighbours, so this takes several passes.
 void Ring::hand_over(const std::vector<std::uint64_t>& leaving) {
   struct Gap {
     model::NodeId before;
     model::NodeId behind;
     std::int64_t all = 0;
-    std::int64_t part = 0;  // of the node before
+    std::int64_t part = 0;  // the part for the preceding node
   };
   std::map<std::uint64_t, Gap> gaps;
-  std::map<model::NodeId, std::int64_t> missing;  // of its due
+  std::map<model::NodeId, std::int64_t> missing;  // shortfall from the fair share
   for (const auto& [node, due] : fair_shares()) {
     missing[node] += static_cast<std::int64_t>(due);
   }
@@ -242,7 +241,7 @@ void Ring::hand_over(const std::vector<std::uint64_t>& leaving) {
     }
   }
   tokens_ = std::move(kept);
-  std::ranges::sort(tokens_, {}, &Token::position);  // one may have moved over the end
+  std::ranges::sort(tokens_, {}, &Token::position);  // a token may have wrapped around
 }
 
 }  // namespace ostraka::protocol::ring

@@ -1,18 +1,20 @@
-// The consistent-hash ring as a pure value: which node owns which part of the 64-bit hash space.
+// The consistent-hash ring: maps the 64-bit hash space to nodes.
 //
-// A node has tokens, places on the ring; a token owns the positions from behind the token before it
-// up to itself. The owner of a position is the node of the first token at or clockwise of it. A
-// node of weight w has w * tokens_per_weight tokens (Karger et al. 1997; Dynamo 2007, section 4.2).
+// A node has tokens (virtual nodes), which are positions on the ring. A token owns the range from
+// just after the preceding token up to itself, so a position belongs to the first token at or
+// clockwise of it. A node of weight w has w * tokens_per_weight tokens (Karger et al. 1997; Dynamo
+// 2007, section 4.2).
 //
-// Tokens are not drawn by hashing the node's name: with 160 of them a node's share would stray by
-// 8 % from its due. A node that enters takes its due in equal pieces from the nodes with the most
-// above theirs; when it leaves, each of its parts is divided between the tokens beside it. So the
-// ring depends on its history: it is kept and handed on as its tokens, not computed anew from a
-// list of members. The same changes in the same order give the same ring on every machine.
+// Tokens are not hashes of the node's name: with 160 random tokens a node's share would deviate by
+// 8 % from its fair share. A joining node takes its fair share in equal pieces from the most
+// overloaded nodes. When a node leaves, each of its ranges is divided between the adjacent tokens.
+// The ring therefore depends on its history, and is stored and distributed as its tokens instead of
+// being recomputed from the member list. The same changes in the same order give the same ring on
+// every machine.
 //
-// Threads: none; readers may share a ring that nobody changes. Ownership: a value. Units: positions
-// are hash64 values of keys, made by the caller. Limits: kTokensMax tokens in all. Errors: none;
-// what is out of range is a programming error and aborts.
+// Threads: none; readers may share an unchanging ring. A value type. Units: positions are hash64
+// values of keys, computed by the caller. Limits: kTokensMax tokens in total. Errors: an argument
+// out of range is a programming error and aborts.
 #pragma once
 
 #include "model/ids.h"
@@ -37,21 +39,20 @@ class Ring {
  public:
   explicit Ring(std::uint32_t tokens_per_weight = kTokensPerWeight);
 
-  // Enters, leaves (weight 0) or changes its weight. Only positions that go to or come from `node`
-  // change their owner. Costs O(changed tokens * (nodes + all tokens)).
+  // Adds a node, removes it (weight 0) or changes its weight. Positions move only to or from
+  // `node`. Costs O(changed tokens * (nodes + all tokens)).
   void set_weight(model::NodeId node, std::uint32_t weight);
 
   // None when the ring is empty.
   [[nodiscard]] model::NodeId owner(std::uint64_t position) const;
-  // The owner and the next distinct nodes clockwise; fewer than `count` when there are fewer nodes.
+  // The preference list: the owner and the next distinct nodes clockwise, at most `count`.
   [[nodiscard]] std::vector<model::NodeId> preference(std::uint64_t position,
                                                       std::size_t count) const;
 
-  // By position, all different.
+  // Sorted by position; positions are distinct.
   [[nodiscard]] const std::vector<Token>& tokens() const { return tokens_; }
   [[nodiscard]] const std::map<model::NodeId, std::uint32_t>& weights() const { return weights_; }
-  // How much of the ring each node owns, in 2^-56 of it; the sum is exact but for rounding down,
-  // once per token.
+  // Each node's share, in units of 2^-56 of the ring. Rounded down once per token.
   [[nodiscard]] std::map<model::NodeId, std::uint64_t> shares() const;
 
  private:
@@ -62,7 +63,7 @@ class Ring {
   [[nodiscard]] std::size_t position_after(std::size_t place) const {
     return (place + 1) % tokens_.size();
   }
-  [[nodiscard]] std::uint64_t width(std::size_t place) const;  // of what the token owns
+  [[nodiscard]] std::uint64_t width(std::size_t place) const;  // of the token's range
   [[nodiscard]] std::map<model::NodeId, std::uint64_t> fair_shares() const;
   void enter_first(model::NodeId node, std::size_t count);
   void take(model::NodeId node, std::size_t count);

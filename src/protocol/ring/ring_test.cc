@@ -1,4 +1,4 @@
-// The ring's rule by a table; movement and balance as properties of random histories.
+// Tests of the ring: ownership by table, key movement and balance over random histories.
 #include "protocol/ring/ring.h"
 
 #include "base/hash.h"
@@ -30,7 +30,7 @@ Ring ring_of(std::uint32_t nodes) {
   return ring;
 }
 
-// The greatest share of a node over its due.
+// The highest ratio of a node's share to its fair share.
 double worst_of(const Ring& ring) {
   double total = 0;
   for (const auto& [node, weight] : ring.weights()) {
@@ -44,8 +44,8 @@ double worst_of(const Ring& ring) {
   return worst;
 }
 
-// The parts of the ring whose owner differs, as a fraction of it; every such part must go to or
-// come from `node`. Exact: between two neighbouring tokens of either ring the owner is one.
+// The fraction of the ring that changed owner; every such range must move to or from `node`. The
+// result is exact, because ownership is constant between adjacent tokens of either ring.
 double moved(const Ring& before, const Ring& after, NodeId node) {
   std::vector<std::uint64_t> ends;
   for (const Ring* ring : {&before, &after}) {
@@ -91,7 +91,7 @@ TEST(Ring, OwnerIsTheFirstTokenClockwise) {
     EXPECT_EQ(ring.owner(tokens[i].position + 1), tokens[(i + 1) % tokens.size()].node);
   }
   EXPECT_EQ(ring.owner(0), tokens.front().node);
-  EXPECT_EQ(ring.owner(kLast), tokens.front().node);  // behind the last token comes the first
+  EXPECT_EQ(ring.owner(kLast), tokens.front().node);  // wraps around after the last token
 }
 
 TEST(Ring, OneNodeOwnsEverything) {
@@ -113,7 +113,7 @@ TEST(Ring, PreferenceIsTheNextDistinctNodes) {
     ASSERT_EQ(nodes.size(), 3U);
     EXPECT_EQ(nodes.front(), ring.owner(position));
     EXPECT_EQ(std::set<NodeId>(nodes.begin(), nodes.end()).size(), 3U);
-    // The same by walking token by token.
+    // Computes the same list token by token.
     std::vector<NodeId> walked;
     for (std::uint64_t at = position; walked.size() < 3;) {
       const auto next = std::ranges::lower_bound(ring.tokens(), at, {}, &Token::position);
@@ -182,7 +182,7 @@ TEST(Ring, NodesThatEnterAreBalanced) {
   }
 }
 
-// A small ring from which nodes have left may be a little beyond 10 %, rarely.
+// After nodes have left, a small ring occasionally exceeds 10 % slightly.
 TEST(Ring, HistoriesStayBalanced) {
   int beyond = 0;
   for (std::uint64_t seed = 1; seed <= base::testing::seeds_tried(100, 5); ++seed) {
@@ -208,7 +208,7 @@ TEST(Ring, WeightsAreRespected) {
   EXPECT_LE(worst_of(ring), 1.1);
 }
 
-// As keys see it: the hash adds its own spread to that of the parts.
+// With real keys, the hash adds its own variance to that of the ranges.
 TEST(Ring, KeysAreSpread) {
   const Ring ring = ring_of(10);
   constexpr int kKeys = 200'000;

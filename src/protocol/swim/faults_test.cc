@@ -1,10 +1,10 @@
-// Gossip under slow nodes and healing, with a hundred members. Other runs than the usual one:
-// --gtest_random_seed=N.
+// Tests gossip among a hundred members with crashes, slow nodes and partitions.
+// --gtest_random_seed=N selects other runs.
 //
-// I-M1  a crash is known to all within 10 s
-// I-M2  no healthy member is held dead by anybody, and they send at most 5 % more than at rest
-// I-M3  who was removed stays removed; only its owner raises an incarnation
-// I-M4  views are equal within 30 s of a healing
+//   I-M1  all members learn of a crash within 10 s
+//   I-M2  no healthy member is declared dead, and traffic is at most 5 % above the idle level
+//   I-M3  a removed member stays removed; only its owner raises an incarnation
+//   I-M4  views converge within 30 s after a partition heals
 #include "base/testing/seeds_test.h"
 #include "protocol/swim/group_test.h"
 
@@ -47,7 +47,7 @@ class HundredMembers : public ::testing::Test {
   [[nodiscard]] auto held_dead(std::span<const NodeId> ids) {
     return std::ranges::count_if(ids, [this](NodeId id) { return group()[id].was_held_dead; });
   }
-  // What each of them sends, on average.
+  // The average number of packets per member.
   double packets_of_minute(std::span<const NodeId> ids) {
     for (const NodeId id : ids) {
       group()[id].sent = 0;
@@ -59,7 +59,7 @@ class HundredMembers : public ::testing::Test {
     }
     return static_cast<double>(sum) / static_cast<double>(ids.size());
   }
-  // Returns the others.
+  // Returns the members that were not slowed down.
   std::span<const NodeId> slow_down_some(std::int64_t times) {
     for (const NodeId id : std::span(group().ids).first(kSlowMembers)) {
       group()[id].reading = Group::Member().reading * times;
@@ -132,7 +132,7 @@ TEST_F(HundredMembers, TakeBackOneThatRestartsWhileItsDeathIsTold) {
   ASSERT_TRUE(group().run_until(kCrashKnown, [&] { return group()[id].was_held_dead; }));
   ASSERT_TRUE(is_found_dead(id));
   const Rumour death = *group().swim(NodeId(1)).view().find(id);
-  group().start(id, 1);  // it remembers nothing
+  group().start(id, 1);  // it has lost all state
   group().set_value(id, "of another life");
   EXPECT_TRUE(views_become_true());
   const std::uint64_t suspicions = group().suspicions;
@@ -149,7 +149,7 @@ TEST_F(HundredMembers, DoNotTakeBackOneThatWasRemoved) {
   const Rumour late{removed, 1, State::suspect, {NodeId(1)}};
   const Rumour accusation{NodeId(1), 9, State::suspect, {removed}};
   group().ids.pop_back();
-  for (const NodeId id : group().ids) {  // one by one, and it does not know
+  for (const NodeId id : group().ids) {  // one by one, without telling the removed member
     group().swim(id).set_members(group().ids);
     group().run(Duration::milliseconds(20));
   }

@@ -1,5 +1,5 @@
-// Members on a network that loses, delays and cuts, on virtual time. Every step is checked against
-// the rules that always hold; what is broken is counted in `broken`.
+// A test group of members on virtual time, over a network with loss, delays and partitions. The
+// invariants are checked at every step, and violations are counted in `broken`.
 #pragma once
 
 #include "base/prng.h"
@@ -28,13 +28,13 @@ inline constexpr model::ClusterId kCluster{7};
 class Group {
  public:
   struct Member {
-    std::optional<Swim> swim;  // none: crashed
-    // It reads one packet at a time, and takes so long for each. Its timers are punctual.
+    std::optional<Swim> swim;  // empty while crashed
+    // The time to process one packet; packets are processed one at a time. Timers are not delayed.
     Duration reading = Duration::milliseconds(5);
     std::deque<std::pair<NodeId, Packet>> unread;
     Instant tick_at = Instant::never();
     std::uint64_t sent = 0;
-    std::uint64_t highest_incarnation = 0;  // of all its lives
+    std::uint64_t highest_incarnation = 0;  // across restarts
     NodeId asked_helpers_about;
     bool was_held_dead = false;
   };
@@ -84,7 +84,7 @@ class Group {
     return is_reached();
   }
 
-  // Of those among `ids` that run.
+  // Considers only the running members among `ids`.
   [[nodiscard]] bool all_believe(NodeId id, const std::function<bool(const Rumour&)>& holds) {
     return std::ranges::all_of(ids, [&](NodeId believer) {
       const Member& member = (*this)[believer];
@@ -95,7 +95,7 @@ class Group {
   [[nodiscard]] bool all_hold(NodeId id, State state) {
     return all_believe(id, [state](const Rumour& believed) { return believed.state == state; });
   }
-  // Everybody believes of everybody what that one says of itself.
+  // True if every view agrees with each member's own state.
   [[nodiscard]] bool views_are_true() {
     return std::ranges::all_of(ids, [this](NodeId id) {
       return all_believe(id, [&](const Rumour& it) { return it == swim(id).view().own(); });
@@ -105,11 +105,12 @@ class Group {
   std::vector<NodeId> ids;
   Instant now;
   unsigned loss_percent = 0;
-  Duration delay = Duration::milliseconds(1);  // and up to as much again
-  std::function<bool(NodeId, NodeId)> is_near = [](NodeId, NodeId) { return false; };  // no delay
+  Duration delay = Duration::milliseconds(1);  // plus a random delay of up to the same length
+  // Pairs of members without network delay.
+  std::function<bool(NodeId, NodeId)> is_near = [](NodeId, NodeId) { return false; };
   std::function<bool(NodeId, NodeId)> is_partitioned = [](NodeId, NodeId) { return false; };
   std::function<void(NodeId, const Send&)> on_send = [](NodeId, const Send&) {};
-  std::uint64_t suspicions = 0;  // in anybody's view
+  std::uint64_t suspicions = 0;  // in any member's view
   std::set<std::string> broken;
 
  private:
@@ -145,7 +146,7 @@ class Group {
     }
   }
 
-  // A tick hears no rumour: whom it suspects, it accuses itself.
+  // A tick processes no rumours, so each new suspicion is this member's own accusation.
   void check_accusations(NodeId id) {
     for (const Change& change : effects_.changes) {
       if (change.state == State::suspect && change.member != (*this)[id].asked_helpers_about &&

@@ -1,5 +1,5 @@
-// Any bytes as a packet: what is accepted is encoded to the same bytes, and a member that gets it
-// keeps its rules.
+// Fuzzes the packet decoder. An accepted packet must encode to the same bytes, and a member that
+// receives it must keep its invariants.
 #include "base/assert.h"
 #include "protocol/swim/swim.h"
 #include "protocol/swim/wire.h"

@@ -1,4 +1,4 @@
-// The rules of SWIM, Lifeguard and phi accrual, one by one.
+// Tests the individual rules of SWIM, Lifeguard and phi accrual.
 #include "protocol/swim/group_test.h"
 #include "protocol/swim/phi_accrual.h"
 #include "protocol/swim/wire.h"
@@ -37,7 +37,7 @@ State after(View& view, const Rumour& rumour) {
   return view.find(rumour.member)->state;
 }
 
-// Whole ones, of ten members.
+// In whole periods, for a group of ten.
 unsigned periods_until_dead(const std::vector<Rumour>& rumours) {
   View view = view_of(10);
   std::vector<Change> changes;

@@ -9,10 +9,11 @@
 namespace ostraka::protocol::swim {
 namespace {
 
-// Of the mean. A few round trips that happen to be equal promise nothing of the next one.
+// The minimum deviation, as a fraction of the mean. A few equal round trips do not predict the
+// next.
 constexpr double kDeviationLeast = 0.1;
 constexpr double kDeviationsMax = 10;
-// Coarse, so that the last bits of a C library's functions do not show in the result.
+// Coarse, so that rounding differences between C libraries do not affect the result.
 constexpr double kDeviationsStep = 1.0 / 64;
 
 }  // namespace

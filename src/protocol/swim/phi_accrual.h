@@ -1,8 +1,8 @@
-// How sure one can be that an answer will not come any more: phi = -log10 of the chance that it is
-// later still, if round trips are normally distributed like the last ones (Hayashibara et al. 2004,
-// with round trips in place of the gaps between heartbeats).
+// Phi accrual failure detector: phi = -log10 of the probability that a reply is still to come,
+// assuming that round trips are normally distributed like the recent samples (Hayashibara et al.
+// 2004, with round-trip times instead of heartbeat intervals).
 //
-// Threads: a value.
+// Threads: none; a value type.
 #pragma once
 
 #include "base/time.h"
@@ -12,7 +12,7 @@
 
 namespace ostraka::protocol::swim {
 
-// How many standard deviations behind the mean the suspicion reaches `phi`.
+// The number of standard deviations above the mean at which suspicion reaches `phi`.
 [[nodiscard]] double deviations_at(double phi);
 
 class PhiAccrual {
@@ -20,7 +20,7 @@ class PhiAccrual {
   static constexpr std::size_t kWindow = 16;
 
   void add(base::Duration round_trip) { round_trips_.at(count_++ % kWindow) = round_trip; }
-  // `deviations`: from deviations_at(). Zero while nothing was measured.
+  // `deviations` comes from deviations_at(). Zero until there is a sample.
   [[nodiscard]] base::Duration overdue_after(double deviations) const;
 
  private:

@@ -8,7 +8,7 @@ namespace ostraka::protocol::swim {
 namespace {
 
 constexpr std::size_t kIndirectProbesMax = 64;
-// The way by a helper is two round trips; the third is for its nack to be in time.
+// An indirect probe takes two round trips; the third leaves time for the helper's nack.
 constexpr std::int64_t kTimeoutsOfDetour = 3;
 
 }  // namespace
@@ -84,7 +84,7 @@ void Swim::begin_period(base::Instant now, Effects& effects) {
   if (round_trips_.empty()) {
     return;
   }
-  // The dead keep their turn: else halves that hold each other dead would never meet again.
+  // Dead members are probed too. Otherwise the sides of a partition would never find each other.
   const model::NodeId member = next_probe_target();
   ping(now, member, effects);
   if (view_.find(member)->state == State::dead) {
@@ -140,11 +140,11 @@ void Swim::send_ping_requests(base::Instant now, Probe& probe, Effects& effects)
   }
 }
 
-// A helper that says nothing at all shows that the fault may be here.
+// A helper that sends not even a nack suggests that the fault is local.
 void Swim::give_up(base::Instant now, const Probe& probe, Effects& effects) {
   slow_down(probe.has_helpers ? probe.silent_helpers.size() : 1);
   view_.accuse(probe.target, effects.changes);
-  // By rumour it might learn of it only when others have confirmed it.
+  // Notify the suspect directly; gossip might reach it only after others have confirmed.
   ping(now, probe.target, effects);
 }
 
@@ -198,7 +198,7 @@ void Swim::on_ack(base::Instant now, model::NodeId from, const Packet& ack, Effe
   if (ack.subject != from) {
     return;
   }
-  // Also when it comes too late: the next time-out is to know of it.
+  // Late acks are sampled too, so that the next timeout adapts.
   const base::Instant asked = base::Instant::from_nanoseconds(ack.stamp);
   if (asked <= now && asked >= now - options_.timeout_max) {
     round_trips_.at(from).add(now - asked);

@@ -1,8 +1,14 @@
-// One member of a group that watches itself. Each period it pings the next of the others; when the
-// answer is overdue it asks some to try as well, and only then suspects. All that is learned
-// travels on these packets. docs/design/0024-membership.md has the reasons.
+// SWIM failure detection and gossip with the Lifeguard extensions, as the state machine of one
+// member. Design: docs/design/0024.
 //
-// Packets may be lost, late, doubled and out of order. Nothing is stored. Threads: a value.
+// Each period the member pings one other member. If the ack is overdue it asks helpers to ping the
+// target (an indirect probe), and suspects the target only if that fails too. Membership updates
+// are piggybacked on these packets.
+//
+// Invariant: only a member itself raises its incarnation, and a member is declared dead only after
+// a local suspicion timeout. A wrongly suspected member refutes with a higher incarnation. Dead
+// members are still probed, so a partition heals. Packets may be lost, delayed, duplicated and
+// reordered. Nothing is persisted. Threads: none; a value type.
 #pragma once
 
 #include "base/prng.h"
@@ -26,8 +32,8 @@ namespace ostraka::protocol::swim {
 struct Start {
   model::ClusterId cluster;
   model::NodeId self;
-  // Best above those of earlier lives. Else the member is taken for its former self until somebody
-  // tells it of that.
+  // Should exceed the incarnations used before a restart. Otherwise the other members keep its old
+  // state until the member hears of that state and refutes it.
   std::uint64_t incarnation = 1;
   std::uint64_t seed = 0;
   base::Instant now;
@@ -37,27 +43,27 @@ class Swim {
  public:
   Swim(const Start& start, const Options& options);
 
-  // Who belongs to the group is not decided here: all about others is ignored. Each at most once.
+  // The caller decides membership; rumours about non-members are ignored. No duplicates.
   void set_members(std::span<const model::NodeId> members);
-  // What everybody is to know of this member; at most kValueBytesMax.
+  // The value that is gossiped for this member; at most kValueBytesMax.
   void set_value(std::string value) { view_.set_value(std::move(value)); }
 
   // When tick() is due. Any call may change it.
   [[nodiscard]] base::Instant deadline() const;
   void tick(base::Instant now, Effects& effects);
   void receive(base::Instant now, model::NodeId from, const Packet& packet, Effects& effects);
-  // Out of turn. Nothing follows when it is not answered.
+  // An extra ping outside the probe cycle. A missing ack has no consequences.
   void ping(base::Instant now, model::NodeId member, Effects& effects);
 
   [[nodiscard]] const View& view() const { return view_; }
-  // Lifeguard's local health multiplier: periods and time-outs are 1 + this times as long.
+  // Lifeguard's local health multiplier: periods and timeouts are scaled by 1 + this value.
   [[nodiscard]] unsigned slowdown() const { return slowdown_; }
 
  private:
   struct Probe {
     model::NodeId target;
     std::int64_t stamp = 0;
-    base::Instant overdue_at;  // never: helpers have been asked
+    base::Instant overdue_at;  // never = helpers have been asked
     bool has_helpers = false;
     std::vector<model::NodeId> silent_helpers = {};
   };
@@ -80,12 +86,12 @@ class Swim {
   void send(model::NodeId to, Packet packet, Effects& effects);
   void slow_down(std::size_t steps);
   [[nodiscard]] base::Duration timeout_for(model::NodeId member) const;
-  // Takes one out of `members`, of which there is at least one.
+  // Removes and returns a random element of `members`, which must not be empty.
   [[nodiscard]] model::NodeId draw(std::vector<model::NodeId>& members);
 
   model::ClusterId cluster_;
   Options options_;
-  double deviations_;  // that make Options::phi
+  double deviations_;  // standard deviations that correspond to Options::phi
   base::Prng prng_;
   View view_;
   std::map<model::NodeId, PhiAccrual> round_trips_;  // of each other member

@@ -1,6 +1,6 @@
-// What members say to each other, what a member can be tuned by, and what it wants done.
+// The packets, options and effects of SWIM.
 //
-// Threads: values.
+// Threads: none; value types.
 #pragma once
 
 #include "base/time.h"
@@ -15,7 +15,7 @@
 
 namespace ostraka::protocol::swim {
 
-// Numbers are on the wire.
+// The numbers are part of the wire format.
 enum class State : std::uint8_t { alive = 0, suspect = 1, dead = 2 };
 
 [[nodiscard]] inline std::string_view name_of(State state) {
@@ -24,65 +24,66 @@ enum class State : std::uint8_t { alive = 0, suspect = 1, dead = 2 };
 }
 
 inline constexpr std::size_t kValueBytesMax = 1'024;
-inline constexpr std::size_t kAccusersMax = 4;  // the first one, and three who confirm it
+inline constexpr std::size_t kAccusersMax = 4;  // the first accuser and three confirmations
 inline constexpr std::uint64_t kIncarnationMax = std::uint64_t{1} << 62;
 inline constexpr std::size_t kPacketBytesMax = 64U << 10;
 inline constexpr base::Duration kProbeTimeoutMax = base::Duration::seconds(60);
 
-// All that is believed of one member.
+// The gossiped state of one member.
 struct Rumour {
   model::NodeId member;
-  // Raised by the member alone: when it starts, refutes, or changes its value. Not that of its disk
-  // (model::Incarnation). 0: nothing was heard from it yet.
+  // Raised only by the member itself, when it starts, refutes, or changes its value. Unrelated to
+  // the disk's model::Incarnation. 0 = nothing heard from the member yet.
   std::uint64_t incarnation = 0;
   State state = State::alive;
-  std::vector<model::NodeId> accusers = {};  // whose own probes have failed; none while alive
+  std::vector<model::NodeId> accusers = {};  // members whose probes failed; empty while alive
   std::string value = {};                    // of this incarnation
   friend bool operator==(const Rumour&, const Rumour&) = default;
 };
 
-// Numbers are on the wire.
+// The numbers are part of the wire format.
 enum class Kind : std::uint8_t {
   ping = 1,
-  ack = 2,           // the subject has answered: the sender, or whom it was asked to ping
-  ping_request = 3,  // ping the subject for me
-  nack = 4,          // the subject has not answered me either
-  push = 5,          // all that I believe
-  pull = 6,          // the same, in answer
+  ack = 2,           // the subject answered: the sender, or the target of its indirect probe
+  ping_request = 3,  // asks the receiver to ping the subject
+  nack = 4,          // the indirect probe failed too
+  push = 5,          // the sender's whole view
+  pull = 6,          // the reply to a push, with the sender's whole view
 };
 
 struct Packet {
   model::ClusterId cluster = {};
   Kind kind = Kind::ping;
-  // When the question left, in nanoseconds of the asker's clock. Answers repeat it.
+  // The request's send time, in nanoseconds of the requester's clock. Replies echo it.
   std::int64_t stamp = 0;
   model::NodeId subject = {};
-  base::Duration wait_timeout = {};  // of a ping_request: the nack is due after it
-  std::vector<Rumour> rumours = {};  // the sender's own is the first
+  base::Duration wait_timeout = {};  // ping_request: send the nack after this long
+  std::vector<Rumour> rumours = {};  // the sender's own rumour comes first
   friend bool operator==(const Packet&, const Packet&) = default;
 };
 
 struct Options {
-  // From one probe to the next. Shorter: failures and values are known sooner, for more messages.
+  // The probe interval. A shorter period spreads failures and values sooner, with more messages.
   base::Duration period = base::Duration::milliseconds(200);
-  // An answer is overdue when by the round trips so far only one in 10^phi is later, within bounds.
+  // An ack is overdue when only one in 10^phi of the observed round trips takes longer, within
+  // bounds.
   double phi = 3;
   base::Duration timeout_min = base::Duration::milliseconds(50);
   base::Duration timeout_max = base::Duration::seconds(1);
-  // Asked to ping who does not answer. 0: one bad link makes a suspect.
+  // Members asked for an indirect probe. With 0, a single bad link causes a suspicion.
   unsigned helpers = 3;
-  // A member that misses answers takes up to 1 + this times as long for everything. 0: a slow
-  // member takes healthy ones for dead.
+  // A member that misses acks scales its timing by up to 1 + this value. With 0, a slow member
+  // declares healthy members dead.
   unsigned slowdown_max = 8;
-  // A confirmed suspicion lasts so many periods, times log10 of the members if that is more than 1;
-  // one that nobody confirms `suspicion_stretch` times as long.
+  // A confirmed suspicion lasts this many periods, times log10(members) if that exceeds 1. An
+  // unconfirmed suspicion lasts `suspicion_stretch` times as long.
   unsigned suspicion_periods = 8;
   unsigned suspicion_stretch = 6;
-  // A rumour is passed on so many times for each bit of the number of members.
+  // A rumour is retransmitted this many times per bit of the member count.
   unsigned retransmissions = 3;
-  // Of the rumours on a packet, beside the sender's own. One always fits.
+  // The space for rumours per packet, besides the sender's own. One rumour always fits.
   std::size_t rumour_bytes = 1'400;
-  // Between two exchanges of whole views, on average. They bring what rumours have missed.
+  // The average interval between full view exchanges (anti-entropy), which repair missed rumours.
   unsigned exchange_periods = 150;
 };
 
@@ -91,14 +92,14 @@ struct Send {
   Packet packet;
 };
 
-// The state or the value of another member is new.
+// Another member's state or value has changed.
 struct Change {
   model::NodeId member;
   State state = State::alive;
   friend bool operator==(const Change&, const Change&) = default;
 };
 
-// Calls add to it; the caller empties it.
+// Calls append to it; the caller clears it.
 struct Effects {
   std::vector<Send> sends;
   std::vector<Change> changes;

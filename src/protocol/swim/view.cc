@@ -15,7 +15,7 @@ namespace {
 
 constexpr auto kMemberOf = [](const auto& entry) { return entry.believed.member; };
 
-// True: there are more now.
+// True if an accuser was added.
 bool add_accusers(Rumour& believed, std::span<const model::NodeId> accusers) {
   const std::size_t before = believed.accusers.size();
   for (const model::NodeId accuser : accusers) {
@@ -87,7 +87,7 @@ void View::spread(Entry& entry) {
   has_updates_ = true;
 }
 
-// What differs from the truth without being older is an accusation, or of an earlier life.
+// A rumour about this member that is wrong but not older is an accusation, or predates a restart.
 bool View::hear_of_self(const Rumour& rumour) {
   if (rumour.incarnation < own_.incarnation || rumour == own_) {
     return false;
@@ -106,7 +106,7 @@ bool View::hear(const Rumour& rumour, std::vector<Change>& changes) {
   }
   Rumour& believed = entry->believed;
   if (rumour.incarnation < believed.incarnation) {
-    spread(*entry);  // the teller is behind, and the answer to it is the next packet
+    spread(*entry);  // the sender is out of date; the next packet corrects it
     return false;
   }
   const State before = believed.state;
@@ -122,8 +122,8 @@ bool View::hear(const Rumour& rumour, std::vector<Change>& changes) {
       believed.accusers.size() > rumour.accusers.size()) {
     spread(*entry);
   }
-  // Another's verdict may be from behind a partition, or older than a restart: the accused gets the
-  // time to refute it here as well.
+  // Another member's verdict may stem from a partition or predate a restart, so the accused member
+  // gets time to refute it here too.
   entry->is_dead_elsewhere = entry->is_dead_elsewhere || rumour.state == State::dead;
   believed.state = std::max(believed.state, std::min(rumour.state, State::suspect));
   if (believed.state != before || has_new_value) {
@@ -169,7 +169,7 @@ void View::on_period(std::vector<Change>& changes) {
       entry.believed.state = State::dead;
       changes.push_back({entry.believed.member, State::dead});
     }
-    // A refutation may have passed this member by. Whoever has it answers with it.
+    // This member may have missed a refutation. Any member that has it will reply with it.
     if (entry.periods_suspected > periods_confirmed() / 2) {
       spread(entry);
     }

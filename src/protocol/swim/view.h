@@ -1,8 +1,8 @@
-// What one member believes of all of them, and what of it is still news.
+// One member's view of the group, and the updates that it still has to gossip.
 //
-// A higher incarnation replaces a lower one; within one, a suspicion replaces "alive" and gathers
-// its accusers. Suspicions age by this member's own periods, so neither its pause nor its slowness
-// runs them out. Threads: a value.
+// A higher incarnation replaces a lower incarnation. Within an incarnation, a suspicion replaces
+// "alive" and accumulates accusers. Suspicions age by this member's own periods, so a local pause
+// or slowdown does not expire them. Threads: none; a value type.
 #pragma once
 
 #include "model/ids.h"
@@ -20,26 +20,26 @@ class View {
  public:
   View(model::NodeId self, std::uint64_t incarnation, const Options& options);
 
-  // New ones are alive, with incarnation 0. This member may be among them or not.
+  // New members start alive, with incarnation 0. The list may include this member.
   void set_members(std::span<const model::NodeId> members);
   void set_value(std::string value);
 
-  // True: this member was accused, and has refuted it.
+  // True if this member was accused and has refuted the accusation.
   bool hear(const Rumour& rumour, std::vector<Change>& changes);
-  // This member's own probe of it has failed.
+  // Records that this member's own probe of `member` failed.
   void accuse(model::NodeId member, std::vector<Change>& changes);
   void on_period(std::vector<Change>& changes);
 
-  // For a packet to `receiver`: this member's own rumour, what the receiver has to refute, and the
-  // news that were told least often.
+  // The rumours for a packet to `receiver`: this member's own rumour, any accusation that the
+  // receiver must refute, and the least transmitted updates.
   [[nodiscard]] std::vector<Rumour> take_updates(model::NodeId receiver);
-  // As much of everything as a packet holds, from any place on.
+  // As much of the view as fits into a packet, starting at any position.
   [[nodiscard]] std::vector<Rumour> all_from(std::size_t place) const;
 
-  // Null: no member.
+  // Null for a non-member.
   [[nodiscard]] const Rumour* find(model::NodeId member) const;
   [[nodiscard]] const Rumour& own() const { return own_; }
-  // But for this one.
+  // Excludes this member.
   [[nodiscard]] std::vector<model::NodeId> members_in(State state) const;
 
  private:
@@ -59,8 +59,8 @@ class View {
 
   Options options_;
   Rumour own_;
-  std::vector<Entry> others_;  // by member
-  bool has_updates_ = false;   // false: no entry has a telling left
+  std::vector<Entry> others_;  // sorted by member
+  bool has_updates_ = false;   // false if no entry has retransmissions left
 };
 
 }  // namespace ostraka::protocol::swim

@@ -1,4 +1,4 @@
-// Packets as bytes: docs/formats/gossip.md.
+// The wire encoding of SWIM packets: docs/formats/gossip.md.
 //
 // Threads: pure functions.
 #pragma once
@@ -12,13 +12,13 @@
 
 namespace ostraka::protocol::swim {
 
-// Of a packet without its rumours.
+// The size of a packet without its rumours.
 inline constexpr std::size_t kHeadBytes = 28;
 
 [[nodiscard]] std::string encode(const Packet& packet);
 // Errors: format_unknown, malformed.
 [[nodiscard]] base::Result<Packet> decode_packet(base::ByteView bytes);
-// What it adds to a packet.
+// The encoded size of the rumour.
 [[nodiscard]] std::size_t bytes_of(const Rumour& rumour);
 
 }  // namespace ostraka::protocol::swim

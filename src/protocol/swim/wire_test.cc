@@ -1,3 +1,4 @@
+// Tests of the SWIM packet encoding.
 #include "protocol/swim/wire.h"
 
 #include <gtest/gtest.h>

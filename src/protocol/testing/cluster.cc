@@ -99,7 +99,7 @@ void Cluster::boot(Node& node) {
   node.staged_from = {};
   ++node.starts;
   step(node, Started{});
-  if (!primary_configs_.empty()) {  // its own copy of the directory may be old
+  if (!primary_configs_.empty()) {  // the node's view of the directory may be stale
     send_primary_config(node, prng_.below(primary_configs_.size()), options_.delay_max_us);
     send_primary_config(node, primary_configs_.size() - 1, 30 * options_.delay_max_us);
   }
@@ -162,7 +162,7 @@ void Cluster::take_effects(Node& node) {
   for (const TimerRequest& timer : effects.timers) {
     node.timers[timer.id] = timer.deadline;
   }
-  // Messages with payloads attached; the effects are not touched by what follows.
+  // Copies a message and attaches its payloads; the effects stay unchanged.
   const auto packet_of = [&node](const Message& message) {
     Packet packet;
     packet.message = message;
@@ -203,7 +203,7 @@ void Cluster::take_append(Node& node) {
     }
     write.payloads.push_back(payload.value_or(0));
   }
-  // After all were found: what is written again takes its payload from what is replaced.
+  // Store only after all payloads are found: a rewritten slot takes the payload that it replaces.
   for (std::size_t i = 0; i < append.entries.size(); ++i) {
     node.payloads[append.entries[i].index] = write.payloads[i];
   }
@@ -289,7 +289,7 @@ void Cluster::take_snapshots(Node& node) {
     node.writes.push_back(std::move(write));
   }
   if (decided && !node.staged_from.is_none()) {
-    SnapshotTransfer answer;  // the sender hears about it at once
+    SnapshotTransfer answer;  // the sender is notified at once
     answer.from = node.id;
     answer.to = node.staged_from;
     answer.at = time_ns_;
@@ -383,7 +383,7 @@ void Cluster::crash(std::uint32_t number) {
   if (node.protocol == nullptr) {
     return;
   }
-  // Writes reach the disk in order; some of those under way may have.
+  // Writes reach the disk in order, so a prefix of those in flight may survive.
   std::size_t survive = options_.manual_network ? 0 : prng_.below(node.writes.size() + 1);
   while (survive-- > 0) {
     write_to_disk(node, node.writes.front());

@@ -1,15 +1,18 @@
-// A cluster of one engine's state machines on a simulated network, disks and clocks, for the tests
-// of engines. One thread, virtual time, everything from one seed; the engine's invariants run after
-// every step.
+// A simulated cluster for engine tests: one engine's state machines with simulated network, disks
+// and clocks. It runs on one thread in virtual time, is deterministic for a seed, and checks the
+// engine's invariants after every step.
 //
-// The harness keeps the driver's contract (src/replica) and knows no engine: ClusterOptions::engine
-// says which one runs. An appended entry's payload is the proposal's when Effects::proposed names
-// its index, else that of the entry of the same index and term in the message being stepped, else
-// what this node has there already (a value that is proposed again). An entry that has none of them
-// is a violation ("DRIVER"), as is an Append that a log of the engine's kind does not allow.
-// Snapshots are metadata and a hash: SnapshotTransfer carries them; installing one empties the
-// disk's log, of a slot engine only up to the snapshot, and leaves the hard state. compact() drops
-// nothing behind Protocol::trim_limit().
+// The harness implements the driver's contract (src/replica) for the engine in
+// ClusterOptions::engine. An appended entry takes its payload from the first of these sources:
+// - the proposal, if Effects::proposed names the entry's index;
+// - the entry with the same index and term in the message being stepped;
+// - the node's existing entry at that index (a value that is proposed again).
+// An entry without a source is a violation ("DRIVER"), as is an Append that the engine's kind of
+// log does not allow.
+//
+// A snapshot is metadata plus a hash, carried by SnapshotTransfer. Installing it clears the disk's
+// log (for a slot engine only up to the snapshot) and keeps the hard state. compact() drops nothing
+// after Protocol::trim_limit().
 #pragma once
 
 #include "base/prng.h"
@@ -35,7 +38,7 @@ struct ClusterOptions {
   std::uint32_t voters = 3;
   std::uint32_t spares = 0;  // nodes that run but belong to no configuration yet
   Settings settings;
-  // manual: messages move only by deliver(); else after a random delay
+  // If set, only deliver() moves messages. Otherwise they arrive after a random delay.
   bool manual_network = false;
   std::int64_t delay_min_us = 200;
   std::int64_t delay_max_us = 3000;
@@ -57,7 +60,7 @@ struct Packet {
   bool held = false;
 };
 
-// A disk operation under way.
+// A disk operation in flight.
 struct DiskWrite {
   Append append;
   std::vector<std::uint64_t> payloads;
@@ -76,14 +79,14 @@ struct Disk {
   SnapshotMeta snapshot;                    // where the log starts
   std::map<model::LogIndex, LogEntry> log;  // with gaps for a slot engine
   std::vector<ConfigurationAt> configurations;
-  // checkpoint of the state machine
+  // The state machine's checkpoint.
   model::LogIndex checkpoint;
   std::uint64_t checkpoint_hash = 0;
   std::shared_ptr<const model::Configuration> checkpoint_configuration;
   model::Term checkpoint_term;
 };
 
-// What became of a request: failed, or done, passed (a read) or in the log (a proposal).
+// The outcome of a request: failed, done, passed (a read) or appended (a proposal).
 struct Answer {
   std::optional<base::ErrorCode> failed;
   model::NodeId leader_hint;
@@ -101,7 +104,7 @@ struct SnapshotTransfer {
   bool lost = false;
 };
 
-// On its way to the directory, or from there to a node.
+// A request to the directory, or an update from the directory to a node.
 struct DirectoryPacket {
   model::NodeId node;
   std::shared_ptr<const model::PrimaryConfig> primary_config;
@@ -123,7 +126,7 @@ class Cluster {
     std::vector<std::pair<AppendToken, Packet>> waiting;  // send_after_durable
     AppendToken durable;
     std::map<TimerId, base::Instant> timers;
-    // the log in memory: payload of each index, as a driver's cache
+    // The in-memory log: the payload of each index, like the driver's cache.
     std::map<model::LogIndex, std::uint64_t> payloads;
     model::LogIndex applied;
     std::uint64_t state_hash = 0;
@@ -135,7 +138,7 @@ class Cluster {
     std::uint64_t starts = 0;
   };
 
-  // Before start(): what a node's disk holds.
+  // The node's disk, for setting it up before start().
   Disk& disk_of(std::uint32_t node) { return node_of(node).disk; }
   void start();
 
@@ -149,7 +152,7 @@ class Cluster {
   void step_down(std::uint32_t node);
   void disk_space(std::uint32_t node, bool full, bool unfit = false);
   void unreachable(std::uint32_t node, std::uint32_t peer);
-  void crash(std::uint32_t node);  // unwritten operations are lost, or some prefix survives by seed
+  void crash(std::uint32_t node);  // loses the writes in flight, except for a random prefix
   void restart(std::uint32_t node);
   void compact(std::uint32_t node, std::uint64_t keep);
 
@@ -160,15 +163,15 @@ class Cluster {
   void hold(std::uint32_t from, std::uint32_t to, std::uint8_t kind);  // 0 = any
   void release();
   std::size_t drop(std::uint32_t from, std::uint32_t to, std::uint8_t kind);
-  void deliver();  // every message and disk write that nothing holds, until quiet; no time passes
+  void deliver();  // runs all messages and disk writes that are not held; no time passes
   std::size_t deliver(std::uint32_t from, std::uint32_t to, std::uint8_t kind);
-  // One of the messages under way, by its place in packets(); held ones too.
+  // Access to the messages in flight, including held messages, by position.
   [[nodiscard]] std::size_t packets() const { return packets_.size(); }
   void deliver_at(std::size_t place, bool keep_a_replica);
   void drop_at(std::size_t place);
 
-  // The directory, for an engine whose leaders are appointed (cluster_directory.cc). It is as slow
-  // and lossy as the network, and not reached by one of several nodes that reaches no other.
+  // The directory, for primary-backup engines (cluster_directory.cc). It is as slow and lossy as
+  // the network. A node that is partitioned from all other nodes cannot reach it.
   void set_directory(bool answers) { directory_answers_ = answers; }
   [[nodiscard]] const model::PrimaryConfig& primary_config() const {
     return *primary_configs_.back();
@@ -178,7 +181,7 @@ class Cluster {
   void run_for(std::int64_t microseconds);
   [[nodiscard]] std::int64_t true_time() const { return time_ns_; }
 
-  // What happened.
+  // Results.
   [[nodiscard]] std::optional<std::string> violation() const { return violation_; }
   [[nodiscard]] Node& node_of(std::uint32_t node) { return nodes_[node - 1]; }
   [[nodiscard]] Protocol* protocol_of(std::uint32_t node) { return node_of(node).protocol.get(); }
@@ -190,7 +193,7 @@ class Cluster {
   [[nodiscard]] std::vector<std::string>& log() { return log_; }
   void enable_log() { logging_ = true; }
   void say(std::string line);
-  // What became of a request; null while nothing did.
+  // Null while the request is pending.
   [[nodiscard]] const Answer* answer(std::uint64_t request) const;
   [[nodiscard]] std::uint64_t open_reads() const { return open_reads_.size(); }
 
@@ -205,7 +208,7 @@ class Cluster {
     std::uint64_t snapshots = 0;
     std::uint64_t steps = 0;
     std::uint64_t tail_reads = 0;
-    std::uint64_t diverged = 0;  // copies that were replaced for it
+    std::uint64_t diverged = 0;  // replicas that were replaced because they diverged
     Counters& operator+=(const Counters& other);
   };
   [[nodiscard]] const Counters& counters() const { return counters_; }
@@ -226,7 +229,7 @@ class Cluster {
   void send(Node& node, Packet packet);
   void post(Packet packet);
   void route(Packet packet);
-  // Not one of those under way: a step may post packets, and so move these.
+  // `packet` must not be an element of packets_: a step may add packets and so move them.
   void arrive(const Packet& packet);
   void finish_write(Node& node);
   void write_to_disk(Node& node, const DiskWrite& write);
@@ -249,15 +252,15 @@ class Cluster {
   std::vector<Node> nodes_;
   std::vector<Packet> packets_;
   std::vector<SnapshotTransfer> transfers_;
-  std::vector<std::shared_ptr<const model::PrimaryConfig>>
-      primary_configs_;  // all that were recorded
+  // Every configuration that was recorded.
+  std::vector<std::shared_ptr<const model::PrimaryConfig>> primary_configs_;
   std::vector<DirectoryPacket> directory_packets_;
   bool directory_answers_ = true;
   std::set<std::pair<std::uint32_t, std::uint32_t>> partitions_;
   std::vector<std::pair<std::pair<std::uint32_t, std::uint32_t>, std::uint8_t>> holds_;
   std::unique_ptr<ClusterInvariants> invariants_;
   std::optional<std::string> violation_;
-  // request -> true time when asked, node
+  // request -> (true time of the request, node)
   std::map<std::uint64_t, std::pair<std::int64_t, model::NodeId>> open_reads_;
   std::uint64_t number_ = 0;
   const Packet* incoming_ = nullptr;  // being stepped

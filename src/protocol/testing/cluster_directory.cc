@@ -1,5 +1,5 @@
-// The directory of an engine whose leaders are appointed: one register that is changed only over
-// the serial before, and whose news come late.
+// The simulated directory for primary-backup engines: one register that is updated by
+// compare-and-swap on the serial, and whose updates reach the nodes late.
 #include "model/replication_descriptor.h"
 #include "protocol/testing/cluster.h"
 
@@ -11,7 +11,7 @@
 namespace ostraka::protocol::testing {
 namespace {
 
-// News that did not get through are tried again, as a replica of the home shard catches up.
+// Lost updates are resent, which models a meta shard replica catching up.
 constexpr std::int64_t kUpdateResendNs = 100'000'000;
 constexpr std::int64_t kUpdateDelayMaxUs = 100'000;
 
@@ -93,7 +93,7 @@ bool Cluster::run_directory() {
   return true;
 }
 
-// As a node does with a copy that holds lost writes.
+// Replaces a replica that holds lost writes, as a real node does.
 void Cluster::replace_diverged() {
   for (Node& node : nodes_) {
     if (primary_configs_.empty() || node.protocol == nullptr ||

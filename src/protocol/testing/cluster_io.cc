@@ -43,7 +43,7 @@ void Cluster::send(Node& node, Packet packet) {
 void Cluster::post(Packet packet) {
   packet.at = time_ns_ + delay(options_.delay_min_us, options_.delay_max_us);
   if (!options_.manual_network && prng_.chance(options_.loss_per_mille, 2000)) {
-    packet.at += delay(100'000, 900'000);  // some come very late
+    packet.at += delay(100'000, 900'000);  // some packets arrive very late
   }
   packet.number = ++number_;
   number_ += number_ % 2;
@@ -92,7 +92,7 @@ void Cluster::write_to_disk(Node& node, const DiskWrite& write) {
   Disk& disk = node.disk;
   if (write.snapshot) {
     disk.snapshot = *write.snapshot;
-    if (engine().slots) {  // what was accepted behind it stays
+    if (engine().slots) {  // slots accepted after the snapshot are kept
       disk.log.erase(disk.log.begin(), disk.log.upper_bound(write.snapshot->index));
     } else {
       disk.log.clear();
@@ -254,7 +254,7 @@ std::int64_t Cluster::next_time() const {
   return std::max(next, time_ns_);
 }
 
-// Runs the one thing that is due at time_ns_.
+// Runs the one event that is due at time_ns_.
 void Cluster::run_one() {
   if (run_directory()) {
     return;

@@ -28,7 +28,7 @@ ClusterOptions of(const EngineProbe& engine, std::uint32_t voters = 3, std::uint
   return options;
 }
 
-// A cluster that runs, and what went wrong with it.
+// A running cluster and the failures recorded for it.
 class Stage {
  public:
   explicit Stage(const ClusterOptions& options) : cluster(options) { cluster.start(); }
@@ -51,8 +51,8 @@ class Stage {
     return false;
   }
 
-  // A leader that the majority follows: something of its own is committed. Not every engine opens a
-  // term with an entry of its own.
+  // Waits for a leader and commits an entry, which proves that a majority follows it. Not every
+  // engine opens a term with an entry of its own.
   std::uint32_t elect() {
     std::uint32_t asked = 0;
     until(
@@ -69,7 +69,7 @@ class Stage {
     return cluster.leader();
   }
   ProtocolStatus status(std::uint32_t node) { return cluster.protocol_of(node)->status(); }
-  // Proposes at whoever leads, and waits until it is committed there.
+  // Proposes at the current leader and waits for the commit there.
   void commit(std::uint32_t count) {
     for (; count > 0; --count) {
       const std::uint32_t leader = elect();
@@ -86,7 +86,7 @@ class Stage {
     }
   }
   bool is_up(std::uint32_t node) { return cluster.protocol_of(node) != nullptr; }
-  // All nodes that run, or those given, have applied the same, up to the leader's log.
+  // True if all running nodes, or the given nodes, have applied the leader's whole log alike.
   bool agree(std::vector<std::uint32_t> nodes = {}) {
     if (nodes.empty()) {
       for (std::uint32_t id = 1; id <= cluster.size(); ++id) {
@@ -238,7 +238,7 @@ Verdict deposed_leader(const EngineProbe& engine) {
   stage.until([&] { return stage.cluster.leader() != old; }, "a leader of the majority");
   stage.commit(4);
   stage.expect(stage.status(old).commit == before, "a leader alone commits");
-  // One that is appointed stays what it is until it hears better.
+  // A primary with an external configuration keeps its role until it learns of a newer epoch.
   if (!model::descriptor_of(engine.rules).has_external_configuration) {
     stage.until([&] { return stage.status(old).role != Role::leader; },
                 "an isolated leader gives up");
@@ -282,7 +282,7 @@ Verdict catches_up_by_snapshot(const EngineProbe& engine) {
                  "a node caught up without the log and without a snapshot");
     stage.commit(3);
     stage.agree();
-    // What was installed survives, and so do the entries behind it.
+    // The installed snapshot and the entries after it survive a restart.
     stage.cluster.crash(lagging);
     stage.cluster.restart(lagging);
     stage.agree();
@@ -290,8 +290,8 @@ Verdict catches_up_by_snapshot(const EngineProbe& engine) {
   return stage.end();
 }
 
-// The barrier's index is not below what was committed when it was asked: C1 of the invariants, and
-// here from outside.
+// A read index is at least the commit index at the time of the request: invariant C1, checked here
+// from outside.
 void read_everywhere(Stage& stage) {
   const model::LogIndex floor = stage.status(stage.cluster.leader()).commit;
   const std::uint32_t leader = stage.cluster.leader();
@@ -299,7 +299,7 @@ void read_everywhere(Stage& stage) {
     if (!stage.is_up(id)) {
       continue;
     }
-    // A commit does not wait for everybody to know by whom.
+    // An entry can commit before every node knows the leader.
     stage.until([&] { return !stage.status(id).leader.is_none(); }, "a leader that is known");
     const std::uint64_t read = stage.cluster.read(id);
     stage.until([&] { return stage.cluster.answer(read) != nullptr; }, "an answer to a read");
@@ -307,7 +307,7 @@ void read_everywhere(Stage& stage) {
     if (answer == nullptr) {
       continue;
     }
-    // A follower may ask the leader, or say who it is.
+    // A follower may forward the read, or fail it with a leader hint.
     const bool passed = !answer->failed.has_value();
     stage.expect(passed || (id != leader && answer->leader_hint == model::NodeId{leader}),
                  fmt::format("a read at node {} ends without an index or a leader", id));
@@ -330,7 +330,7 @@ Verdict reads(const EngineProbe& engine) {
   return stage.end();
 }
 
-// A leader that nobody hears answers no read, and lets it end.
+// An isolated leader serves no read, and eventually fails it.
 Verdict reads_need_a_quorum(const EngineProbe& engine) {
   Stage stage(of(engine));
   stage.commit(1);
@@ -357,7 +357,7 @@ Verdict leases(const EngineProbe& engine) {
     return stage.end();
   }
   stage.until([&] { return stage.cluster.lease_of(leader); }, "a lease");
-  for (int i = 0; i < 200; ++i) {  // renewed before it ends
+  for (int i = 0; i < 200; ++i) {  // the lease is renewed before it expires
     stage.cluster.run_for(10 * kMillisecond);
     for (std::uint32_t id = 1; id <= 3; ++id) {
       stage.expect(stage.cluster.lease_of(id) == (id == leader),
@@ -472,7 +472,7 @@ Verdict changes_members(const EngineProbe& engine) {
   stage.cluster.crash(gone);
   stage.commit(3);
   stage.agree(rest);
-  // Two of the three that are left must do.
+  // Two of the three remaining voters must suffice.
   stage.cluster.crash(stage.cluster.leader());
   stage.commit(3);
   return stage.end();

@@ -1,5 +1,5 @@
-// What every engine does, whatever its messages: one suite, which each engine's own test
-// instantiates, so that a difference between engines is a failure or is written down.
+// The engine conformance suite: behaviour that all engines share. Each engine's test instantiates
+// it, so a difference between engines is either a failure or a declared capability.
 //
 //   class Conformance : public ::testing::TestWithParam<protocol::testing::ConformanceCase> {};
 //   TEST_P(Conformance, Holds) {
@@ -15,8 +15,8 @@
 //                            ::testing::ValuesIn(protocol::testing::conformance_cases()),
 //                            [](const auto& tested) { return std::string(tested.param.name); });
 //
-// What Capabilities say an engine lacks counts as skipped, by name; but asking for it must be
-// answered with `unsupported`, and what it does not have must not show.
+// A case for a missing capability is reported as skipped, by name. It still checks that requests
+// are answered with `unsupported` and that the feature never appears.
 #pragma once
 
 #include "protocol/core/invariants/engine_probe.h"
@@ -30,7 +30,7 @@ namespace ostraka::protocol::testing {
 
 struct Verdict {
   std::vector<std::string> failures;  // empty = passed
-  std::string missing;                // what the engine does not have
+  std::string missing;                // the capability that the engine lacks
 };
 
 struct ConformanceCase {

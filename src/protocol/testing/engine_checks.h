@@ -1,4 +1,4 @@
-// What every engine's tests ask in the same way. Under sanitizers they see a tenth of the seeds.
+// Test assertions shared by all engines. Under sanitizers they run a tenth of the seeds.
 #pragma once
 
 #include "base/testing/seeds_test.h"
@@ -21,7 +21,7 @@ struct Expectation {
 
 inline void PrintTo(const Expectation& expectation, std::ostream* out) { *out << expectation.bug; }
 
-// The invariants object to a planted bug within the stated number of random seeds.
+// Expects the invariants to catch a planted bug within the stated number of random seeds.
 inline void expect_caught(const EngineProbe& engine, const Expectation& expected) {
   const std::uint64_t seeds = base::testing::seeds_tried(expected.seeds_max, 10);
   const auto caught = catch_bug(engine, expected.bug, seeds);
@@ -33,7 +33,7 @@ inline void expect_caught(const EngineProbe& engine, const Expectation& expected
   ::testing::Test::RecordProperty("violation", caught->violation);
 }
 
-// Scripts of a wrong peer, enough of them that each of its tricks had its chance.
+// Runs enough faulty-peer scripts to exercise every kind of misbehaviour.
 inline void expect_no_assertion(const HostileEngine& engine, std::uint64_t seeds) {
   const std::uint64_t tenths = base::testing::seeds_tried(10, 10);
   EXPECT_EQ(too_rare(hostile_runs(engine, seeds * tenths / 10), tenths), "");

@@ -11,7 +11,7 @@ namespace ostraka::protocol::testing {
 namespace {
 
 constexpr std::size_t kSentKept = 32;
-// More than every pending read and a window to every peer.
+// More than all pending reads plus a full window to every peer.
 constexpr std::size_t kMessagesOfOneStepMax = 8192;
 
 Settings settings() {
@@ -57,7 +57,7 @@ void FuzzTarget::set_primary_config(model::PrimaryConfig next) {
   step(PrimaryConfigKnown{primary_config_});
 }
 
-// Else the one that is recorded is told again: after a restart it knows none.
+// If the request is stale, resends the recorded configuration, which a restarted engine lacks.
 void FuzzTarget::grant_config_request() {
   const bool follows =
       requested_config_ != nullptr && requested_config_->serial == primary_config_->serial + 1;
@@ -136,8 +136,8 @@ void FuzzTarget::step(const EventBody& body) {
   }
 }
 
-// As the driver: the payload is in the proposal, in the message, in the configuration, or empty; or
-// what a slot engine writes again is here already.
+// As in the driver, the payload comes from the proposal, the message or the configuration, or is
+// empty. A slot that is rewritten may reuse its existing payload.
 bool FuzzTarget::has_payload(const EntryMeta& entry) const {
   if (entry.kind == EntryKind::noop || proposing_) {
     return true;
@@ -271,8 +271,8 @@ void FuzzTarget::finish_write() {
   step(Durable{done.token, done.term, done.index});
 }
 
-// The new start of the log is a write like the others: those before it are on disk then, and the
-// instance hears of them after it.
+// Resetting the log is ordered like any other write: earlier writes are durable by then, but the
+// instance gets their completions afterwards.
 void FuzzTarget::finish_install() {
   if (!installing_) {
     return;

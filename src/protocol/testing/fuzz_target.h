@@ -1,9 +1,9 @@
-// One instance of an engine on a host that keeps the driver's contract exactly, whatever its peers
-// say: for tests with peers that are authenticated and wrong.
+// Hosts one engine instance for the tests with authenticated but faulty peers. The host follows the
+// driver's contract exactly, whatever the peers send.
 //
-// The host holds the instance to its side of the contract: nothing applied is cut off or written
-// again, every entry has a payload somewhere, a log that is no slot log has no gaps, terms and what
-// is applied never fall. It aborts where the driver would. Threads: none.
+// It also enforces the engine's side of the contract, and aborts where the driver would: applied
+// entries are never truncated or rewritten, every entry has a payload source, only a slot log has
+// gaps, and the term and applied index never decrease. Threads: none.
 #pragma once
 
 #include "model/primary_config.h"
@@ -25,45 +25,45 @@ class FuzzTarget {
  public:
   static constexpr model::NodeId kSelf{1};
 
-  // `engine` outlives it.
+  // `engine` must outlive the target.
   FuzzTarget(const EngineProbe& engine, std::uint32_t voters);
 
   void receive(const Message& message);
-  // Does nothing while an earlier one is staged here.
+  // Does nothing while an earlier snapshot is staged.
   void receive_snapshot(const SnapshotReceived& event);
   void request(const EventBody& body) { step(body); }
   void propose(std::uint32_t bytes);
-  // To the earliest timer, and fires it.
+  // Advances time to the earliest timer and fires it.
   void fire_timer();
   void pass(std::int64_t microseconds);
   void finish_write();
-  // The snapshot that was asked for is installed; the log starts behind it.
+  // Completes the requested snapshot installation; the log then starts after the snapshot.
   void finish_install();
-  // Drops what the driver may drop, but for the last `keep` entries that are applied.
+  // Compacts as far as the driver may, but keeps the last `keep` applied entries.
   void compact(std::uint64_t keep);
-  // The first `survive` of the writes under way have reached the disk.
+  // Only the first `survive` writes in flight reach the disk.
   void restart(std::size_t survive);
-  // Of an engine whose leaders are appointed: the directory records it, and tells.
+  // Primary-backup only: records the configuration in the directory and notifies the engine.
   void set_primary_config(model::PrimaryConfig next);
-  // The same with what it has asked for last, if that still follows what is recorded.
+  // Records the engine's last request likewise, if it still follows the recorded serial.
   void grant_config_request();
 
   [[nodiscard]] const EngineProbe& engine() const { return engine_; }
   [[nodiscard]] const Protocol& protocol() const { return *protocol_; }
   [[nodiscard]] base::Instant now() const { return now_; }
   [[nodiscard]] model::LogIndex applied() const { return applied_; }
-  // Null of other engines.
+  // Null for other engines.
   [[nodiscard]] const model::PrimaryConfig* primary_config() const { return primary_config_.get(); }
-  // What it sent last, newest at the end; a few.
+  // The last few messages sent, newest last.
   [[nodiscard]] const std::deque<Message>& sent() const { return sent_; }
 
   struct Counters {
     std::uint64_t steps = 0;
     std::uint64_t refused = 0;    // messages that no correct peer sends
     std::uint64_t elections = 0;  // won
-    std::uint64_t entries = 0;    // of others, written
+    std::uint64_t entries = 0;    // written for other leaders
     std::uint64_t applied = 0;
-    std::uint64_t replaced = 0;  // suffixes that were cut off, slots that were written again
+    std::uint64_t replaced = 0;  // truncated suffixes and overwritten slots
     std::uint64_t installs = 0;
     std::uint64_t restarts = 0;
 
@@ -75,7 +75,7 @@ class FuzzTarget {
   struct Disk {
     HardState hard_state;
     SnapshotMeta base;
-    std::map<model::LogIndex, EntryMeta> entries;  // behind base; with gaps for a slot engine
+    std::map<model::LogIndex, EntryMeta> entries;  // after base; with gaps for a slot engine
     std::map<model::LogIndex, std::shared_ptr<const model::Configuration>> configurations;
   };
 
@@ -93,15 +93,15 @@ class FuzzTarget {
   Disk disk_;
   std::unique_ptr<Protocol> protocol_;
   Effects out_;
-  std::deque<Append> writes_;       // under way
-  std::set<model::LogIndex> held_;  // entries on the disk and on their way to it
+  std::deque<Append> writes_;       // in flight
+  std::set<model::LogIndex> held_;  // entries that are durable or being written
   std::map<TimerId, base::Instant> timers_;
   std::deque<Message> sent_;
   const Message* received_ = nullptr;  // during a step
   bool proposing_ = false;
   bool snapshot_offered_ = false;
   std::optional<SnapshotMeta> installing_;
-  std::shared_ptr<const model::PrimaryConfig> primary_config_;  // as it is recorded
+  std::shared_ptr<const model::PrimaryConfig> primary_config_;  // as recorded
   std::shared_ptr<const model::PrimaryConfig> requested_config_;
   model::Term term_;
   model::LogIndex applied_;

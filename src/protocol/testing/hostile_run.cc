@@ -80,7 +80,7 @@ class Run {
     }
   }
 
-  // What another node has had recorded: also an epoch that this one was told of.
+  // Records another node's request, possibly for an epoch that this node has already seen.
   void configure_others() {
     model::PrimaryConfig next = *target_.primary_config();
     const std::vector<model::Member>& voters = next.members.voters;
@@ -114,7 +114,7 @@ class Run {
     return model::NodeId{dice < 250 ? 1 + dice % 5U : (dice == 250 ? 0 : 0xffffffffU)};
   }
 
-  // Near `base`, or anything.
+  // A value near `base`, or an arbitrary value.
   std::uint64_t near(std::uint64_t base) {
     const unsigned dice = in_.u8();
     if (dice < 160) {
@@ -155,11 +155,12 @@ class Run {
     return std::make_shared<const model::Configuration>(std::move(made));
   }
 
-  // In a log behind `at`, in terms that do not fall; of slots with gaps, at any ballots.
+  // Log engines get entries after `at` with non-decreasing terms; slot engines get gaps and any
+  // ballots.
   void add_entries(Message& message, model::LogIndex at) {
     const bool slots = engine_.probe->slots;
     const ProtocolStatus status = target_.protocol().status();
-    // Whoever reports has accepted at lower ballots than the one that it is asked at.
+    // A phase 1 report holds ballots below the ballot of the prepare.
     const unsigned fresh = slots && at >= message.index ? 160 : 32;
     model::Term of = std::max(message.log_term, target_.protocol().term_at(at.next()));
     of = std::max(of, model::Term{1});
@@ -182,7 +183,7 @@ class Run {
     }
   }
 
-  // Such that the term may well be used by its sender.
+  // Adjusts the term so that the sender may own it.
   [[nodiscard]] model::Term owned(model::Term term, model::NodeId from) const {
     return engine_.term_of == nullptr ? term : engine_.term_of(term, from);
   }
@@ -191,7 +192,7 @@ class Run {
     return std::ranges::find(engine_.carriers, kind) != engine_.carriers.end();
   }
 
-  // Any message, mostly such that something would come of it.
+  // An arbitrary message, usually plausible enough to have an effect.
   Message invented() {
     const ProtocolStatus status = target_.protocol().status();
     const auto kinds = static_cast<unsigned>(engine_.probe->kinds.size() - 1);
@@ -224,7 +225,7 @@ class Run {
     return message;
   }
 
-  // To one of the last messages that it sent; as a correct peer would, or nearly.
+  // Replies to one of the node's recent messages, correctly or nearly so.
   void answer() {
     const auto& sent = target_.sent();
     if (sent.empty()) {
@@ -256,7 +257,7 @@ class Run {
       message.context = near(asked.context);
     }
     if (carries_entries(message.kind)) {
-      const bool report = engine_.probe->slots;  // of what it asked for, from there on
+      const bool report = engine_.probe->slots;  // reports from the requested slot on
       add_entries(message, report ? message.index.prev() : message.index);
     }
     target_.receive(message);

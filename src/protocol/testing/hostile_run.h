@@ -1,9 +1,9 @@
-// A schedule of messages of a peer that is authenticated and wrong, of completions and of requests,
-// spelled by arbitrary bytes, for any engine. Aborts when a peer can fire an assertion, or bring
-// the engine to break its driver's contract.
+// Runs any engine under a schedule that is decoded from arbitrary bytes: messages from an
+// authenticated but faulty peer, write completions and requests. Aborts if a peer can trigger an
+// assertion or make the engine break its contract with the driver.
 //
-// An engine's own test and fuzz target say with a HostileEngine what its messages look like, so
-// that most of what is invented is nearly right. Threads: none. The same bytes give the same run.
+// A HostileEngine describes the engine's messages, so that most generated messages are nearly
+// valid. Threads: none. The same bytes give the same run.
 #pragma once
 
 #include "base/bytes.h"
@@ -16,32 +16,32 @@
 
 namespace ostraka::protocol::testing {
 
-// Pointers to what lives for ever.
+// The pointers and spans must refer to static data.
 struct HostileEngine {
   const EngineProbe* probe = nullptr;
   // Kinds of messages that carry entries.
   std::span<const std::uint8_t> carriers;
   // Message::flags of a correct answer.
   std::uint8_t answer_flags = 0;
-  // The kind with which a correct peer answers this one.
+  // The kind of a correct peer's reply to a message of `kind`.
   std::uint8_t (*answer_to)(std::uint8_t kind) = nullptr;
-  // The lowest term of `from` that is not below `term`; null: terms belong to nobody.
+  // The lowest term owned by `from` that is not below `term`. Null if terms have no owner.
   model::Term (*term_of)(model::Term term, model::NodeId from) = nullptr;
-  // Brings a message nearer to what a correct peer says: an answer to `asked`, or an invented one
-  // (null). Null: fields mean much the same in every kind.
+  // Makes a message more plausible: a reply to `asked`, or an unsolicited message if `asked` is
+  // null. May be null if the fields mean about the same in every message kind.
   void (*shape)(Message& message, const Message* asked) = nullptr;
 };
 
 [[nodiscard]] FuzzTarget::Counters hostile_run(const HostileEngine& engine, base::ByteView script);
 
-// A script drawn from a seed.
+// A random script for a seed.
 [[nodiscard]] std::string hostile_script(std::uint64_t seed);
 
-// The scripts of seeds 1 to `seeds`, one after the other; the sum of what came of them.
+// Runs the scripts of seeds 1 to `seeds` and sums their counters.
 [[nodiscard]] FuzzTarget::Counters hostile_runs(const HostileEngine& engine, std::uint64_t seeds);
 
-// What happened too rarely in some thousand runs, or in so many tenths of them, for them to prove
-// anything; empty when all did.
+// Names the cases that occurred too rarely for the runs to be meaningful; empty if there are none.
+// The thresholds assume a few thousand runs, or the given number of tenths of that.
 [[nodiscard]] std::string too_rare(const FuzzTarget::Counters& sum, std::uint64_t tenths);
 
 }  // namespace ostraka::protocol::testing

@@ -29,7 +29,7 @@ ClusterOptions options_of(const EngineProbe& engine, std::uint64_t seed, base::P
   options.settings.max_uncommitted_bytes = 4096;
   options.settings.trace = true;
   if (prng.chance(1, 3)) {
-    // Nearer to the edge of what the lease allows.
+    // Closer to the limit that the lease allows.
     options.settings.election_timeout_min = base::Duration::milliseconds(300);
     options.settings.election_timeout_max = base::Duration::milliseconds(400);
   }
@@ -165,7 +165,7 @@ class Driver {
     }
   }
 
-  // A live leader under reads loses its links, or its voters, and somebody campaigns at once.
+  // A live leader that serves reads loses its links or its voters, and a node campaigns at once.
   void lease_storm() {
     const std::uint32_t leader = cluster_.leader();
     if (leader == 0) {
@@ -176,7 +176,7 @@ class Driver {
     cluster_.run_for(prng_.between(20'000, 200'000));
     const std::uint64_t how = prng_.below(4);
     const bool both_ways = how != 3 && prng_.chance(1, 2);
-    if (how == 3) {  // answers that take long
+    if (how == 3) {  // slow replies
       cluster_.hold(0, leader, options_.engine->promise_kind);
       cluster_.run_for(prng_.between(40'000, 60'000));
     }
@@ -205,7 +205,7 @@ class Driver {
       cluster_.run_for(prng_.between(1'000, 8'000));
       cluster_.read(leader);
       if (how == 3 && i == moments / 2) {
-        cluster_.release();  // they arrive, and nothing else does any more
+        cluster_.release();  // the held replies arrive, and nothing after them
         cluster_.run_for(4'000);
         isolate(leader);
       }
@@ -225,8 +225,8 @@ class Driver {
     }
   }
 
-  // A follower raises its term alone, another one gets more entries, then the leader dies: the
-  // terms and the lengths of the logs disagree.
+  // One follower raises its term alone, another gets more entries, and then the leader crashes. The
+  // highest term and the longest log are now on different nodes.
   void election_storm() {
     const std::uint32_t leader = cluster_.leader();
     const std::uint32_t other = any();
@@ -276,12 +276,12 @@ class Driver {
     cluster_.change(leader, make_configuration(voters, learners), joint);
   }
 
-  // Heal everything; then there must be a leader, a committed write, equal voters.
+  // Heals everything, then expects a leader, a committed write and identical voters.
   std::optional<std::string> quiet_end() {
     cluster_.heal();
     cluster_.release();
     cluster_.set_directory(true);
-    // Where the membership never changed any majority must do: some of the dead stay so.
+    // Without membership changes any majority must suffice, so some crashed nodes stay down.
     const bool elects = focus_ == Focus::elections && !is_primary_backup();
     std::uint64_t dead = elects ? prng_.below((voters_ + 1) / 2) : 0;
     for (std::uint32_t id = 1; id <= cluster_.size(); ++id) {

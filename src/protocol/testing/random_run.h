@@ -1,4 +1,4 @@
-// One random schedule of one engine from one seed.
+// Runs an engine under a random fault schedule, determined by a seed.
 #pragma once
 
 #include "base/plant_bug.h"
@@ -14,16 +14,15 @@ namespace ostraka::protocol::testing {
 struct RunResult {
   std::optional<std::string> violation;
   Cluster::Counters counters;
-  std::uint64_t hash = 0;  // of the states at the end
+  std::uint64_t hash = 0;  // of the final states
 };
 
-// Faults for a while, then a quiet end in which a leader must be found, a write must commit and all
-// voters must agree. Asks for what the engine can do. `verbose` prints the
-// event log.
+// Injects faults, then heals everything: a leader must emerge, a write must commit and all voters
+// must agree. Uses only the engine's capabilities. `verbose` prints the event log.
 [[nodiscard]] RunResult random_run(const EngineProbe& engine, std::uint64_t seed,
                                    bool verbose = false);
 
-// Seeds 1 to `seeds`, or to the first violation, which then names its seed. The counters are sums.
+// Runs seeds 1 to `seeds` and sums the counters. Stops at the first violation and names its seed.
 [[nodiscard]] RunResult random_runs(const EngineProbe& engine, std::uint64_t seeds);
 
 struct Caught {
@@ -31,14 +30,14 @@ struct Caught {
   std::string violation;
 };
 
-// The first of `seeds_max` seeds whose run the invariants object to when this bug is planted.
+// The first of `seeds_max` seeds at which the invariants catch this planted bug.
 [[nodiscard]] std::optional<Caught> catch_bug(const EngineProbe& engine, std::string_view name,
                                               std::uint64_t seeds_max);
 
-// "vote_twice": a planted bug of the engine, which there must be.
+// Looks up a planted bug of the engine by name, such as "vote_twice". The bug must exist.
 [[nodiscard]] base::PlantedBug bug_named(const EngineProbe& engine, std::string_view name);
 
-// A number that whoever runs the tests may give in the environment.
+// Reads an optional number from an environment variable.
 [[nodiscard]] std::optional<std::uint64_t> wanted_number(const char* variable);
 
 }  // namespace ostraka::protocol::testing

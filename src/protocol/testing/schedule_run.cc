@@ -7,7 +7,7 @@
 namespace ostraka::protocol::testing {
 namespace {
 
-// Beyond, the oldest message is lost.
+// Beyond this bound the oldest message is dropped.
 constexpr std::size_t kPacketsMax = 256;
 
 ClusterOptions options_of(const EngineProbe& engine) {
@@ -110,7 +110,7 @@ class Run {
     cluster_.change(leader_or(node()), make_configuration(voters, learners), dice % 2 != 0);
   }
 
-  // Whatever is under way arrives, in order.
+  // Delivers everything in flight, in order.
   void everything() {
     for (std::size_t left = cluster_.packets(); left > 0 && cluster_.packets() > 0; --left) {
       cluster_.deliver_at(0, false);

@@ -1,5 +1,6 @@
-// A schedule of correct nodes spelled by arbitrary bytes: messages late, reordered, duplicated and
-// lost, disks that take long, crashes, requests. The invariants judge every step.
+// Runs correct nodes under a schedule that is decoded from arbitrary bytes: delayed, reordered,
+// duplicated and lost messages, slow disks, crashes and requests. The invariants are checked after
+// every step.
 #pragma once
 
 #include "base/bytes.h"

@@ -60,7 +60,7 @@ class Runner {
     options_.engine = &engine;
     options_.manual_network = true;
     options_.settings.trace = true;
-    options_.settings.trailing_interval = {};  // scripts say themselves who gets what when
+    options_.settings.trailing_interval = {};  // scripts control delivery themselves
   }
 
   ScriptResult run(const std::string& text) {
@@ -102,7 +102,7 @@ class Runner {
   }
   std::uint32_t arg(std::size_t i) const { return i < words_.size() ? number(words_[i]) : 0; }
   std::string text(std::size_t i) const { return i < words_.size() ? words_[i] : std::string(); }
-  // The word behind `name`, or nothing.
+  // The word after `name`; empty if there is none.
   std::string option(const std::string& name) const {
     for (std::size_t i = 0; i + 1 < words_.size(); ++i) {
       if (words_[i] == name) {

@@ -1,6 +1,6 @@
-// Scenario scripts for any engine: one command a line, '#' begins a comment. The event log of a run
-// is compared with a golden file beside the script. KIND is a name of the engine's
-// (EngineProbe::kinds); terms are the engine's too (a ballot, an epoch).
+// Scenario scripts for any engine: one command per line, '#' begins a comment. A run's event log
+// is compared with a golden file beside the script. KIND is one of the engine's message names
+// (EngineProbe::kinds); a term is the engine's term, ballot or epoch.
 //
 //   cluster N [spares K]             N voters, K nodes outside the configuration; not started yet
 //   message-bytes N                  before `cluster`: payload bytes of one message
@@ -42,8 +42,8 @@ struct ScriptResult {
 // The script testdata/NAME.txt; empty when there is none.
 [[nodiscard]] std::string read_script(const std::string& name);
 
-// The event log of a run beside testdata/NAME.log, which it is compared with.
-// OSTRAKA_GOLDEN=update in the environment writes that file anew first.
+// A run's event log and the golden file testdata/NAME.log that it is compared with.
+// OSTRAKA_GOLDEN=update rewrites that file first.
 struct GoldenLog {
   std::string is;
   std::string golden;

@@ -1,3 +1,4 @@
+// Stateless validation of ZAB messages (internal/admission.h).
 #include "protocol/zab/internal/admission.h"
 
 #include "protocol/core/admission.h"

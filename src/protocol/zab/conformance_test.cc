@@ -1,4 +1,4 @@
-// Zab under the suite of all engines.
+// Runs the engine conformance suite on ZAB.
 #include "protocol/testing/conformance.h"
 
 #include "protocol/zab/probe.h"

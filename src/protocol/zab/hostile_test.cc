@@ -1,5 +1,5 @@
-// A peer that is authenticated and wrong cannot bring a node down (ZAB is not Byzantine: it may
-// well bring a cluster to disagree).
+// Tests that an authenticated but faulty peer cannot crash a node. ZAB is not Byzantine fault
+// tolerant, so such a peer can still make replicas disagree.
 #include "protocol/zab/testing/hostile.h"
 
 #include "protocol/testing/engine_checks.h"
@@ -49,7 +49,7 @@ TEST(HostilePeer, IndicesDoNotWrap) {
   EXPECT_FALSE(node.out.append.present);
 }
 
-// Else the entry that this leader itself has shown could be committed while the log is replaced.
+// Otherwise the entry that this leader sent could be committed while the log is being replaced.
 TEST(HostilePeer, NoSnapshotContradictsWhatItsLeaderSent) {
   SingleNodeHarness node;
   node.adopt(2, {1, 1, 2});
@@ -64,7 +64,7 @@ TEST(HostilePeer, NoSnapshotContradictsWhatItsLeaderSent) {
   EXPECT_FALSE(node.out.install_snapshot.has_value());
 }
 
-// Of an acknowledgement that names what was never sent, nothing is believed.
+// An acknowledgement of entries that were never sent is ignored entirely.
 TEST(HostilePeer, AcknowledgesNothingThatWasNotSent) {
   SingleNodeHarness node;
   node.discover();

@@ -39,12 +39,12 @@ void Invariants::observe_started(model::NodeId node, const Recovered& recovered)
     base_chain = known->second.chain;
   }
   it.log.adopt(recovered, base_chain);
-  // A group may begin behind a place in another one's log: all of its founders have what is before.
+  // A group may start after an index of another group's log; all its founders have the prefix.
   if (committed_.empty() && !recovered.snapshot.index.is_none()) {
     committed_.resize(recovered.snapshot.index.value());
     committed_.back() = {it.log.at(it.log.base()), recovered.snapshot.term};
   }
-  // The first entries of a cluster are there from the start: nobody proposes them.
+  // A cluster's initial entries are never proposed.
   for (model::LogIndex index = it.log.base(); index <= it.log.last(); index = index.next()) {
     values_.try_emplace({index, it.log.at(index).term}, Value{it.log.at(index).chain, {}});
   }
@@ -78,11 +78,11 @@ void Invariants::observe_append(model::NodeId node, const Append& append,
   it.issued.push({append, std::nullopt, 0});
 }
 
-// What a primary adds in its own epoch: Z2 (nobody else proposes), Z5 and Z6.
+// Checks what a primary appends in its own epoch: Z2 (no other node proposes), Z5 and Z6.
 void Invariants::check_broadcast(model::NodeId node, const Append& append) {
   for (const EntryMeta& entry : append.entries) {
     if (values_.contains({entry.index, entry.term})) {
-      continue;  // proposed before: this is a copy
+      continue;  // the entry was proposed earlier
     }
     const auto opened = epochs_.find(entry.term);
     const Node& it = nodes_[node];
@@ -186,7 +186,7 @@ void Invariants::check_epochs(model::NodeId node, const HardState& before, const
                     node.value(), before.term.value(), before.second_term.value(),
                     after.term.value(), after.second_term.value()));
   }
-  // An epoch that its leader has opened, and so a quorum given to it, can be lost to nobody.
+  // A quorum has accepted an opened epoch, so no other leader can win it.
   const auto opened = epochs_.find(after.term);
   const bool settled = opened != epochs_.end() && opened->second.leader == after.vote;
   if (after.term == before.term && !before.vote.is_none() && after.vote != before.vote &&
@@ -214,8 +214,8 @@ void Invariants::open_epoch(model::NodeId node, model::Term epoch) {
   opened.initial_chain = log.at(log.last()).chain;
 }
 
-// Z3: who holds an epoch as current has the leader's initial history, and with it everything that
-// earlier epochs committed.
+// Z3: a node that holds an epoch as current has the leader's initial history, and so everything
+// that earlier epochs committed.
 void Invariants::check_adopted(model::NodeId node, model::Term epoch) {
   const ShadowLog& log = nodes_[node].log;
   const auto opened = epochs_.find(epoch);
@@ -241,7 +241,7 @@ void Invariants::check_adopted(model::NodeId node, model::Term epoch) {
   }
   std::size_t count = committed_.size();
   while (count > 0 && committed_[count - 1].by >= epoch) {
-    --count;  // what this epoch or a later one committed is another matter
+    --count;  // ignore what this epoch or a later epoch committed
   }
   const model::LogIndex last{count};
   if (count > 0 && (last > log.last() ||
@@ -252,8 +252,8 @@ void Invariants::check_adopted(model::NodeId node, model::Term epoch) {
   }
 }
 
-// Z4 on the disk: index and epoch name an entry and everything before it, in the order of the
-// primary; under a current epoch only its own entries are added.
+// Z4 on disk: index and epoch identify an entry and all entries before it, in primary order. Under
+// a current epoch only entries of that epoch are appended.
 void Invariants::check_entries(model::NodeId node, const Append& append) {
   const ShadowLog& log = nodes_[node].log;
   const HardState& hard = log.hard_state();
@@ -298,7 +298,7 @@ void Invariants::check_change(model::NodeId node, const ConfigurationAt& change)
   }
 }
 
-// Which entries have a quorum now, in the configuration that the epoch's leader uses.
+// Commits the entries that now have a quorum in the configuration of the epoch's leader.
 void Invariants::count_replicas(model::Term epoch) {
   const auto opened = epochs_.find(epoch);
   if (opened == epochs_.end() || opened->second.leader.is_none()) {
@@ -367,7 +367,7 @@ void Invariants::observe_state(model::NodeId node, const ProtocolStatus& status,
   note_commit(status.commit);
 }
 
-// R7: what a leader believes of its followers is on their disks.
+// R7: the entries up to each match index are on the follower's disk.
 void Invariants::check_peers(model::NodeId node, const ProtocolStatus& status) {
   const ShadowLog& own = nodes_[node].log;
   for (const PeerStatus& peer : status.peers) {
@@ -377,7 +377,7 @@ void Invariants::check_peers(model::NodeId node, const ProtocolStatus& status) {
     }
     const ShadowLog& log = at->second.log;
     if (log.hard_state().term > status.term) {
-      continue;  // a later leader may have cut it since
+      continue;  // a later leader may have truncated it since
     }
     if (!may_match(own, log, peer.match)) {
       violated(
@@ -389,7 +389,7 @@ void Invariants::check_peers(model::NodeId node, const ProtocolStatus& status) {
   }
 }
 
-// R9, and of NEWLEADER Z3: what is acknowledged is on disk before it is on the wire.
+// R9, and Z3 for NEWLEADER: state is durable before its acknowledgement is sent.
 void Invariants::observe_sent(const Message& message) {
   const ShadowLog& log = nodes_[message.from].log;
   const HardState& hard = log.hard_state();

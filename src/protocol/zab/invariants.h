@@ -1,22 +1,21 @@
-// The invariants of ZAB over a whole cluster, checked after every step by whoever sees all nodes at
-// once: the simulator and the tests. Not part of a server.
+// The cluster-wide invariant checker of ZAB. The simulator and the tests run it after every step;
+// it is not part of a server. Usage: protocol/core/invariants/cluster_invariants.h.
 //
-// It is told what happens and keeps shadow logs of its own, so that it does not believe the
-// product: in particular "committed" here means that a quorum of the configuration of epoch e's
-// leader has an entry on disk together with current epoch e. One instance per group.
+// It keeps shadow logs instead of trusting the engine: "committed" means that a quorum, in the
+// configuration of epoch e's leader, has the entry on disk together with current epoch e. One
+// instance per group.
 //
-// How to use it: protocol/core/invariants/cluster_invariants.h.
-//
-// Invariants, by the names that violations have: Z1 one leader per epoch, epochs never fall and
-// current <= accepted on every disk; Z2 only what was proposed is delivered, the same everywhere,
-// never beyond what is committed; Z3 an epoch is adopted and acknowledged with its whole history,
-// which holds everything committed before; Z4 local and global primary order; Z5 a primary
-// broadcasts only after it delivered the epochs before its own; Z6 no epoch has more entries than
-// its counter can count; R6 monotone, R7 match is true, R8 configurations, R9 durable before sent,
-// T1 one lease at one time, C1 a read index is not older than what any node had committed when it
-// was asked, D a restart finds what was durable. Agreement (Z2) is judged by whoever
-// compares the states. Cost: O(entries * log n) per write; memory grows with the log.
-// Threads: none.
+// The invariants, by the names used in violations:
+//   Z1  one leader per epoch; epochs never decrease, and current <= accepted on every disk
+//   Z2  only proposed and committed entries are delivered, the same on every node (the caller
+//       checks agreement by comparing states)
+//   Z3  an epoch is adopted and acknowledged with its whole history, which holds all earlier
+//   commits Z4  local and global primary order Z5  a primary broadcasts only after it has delivered
+//   all earlier epochs Z6  no epoch has more entries than its counter allows R6  monotonicity R7  a
+//   leader's match indices are true R8  configuration changes are safe R9  state is durable before
+//   it is sent T1  at most one lease at a time C1  a read index is at least what any node had
+//   committed at the time of the request D   a restart recovers what was durable
+// Cost: O(entries * log n) per write; memory grows with the log. Threads: none.
 #pragma once
 
 #include "model/ids.h"
@@ -44,7 +43,7 @@ class Invariants final : public CommonInvariants {
 
   void observe_started(model::NodeId node, const Recovered& recovered) override;
   void observe_crashed(model::NodeId node) override { end_service(node); }
-  // D and R7 do not compare with the history of a replaced disk.
+  // D and R7 ignore the history of a replaced disk.
   void observe_wiped(model::NodeId node) override {
     end_service(node);
     nodes_.erase(node);
@@ -76,14 +75,14 @@ class Invariants final : public CommonInvariants {
     model::LogIndex applied;
     model::Term applied_term;
   };
-  // One epoch that a leader has opened: it wrote the epoch as its own and as current. A follower's
-  // disk may hold it before the leader's does.
+  // An epoch that its leader has written as both accepted and current. It may reach a follower's
+  // disk before the leader's.
   struct Opened {
     model::NodeId leader;
     model::Configuration configuration;  // in force when the leader was last seen
     model::LogIndex initial_end;
     std::uint64_t initial_chain = 0;
-    // the last entry on each disk that holds the epoch as current
+    // The last entry on each disk that holds this epoch as current.
     std::map<model::NodeId, model::LogIndex> accepted;
   };
   struct Committed {
@@ -110,7 +109,7 @@ class Invariants final : public CommonInvariants {
   std::map<model::NodeId, Node> nodes_;
   std::set<model::NodeId> wiped_;
   std::map<model::Term, Opened> epochs_;
-  std::map<model::NodeId, model::Configuration> configurations_;  // as each node said last
+  std::map<model::NodeId, model::Configuration> configurations_;  // as each node last reported
   std::map<std::pair<model::LogIndex, model::Term>, Value> values_;
   std::vector<Committed> committed_;  // [i] is the entry at index i + 1
   std::map<model::LogIndex, std::pair<model::Term, std::uint64_t>> applied_;

@@ -1,6 +1,6 @@
-// Membership changes, as in Raft's engine: the newest configuration in the history is in force,
-// committed or not; by a single server, or jointly by two entries. docs/design/0006 says why, and
-// why it is safe with ZAB's epochs.
+// Membership changes, as in the Raft engine: by a single server, or jointly with two entries. The
+// newest configuration in the history is in force, committed or not. docs/design/0006 explains why
+// that is safe with ZAB's epochs.
 #include "protocol/core/membership.h"
 
 #include "base/assert.h"
@@ -24,7 +24,7 @@ bool Zab::may_lead(model::NodeId id) const {
   return may_still_vote(log_.configurations(), commit_, id);
 }
 
-// In every configuration that this log knows.
+// True only if it holds in every configuration of this log.
 bool Zab::is_sole_voter() const {
   return std::ranges::all_of(log_.configurations(), [this](const ConfigurationAt& at) {
     return protocol::is_sole_voter(*at.configuration, self_);
@@ -73,7 +73,7 @@ void Zab::on(const ChangeMembership& event) {
   append_own(EntryKind::configuration, 0, std::move(configuration_of_entry));
 }
 
-// Rebuilds the peers from the configuration in force; keeps what is known of those that stay.
+// Rebuilds the peers from the configuration in force; remaining peers keep their state.
 void Zab::adopt_configuration() {
   const model::Configuration& now = configuration();
   adopt_members(peers_, now, [this](Peer& peer) { peer.heard = now_; });
@@ -94,7 +94,7 @@ void Zab::adopt_configuration() {
   }
 }
 
-// Called when the commit index rose: the next step of a change, or its end.
+// Continues or finishes a change after the commit index has risen.
 void Zab::continue_change() {
   const ConfigurationAt& newest = log_.configuration();
   if (newest.index > commit_) {
@@ -102,7 +102,7 @@ void Zab::continue_change() {
   }
   if (newest.configuration->is_joint()) {
     if (!has_room()) {
-      return;  // the leader of the next epoch goes on with it
+      return;  // the leader of the next epoch continues the change
     }
     // C_old,new is committed: neither side can decide alone any more, C_new may follow.
     auto target = std::make_shared<model::Configuration>(*newest.configuration);

@@ -1,4 +1,4 @@
-// The papers, phase by phase: each test is what one of their sentences asks for.
+// Tests the ZAB papers phase by phase; each test checks one statement.
 #include "protocol/zab/testing/single_node_harness.h"
 
 #include <gtest/gtest.h>
@@ -162,15 +162,15 @@ TEST(Discovery, AnEpochIsGivenToOneLeaderOnly) {
   node.receive(epoch);
   ASSERT_EQ(node.sent(MessageKind::ack_epoch).size(), 1U);
   EXPECT_TRUE(node.sent(MessageKind::ack_epoch)[0].reject);
-  // What a quorum has given to node 3, node 2 can no longer get: this node may follow.
+  // A quorum accepted the epoch from node 3, so node 2 cannot win it and this node may follow.
   epoch.flags = kFlagEstablished;
   node.receive(epoch);
   ASSERT_EQ(node.sent(MessageKind::ack_epoch).size(), 1U);
   EXPECT_FALSE(node.sent(MessageKind::ack_epoch)[0].reject);
 }
 
-// Of five: one follower has come, another one is late. Without a word the first would leave before
-// the other comes, and then the other way round, for ever.
+// Five voters: one follower has joined and another is late. Without a reply the first would leave
+// before the second joins, and so on forever.
 TEST(Discovery, AProspectiveLeaderKeepsThoseWhoCameWhileItWaitsForMore) {
   SingleNodeHarness leader({.self = 3, .voters = {1, 2, 3, 4, 5}});
   for (const std::uint32_t voter : {1U, 2U}) {
@@ -300,8 +300,8 @@ TEST(Synchronisation, AFollowerDeliversAndServesAfterUpToDate) {
   EXPECT_EQ(node.out.apply_upto.value(), 2U);
 }
 
-// A late invitation ends a session that the leader has opened since. The follower asks for another
-// until it has one: to the leader nothing is missing.
+// A late invitation ends a session that the leader has opened since. The leader notices nothing, so
+// the follower must keep asking for a new session.
 TEST(Synchronisation, AFollowerAsksAgainForTheSessionThatItGaveUp) {
   SingleNodeHarness node;
   node.adopt(1, {1});
@@ -310,7 +310,7 @@ TEST(Synchronisation, AFollowerAsksAgainForTheSessionThatItGaveUp) {
   node.receive(late);
   ASSERT_EQ(node.sent(MessageKind::follower_info).size(), 1U);
   const std::uint64_t session = node.sent(MessageKind::follower_info)[0].context;
-  node.receive(SingleNodeHarness::established(2, 1));  // the answer, or what it answers, was lost
+  node.receive(SingleNodeHarness::established(2, 1));  // the request or its reply was lost
   ASSERT_EQ(node.sent(MessageKind::follower_info).size(), 1U);
   EXPECT_EQ(node.sent(MessageKind::follower_info)[0].context, session) << "the same session";
   node.receive(SingleNodeHarness::entries(MessageKind::new_leader, 1, 1, 1, {}));
@@ -484,8 +484,7 @@ TEST(Lease, APromiseStandsAgainstAnotherLeadersEpoch) {
   EXPECT_EQ(node.role(), Role::pre_candidate);
 }
 
-// The quorum that gave it its epoch kept its promises, so no lease is left that this one could
-// break.
+// The quorum that accepted the epoch kept its promises, so no earlier lease is still valid.
 TEST(Lease, NoPromiseStandsAgainstAnEstablishedEpoch) {
   SingleNodeHarness node;
   node.adopt(1, {1});
@@ -534,7 +533,7 @@ TEST(Lease, ItCountsFromTheSendingWithTheDriftTakenOff) {
   EXPECT_FALSE(node.zab->lease_covers(sent + base::Duration::milliseconds(246)));
 }
 
-// Whoever made this node the only voter may still read by the promise of its earlier life.
+// The leader that made this node the sole voter may still hold a lease from before its restart.
 TEST(Lease, ASoleVoterKeepsItsPromiseToAnother) {
   for (const std::uint32_t accepted_from : {1U, 2U}) {
     Recovered recovered;

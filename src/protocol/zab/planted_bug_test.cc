@@ -1,5 +1,10 @@
-// Every planted bug is caught by the invariants within the stated number of random seeds: the
-// checkers can fail.
+// Tests the checkers: the invariants catch every planted bug within the stated number of seeds.
+//
+// Scenarios of src/sim catch some of these bugs on whole nodes too:
+//   zab_kept      ack_new_leader_before_durable, epoch_before_history, commit_without_epoch_quorum
+//   zab_lagging   ack_new_leader_before_durable, epoch_before_history
+//   zab_dropped   keep_foreign_suffix, elect_by_counter
+//   zab_overflow  ignore_counter_limit
 #include "protocol/testing/engine_checks.h"
 #include "protocol/zab/testing/small_epochs.h"
 

@@ -1,5 +1,4 @@
-// ZAB as the simulator and the tests see it (protocol/core/invariants/engine_probe.h). Not part of
-// a server.
+// The EngineProbe of ZAB, for the simulator and the tests. Not part of a server.
 #pragma once
 
 #include "protocol/core/invariants/engine_probe.h"

@@ -1,5 +1,6 @@
-// Random schedules: loss, duplication, reordering, crashes, partitions, drifting clocks, changes of
-// membership, transfers, reads, epochs that end; the invariants judge every step.
+// Random schedules with message loss, duplication and reordering, crashes, partitions, clock drift,
+// membership changes, transfers, reads and counter overflow. The invariants are checked after every
+// step.
 #include "base/testing/seeds_test.h"
 #include "protocol/testing/random_run.h"
 #include "protocol/zab/testing/small_epochs.h"
@@ -26,7 +27,7 @@ TEST(RandomSchedules, InvariantsHold) {
   const RunResult runs = random_runs(probe(), seeds());
   ASSERT_FALSE(runs.violation.has_value()) << *runs.violation;
   const Cluster::Counters& sum = runs.counters;
-  // A campaign that never reached these would prove nothing.
+  // Runs that never reach these cases would prove nothing.
   EXPECT_GT(sum.reads_done, seeds());
   EXPECT_GT(sum.lease_reads, seeds());
   EXPECT_GT(sum.proposals, 10 * seeds());
@@ -45,8 +46,8 @@ TEST(RandomSchedules, InvariantsHoldWithSmallEpochs) {
   EXPECT_GT(sum.elections, 4 * seeds());
 }
 
-// Seeds that once found something: voters that left their candidate in turns, an invitation that
-// ended a session behind the leader's back.
+// Regression seeds: voters that left their candidate in turn, and an invitation that ended a
+// session without the leader noticing.
 TEST(RandomSchedules, KeptSeeds) {
   for (const std::uint64_t seed : {15U, 6284U, 12618U}) {
     EXPECT_EQ(random_run(probe(), seed).violation, std::nullopt) << seed;

@@ -1,4 +1,4 @@
-// What a ZAB node remembers, grouped by purpose. Plain values; the rules are in the step files.
+// The state of a ZAB node, grouped by purpose. Plain values; the logic is in step_*.cc.
 #pragma once
 
 #include "base/time.h"
@@ -16,11 +16,11 @@
 
 namespace ostraka::protocol::zab {
 
-// Medeiros, section 3: phases 0 to 3. The leader is whom leader_ names from discovery on.
+// Medeiros, section 3: phases 0 to 3. From discovery on, leader_ names the leader.
 enum class Phase : std::uint8_t { election, discovery, synchronisation, broadcast };
 
-// Whom a node would have lead, and how far that one's history goes. The order is that of fast
-// leader election: current epoch, then last zxid, then identity.
+// A proposed leader and the extent of its history. Ordered as in fast leader election: by current
+// epoch, then last zxid, then node id.
 struct Vote {
   model::Term epoch;
   model::Term log_term;
@@ -37,51 +37,51 @@ struct Peer : Progress {
   bool incoming = false;  // in `voters`
   bool outgoing = false;  // in `voters_outgoing`
 
-  // Election: what it said last. Cleared with each round.
+  // Election state from its last notification. Cleared with each round.
   std::optional<Vote> vote;  // in this round
-  model::NodeId serves;      // follows this leader, or is it; none = looking
-  // Not cleared with a round: how often it was followed in vain since this node last had a leader,
-  // and until when this node does not elect it for that.
+  model::NodeId serves;      // the leader that it follows, or itself; none = looking
+  // Kept across rounds: how often following this peer failed since this node last had a leader, and
+  // until when this node therefore withholds its vote.
   std::uint32_t failures = 0;
   base::Instant suspected_until;
 
-  // The rest, like the Progress, belongs to the leader. Of this epoch, and true for ever in it:
+  // The remaining fields and the Progress are leader state. These hold for the whole epoch:
   bool acked = false;    // has accepted the epoch, durably
   bool adopted = false;  // has acknowledged NEWLEADER: history and current epoch are durable
-  // Of its session, which begins with follower_info:
+  // These belong to the peer's session, which begins with follower_info:
   bool joined = false;
   bool answered = false;      // acknowledged new_epoch
   bool offered = false;       // new_leader was sent
   bool introduced = false;    // acknowledged new_leader
-  std::uint64_t session = 0;  // its number for it
+  std::uint64_t session = 0;  // the follower's session number
   model::Term accepted;       // its accepted epoch, or its last entry's if that is later
 
-  base::Instant heard;        // last answer
-  base::Instant lease_stamp;  // send time of the newest ping that it promised on
+  base::Instant heard;        // time of its last reply
+  base::Instant lease_stamp;  // send time of the ping with its newest promise
   std::uint64_t round = 0;    // newest ping round that it confirmed
-  bool disk_full = false;     // as it said with its newest pong
-  bool unfit = false;         // to lead; likewise
+  bool disk_full = false;     // from its newest pong
+  bool unfit = false;         // unfit to lead, as last reported
 };
 
-// What this voter has promised a leader: to accept no other leader's epoch before `until` on its
-// own clock. Over early only when that very leader says that it gave up.
+// This voter's lease promise: it accepts no other leader's epoch before `until` on its own clock.
+// It ends early only if the same leader says that it has given up.
 struct Promise {
   base::Instant until;
-  model::NodeId leader;  // none: made in a life before this one
+  model::NodeId leader;  // none if the promise predates a restart
 };
 
 struct Election {
   std::uint64_t round = 0;  // the logical clock of fast leader election; 0 = has not looked yet
   Vote vote;
-  bool waited = false;  // outside the newest configuration: has let the members go first
+  bool waited = false;  // a non-member has given the members a head start
   base::Instant decide_at = base::Instant::never();  // a quorum agrees; wait for better votes
-  base::Instant repeat_at = base::Instant::never();  // say the vote again
+  base::Instant repeat_at = base::Instant::never();  // when to resend the vote
   base::Duration repeat_after;
-  base::Instant deadline;  // follower: the leader is silent
-  base::Duration timeout;  // drawn anew for each leader
+  base::Instant deadline;  // follower: when the leader counts as silent
+  base::Duration timeout;  // drawn again for each leader
   LazyTimer timer{kElectionTimer};
-  base::Instant heard_leader;       // last word of the leader
-  bool leader_unreachable = false;  // connections to it broke since
+  base::Instant heard_leader;       // last message from the leader
+  bool leader_unreachable = false;  // connections to the leader broke since then
 };
 
 struct Durability {
@@ -95,7 +95,7 @@ struct Durability {
 // This node as a follower of leader_.
 struct Following {
   std::uint64_t session = 0;  // number of the session, echoed by new_epoch
-  base::Instant since;        // follows it
+  base::Instant since;        // when it began to follow
   bool introduced = false;    // new_leader arrived in this session
   bool ack_new_leader_owed = false;
   model::LogIndex matched;  // up to here the log equals that of the accepted epoch's leader
@@ -104,14 +104,14 @@ struct Following {
 struct Leading {
   base::Instant began;
   bool chosen = false;          // the epoch is chosen: it is hard_.term
-  model::Term former;           // the current epoch of the history that is brought in
+  model::Term former;           // the current epoch of the initial history
   model::LogIndex initial_end;  // last entry of the initial history; valid from synchronisation on
   bool acknowledged = false;    // a quorum has acknowledged NEWLEADER
   bool exhausted = false;       // the counter has reached its limit
   std::uint64_t round = 0;      // newest ping round
-  base::Instant lease_until;    // never = sole voter; the origin = none
+  base::Instant lease_until;    // never = sole voter; zero = no lease
   std::uint64_t uncommitted_bytes = 0;
-  std::optional<RequestId> change;  // the request behind the configuration in the log
+  std::optional<RequestId> change;  // the request for the pending configuration change
 };
 
 }  // namespace ostraka::protocol::zab

@@ -1,5 +1,5 @@
-// Phase 3, broadcast (the paper, section 4; Medeiros, algorithm 3): proposals in order, cumulative
-// acknowledgements, commit on a quorum; pings both ways. A commit is told with what follows it.
+// Phase 3, broadcast (the paper, section 4; Medeiros, algorithm 3): ordered proposals, cumulative
+// acknowledgements, quorum commit, and pings. COMMIT is piggybacked on proposals and pings.
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "protocol/zab/internal/quorum_value.h"
@@ -16,7 +16,7 @@ void Zab::on(const Propose& event) {
     return;
   }
   if (parts_.transfer.is_under_way() || !has_room()) {
-    fail(event.id, base::ErrorCode::no_leader);  // not here any more
+    fail(event.id, base::ErrorCode::no_leader);  // this node is giving up leadership
     return;
   }
   if (event.payload_bytes > Log::kPayloadBytesMax) {
@@ -33,8 +33,8 @@ void Zab::on(const Propose& event) {
   append_own(EntryKind::data, event.payload_bytes, nullptr);
 }
 
-// The counter of a zxid has 32 bits: an epoch that has used them up is given up, with everything
-// that it proposed committed if it can be.
+// The zxid counter has 32 bits. When it runs out, the leader commits its proposals if it can, and
+// gives up the epoch.
 bool Zab::has_room() {
   Leading& leading = parts_.leading;
   if (log_.last() - leading.initial_end < settings_.max_epoch_entries ||
@@ -48,7 +48,7 @@ bool Zab::has_room() {
   return false;
 }
 
-// The leader writes and sends in parallel; it counts itself when Durable comes.
+// The leader writes and sends in parallel; it counts itself only on Durable.
 void Zab::append_own(EntryKind kind, std::uint32_t payload_bytes,
                      std::shared_ptr<const model::Configuration> configuration) {
   const EntryMeta entry{log_.last().next(), hard_.term, kind, payload_bytes};
@@ -75,7 +75,7 @@ void Zab::on_ack(const Message& message) {
     return;
   }
   note_match(*peer, message.index, message.hint_index);
-  // An acknowledgement of what the probe carried, or asked about: the logs agree up to there.
+  // The acknowledgement covers the probe or query, so the logs match up to there.
   if (peer = find(message.from); peer != nullptr && leads()) {
     if (peer->flow == Flow::probe && peer->probe_sent && peer->received >= peer->probe_last) {
       begin_replicate(*peer);
@@ -85,13 +85,13 @@ void Zab::on_ack(const Message& message) {
   }
 }
 
-// A leader names only what was acknowledged to it as durable, in its own epoch; in that epoch
-// nothing of it is ever cut. While a snapshot is being installed the log is about to be replaced.
+// A ping names only entries acknowledged as durable in the leader's epoch, and they are never
+// truncated in that epoch. During a snapshot installation the log is about to be replaced.
 bool Zab::has_lost(model::LogIndex acknowledged) const {
   return acknowledged > log_.last() && !installing_;
 }
 
-// "Stable storage" has failed, and with it the ground that acknowledgements stand on.
+// Stable storage has lost writes, so this node's acknowledgements cannot be trusted.
 void Zab::lose_log(const Message& message) {
   log_lost_ = true;
   durability_.ack_owed = false;
@@ -113,7 +113,7 @@ void Zab::on_ping(const Message& message) {
   }
   hear_leader();
   if ((message.flags & kFlagInvite) != 0) {
-    // The same session until it is introduced: on a slow link invitations overlap.
+    // Keep the session number until new_leader arrives, because invitations overlap on a slow link.
     parts_.following.session += parts_.following.introduced ? 1 : 0;
     parts_.following.introduced = false;
   }
@@ -126,7 +126,7 @@ void Zab::on_ping(const Message& message) {
   answer.index = std::min(parts_.following.matched, durability_.log.index());
   answer.hint_index = parts_.following.matched;
   if ((message.flags & kFlagPromise) != 0) {
-    // The promise runs from the receipt on this clock; the leader counts from its sending.
+    // The promise runs from receipt on this node's clock; the leader counts from the send time.
     if (!planted(base::PlantedBug::zab_promise_not_kept)) {
       parts_.promise.until = std::max(parts_.promise.until, now_ + settings_.lease);
       parts_.promise.leader = message.from;
@@ -139,15 +139,15 @@ void Zab::on_ping(const Message& message) {
     return;
   }
   if (phase_ == Phase::broadcast) {
-    // The leader names only what it knows to be here.
+    // The leader sends a commit index only for entries that it knows this node has.
     commit_to(std::min(message.commit, parts_.following.matched));
   } else if (parts_.following.introduced && is_durable(durability_.adopted)) {
     begin_serving(message.commit);  // up_to_date was lost
   }
 }
 
-// An established leader that this node does not follow: the way back for whoever looks, lags or is
-// new. Following somebody promises nothing yet.
+// Handles a ping from an established leader that this node does not follow. Looking, lagging and
+// new nodes join this way. Following a leader is not yet a promise.
 void Zab::consider_invitation(const Message& message) {
   const bool asks = leader_ == message.from && phase_ == Phase::discovery;
   if ((message.flags & kFlagEstablished) == 0 || asks) {
@@ -160,7 +160,7 @@ void Zab::consider_invitation(const Message& message) {
       leave_leadership(Reason::later_epoch);
       follow(message.from);
     } else {
-      refuse(message.from, message.kind);  // two leaders in one epoch: not by correct peers
+      refuse(message.from, message.kind);  // two leaders in one epoch: a faulty peer
     }
   } else if (free || deposed) {
     follow(message.from);
@@ -211,8 +211,8 @@ void Zab::send_pings() {
   }
 }
 
-// Only those count that have acknowledged NEWLEADER: an entry that lies on a disk under an earlier
-// epoch is not accepted in this one.
+// Counts only peers that have acknowledged NEWLEADER. An entry stored under an earlier current
+// epoch is not accepted in this epoch.
 void Zab::advance_commit() {
   Leading& leading = parts_.leading;
   if (!leads() || phase_ < Phase::synchronisation) {

@@ -1,6 +1,7 @@
-// Phase 1, discovery (the paper, section 4; Medeiros, algorithm 1): a prospective leader opens an
-// epoch above all that a quorum has accepted, and learns that no history there is later than its
-// own. A voter accepts an epoch from one leader only, so at most one leader gets past this phase.
+// Phase 1, discovery (the paper, section 4; Medeiros, algorithm 1). A prospective leader proposes
+// an epoch above all epochs that a quorum has accepted, and verifies that no history in that quorum
+// is later than its own. A voter accepts an epoch from only one leader, so at most one leader per
+// epoch completes this phase.
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "protocol/core/election.h"
@@ -32,7 +33,7 @@ void Zab::follow(model::NodeId leader) {
   send_follower_info();
 }
 
-// CEPOCH, until it is answered.
+// Sends CEPOCH; repeated until it is answered.
 void Zab::send_follower_info() {
   Message& message = compose(leader_, MessageKind::follower_info);
   message.context = parts_.following.session;
@@ -73,7 +74,8 @@ void Zab::begin_leading() {
 
 void Zab::on_follower_info(const Message& message) {
   if (follows(message.from) && phase_ == Phase::broadcast && message.term == hard_.term) {
-    // The leader of this epoch follows this node: it has given up, and hand_over is late or lost.
+    // The leader of this epoch now follows this node, so it has given up; hand_over is late or
+    // lost.
     Message implied = message;
     implied.hint_index = model::LogIndex{self_.value()};
     on_hand_over(implied);
@@ -100,7 +102,7 @@ void Zab::on_follower_info(const Message& message) {
   } else {
     choose_epoch();
     if (!parts_.leading.chosen) {
-      notify(message.from);  // it waits for more of them
+      notify(message.from);  // tells the follower that this node waits for more followers
     }
   }
 }
@@ -136,9 +138,9 @@ void Zab::send_new_epoch(const Peer& peer) {
   message.flags = phase_ >= Phase::synchronisation ? kFlagEstablished : 0;
 }
 
-// While a promise to another leader holds, that one may be serving reads by its lease. Not when a
-// quorum has given the epoch: each of them kept its promise first, and gives no earlier leader
-// another.
+// While a promise to another leader holds, that leader may be serving lease reads. The exception is
+// an epoch that a quorum has accepted: each of those voters first waited out its promise, and makes
+// no new promise to an earlier leader.
 bool Zab::may_accept(const Message& new_epoch) const {
   return (new_epoch.flags & kFlagEstablished) != 0 || now_ >= parts_.promise.until ||
          parts_.promise.leader == new_epoch.from;
@@ -150,14 +152,14 @@ void Zab::on_new_epoch(const Message& message) {
   }
   hear_leader();
   if (message.context != parts_.following.session) {
-    send_follower_info();  // a late one has opened an earlier session there
+    send_follower_info();  // a late follower_info opened an older session on the leader
     return;
   }
   bool reject = false;
   if (message.term > hard_.term) {
     if (!may_accept(message)) {
       trace(TraceKind::epoch_refused, message.term.value(), message.from.value(), 1);
-      return;  // it asks again
+      return;  // the leader will retry
     }
     hard_.term = message.term;
     hard_.vote = message.from;
@@ -173,7 +175,7 @@ void Zab::on_new_epoch(const Message& message) {
     durability_.accepted = out_->append.token;
     trace(TraceKind::epoch_accepted, hard_.term.value(), message.from.value());
   } else if (hard_.vote != message.from && (message.flags & kFlagEstablished) != 0) {
-    // A quorum has given it the epoch, so the one that this node gave it to never gets it.
+    // A quorum accepted the epoch from the sender, so this node's earlier choice can never win it.
     hard_.vote = message.from;
     persist_hard_state();
     durability_.accepted = out_->append.token;
@@ -192,7 +194,7 @@ void Zab::on_new_epoch(const Message& message) {
   answer.log_term = log_.last_term();
 }
 
-// Of ACK-E: the follower's current epoch, then its last zxid.
+// Compares an ACK-E: first the follower's current epoch, then its last zxid.
 bool Zab::is_later_than_own(const Message& message) const {
   if (planted(base::PlantedBug::zab_elect_by_counter)) {
     return false;
@@ -214,7 +216,7 @@ void Zab::on_ack_epoch(const Message& message) {
     return;
   }
   if (discovers && is_later_than_own(message)) {
-    give_up(Reason::later_history);  // this one should lead
+    give_up(Reason::later_history);  // that follower should lead
     return;
   }
   note_heard(*peer);
@@ -228,7 +230,7 @@ void Zab::on_ack_epoch(const Message& message) {
   }
 }
 
-// Its own acceptance counts when it is durable, and is needed in any case.
+// The leader's own acceptance is always required, and counts once it is durable.
 void Zab::count_epoch_acks() {
   if (!parts_.leading.chosen || !is_durable(durability_.accepted)) {
     return;
@@ -246,7 +248,7 @@ void Zab::give_up(Reason reason) {
   look_for_leader();
 }
 
-// Never takes up this epoch again: the next one that it leads is later.
+// The node never resumes this epoch; it can lead again only in a later epoch.
 void Zab::leave_leadership(Reason reason) {
   trace(TraceKind::given_up, hard_.term.value(), static_cast<std::uint64_t>(reason));
   reads_.fail_pending();

@@ -1,6 +1,6 @@
-// Phase 0, fast leader election (Medeiros, section 4.2 and algorithm 4): every looking node says
-// whom it would have lead, takes over a better vote, and is done when a quorum says the same for a
-// while. An oracle only: what makes a leader safe is discovery and synchronisation.
+// Phase 0, fast leader election (Medeiros, section 4.2 and algorithm 4). Each looking node
+// announces its vote, adopts any better vote, and decides once a quorum has agreed for a while. The
+// election is only an oracle: safety comes from discovery and synchronisation.
 #include "base/planted_bug.h"
 #include "protocol/core/membership.h"
 #include "protocol/zab/internal/quorum_value.h"
@@ -63,8 +63,8 @@ void Zab::continue_election() {
 
 Vote Zab::own_vote() const { return {hard_.second_term, log_.last_term(), log_.last(), self_}; }
 
-// Later epoch, then greater zxid, then greater identity (Medeiros, 4.2). Of equal histories a
-// member of the newest configuration is preferred to a server that is being removed.
+// Compares epoch, then zxid, then node id (Medeiros, 4.2). With equal histories, a member of the
+// newest configuration beats a server that is being removed.
 bool Zab::is_better(const Vote& vote, const Vote& than) const {
   if (planted(base::PlantedBug::zab_elect_by_counter)) {
     return vote.index != than.index ? vote.index > than.index : vote.id > than.id;
@@ -77,8 +77,8 @@ bool Zab::is_better(const Vote& vote, const Vote& than) const {
   return key(vote) > key(than);
 }
 
-// Members, and whoever has a later history: then the newest configuration here may not be the last
-// word. With an equal history a server outside is not needed.
+// Members are eligible. So is a non-member with a later history, because the local configuration
+// may then be stale. A non-member with an equal history is not needed.
 bool Zab::is_votable(const Vote& vote) const {
   const Peer* peer = find(vote.id);
   if (peer != nullptr && now_ < peer->suspected_until) {
@@ -89,16 +89,16 @@ bool Zab::is_votable(const Vote& vote) const {
   return (peer != nullptr && (peer->incoming || peer->outgoing)) || vote > own;
 }
 
-// Votes travel further than a candidate's own messages: without this, nodes that hear of the best
-// one only through others would elect it again and again and never reach it. Once may be lost
-// messages; the time is enough to try others as often.
+// Withholds votes from a candidate that repeatedly fails to lead. Votes are relayed, so nodes that
+// cannot reach the best candidate would otherwise elect it forever. A single failure may be message
+// loss. The penalty lasts long enough to try other candidates as often.
 void Zab::suspect(model::NodeId candidate) {
   if (Peer* peer = find(candidate); peer != nullptr && ++peer->failures > 1) {
     peer->suspected_until = now_ + settings_.election_timeout_max * 3;
   }
 }
 
-// A new round. Nodes that may not lead have no vote: they wait to be invited.
+// Starts a new round. Nodes that may not lead do not vote; they wait for an invitation.
 void Zab::look_for_leader() {
   Election& election = parts_.election;
   if (phase_ == Phase::discovery || phase_ == Phase::synchronisation) {
@@ -112,7 +112,7 @@ void Zab::look_for_leader() {
   durability_.ack_owed = false;
   election.leader_unreachable = false;
   reads_.fail_forwarded();
-  // A server that its newest configuration leaves out is a last resort: members first.
+  // A server outside its own newest configuration is a last resort, so it lets members go first.
   const bool waits = !is_voter() && !election.waited;
   election.waited = waits;
   if (!may_lead(self_) || installing_ || waits) {
@@ -148,7 +148,7 @@ void Zab::take_vote(const Vote& vote) {
   judge_election();
 }
 
-// To everybody that may lead: a server outside the newest configuration has to hear its votes.
+// Notifies every node that may lead: a server outside the newest configuration needs its votes.
 void Zab::announce() {
   std::vector<model::NodeId> told = {self_};
   const auto tell = [&](const std::vector<model::Member>& members) {
@@ -211,8 +211,8 @@ void Zab::on_notification(const Message& message) {
   count_notification(message);
 }
 
-// A node that may not lead by its own history can still be a voter by a candidate's: one that is
-// being added. It supports the best candidate that asks, and follows it at once.
+// A node that is being added may not lead according to its own history, but may be a voter
+// according to a candidate's. It supports the best candidate that asks, and follows it at once.
 bool Zab::support(const Message& message) {
   Election& election = parts_.election;
   const Vote vote = vote_of(message);
@@ -241,11 +241,11 @@ bool Zab::support(const Message& message) {
   return true;
 }
 
-// The sender looks for a leader, this node has one, or is it.
+// The sender is looking for a leader, while this node follows or leads.
 void Zab::answer_notification(const Message& message) {
   if (leads()) {
     if (parts_.leading.chosen && message.term > hard_.term) {
-      give_up(Reason::later_epoch);  // it cannot follow this epoch
+      give_up(Reason::later_epoch);  // the sender cannot follow this epoch
       return;
     }
     if (Peer* peer = find(message.from); peer != nullptr) {
@@ -256,14 +256,14 @@ void Zab::answer_notification(const Message& message) {
   }
   if (leader_ == message.from && message.context == parts_.election.round &&
       vote_of(message).id == message.from && is_waiting()) {
-    hear_leader();  // it has not decided yet
+    hear_leader();  // the candidate has not decided yet
     notify(message.from);
     return;
   }
   const bool gave_up = leader_ == message.from && message.term >= hard_.term;
   if (gave_up && parts_.promise.leader == message.from) {
-    parts_.promise.until =
-        now_;  // a leader never takes up an epoch again: its lease is over for ever
+    // A leader never resumes an epoch, so its lease has ended for good.
+    parts_.promise.until = now_;
   }
   const bool silent = parts_.election.leader_unreachable ||
                       now_ - parts_.election.heard_leader >= settings_.election_timeout_min;
@@ -276,33 +276,34 @@ void Zab::answer_notification(const Message& message) {
   }
   if (leader_ == message.from) {
     parts_.election.round =
-        std::max(parts_.election.round, message.context);  // still its supporter
+        std::max(parts_.election.round, message.context);  // this node still supports it
   }
   notify(message.from);
 }
 
 void Zab::count_notification(const Message& message) {
   Election& election = parts_.election;
-  Peer* peer = find(message.from);  // null: it may lead, and its vote does not count
+  // Null for a non-member that may lead, but whose vote does not count.
+  Peer* peer = find(message.from);
   const Vote vote = vote_of(message);
   if (peer != nullptr) {
     peer->serves = message.flags != kLooking ? vote.id : model::NodeId{};
   }
   if (message.flags != kLooking) {
     if (peer != nullptr && message.context == election.round && vote.id == election.vote.id) {
-      peer->vote = election.vote;  // it has decided already, as this node would
+      peer->vote = election.vote;  // the peer has already decided as this node would
       judge_election();
     }
     if (is_looking() && message.flags == kLeading && message.context == election.round &&
         message.from == election.vote.id) {
-      follow(message.from);  // it has counted the votes, and this node's is for it
+      follow(message.from);  // the sender has won, with this node's vote
     } else if (is_looking()) {
       join_serving_leader();
     }
     return;
   }
   if (message.context < election.round) {
-    notify(message.from);  // it is behind: it will take over this round
+    notify(message.from);  // the sender lags, and will adopt this round
     return;
   }
   if (message.context > election.round) {
@@ -322,7 +323,7 @@ void Zab::count_notification(const Message& message) {
   }
   const bool yields = message.from == election.vote.id && vote.id != message.from;
   if (yields) {
-    // The candidate itself prefers another: nobody can elect it any more.
+    // The candidate itself votes for another node, so it can no longer win.
     const Vote own = own_vote();
     take_vote(is_votable(vote) && is_better(vote, own) ? vote : own);
   } else if (is_votable(vote) && is_better(vote, election.vote)) {
@@ -332,8 +333,8 @@ void Zab::count_notification(const Message& message) {
   }
 }
 
-// Termination: a quorum has this node's vote, and no better one came for a heartbeat interval; at
-// once when there is nobody left to bring one.
+// Decides once a quorum shares this node's vote and no better vote has arrived for a heartbeat
+// interval, or at once if no voter is left that could send a better vote.
 void Zab::judge_election() {
   Election& election = parts_.election;
   const auto agrees = [&election](const Peer& peer) { return peer.vote == election.vote; };
@@ -350,7 +351,7 @@ void Zab::judge_election() {
   arm_election(std::min(election.decide_at, election.repeat_at));
 }
 
-// Out of election: a quorum serves one leader, and that one says that it leads.
+// Leaves the election if a quorum follows one leader and that leader confirms its role.
 void Zab::join_serving_leader() {
   for (const Peer& leader : peers_) {
     if (leader.serves == leader.id && leader.id != self_ &&
@@ -371,7 +372,7 @@ void Zab::decide() {
   }
 }
 
-// For a candidate that is heard, and has no quorum yet. Not for ever: it may never hear of one.
+// Waits for a live candidate that has no quorum yet. The wait is bounded: it may never get one.
 bool Zab::is_waiting() const {
   return phase_ == Phase::discovery && !leads() &&
          now_ - parts_.following.since < settings_.election_timeout_max * 2;

@@ -1,6 +1,5 @@
-// One follower's history as its leader sees it: what is sent ahead, what is asked about, what is
-// sent again. As in Raft's engine (protocol/raft/README.md, "Slow is not lost"): entries have a
-// stream of their own, which keeps its order; nothing is repeated before the follower was asked.
+// The leader's flow control for one follower: pipelining, queries and resends. The rules are in
+// protocol/core/flow/progress.h.
 #include "protocol/core/flow/trailing.h"
 #include "protocol/zab/zab.h"
 
@@ -8,7 +7,7 @@
 
 namespace ostraka::protocol::zab {
 
-// What a follower tells of its history: `match` durable, `received` in memory at least.
+// Records a follower's progress: `match` is durable, `received` is at least in memory.
 void Zab::note_match(Peer& peer, model::LogIndex match, model::LogIndex received) {
   received = std::max(match, received);
   if (received.is_none()) {
@@ -24,7 +23,7 @@ void Zab::note_match(Peer& peer, model::LogIndex match, model::LogIndex received
     begin_probe(peer, peer.received.next());
   }
   peer.next = std::max(peer.next, peer.received.next());
-  advance_commit();  // may change the configuration, and so move the peers
+  advance_commit();  // may change the configuration, which invalidates `peer`
 }
 
 void Zab::end_session(Peer& peer) {
@@ -43,19 +42,19 @@ void Zab::begin_probe(Peer& peer, model::LogIndex next) {
 
 void Zab::begin_replicate(Peer& peer) {
   peer.begin_replicate(now_, settings_);
-  // A probe that carried NEWLEADER and was lost has to be offered again.
+  // If a lost probe carried NEWLEADER, it must be sent again.
   peer.offered = peer.offered && peer.received >= parts_.leading.initial_end;
 }
 
-// Something that was sent is neither acknowledged nor rejected, and the peer is there: it answered
-// a ping that left later.
+// True if a message is neither acknowledged nor rejected although the peer has answered a later
+// ping.
 bool Zab::is_overdue(const Peer& peer, std::uint64_t answered_round) const {
   const bool waits = peer.awaits_answer() || (peer.flow == Flow::replicate && !peer.introduced);
   return waits && peer.has_timed_out(answered_round, now_);
 }
 
-// Slow, or lost? A message without entries, in the same stream behind everything that was sent,
-// tells: its acknowledgement says that it all arrived, its rejection what did not.
+// Distinguishes slow from lost. An empty message follows everything sent on the same stream: its
+// acknowledgement means that all arrived, and its rejection shows what did not.
 void Zab::ask(Peer& peer) {
   peer.on_asked(parts_.leading.round, now_, settings_);
   if (peer.probe_last < log_.base()) {
@@ -87,8 +86,7 @@ void Zab::send_to_all() {
   }
 }
 
-// The history stands still for a transfer, and everybody gets all of it; so does who is only being
-// brought in.
+// Entries are not delayed during a leadership transfer, or for a peer that is still synchronising.
 bool Zab::may_wait(const Peer& peer) {
   const base::Instant due = peer.sent_at + settings_.trailing_interval;
   if (now_ >= due || !peer.introduced || parts_.transfer.is_under_way() ||
@@ -99,8 +97,7 @@ bool Zab::may_wait(const Peer& peer) {
   return true;
 }
 
-// Sends what the peer's window has room for. Behind NEWLEADER nothing goes out before it is
-// acknowledged.
+// Sends what fits into the peer's window. After NEWLEADER, waits for its acknowledgement.
 void Zab::send_entries(Peer& peer) {
   if (peer.id == self_ || phase_ < Phase::synchronisation) {
     return;
@@ -121,7 +118,7 @@ void Zab::send_entries(Peer& peer) {
   }
 }
 
-// A message that ends at `end`, as its receiver has to take it.
+// The message kind for a batch that ends at `end`.
 MessageKind Zab::kind_for(Peer& peer, model::LogIndex end) {
   if (peer.introduced) {
     return MessageKind::propose;
@@ -146,7 +143,7 @@ void Zab::send_history(Peer& peer) {
   const Log::Batch batch = log_.copy_to(message, peer.next, settings_.max_message_bytes);
   resent_bytes_ += peer.resent_bytes(message);
   message.kind = static_cast<std::uint8_t>(kind_for(peer, batch.last));
-  // An empty one has to stay behind what was sent before, as entries do.
+  // An empty message must not overtake the entries sent before it.
   message.after_entries = message.entries.empty();
   peer.on_sent(batch.last, batch.bytes, now_, settings_);
 }

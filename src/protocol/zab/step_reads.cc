@@ -1,5 +1,5 @@
-// Linearizable reads: `sync` as a round of pings to a quorum instead of a proposal (the followers'
-// answers show that none of them has accepted a later epoch), and the leader's lease.
+// Linearizable reads: read index and the leader lease. `sync` is a round of pings instead of a
+// proposal: the replies of a quorum show that none of its members has accepted a later epoch.
 //
 // The lease is the voters' promise to accept no other leader's epoch (protocol/core/reads/lease.h);
 // the read-index protocol is in protocol/core/reads/read_index.h.
@@ -46,7 +46,7 @@ void Zab::on_sync(const Message& message) {
 
 void Zab::on_sync_ack(const Message& message) {
   if (message.from == known_leader() && reads_.on_reply(message)) {
-    commit_to(std::min(message.commit, parts_.following.matched));  // not with the next ping
+    commit_to(std::min(message.commit, parts_.following.matched));  // do not wait for the next ping
   }
 }
 

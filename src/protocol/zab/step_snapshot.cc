@@ -1,6 +1,6 @@
-// SNAP (Medeiros, section 4.3): the leader's log no longer reaches back to what the follower has.
-// The transfer itself is the driver's; the protocol pauses the session's entries while one is under
-// way and decides what a received one is good for. NEWLEADER follows it as it follows DIFF.
+// SNAP (Medeiros, section 4.3): a snapshot for a follower that needs compacted entries. The driver
+// transfers it. The protocol pauses the session's entries meanwhile, and decides whether to install
+// a received snapshot. NEWLEADER follows SNAP as it follows DIFF.
 #include "base/assert.h"
 #include "protocol/core/admission.h"
 #include "protocol/zab/zab.h"
@@ -11,7 +11,7 @@ namespace ostraka::protocol::zab {
 
 void Zab::want_snapshot(Peer& peer) {
   if (now_ - peer.heard > settings_.election_timeout_max) {
-    // Not there: the answer to a later ping brings us back here.
+    // The peer is unreachable; the reply to a later ping triggers a retry.
     peer.pause_probe(parts_.leading.round);
     return;
   }
@@ -31,7 +31,7 @@ void Zab::on(const SnapshotSent& event) {
     send_entries(*peer);
   } else {
     begin_probe(*peer, peer->match.next());
-    peer->pause_probe(parts_.leading.round);  // not at once again: after the next ping
+    peer->pause_probe(parts_.leading.round);  // retry after the next ping
     peer->probe_last = peer->next.prev();
   }
 }
@@ -44,7 +44,7 @@ void Zab::on(const SnapshotReceived& event) {
   }
   if (log_lost_ || installing_ || !follows(event.from) || event.leader_term != hard_.term ||
       phase_ < Phase::synchronisation) {
-    out_->discard_snapshot = true;  // of a session that is over
+    out_->discard_snapshot = true;  // from a session that has ended
     return;
   }
   hear_leader();
@@ -53,13 +53,14 @@ void Zab::on(const SnapshotReceived& event) {
     return;
   }
   if (log_.term_at(meta.index) == meta.term) {
-    // Equal zxids, equal histories: all of it is here already, and what follows it may be needed.
+    // Equal zxids imply equal histories: the log has it all, and later entries may be needed.
     out_->discard_snapshot = true;
     commit_to(meta.index);
     return;
   }
   if (meta.index <= parts_.following.matched) {
-    // The same leader has shown another entry there, which may be committed while this is written.
+    // The same leader sent a different entry at that index, which might be committed during the
+    // installation.
     refuse_snapshot();
     return;
   }

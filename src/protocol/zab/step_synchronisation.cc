@@ -1,8 +1,8 @@
-// Phase 2, synchronisation (the paper, section 4; Medeiros, algorithm 2 and section 4.3): the
-// followers get the leader's history as a difference (DIFF), after cutting what it does not hold
-// (TRUNC) or by a snapshot (SNAP), then NEWLEADER. Only when history and then current epoch are
-// durable is it acknowledged; on a quorum of acknowledgements the history is committed and the
-// epoch established.
+// Phase 2, synchronisation (the paper, section 4; Medeiros, algorithm 2 and section 4.3). A
+// follower receives the leader's history as a difference (DIFF), after truncating conflicting
+// entries (TRUNC) or as a snapshot (SNAP), followed by NEWLEADER. It acknowledges only once the
+// history and then the current epoch are durable. A quorum of acknowledgements commits the history
+// and establishes the epoch.
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "protocol/zab/internal/quorum_value.h"
@@ -21,7 +21,7 @@ void Zab::begin_synchronisation() {
   for (model::LogIndex i = commit_.next(); i <= log_.last(); i = i.next()) {
     leading.uncommitted_bytes += log_.bytes_at(i) + kEntryOverheadBytes;
   }
-  // Its history is durable: the write of the accepted epoch, which lies behind it, is.
+  // The leader's history is durable, because the later write of the accepted epoch is.
   hard_.second_term = hard_.term;
   persist_hard_state();
   durability_.adopted = out_->append.token;
@@ -33,8 +33,8 @@ void Zab::begin_synchronisation() {
   send_to_all();
 }
 
-// What the follower's last zxid says of the difference; the consistency check of the first message
-// confirms it.
+// Estimates the difference from the follower's last zxid. The consistency check of the first
+// message confirms it.
 void Zab::start_session(Peer& peer, model::LogIndex last, model::Term last_term) {
   model::LogIndex common = last;
   if (log_.term_at(last) != last_term || last > log_.last()) {
@@ -49,7 +49,7 @@ void Zab::start_session(Peer& peer, model::LogIndex last, model::Term last_term)
   send_entries(peer);
 }
 
-// Parts of the leader's history, and proposals: entries behind a place where the logs are equal.
+// Handles parts of the leader's history and proposals: entries that follow a matching position.
 void Zab::on_history(const Message& message) {
   const auto kind = static_cast<MessageKind>(message.kind);
   const bool old = message.term < hard_.term;  // only with a planted bug
@@ -58,14 +58,14 @@ void Zab::on_history(const Message& message) {
       return;
     }
     if (kind == MessageKind::propose && hard_.second_term != hard_.term) {
-      return;  // not before the history that it builds on
+      return;  // the history that it builds on must arrive first
     }
     hear_leader();
   }
   if (installing_) {
-    return;  // the log is being replaced; the leader will ask again
+    return;  // the log is being replaced; the leader will retry
   }
-  // Up to the commit index the logs are equal: only what lies behind matters.
+  // The logs match up to the commit index, so only later entries need the check.
   if (message.index > commit_ && log_.term_at(message.index) != message.log_term) {
     reject_history(message);
     return;
@@ -88,7 +88,7 @@ void Zab::on_history(const Message& message) {
   }
 }
 
-// From the first difference on, the leader's entries replace ours. False: impossible.
+// Replaces the local entries from the first conflict on. False if the message is invalid.
 bool Zab::store_entries(const Message& message) {
   std::size_t at = 0;
   while (at < message.entries.size()) {
@@ -105,7 +105,7 @@ bool Zab::store_entries(const Message& message) {
   const bool adopted = hard_.second_term == hard_.term;
   if (from > log_.last().next() || message.entries[at].term < log_.term_at(from.prev()) ||
       from <= parts_.following.matched || (adopted && from <= log_.last())) {
-    return false;  // nothing is replaced of what this leader sent, and nothing within its epoch
+    return false;  // never replace entries from this leader, or within its epoch
   }
   open_append();
   bool configured = false;
@@ -130,8 +130,8 @@ bool Zab::store_entries(const Message& message) {
   return true;
 }
 
-// NEWLEADER: the history is whole. One write holds its last part, what is cut behind it, and the
-// current epoch, so that no crash leaves the epoch without its history.
+// NEWLEADER: the history is complete. One write holds its last part, the truncation after it and
+// the current epoch, so that a crash cannot leave the epoch without its history.
 bool Zab::adopt_epoch(model::LogIndex last) {
   if (hard_.second_term != hard_.term) {
     const model::LogIndex end = std::max(last, parts_.following.matched);
@@ -162,7 +162,7 @@ bool Zab::truncate(model::LogIndex from) {
   return log_.truncate_from(from);
 }
 
-// Names the last place where the logs can agree, skipping whole epochs.
+// Reports the last position at which the logs can match, skipping whole epochs.
 void Zab::reject_history(const Message& message) {
   model::LogIndex hint = log_.last_at_most(message.index.prev(), message.log_term);
   hint = std::max(hint, commit_);
@@ -174,7 +174,7 @@ void Zab::reject_history(const Message& message) {
   trace(TraceKind::rejected, message.index.value(), hint.value(), answer.hint_term.value());
 }
 
-// What is still under way is owed; it goes out, merged, with the next completion.
+// Entries that are not durable yet are acknowledged together, on the next write completion.
 void Zab::schedule_ack() {
   Durability& d = durability_;
   d.ack_owed = true;
@@ -188,7 +188,7 @@ void Zab::schedule_ack() {
   }
 }
 
-// Cumulative: one answer for everything that is durable now.
+// Sends one cumulative acknowledgement for everything that is durable now.
 void Zab::acknowledge() {
   Durability& d = durability_;
   Following& following = parts_.following;

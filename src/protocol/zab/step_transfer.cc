@@ -1,6 +1,7 @@
-// Leadership transfer: the leader waits until the target holds its whole history, gives up its
-// epoch, and with it its lease, and tells everybody to take the target for the leader. The oracle
-// of phase 0 may name anybody; discovery and synchronisation follow as after an election.
+// Leadership transfer. The leader waits until the target has its whole history, gives up its epoch
+// and with it its lease, and tells all nodes to follow the target. That is safe because the phase 0
+// oracle may name any node; discovery and synchronisation follow as after an election. The old
+// epoch is never resumed, so a failed transfer ends in an election.
 #include "protocol/zab/zab.h"
 
 #include <algorithm>
@@ -37,7 +38,7 @@ void Zab::advance_transfer() {
   }
 }
 
-// No read is served by the lease of this epoch any more: it is never led again.
+// The lease of this epoch serves no more reads, because the epoch is never resumed.
 void Zab::hand_over(model::NodeId to) {
   for (const Peer& peer : peers_) {
     if (peer.id != self_) {
@@ -54,8 +55,8 @@ void Zab::on_hand_over(const Message& message) {
     return;
   }
   const model::NodeId to{static_cast<std::uint32_t>(message.hint_index.value())};
-  // An established leader's word that it gave up ends every promise: those to leaders before it
-  // were over before its epoch could be accepted.
+  // When an established leader gives up, every promise ends: promises to earlier leaders had
+  // expired before its epoch could be accepted.
   parts_.promise.until = now_;
   phase_ = Phase::election;
   leader_ = {};
@@ -69,8 +70,8 @@ void Zab::on_hand_over(const Message& message) {
   }
 }
 
-// One whose state machine cannot apply the initial history would never open its epoch, and be
-// followed for ever. It waits until the others have said how they are.
+// A leader that cannot apply the initial history would keep its followers forever without opening
+// its epoch. It steps down once the peers have reported their disk state.
 bool Zab::steps_down_if_unfit() {
   if (phase_ != Phase::synchronisation || !parts_.leading.acknowledged || !disk_.unfit ||
       now_ - parts_.leading.began < settings_.election_timeout_min) {
@@ -87,7 +88,7 @@ bool Zab::steps_down_if_unfit() {
   return true;
 }
 
-// To the follower that has most of the history, or to whom an election finds.
+// Hands over to the follower with the longest history, or leaves the choice to an election.
 void Zab::resign() {
   const Peer* best = nullptr;
   for (const Peer& peer : peers_) {

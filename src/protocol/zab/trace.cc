@@ -1,4 +1,4 @@
-// Lines of golden event logs.
+// Formats trace records as lines of the golden event logs.
 #include "protocol/zab/zab.h"
 
 #include <fmt/core.h>

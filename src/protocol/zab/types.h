@@ -1,4 +1,4 @@
-// ZAB's own vocabulary inside protocol/core's Message, TimerRequest and TraceRecord.
+// The message kinds, flags, timers and trace records of ZAB.
 //
 // Sources: Junqueira, Reed and Serafini, "Zab: High-performance broadcast for primary-backup
 // systems", DSN 2011 ("the paper"); Medeiros, "ZooKeeper's atomic broadcast protocol: theory and
@@ -11,31 +11,31 @@
 
 namespace ostraka::protocol::zab {
 
-// Message::kind. Which fields each one uses is written down in docs/design/0001.
+// Message::kind. docs/design/0001 lists the fields that each kind uses.
 enum class MessageKind : std::uint8_t {
-  notification = 1,  // fast leader election: my vote, my round, my state
-  follower_info,     // CEPOCH: I take you for the leader; my accepted epoch
+  notification = 1,  // fast leader election: the sender's vote, round and state
+  follower_info,     // CEPOCH: to the prospective leader, with the sender's accepted epoch
   new_epoch,         // NEWEPOCH: above every accepted epoch of a quorum
-  ack_epoch,         // ACK-E: behind the token of the epoch; my current epoch and last zxid
+  ack_epoch,         // ACK-E: current epoch and last zxid; sent once the epoch is durable
   synchronise,       // DIFF or TRUNC: part of the leader's history
   new_leader,        // NEWLEADER: the end of the history that opens the epoch (with the last part)
-  ack_new_leader,    // behind the token of history and current epoch
+  ack_new_leader,    // sent once the history and the current epoch are durable
   up_to_date,        // UPTODATE: a quorum has acknowledged; deliver and serve
   propose,           // PROPOSE, and COMMIT of what came before
-  ack,               // cumulative; behind the token of what it acknowledges
-  ping,              // asks for a promise (lease), confirms leadership, commits, invites
+  ack,               // cumulative; sent once the entries are durable
+  ping,              // requests a lease promise, confirms leadership, commits, invites
   pong,              // echoes context and stamp; repeats the cumulative acknowledgement
   hand_over,         // the leader has given up its epoch in favour of another
-  sync,              // a follower asks the leader for an index to read at
+  sync,              // a follower asks the leader for a read index
   sync_ack,
 };
 
 // Message::flags.
-// notification: what the sender is doing.
+// notification: the sender's state.
 inline constexpr std::uint8_t kLooking = 0;
 inline constexpr std::uint8_t kFollowing = 1;
 inline constexpr std::uint8_t kLeading = 2;
-// ping: the leader wants a promise; pong: it was given.
+// ping: the leader requests a lease promise; pong: the promise was given.
 inline constexpr std::uint8_t kFlagPromise = 1;
 // ping: the epoch is established (a quorum acknowledged NEWLEADER); new_epoch: a quorum accepted
 // it.
@@ -48,11 +48,11 @@ inline constexpr std::uint8_t kFlagUnfit = 32;
 inline constexpr std::uint8_t kFlagInvite = 8;
 
 inline constexpr TimerId kElectionTimer{1};   // the leader is silent; the next step of an election
-inline constexpr TimerId kHeartbeatTimer{2};  // leader: pings; follower: follower_info again
+inline constexpr TimerId kHeartbeatTimer{2};  // leader: pings; follower: resends follower_info
 inline constexpr TimerId kDeadlineTimer{3};   // pending reads and transfers
 inline constexpr TimerId kTrailingTimer{4};   // entries for peers that no commit waits for
 
-// What an entry counts in max_uncommitted_bytes besides its payload.
+// Added to each entry's payload size when counting against max_uncommitted_bytes.
 inline constexpr std::uint32_t kEntryOverheadBytes = 32;
 
 // TraceRecord::kind.
@@ -62,7 +62,7 @@ enum class TraceKind : std::uint16_t {
   decided,           // leader, round
   epoch_proposed,    // epoch
   epoch_accepted,    // epoch, leader
-  epoch_refused,     // epoch, leader, 1 = a promise stands against it, 2 = given to another
+  epoch_refused,     // epoch, leader, 1 = blocked by a promise, 2 = accepted from another leader
   epoch_adopted,     // epoch, last index of the history
   diff,              // peer, first index sent
   trunc,             // peer, first index sent, last index there
@@ -70,7 +70,7 @@ enum class TraceKind : std::uint16_t {
   established,       // epoch, last index of the initial history
   given_up,          // epoch, why (Reason)
   appended,          // first index, last index, epoch of the last entry
-  truncated,         // first index that was cut
+  truncated,         // first index that was truncated
   rejected,          // index of the check, hint index, hint epoch
   backtracked,       // peer, new next index
   committed,         // index
@@ -85,7 +85,7 @@ enum class TraceKind : std::uint16_t {
 // Why a leader gave up its epoch.
 enum class Reason : std::uint8_t {
   no_quorum = 1,     // no quorum answered for an election timeout
-  no_epoch,          // discovery took too long, or the epoch was given to another
+  no_epoch,          // discovery timed out, or another leader has the epoch
   later_history,     // a follower of the first quorum has a more recent history
   later_epoch,       // a member has accepted a later epoch
   counter_overflow,  // the epoch's last zxid is used

@@ -25,7 +25,7 @@ Zab::Zab(model::NodeId self, const Settings& settings, const Recovered& recovere
   OSTRAKA_ASSERT(applied_ >= log_.base() && applied_ <= log_.last(),
                  "the applied index lies outside the log");
   durability_.log.start_at(log_.last());
-  // A late answer to an earlier life must not be taken for one to this: numbers start anywhere.
+  // Start at a random number, so that a late reply from before a restart matches no read.
   reads_.start_numbers_at(prng_.next() >> 1);
   parts_.following.session = prng_.next() >> 1;
   reported_.apply_upto = applied_;
@@ -33,8 +33,8 @@ Zab::Zab(model::NodeId self, const Settings& settings, const Recovered& recovere
   parts_.transfer = Transfer(self_, settings_.trace ? trace_kind : std::uint16_t{0});
   adopt_configuration();
   reported_.role = {role(), hard_.term, {}};
-  // A node that never accepted an epoch has never promised a leader anything. A sole voter has no
-  // other leader than itself, but for the one that made it so.
+  // A node without an accepted epoch has never promised anything. A sole voter can have promised
+  // only to the leader that made it the sole voter.
   if (!hard_.term.is_none() && !(is_sole_voter() && hard_.vote == self_) &&
       !planted(base::PlantedBug::zab_promise_lost_in_restart)) {
     parts_.promise.until = started + settings_.lease;
@@ -73,7 +73,7 @@ Role Zab::role() const {
   return is_looking() ? Role::pre_candidate : Role::follower;
 }
 
-// Nobody serves before the epoch is established.
+// No leader is reported before the epoch is established.
 model::NodeId Zab::known_leader() const {
   return phase_ == Phase::broadcast ? leader_ : model::NodeId{};
 }
@@ -83,7 +83,7 @@ void Zab::persist_hard_state() {
   out_->append.hard_state = hard_;
 }
 
-// Every message tells the sender's accepted epoch, so none leaves before that is durable.
+// Every message carries the sender's accepted epoch, so it is sent only once that is durable.
 Message& Zab::compose(model::NodeId to, MessageKind kind) {
   Message& message = durability_.writes.message_after(durability_.accepted, *out_);
   message.from = self_;
@@ -102,7 +102,7 @@ base::ErrorCode Zab::not_leading() const {
                                              : base::ErrorCode::not_leader;
 }
 
-// No correct peer sends it: nothing of it is believed.
+// Drops a message that no correct peer sends.
 void Zab::refuse(model::NodeId from, std::uint8_t kind) {
   out_->message_refused = true;
   trace(TraceKind::ignored, from.value(), kind);
@@ -201,7 +201,7 @@ void Zab::on_deadline_timer() {
   arm_deadline(parts_.transfer.deadline());
 }
 
-// False when the message ends here because of its epoch.
+// False if the message is dropped because of its epoch.
 bool Zab::settle_epoch(const Message& message) {
   switch (static_cast<MessageKind>(message.kind)) {
     case MessageKind::notification:
@@ -223,7 +223,7 @@ bool Zab::settle_epoch(const Message& message) {
           message.kind == static_cast<std::uint8_t>(MessageKind::propose)) {
         return true;
       }
-      // The sender is deposed, or has to open a later epoch to win this node back.
+      // The sender is deposed, or must open a later epoch before this node follows it again.
       compose(message.from, MessageKind::pong).reject = true;
       return false;
     case MessageKind::ack_epoch:
@@ -326,7 +326,7 @@ void Zab::on(const PeerUnreachable& event) {
   if (event.peer != leader_ || leader_.is_none()) {
     return;
   }
-  // Permission to look for another leader early, never within the promise.
+  // Allows an early election, but never before the lease promise expires.
   parts_.election.leader_unreachable = true;
   const base::Instant earliest = std::max(now_, parts_.promise.until);
   if (earliest < parts_.election.deadline) {

@@ -1,13 +1,25 @@
-// ZAB as a deterministic state machine over metadata (protocol/core/protocol.h).
+// ZAB (ZooKeeper atomic broadcast) as a deterministic state machine over log metadata
+// (protocol/core/protocol.h). Design: docs/design/0006.
 //
-// Fast leader election, discovery, synchronisation (DIFF, TRUNC, SNAP), pipelined broadcast, leader
-// lease as the voters' promise, reads by a round to a quorum, leadership transfer, learners,
-// membership change by single server and by joint consensus, snapshots. README.md maps the papers'
-// phases to the files. Log index = position, term = epoch: a zxid is (term, index - end of the
-// epoch's initial history).
-// Threads: none. Owns its copy of the log's metadata, no payloads. Errors: a request that cannot be
-// done is answered in Effects::failed; a message that no correct peer sends has no effect but
-// Effects::message_refused.
+// The phases are fast leader election, discovery, synchronisation (DIFF, TRUNC, SNAP) and pipelined
+// broadcast. The engine also has leader leases, read index, leadership transfer, learners,
+// single-server and joint membership changes, and snapshots. README.md maps the phases to the
+// files. A term is an epoch, and a zxid is (term, index - end of the epoch's initial history).
+//
+// Invariant: an epoch has at most one leader, whose initial history holds every committed entry.
+// The leader broadcasts only after a quorum has adopted that history and it has applied it.
+//
+// Failures:
+// - The leader crashes or hears no quorum: the nodes return to election. No epoch is ever resumed.
+// - A prospective leader times out, or finds a later epoch or history: it gives up.
+// - A node restarts: its epochs and history were durable before it replied. It honours a possible
+//   lease promise for a full lease, and joins with a new session.
+// - Messages are lost: the waiting side repeats each handshake step. For entries the leader queries
+//   the follower, then resends.
+// - A disk loses acknowledged entries: the node reports Effects::log_lost and stops participating.
+//
+// Threads: none. Owns the log's metadata, but no payloads. Errors: failed requests are reported in
+// Effects::failed; an invalid message only sets Effects::message_refused.
 #pragma once
 
 #include "base/prng.h"
@@ -31,8 +43,9 @@ namespace ostraka::protocol::zab {
 
 class Zab final : public Protocol, private ReadIndexHost {
  public:
-  // `started` is the node's monotonic clock now: a node that may have made a promise before a
-  // restart keeps it for a full lease from then. Requires recovered.applied within the log.
+  // `started` is the node's current monotonic time. A node that may have made a lease promise
+  // before a restart honours it for a full lease from then. Requires recovered.applied within the
+  // log.
   Zab(model::NodeId self, const Settings& settings, const Recovered& recovered, std::uint64_t seed,
       base::Instant started);
 
@@ -216,7 +229,7 @@ class Zab final : public Protocol, private ReadIndexHost {
   base::Instant now_;
   Effects* out_ = nullptr;  // during a step only
 
-  HardState hard_;  // term: accepted epoch, given to `vote`; second_term: current epoch
+  HardState hard_;  // term: accepted epoch, whose leader is `vote`; second_term: current epoch
   Phase phase_ = Phase::election;
   model::NodeId leader_;  // none in an election
   Log log_;
@@ -226,7 +239,7 @@ class Zab final : public Protocol, private ReadIndexHost {
   ReportedState reported_;
   std::optional<SnapshotMeta> installing_;
   DiskSpace disk_;
-  bool log_lost_ = false;  // acknowledged entries are missing: no part in anything any more
+  bool log_lost_ = false;  // acknowledged entries are missing: the node no longer participates
   std::uint64_t resent_bytes_ = 0;
   std::vector<Peer> peers_;  // sorted by id
   struct {
@@ -234,12 +247,12 @@ class Zab final : public Protocol, private ReadIndexHost {
     Promise promise;
     Following following;
     Leading leading;
-    LazyTimer deadlines{kDeadlineTimer};  // of reads and of a transfer
-    LazyTimer trailing{kTrailingTimer};   // of peers that no commit waits for
+    LazyTimer deadlines{kDeadlineTimer};  // for reads and leadership transfer
+    LazyTimer trailing{kTrailingTimer};   // for peers that no commit waits for
     Transfer transfer;
   } parts_;
   ReadIndex reads_{*this};
-  mutable std::vector<std::uint64_t> scratch_;  // for quorum_value: both electorates
+  mutable std::vector<std::uint64_t> scratch_;  // for quorum_value: both voter sets
 };
 
 }  // namespace ostraka::protocol::zab

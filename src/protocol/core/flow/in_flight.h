@@ -1,7 +1,7 @@
-// What a leader has sent to one peer and the peer has not acknowledged, message by message: the
-// window of replication ahead. Part of engines.
+// The replication window: the messages that a leader has sent to one peer and that the peer has not
+// acknowledged yet. The counterpart of tracker.Inflights in etcd's raft.
 //
-// A value; no threads. Bounded by Settings; never shrinks.
+// A value type; no threads. Bounded by Settings; never shrinks.
 #pragma once
 
 #include "base/time.h"
@@ -21,12 +21,12 @@ class InFlight {
     return messages_.size() >= settings.max_in_flight_messages ||
            bytes_ >= settings.max_in_flight_bytes;
   }
-  // A message that ends with entry `last`; these rise.
+  // Records a message that ends with entry `last`, which must increase from call to call.
   void add(model::LogIndex last, std::uint32_t bytes) {
     messages_.push_back({last, bytes});
     bytes_ += bytes;
   }
-  // Everything up to here is acknowledged.
+  // Frees the messages that end at or before `match`.
   void acknowledge(model::LogIndex match) {
     while (!messages_.empty() && messages_.front().last <= match) {
       bytes_ -= messages_.front().bytes;
@@ -48,9 +48,8 @@ class InFlight {
   std::uint64_t bytes_ = 0;
 };
 
-// A peer that has something outstanding and acknowledges none of it is asked what it has, first
-// after half an election time-out, then ever more rarely (protocol/raft/README.md, "Slow is not
-// lost").
+// The leader queries a peer that acknowledges none of its outstanding entries: first after half an
+// election timeout, then with backoff (protocol/core/flow/progress.h).
 [[nodiscard]] inline base::Duration initial_probe_timeout(const Settings& settings) {
   return settings.election_timeout_min / 2;
 }

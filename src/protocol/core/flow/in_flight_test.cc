@@ -1,3 +1,4 @@
+// Tests of the replication window.
 #include "protocol/core/flow/in_flight.h"
 
 #include "protocol/core/lazy_timer.h"
@@ -16,7 +17,7 @@ TEST(InFlight, IsFullByMessagesOrByBytes) {
   EXPECT_FALSE(window.is_full(settings));
   window.add(model::LogIndex{3}, 10);
   EXPECT_TRUE(window.is_full(settings));
-  window.acknowledge(model::LogIndex{2});  // the second message is not there as a whole
+  window.acknowledge(model::LogIndex{2});  // covers only part of the second message
   EXPECT_FALSE(window.is_full(settings));
   window.acknowledge(model::LogIndex{3});
   EXPECT_TRUE(window.empty());

@@ -1,10 +1,21 @@
-// What a leader knows about one follower's log, and the flow control for that follower. The
-// counterpart of tracker.Progress in etcd's raft; all four engines use it.
+// A leader's view of one follower's log, and the flow control for that follower. The counterpart of
+// tracker.Progress in etcd's raft; all four engines use it.
 //
-// A slow follower must not be treated as if messages were lost. Nothing is sent twice until the
-// follower is overdue and has been asked what it has (protocol/raft/README.md, "Slow is not lost").
+// Slow is not lost. Entries travel on their own connection and heartbeats overtake them, so a
+// heartbeat reply says nothing about entries in transit. Resending on a timer would queue a
+// duplicate after the original, and the slower the link, the more of it duplicates would take. The
+// leader therefore resends nothing until it has queried the follower. With the default settings:
+// - Replicate. If entries are outstanding and neither `match` nor `received` has risen for 250 ms
+//   (then 500, 800, 800, ...), a heartbeat reply triggers a query: an empty append (about 70 bytes)
+//   on the entry stream (Message::after_entries). TCP preserves order, so an acknowledgement means
+//   that everything arrived, and a rejection shows what did not. The transport does not report
+//   dropped frames; the next message or query reveals the gap within a second.
+// - Probe, after a rejection, a restart or PeerUnreachable. The leader sends one message with
+//   entries and does not repeat it. It queries the preceding entry instead, first with the next
+//   heartbeat, then after 50, 100, 200, 400 and 800 ms. Only an acknowledgement that covers the
+//   probe or the query reopens the window; a heartbeat reply never does.
 //
-// A value; no threads. The engine composes the messages and decides when to change the flow.
+// A value type; no threads. The engine composes the messages and decides when to change the flow.
 #pragma once
 
 #include "base/time.h"
@@ -20,23 +31,23 @@ namespace ostraka::protocol {
 
 enum class Flow : std::uint8_t {
   absent,     // Zab only: the follower has no session with this leader, and is sent nothing
-  probe,      // looking for the last entry in common: one message, then wait
-  replicate,  // sending ahead within the window
-  snapshot,   // the log no longer reaches back: waiting for SnapshotSent
+  probe,      // looking for the last matching entry: send one message, then wait
+  replicate,  // pipelining within the window
+  snapshot,   // the needed entries are compacted: waiting for SnapshotSent
 };
 
 struct Progress {
   Flow flow = Flow::probe;
-  bool probe_sent = false;        // a probe is out: wait for its acknowledgement
-  model::LogIndex probe_last;     // the last entry that the newest probe carried, or asked about
-  std::uint64_t asked_round = 0;  // newest heartbeat round when it was last probed or asked
-  base::Duration wait_timeout;    // without progress for this long, it is asked what it has
-  base::Instant moved_at;         // match or received rose, the window was empty, or it was asked
+  bool probe_sent = false;        // a probe is in flight: wait for its acknowledgement
+  model::LogIndex probe_last;     // the last entry that the newest probe carried or queried
+  std::uint64_t asked_round = 0;  // newest heartbeat round at the last probe or query
+  base::Duration wait_timeout;    // query the follower after this long without progress
+  base::Instant moved_at;         // last progress, empty window or query
   model::LogIndex match;          // durable on the follower, and equal to the leader's log
-  model::LogIndex received;       // at least in the follower's memory, and equal
+  model::LogIndex received;       // received by the follower and equal, but maybe not durable
   model::LogIndex next;           // the next entry to send
   model::LogIndex sent;           // the last entry that this leader has ever sent
-  base::Instant sent_at;          // when entries were last sent ahead
+  base::Instant sent_at;          // when entries were last pipelined
   InFlight in_flight;
 
   // Probes from `from`, but never at or below `match`.
@@ -98,7 +109,7 @@ struct Progress {
     return bytes;
   }
 
-  // An acknowledgement that was overtaken takes nothing back.
+  // A reordered, older acknowledgement never moves the progress back.
   void on_acknowledged(model::LogIndex durable, model::LogIndex in_memory, base::Instant now,
                        const Settings& settings) {
     if (durable > match || in_memory > received) {
@@ -109,8 +120,8 @@ struct Progress {
     in_flight.acknowledge(match);
   }
 
-  // A rejection that was overtaken describes a log that has been repaired since. Acting on it would
-  // send everything from there again, once for each such rejection.
+  // A stale rejection describes a log that has been repaired since. Acting on it would resend
+  // everything from there, once for each such rejection.
   [[nodiscard]] bool is_stale_rejection(model::LogIndex rejected) const {
     return flow == Flow::probe ? rejected != next.prev() : rejected <= received;
   }
@@ -120,7 +131,7 @@ struct Progress {
     return flow == Flow::probe ? probe_sent : flow == Flow::replicate && received < next.prev();
   }
 
-  // The follower is alive, because it answered a heartbeat that left later, but makes no progress.
+  // The follower is alive, because it answered a later heartbeat, but makes no progress.
   [[nodiscard]] bool has_timed_out(std::uint64_t answered_round, base::Instant now) const {
     return answered_round > asked_round && now - moved_at > wait_timeout;
   }
@@ -129,7 +140,7 @@ struct Progress {
     return awaits_answer() && has_timed_out(answered_round, now);
   }
 
-  // The follower is being asked whether it has everything before `next`. Backs off the time-out.
+  // Records a query for whether the follower has everything before `next`, and backs off.
   void on_asked(std::uint64_t round, base::Instant now, const Settings& settings) {
     asked_round = round;
     moved_at = now;

@@ -1,3 +1,4 @@
+// Tests of a follower's progress and flow control.
 #include "protocol/core/flow/progress.h"
 
 #include <gtest/gtest.h>

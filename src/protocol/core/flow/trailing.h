@@ -1,9 +1,9 @@
-// Peers that no commit waits for. Part of engines.
+// Trailing followers: peers that the commit quorum does not need.
 //
-// A quorum decides, so of three members the slower follower may lag. It gets entries in larger
-// pieces, `Settings::trailing_interval` apart, which saves it wake-ups, durable writes and
-// acknowledgements. Who that is follows from what is acknowledged: when those of the quorum fall
-// behind, they change places with it, so a stalled disk delays a commit by one interval at most.
+// With three members the slower follower may lag. It receives entries in larger batches,
+// `Settings::trailing_interval` apart, which saves wake-ups, durable writes and acknowledgements.
+// Acknowledgements determine which follower trails. A quorum member that falls behind swaps roles
+// with the trailing follower, so a stalled disk delays a commit by at most one interval.
 //
 // A pure function; no threads.
 #pragma once
@@ -15,10 +15,10 @@
 
 namespace ostraka::protocol {
 
-// Whether the next commit is expected without `peer`: enough others have acknowledged more of the
-// log, or as much with a lower number. `quorum` members commit, the leader `self` among them.
-// Learners always trail; nobody does while two electorates decide. `Peer` is an engine's: id,
-// incoming, outgoing, match.
+// True if the next commit is expected without `peer`: enough other members have acknowledged more
+// of the log, or as much and have a lower id. A commit needs `quorum` members, including the leader
+// `self`. Learners always trail; no peer trails in a joint configuration. `Peer` needs the fields
+// id, incoming, outgoing and match.
 template <typename Peer>
 [[nodiscard]] bool is_trailing(const Peer& peer, const std::vector<Peer>& peers, model::NodeId self,
                                std::size_t quorum) {

@@ -1,3 +1,4 @@
+// Tests of which followers may trail the commit quorum.
 #include "protocol/core/flow/trailing.h"
 
 #include "model/ids.h"
@@ -21,7 +22,7 @@ struct Peer {
 
 using Numbers = std::vector<std::uint32_t>;
 
-// Voters 1, 2, ... that have acknowledged so much; 1 leads.
+// Voters 1, 2, ... with these match indices; node 1 leads.
 std::vector<Peer> voters(const std::vector<std::uint64_t>& matches) {
   std::vector<Peer> peers;
   peers.reserve(matches.size());

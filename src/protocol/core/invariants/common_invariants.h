@@ -1,8 +1,9 @@
-// The part of an engine's invariants that is the same for every engine, because it judges what a
-// cluster promises and not how the engine keeps it: C1, a read index is not older than what any
-// node had committed when it was asked, and a read has one answer; T1, one lease at one time.
+// The invariants that all engines share, because they concern guarantees and not mechanisms:
+//   C1  a read index is at least what any node had committed at the time of the request, and a read
+//       is answered only once
+//   T1  at most one node holds a lease at a time
 //
-// Each engine derives its own invariants from it (protocol/core/invariants/cluster_invariants.h).
+// Each engine's checker derives from this class (protocol/core/invariants/cluster_invariants.h).
 // Threads: none.
 #pragma once
 
@@ -25,19 +26,19 @@ class CommonInvariants : public ClusterInvariants {
   [[nodiscard]] std::optional<std::string> check() final;
 
  protected:
-  // Only the first one counts.
+  // Only the first violation is kept.
   void violated(std::string text);
   // A node reports this commit index: no later read may miss it.
   void note_commit(model::LogIndex commit);
-  // A node that does not lead has no lease, whatever it said before this step.
+  // A node that is not the leader has no lease, whatever it reported before this step.
   void end_lease(model::NodeId node);
-  // It crashed, or starts: its reads are nobody's any more.
+  // The node crashed or is starting: forgets its pending reads.
   void end_service(model::NodeId node);
 
  private:
   struct Service {
     bool lease = false;
-    std::map<RequestId, model::LogIndex> reads;  // floor of each open read
+    std::map<RequestId, model::LogIndex> reads;  // lowest valid index of each pending read
   };
 
   std::optional<std::string> violation_;

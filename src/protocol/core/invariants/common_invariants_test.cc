@@ -1,3 +1,4 @@
+// Tests of the read (C1) and lease (T1) invariants.
 #include "protocol/core/invariants/common_invariants.h"
 
 #include <gtest/gtest.h>
@@ -10,7 +11,7 @@ namespace {
 constexpr model::NodeId kOne{1};
 constexpr model::NodeId kTwo{2};
 
-// An engine without rules of its own: every node reports what the test says.
+// A checker without engine-specific rules; the test sets what each node reports.
 class Plain final : public CommonInvariants {
  public:
   void observe_started(model::NodeId node, const Recovered&) override { end_service(node); }
@@ -59,7 +60,7 @@ TEST(CommonInvariants, AReadHasOneAnswer) {
   EXPECT_EQ(plain.check(), std::nullopt);
   plain.observe_read_ready(kOne, RequestId{7}, model::LogIndex{1});
   EXPECT_EQ(plain.check(), "C1: node 1 answers read 7 twice or unasked");
-  // The first violation, for ever.
+  // The first violation is kept.
   plain.observe_read_ready(kOne, RequestId{8}, model::LogIndex{1});
   EXPECT_EQ(plain.check(), "C1: node 1 answers read 7 twice or unasked");
 }
@@ -68,10 +69,10 @@ TEST(CommonInvariants, OneLeaseAtOneTime) {
   Plain plain;
   plain.observe_lease(kOne, true);
   EXPECT_EQ(plain.check(), std::nullopt);
-  plain.observe_lease(kTwo, true);  // another time
+  plain.observe_lease(kTwo, true);  // at a later time
   EXPECT_EQ(plain.check(), std::nullopt);
   plain.observe_lease(kOne, true);
-  plain.commit(kOne, 1);  // it does not lead any more
+  plain.commit(kOne, 1);  // it is no longer the leader
   plain.observe_lease(kTwo, true);
   EXPECT_EQ(plain.check(), std::nullopt);
   plain.observe_lease(kOne, true);

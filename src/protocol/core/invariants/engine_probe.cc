@@ -5,7 +5,7 @@
 namespace ostraka::protocol {
 namespace {
 
-// 0 when it is not there.
+// 0 if the name is not found.
 std::size_t place_of(std::span<const std::string_view> names, std::string_view name) {
   const auto found = std::ranges::find(names, name);
   return found == names.end() ? 0 : static_cast<std::size_t>(found - names.begin());

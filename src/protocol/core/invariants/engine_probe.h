@@ -1,8 +1,8 @@
-// What the simulator, the tests and the laboratory know of an engine beyond protocol.h: how to make
-// one, its planted bugs, its invariants, its names for messages, and what it can do. Each engine
-// has one (protocol/<engine>/probe.h); a server uses none.
+// Describes an engine to the simulator, the tests and the laboratory: its factory, planted bugs,
+// invariant checker, message names and capabilities. Each engine has a probe
+// (protocol/<engine>/probe.h); the server uses none.
 //
-// Threads: none. Values and functions without state; a probe lives for ever.
+// Threads: none. Values and stateless functions; a probe has static lifetime.
 #pragma once
 
 #include "protocol/core/event.h"
@@ -18,10 +18,10 @@
 
 namespace ostraka::protocol {
 
-// What an engine has. One that lacks something answers the request with `unsupported`; the
-// conformance suite (protocol/testing/conformance.h) looks at it either way.
+// The features of an engine. It answers a request for a missing feature with `unsupported`. The
+// conformance suite (protocol/testing/conformance.h) checks both cases.
 struct Capabilities {
-  bool lease = false;       // lease_covers() is true at times
+  bool lease = false;       // lease_covers() can be true
   bool transfer = false;    // TransferLeadership
   bool membership = false;  // ChangeMembership by one server, learners
   bool joint = false;       // ChangeMembership with any difference
@@ -32,29 +32,30 @@ struct Capabilities {
 struct EngineProbe {
   std::string_view name;  // as on the command line: raft, multi-paxos, zab
   Capabilities can;
-  // A slot engine's log may have gaps, and an Append may overwrite slots. Others only append,
-  // behind a suffix that Append::truncate_from cuts.
+  // A slot engine's log may have gaps, and an Append may overwrite slots. Other engines only
+  // append, after removing a suffix with Append::truncate_from.
   bool slots = false;
   std::unique_ptr<Protocol> (*make)(const ProtocolParts& parts) = nullptr;
   std::unique_ptr<ClusterInvariants> (*make_invariants)(const Settings& settings) = nullptr;
-  // The message for a golden log, on one line: "1->2 vote term 3 last 4/2".
+  // Formats a message as one golden-log line: "1->2 vote term 3 last 4/2".
   std::string (*render)(const Message& message) = nullptr;
-  // Message::kind by place; kinds[0] is "any".
+  // Names indexed by Message::kind; kinds[0] is "any".
   std::span<const std::string_view> kinds;
   // The family of its planted bugs (base/planted_bug.h).
   std::string_view bugs;
-  // The timer by which a node stands for election by itself.
+  // The timer that makes a node campaign.
   TimerId election_timer;
-  // An election finds the best history, whoever began it; who shall lead in its place is handed
-  // over to. Else whoever stands is elected, when its history is good enough.
+  // True if an election picks the best history regardless of which node started it, so that only a
+  // transfer can select a leader. Otherwise the campaigning node wins if its history is good
+  // enough.
   bool elects_best = false;
-  // The message that brings a follower's promise to a leader with a lease; 0 = none.
+  // The message kind that carries a follower's lease promise to the leader; 0 = none.
   std::uint8_t promise_kind = 0;
-  // Of an engine whose leaders are appointed: by which rules, in the harness of the engines' tests.
+  // Primary-backup only: the replication rules that the test harness uses.
   model::Replication rules = {};
 };
 
-// "?" for a number that names nothing.
+// "?" for an unknown kind.
 [[nodiscard]] std::string_view kind_name(const EngineProbe& engine, std::uint8_t kind);
 // 0 = any or unknown.
 [[nodiscard]] std::uint8_t kind_named(const EngineProbe& engine, std::string_view name);

@@ -1,7 +1,7 @@
-// The writes of one simulated node that were issued and may or may not be on its disk yet. For the
-// invariants of engines, which rebuild each disk from them and do not believe the product.
+// The writes of one simulated node that were issued and may not be durable yet. The invariant
+// checkers rebuild each disk from them instead of trusting the engine.
 //
-// Threads: none. Bounded by what the node has under way.
+// Threads: none. Bounded by the node's writes in flight.
 #pragma once
 
 #include "protocol/core/effects.h"
@@ -20,8 +20,8 @@ namespace ostraka::protocol {
 struct IssuedWrite {
   Append append;
   std::optional<SnapshotMeta> snapshot;
-  std::uint64_t snapshot_chain =
-      0;  // of the shadow log at its index (protocol/core/invariants/shadow_log.h)
+  // The shadow log's chain hash at the snapshot index (protocol/core/invariants/shadow_log.h).
+  std::uint64_t snapshot_chain = 0;
 };
 
 class IssuedWrites {
@@ -30,13 +30,13 @@ class IssuedWrites {
   void push(IssuedWrite write) { writes_.push_back(std::move(write)); }
   void clear() { writes_.clear(); }
 
-  // The appends up to this token. A snapshot takes its own way to the disk: writes issued behind it
-  // may be durable before it.
+  // Takes the appends up to this token. A snapshot is written separately, so later appends may
+  // become durable before it.
   [[nodiscard]] std::vector<IssuedWrite> take_durable(AppendToken token);
-  // Everything up to the oldest snapshot.
+  // Takes everything up to and including the oldest snapshot.
   [[nodiscard]] std::vector<IssuedWrite> take_through_snapshot();
-  // What a crash left of them: some prefix of the appends, each whole, with or without the
-  // snapshot. Nothing is taken when none of these makes `disk` what was recovered.
+  // Takes the writes that survived a crash: a prefix of whole appends, with or without the
+  // snapshot. Takes nothing if no such choice turns `disk` into the recovered state.
   template <typename Shadow>
   [[nodiscard]] std::vector<IssuedWrite> take_survivors(const Shadow& disk,
                                                         const Recovered& recovered);

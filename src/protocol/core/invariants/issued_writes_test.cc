@@ -1,3 +1,4 @@
+// Tests of which issued writes become durable or survive a crash.
 #include "protocol/core/invariants/issued_writes.h"
 
 #include "protocol/core/invariants/shadow_log.h"
@@ -24,7 +25,7 @@ IssuedWrite snapshot(std::uint64_t index) {
   return write;
 }
 
-// A disk whose log begins behind `base` and holds `entries` more.
+// A disk whose log starts after `base` and holds `entries` entries.
 Recovered recovered(std::uint64_t base, std::uint64_t entries) {
   Recovered disk;
   disk.snapshot = *snapshot(base).snapshot;

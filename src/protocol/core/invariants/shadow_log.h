@@ -1,5 +1,5 @@
-// What one node has on stable storage, as the checker believes it: rebuilt from the durable writes
-// that it was told of, never from the product's own state.
+// The checker's model of one node's stable storage. It is rebuilt from the observed durable writes,
+// never from the engine's own state.
 #pragma once
 
 #include "model/ids.h"
@@ -16,7 +16,7 @@ namespace ostraka::protocol {
 
 struct ShadowEntry {
   model::Term term;
-  // hash of (term, kind, size) of this entry and all before it: equal chains, equal prefixes
+  // Hash of (term, kind, size) over the log up to this entry: equal chains mean equal prefixes.
   std::uint64_t chain = 0;
 };
 
@@ -27,20 +27,20 @@ class ShadowLog {
   [[nodiscard]] model::LogIndex base() const { return base_; }
   [[nodiscard]] model::LogIndex last() const { return base_ + entries_.size(); }
   [[nodiscard]] model::Term last_term() const { return at(last()).term; }
-  // Of base() too; nothing outside.
+  // True for base() too.
   [[nodiscard]] bool has(model::LogIndex index) const { return index >= base_ && index <= last(); }
   [[nodiscard]] const ShadowEntry& at(model::LogIndex index) const;
   [[nodiscard]] model::Term term_at(model::LogIndex index) const {
     return has(index) ? at(index).term : model::Term{};
   }
   [[nodiscard]] const HardState& hard_state() const { return hard_state_; }
-  // The newest configuration before `index`, and its place.
+  // The newest configuration before `index`, with its log index.
   [[nodiscard]] const ConfigurationAt* configuration_before(model::LogIndex index) const;
 
-  // Starts from what a disk holds; `base_chain` belongs to recovered.snapshot.index.
+  // Starts from a disk's contents; `base_chain` belongs to recovered.snapshot.index.
   void adopt(const Recovered& recovered, std::uint64_t base_chain);
   void apply(const IssuedWrite& write);
-  // Everything that both hold is equal, they end at one place, and the hard state is the same.
+  // True if the shared entries, the last index and the hard state are equal.
   [[nodiscard]] bool equals(const Recovered& recovered) const;
 
  private:
@@ -53,12 +53,11 @@ class ShadowLog {
   HardState hard_state_;
 };
 
-// What a leader whose disk is `own` may believe of another node's `log`: everything up to `match`
-// is there, and equal as far as both disks still show it.
+// True if a leader with the disk `own` may record `match` for another node's `log`: all entries up
+// to `match` are there, and equal wherever both disks still hold them.
 [[nodiscard]] bool may_match(const ShadowLog& own, const ShadowLog& log, model::LogIndex match);
 
-// The last entry that each of `members` holds by `held`, 0 = none: values of a quorum
-// (protocol/quorum).
+// The last entry of each of `members` according to `held` (0 = none), as input for protocol/quorum.
 [[nodiscard]] std::vector<std::uint64_t> held_by(
     const std::vector<model::Member>& members,
     const std::map<model::NodeId, model::LogIndex>& held);

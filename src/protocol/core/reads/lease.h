@@ -1,8 +1,9 @@
-// The leader's lease, which is the voters' promise: a quorum that answered a heartbeat sent at s
-// helps no other leader until `lease` after it received it, on its own clock. So the leader is
-// alone until s + lease * (1 - d) / (1 + d) on its clock, d being the allowed error of both clocks.
+// The leader lease, which rests on the voters' promises. A voter that answers a heartbeat sent at
+// time s supports no other leader for `lease` after receiving it, on its own clock. Once a quorum
+// has answered, no other leader exists until s + lease * (1 - d) / (1 + d) on the leader's clock,
+// where d is the allowed drift of each clock.
 //
-// Which quorum promised what is the engine's part. Pure functions; no threads.
+// Each engine tracks the promises of its quorum. Pure functions; no threads.
 #pragma once
 
 #include "base/time.h"
@@ -12,17 +13,17 @@
 
 namespace ostraka::protocol {
 
-// Counted from the sending: lease * (1 - d) / (1 + d).
+// The lease duration, counted from the send time: lease * (1 - d) / (1 + d).
 [[nodiscard]] base::Duration lease_of_leader(const Settings& settings);
 
-// When a voter's newest promise was asked for, as a value that a quorum reaches (protocol/quorum):
-// 0 = it gave none; the leader's own never ends.
+// A lease stamp is the send time of the heartbeat with a voter's newest promise, as a value for
+// protocol/quorum. 0 = no promise. The leader's promise to itself never expires.
 inline constexpr std::uint64_t kOwnLeaseStamp =
     static_cast<std::uint64_t>(base::Instant::never().as_nanoseconds());
 [[nodiscard]] std::uint64_t lease_stamp_value(base::Instant stamp);
 
-// The end of the lease from what a quorum has reached: never = nobody else is needed; the origin =
-// none.
+// The lease expiry for the stamp that a quorum has reached. Instant::never() if the leader needs no
+// other node; the zero instant if there is no lease.
 [[nodiscard]] base::Instant lease_end(std::uint64_t stamp, base::Duration lease);
 
 }  // namespace ostraka::protocol

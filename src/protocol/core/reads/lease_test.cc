@@ -1,3 +1,4 @@
+// Tests of the lease duration and expiry.
 #include "protocol/core/reads/lease.h"
 
 #include <gtest/gtest.h>

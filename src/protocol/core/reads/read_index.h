@@ -39,7 +39,7 @@ class ReadIndexHost {
   [[nodiscard]] virtual std::uint64_t confirmed_round() const = 0;
   // Sends heartbeats and returns their round.
   [[nodiscard]] virtual std::uint64_t start_read_round() = 0;
-  // How much of the leader's log is durable on `node`; none for a stranger.
+  // How much of the leader's log is durable on `node`; none for a non-member.
   [[nodiscard]] virtual model::LogIndex match_of(model::NodeId node) const = 0;
   virtual Message& compose_read_request(model::NodeId to) = 0;
   virtual Message& compose_read_reply(model::NodeId to) = 0;

@@ -1,3 +1,4 @@
+// Tests of the read-index protocol against a fake engine.
 #include "protocol/core/reads/read_index.h"
 
 #include <gtest/gtest.h>

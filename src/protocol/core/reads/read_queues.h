@@ -1,9 +1,9 @@
-// Linearizable reads that wait: at the leader for a round that a quorum confirms (Raft thesis 6.4),
-// at a follower for the leader's answer. Part of engines; who leads, which rounds a quorum has
-// confirmed and how an answer travels is theirs.
+// Queues of pending linearizable reads. At the leader they wait for a quorum to confirm a heartbeat
+// round (Raft thesis 6.4), at a follower for the leader's reply. The caller tracks leadership and
+// confirmed rounds, and delivers the answers.
 //
-// Values without I/O; no threads. The queues are bounded and never shrink: the steady state
-// allocates nothing. What is taken out must be answered, or the read is lost.
+// Value types without I/O or threads. The queues are bounded and never shrink, so the steady state
+// allocates nothing. The caller must answer every read that it takes out, or the read is lost.
 #pragma once
 
 #include "base/time.h"
@@ -19,37 +19,36 @@
 
 namespace ostraka::protocol {
 
-// Of each of the two queues; beyond it a read is refused with busy.
+// Per queue. Further reads fail with busy.
 inline constexpr std::size_t kPendingReadsMax = 4096;
 
 struct PendingRead {
   RequestId id{};
-  model::NodeId origin{};     // none: asked here; else the follower that asked
-  std::uint64_t context = 0;  // the follower's number for it
+  model::NodeId origin{};     // the follower that forwarded the read; none for a local read
+  std::uint64_t context = 0;  // the follower's number for the read
   model::LogIndex index{};    // commit index when its round began
   std::uint64_t round = 0;    // 0: waits for the next round
   base::Instant deadline{};
 };
 
-// A read that begins now has failed then.
+// The deadline of a read that starts now.
 [[nodiscard]] base::Instant read_deadline(base::Instant now, const Settings& settings);
 [[nodiscard]] PendingRead read_asked_by(const Message& request, base::Instant deadline);
 
-// The leader's side, in the order of asking: rounds rise, those that wait for the next one are
-// last.
+// The leader's queue, in request order. Rounds increase, and reads without a round come last.
 class PendingReads {
  public:
   [[nodiscard]] bool empty() const { return reads_.empty(); }
   [[nodiscard]] std::size_t size() const { return reads_.size(); }
-  // Of the oldest; never when there is none.
+  // The oldest read's deadline; Instant::never() if the queue is empty.
   [[nodiscard]] base::Instant deadline() const;
-  // False when there is no room.
+  // False if the queue is full.
   [[nodiscard]] bool add(const PendingRead& read);
-  // The oldest, when it may be answered: by a lease now, or by a round that a quorum confirmed.
+  // Takes the oldest read if the lease or a confirmed round covers it.
   std::optional<PendingRead> take_ready(bool leased, std::uint64_t confirmed);
   std::optional<PendingRead> take_expired(base::Instant now);
   std::optional<PendingRead> take();
-  // Somebody waits, and no round is under way: what comes later waits for the next one.
+  // True if a read waits and no round is in progress. Later reads wait for the next round.
   [[nodiscard]] bool wants_round() const;
   void begin_round(std::uint64_t round, model::LogIndex commit);
 
@@ -57,17 +56,17 @@ class PendingReads {
   Ring<PendingRead> reads_;
 };
 
-// The follower's side. Those that wait were all asked of the leader that it knows: with another one
-// they have failed. Answers may come in any order.
+// The follower's queue. All its reads were sent to the current leader and fail when the leader
+// changes. Replies may arrive in any order.
 class ForwardedReads {
  public:
-  // A late answer to an earlier life must not be taken for one to this: numbers start anywhere.
+  // Start at a random number, so that a late reply from before a restart matches no read.
   void start_numbers_at(std::uint64_t context) { context_ = context; }
-  // Of the oldest; never when there is none.
+  // The oldest read's deadline; Instant::never() if the queue is empty.
   [[nodiscard]] base::Instant deadline() const;
-  // Its number for the leader; nothing when there is no room.
+  // Returns the number to send to the leader; empty if the queue is full.
   [[nodiscard]] std::optional<std::uint64_t> add(RequestId id, base::Instant deadline);
-  // Which read an answer is for; nothing when none waits for it.
+  // Takes the read that a reply is for; empty if that read is not pending.
   std::optional<RequestId> take_answered(std::uint64_t context);
   std::optional<RequestId> take_expired(base::Instant now);
   std::optional<RequestId> take();
@@ -82,7 +81,7 @@ class ForwardedReads {
 
   void drop_done();
 
-  Ring<Forwarded> reads_;  // contexts rise by one; the oldest is never done
+  Ring<Forwarded> reads_;  // contexts are consecutive; the oldest is never done
   std::uint64_t context_ = 0;
 };
 

@@ -1,3 +1,4 @@
+// Tests of the leader's and the follower's read queues.
 #include "protocol/core/reads/read_queues.h"
 
 #include <gtest/gtest.h>
@@ -16,7 +17,7 @@ TEST(PendingReads, OneRoundServesAllThatWaitedWhenItBegan) {
   ASSERT_TRUE(reads.add(read(1, 10)));
   ASSERT_TRUE(reads.add(read(2, 20)));
   EXPECT_TRUE(reads.wants_round());
-  EXPECT_FALSE(reads.take_ready(false, 100).has_value());  // no round has been begun for them
+  EXPECT_FALSE(reads.take_ready(false, 100).has_value());  // their round has not started
   reads.begin_round(7, model::LogIndex{40});
   ASSERT_TRUE(reads.add(read(3, 30)));
   EXPECT_FALSE(reads.wants_round());
@@ -27,7 +28,7 @@ TEST(PendingReads, OneRoundServesAllThatWaitedWhenItBegan) {
     EXPECT_EQ(ready->id, RequestId{id});
     EXPECT_EQ(ready->index, model::LogIndex{40});
   }
-  EXPECT_FALSE(reads.take_ready(false, 7).has_value());  // the third came after it
+  EXPECT_FALSE(reads.take_ready(false, 7).has_value());  // the third read arrived later
   EXPECT_TRUE(reads.wants_round());
   EXPECT_EQ(reads.take_ready(true, 0)->id, RequestId{3});
   EXPECT_TRUE(reads.empty());

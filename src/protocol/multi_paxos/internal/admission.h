@@ -1,8 +1,8 @@
-// What a peer says, judged before any of it is believed: a connection proves who speaks, not that
-// it speaks sense.
+// Validates peer messages before the engine acts on them. Authentication proves who sent a message,
+// not that the message is valid.
 //
-// Only what no correct peer sends is refused, by what the message says alone; what depends on this
-// node's state is judged where it is used. Behind it ordinals can be added to without wrapping.
+// These checks are stateless and reject only what no correct peer sends; checks that depend on the
+// node's state are in the handlers. Afterwards, arithmetic on terms and indices cannot overflow.
 // Threads: pure functions.
 #pragma once
 
@@ -11,7 +11,7 @@
 
 namespace ostraka::protocol::multi_paxos {
 
-// Ordinals beyond are nobody's.
+// False for a ballot that no proposer can have reached.
 [[nodiscard]] bool is_possible_ballot(model::Term ballot);
 [[nodiscard]] bool is_well_formed(const Message& message);
 [[nodiscard]] bool is_well_formed(const SnapshotReceived& event);

@@ -1,4 +1,4 @@
-// The part of multi_paxos.h that is a template.
+// The template members of multi_paxos.h.
 #pragma once
 
 #include "protocol/multi_paxos/multi_paxos.h"

@@ -1,5 +1,5 @@
-// What one acceptor has on stable storage, as the checker believes it: rebuilt from the durable
-// writes that it was told of, never from the product's own state.
+// The checker's model of one acceptor's stable storage. It is rebuilt from the observed durable
+// writes, never from the engine's own state.
 #pragma once
 
 #include "model/ids.h"
@@ -13,16 +13,16 @@ namespace ostraka::protocol::multi_paxos {
 class ShadowSlots {
  public:
   [[nodiscard]] const HardState& hard_state() const { return hard_state_; }
-  // 0 when nothing is accepted there, or it is gone.
+  // 0 if the slot is empty or trimmed.
   [[nodiscard]] model::Term term_at(model::LogIndex slot) const;
-  // The slot is not empty, or gone because it is chosen.
+  // True if the slot holds a value, or was chosen and trimmed.
   [[nodiscard]] bool holds(model::LogIndex slot) const {
     return slot <= base_ || slots_.contains(slot);
   }
 
   void adopt(const Recovered& recovered);
   void apply(const IssuedWrite& write);
-  // The same slots behind the start of what was recovered, and the same promise.
+  // True if the slots after the recovered log's start, and the promise, are equal.
   [[nodiscard]] bool equals(const Recovered& recovered) const;
 
  private:

@@ -1,8 +1,8 @@
-// The slots without payloads: sixteen bytes each, from the first one kept to the last one known.
+// The metadata of the slots, without payloads: sixteen bytes each, from the first slot kept to the
+// last slot known.
 //
-// A slot is empty or holds what was accepted there last and at which ballot. Slots up to base() are
-// gone (trimmed, or covered by a snapshot). The configurations among the entries are kept with
-// their places. Threads: none.
+// A slot is empty or holds the value last accepted there, with its ballot. Slots up to base() are
+// trimmed or covered by a snapshot. Configurations are stored with their slots. Threads: none.
 #pragma once
 
 #include "model/ids.h"
@@ -30,24 +30,24 @@ class SlotLog {
   [[nodiscard]] model::LogIndex last() const { return base_ + slots_.size(); }
   // No slot up to here is empty.
   [[nodiscard]] model::LogIndex filled() const { return filled_; }
-  // 0 when the slot is empty or unknown; that of base() is known.
+  // 0 if the slot is empty or unknown. The ballot at base() is known.
   [[nodiscard]] model::Term term_at(model::LogIndex index) const;
   // Requires a slot that is not empty.
   [[nodiscard]] EntryMeta meta_at(model::LogIndex index) const;
   [[nodiscard]] std::uint32_t bytes_at(model::LogIndex index) const;
 
-  // Requires a slot behind base(). `configuration`: of a configuration entry.
+  // Requires a slot after base(). `configuration` is the content of a configuration entry.
   void put(const EntryMeta& entry, std::shared_ptr<const model::Configuration> configuration);
   // Drops the slots up to `index`, which is at most filled().
   void trim(model::LogIndex index);
-  // What a snapshot covers is gone; what was accepted behind it stays.
+  // Drops the slots that the snapshot covers and keeps those accepted after it.
   void start_after(const SnapshotMeta& snapshot);
 
   // In the order of their slots.
   [[nodiscard]] const std::vector<ConfigurationAt>& configurations() const {
     return configurations_;
   }
-  // Null when there is none in that slot.
+  // Null if the slot holds no configuration.
   [[nodiscard]] std::shared_ptr<const model::Configuration> configuration_at(
       model::LogIndex index) const;
 

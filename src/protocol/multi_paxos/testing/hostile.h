@@ -1,4 +1,4 @@
-// What Multi-Paxos's messages look like to a peer that is authenticated and wrong.
+// Describes Multi-Paxos messages for the tests with an authenticated but faulty peer.
 #pragma once
 
 #include "protocol/multi_paxos/probe.h"

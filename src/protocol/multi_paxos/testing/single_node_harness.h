@@ -1,4 +1,4 @@
-// One state machine, driven by hand: for tests of single rules.
+// Drives one Multi-Paxos instance step by step, for tests of individual rules.
 #pragma once
 
 #include "protocol/multi_paxos/multi_paxos.h"
@@ -40,7 +40,7 @@ class SingleNodeHarness {
     step(Started{});
   }
 
-  // Steps one event; the effects of this step only are in `out`.
+  // Steps one event. `out` holds only the effects of this step.
   SingleNodeHarness& step(EventBody body) {
     out.clear();
     paxos->step({now, std::move(body)}, out);
@@ -49,7 +49,7 @@ class SingleNodeHarness {
     }
     return *this;
   }
-  // The newest write, and so every earlier one, is on disk.
+  // Completes the newest write, and so all earlier writes.
   SingleNodeHarness& durable() { return step(issued); }
   SingleNodeHarness& receive(Message message) {
     message.to = model::NodeId{self_};
@@ -59,7 +59,7 @@ class SingleNodeHarness {
     now = now + base::Duration::milliseconds(ms);
     return *this;
   }
-  // A candidate whose ballot is on disk.
+  // Makes the node a candidate whose ballot is durable.
   SingleNodeHarness& start_campaign() {
     after(801).step(TimerFired{kElectionTimer});
     const auto asked = sent(MessageKind::pre_prepare);
@@ -82,7 +82,7 @@ class SingleNodeHarness {
     message.term = model::Term{ballot};
     return message;
   }
-  // A report that ends; `slots`: (slot, ballot).
+  // The last piece of a report; `slots` are (slot, ballot) pairs.
   static Message promise(std::uint32_t from, std::uint64_t ballot,
                          std::initializer_list<std::pair<std::uint64_t, std::uint64_t>> slots = {},
                          std::uint64_t first = 1) {

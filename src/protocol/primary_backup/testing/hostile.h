@@ -1,4 +1,4 @@
-// What the engine's messages look like to a peer that is authenticated and wrong.
+// Describes primary-backup messages for the tests with an authenticated but faulty peer.
 #pragma once
 
 #include "protocol/primary_backup/probe.h"
@@ -14,7 +14,7 @@ namespace ostraka::protocol::primary_backup {
 
 inline constexpr std::array kHostileRules{protection(1), availability(300), kPerformance, kChain};
 
-// Without these most of what is invented would end at the first check of its flags.
+// Without this shaping most generated messages would fail the first check of their flags.
 inline void shape_hostile(Message& message, const Message* asked) {
   if (asked != nullptr) {
     if (static_cast<MessageKind>(asked->kind) == MessageKind::heartbeat) {
@@ -30,7 +30,7 @@ inline void shape_hostile(Message& message, const Message* asked) {
   message.context = 1 + (message.index.value() % 4);
 }
 
-// Under the rules of that number, around.
+// `rules` selects the replication rules, modulo their number.
 inline protocol::testing::HostileEngine hostile(std::size_t rules) {
   static constexpr std::array kCarriers{static_cast<std::uint8_t>(MessageKind::append)};
   static const std::array kProbes{probe(kHostileRules[0]), probe(kHostileRules[1]),

@@ -1,4 +1,4 @@
-// The kinds of keyspaces that the engine's tests run under.
+// The replication rules (modes) under which the engine's tests run.
 #pragma once
 
 #include "model/replication.h"

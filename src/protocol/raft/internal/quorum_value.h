@@ -1,4 +1,4 @@
-// The part of raft.h that is a template.
+// The template members of raft.h.
 #pragma once
 
 #include "protocol/raft/raft.h"

@@ -1,4 +1,4 @@
-// What Raft's messages look like to a peer that is authenticated and wrong.
+// Describes Raft messages for the tests with an authenticated but faulty peer.
 #pragma once
 
 #include "protocol/raft/probe.h"

@@ -1,4 +1,4 @@
-// One state machine, driven by hand: for tests of single sentences of the papers.
+// Drives one instance step by step, for tests of individual statements of the papers.
 #pragma once
 
 #include "protocol/raft/raft.h"
@@ -40,7 +40,7 @@ class SingleNodeHarness {
     step(Started{});
   }
 
-  // Steps one event; the effects of this step only are in `out`.
+  // Steps one event. `out` holds only the effects of this step.
   SingleNodeHarness& step(EventBody body) {
     out.clear();
     raft->step({now, std::move(body)}, out);
@@ -49,7 +49,7 @@ class SingleNodeHarness {
     }
     return *this;
   }
-  // The newest write, and so every earlier one, is on disk.
+  // Completes the newest write, and so all earlier writes.
   SingleNodeHarness& durable() { return step(issued); }
   SingleNodeHarness& receive(Message message) {
     message.to = model::NodeId{1};
@@ -62,7 +62,7 @@ class SingleNodeHarness {
   SingleNodeHarness& election_timeout() { return after(801).step(TimerFired{kElectionTimer}); }
   SingleNodeHarness& heartbeat_timeout() { return after(50).step(TimerFired{kHeartbeatTimer}); }
 
-  // Elected in the next term by node 2; the no-op is written, not durable.
+  // Wins the next term with node 2's vote; the no-op is written but not durable.
   SingleNodeHarness& elect() {
     election_timeout();
     for (const Message& message : sent()) {
@@ -76,7 +76,7 @@ class SingleNodeHarness {
     durable();
     return receive(make(2, MessageKind::vote_ack, term));
   }
-  // elect(), and node 2 has everything: committed in its own term.
+  // elect(), then node 2 acknowledges everything, so the leader has committed in its own term.
   SingleNodeHarness& lead() {
     elect();
     const Durable noop = issued;
@@ -119,7 +119,7 @@ class SingleNodeHarness {
     return message;
   }
 
-  // Everything of this step, whatever it waits for.
+  // All messages of this step, including those that wait for a write.
   [[nodiscard]] std::vector<Message> sent() const {
     std::vector<Message> all;
     for (const Message& message : out.send_now) {

@@ -1,5 +1,5 @@
-// What a peer says, judged before any of it is believed (protocol/core/admission.h): what a kind of
-// message must and must not carry. Threads: pure functions.
+// Stateless validation of ZAB messages (protocol/core/admission.h): the fields that each message
+// kind must and must not carry. Threads: pure functions.
 #pragma once
 
 #include "protocol/core/message.h"

@@ -1,4 +1,4 @@
-// The part of zab.h that is a template.
+// The template members of zab.h.
 #pragma once
 
 #include "protocol/zab/zab.h"

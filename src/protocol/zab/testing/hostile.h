@@ -1,4 +1,4 @@
-// What ZAB's messages look like to a peer that is authenticated and wrong.
+// Describes ZAB messages for the tests with an authenticated but faulty peer.
 #pragma once
 
 #include "protocol/testing/hostile_run.h"
@@ -47,7 +47,7 @@ inline std::uint8_t hostile_answer_to(std::uint8_t kind) {
   return 0;
 }
 
-// Fields mean something else in each phase.
+// The fields have different meanings in each phase.
 inline void hostile_shape(Message& message, const Message* asked) {
   if (message.kind == hostile_kind(MessageKind::notification)) {
     message.flags %= kLeading + 1;
@@ -59,7 +59,7 @@ inline void hostile_shape(Message& message, const Message* asked) {
   if (asked == nullptr) {
     return;
   }
-  if (message.kind == hostile_kind(MessageKind::notification)) {  // agrees, or stands itself
+  if (message.kind == hostile_kind(MessageKind::notification)) {  // agrees, or votes for itself
     const bool leads = asked->flags == kLeading;
     const bool agrees = asked->context % 2 != 0;
     message.kind = hostile_kind(leads ? MessageKind::follower_info : MessageKind::notification);
@@ -73,8 +73,8 @@ inline void hostile_shape(Message& message, const Message* asked) {
   } else if (message.kind == hostile_kind(MessageKind::ack_epoch)) {
     message.index = {};
   } else if (message.kind == hostile_kind(MessageKind::new_leader)) {
-    const bool whole =
-        asked->term.value() % 2 == 0;  // else what lies behind the follower's history
+    // Otherwise only the part after the follower's history.
+    const bool whole = asked->term.value() % 2 == 0;
     message.index = whole ? model::LogIndex{} : asked->index;
     message.log_term = whole ? model::Term{} : asked->log_term;
   } else if (message.kind == hostile_kind(MessageKind::up_to_date)) {

@@ -1,4 +1,4 @@
-// One state machine, driven by hand: for tests of single sentences of the papers.
+// Drives one instance step by step, for tests of individual statements of the papers.
 #pragma once
 
 #include "protocol/testing/cluster.h"
@@ -36,12 +36,12 @@ class SingleNodeHarness {
     }
     zab = std::make_unique<Zab>(model::NodeId{options.self}, options.settings, recovered, 42, now);
     step(Started{});
-    if (options.accepted != 0) {  // a promise of the life before
+    if (options.accepted != 0) {  // it may have promised before the restart
       after(260).step(TimerFired{kElectionTimer});
     }
   }
 
-  // Steps one event; the effects of this step only are in `out`.
+  // Steps one event. `out` holds only the effects of this step.
   SingleNodeHarness& step(EventBody body) {
     out.clear();
     zab->step({now, std::move(body)}, out);
@@ -51,7 +51,7 @@ class SingleNodeHarness {
     }
     return *this;
   }
-  // The newest write, and so every earlier one, is on disk.
+  // Completes the newest write, and so all earlier writes.
   SingleNodeHarness& durable() { return step(Durable{issued}); }
   SingleNodeHarness& receive(Message message) {
     message.to = model::NodeId{self};
@@ -63,7 +63,7 @@ class SingleNodeHarness {
   }
   SingleNodeHarness& fire(TimerId id) { return step(TimerFired{id}); }
 
-  // Node 2 votes for this node, and nobody else speaks: it leads, prospectively.
+  // Only node 2 votes, for this node, which becomes the prospective leader.
   SingleNodeHarness& win() {
     Message vote = notification(2, self, kLooking, 1);
     vote.hint_term = zab_vote().epoch;
@@ -100,7 +100,7 @@ class SingleNodeHarness {
     receive(message);
     return out.append.present ? durable() : *this;
   }
-  // accept(), and NEWLEADER with this history has been taken, durably.
+  // accept(), then durably adopts NEWLEADER with this history.
   SingleNodeHarness& adopt(std::uint64_t epoch, std::initializer_list<std::uint64_t> history) {
     accept(epoch);
     receive(entries(MessageKind::new_leader, epoch, 0, 0, history));
@@ -149,7 +149,7 @@ class SingleNodeHarness {
     return message;
   }
 
-  // Everything of this step, whatever it waits for.
+  // All messages of this step, including those that wait for a write.
   [[nodiscard]] std::vector<Message> sent() const {
     std::vector<Message> all;
     for (const Message& message : out.send_now) {

@@ -1,4 +1,4 @@
-// ZAB whose zxids have a small counter, so that every run sees it overflow.
+// A ZAB probe with a small zxid counter, so that the counter overflows in every run.
 #pragma once
 
 #include "protocol/zab/invariants.h"
