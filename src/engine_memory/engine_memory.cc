@@ -61,7 +61,7 @@ void add_everything(const State& state, TableBuilder& table) {
   }
 }
 
-// Requires image_mutex. `bytes` of the unflushed ones are in the image now.
+// Requires image_mutex. The image covers `bytes` of the unflushed bytes.
 base::Status write_image(State& state, TableBuilder& image, Sequence sequence,
                          std::uint64_t bytes) {
   OSTRAKA_ASSIGN(const std::uint64_t size,
@@ -76,8 +76,8 @@ base::Status write_image(State& state, TableBuilder& image, Sequence sequence,
   return {};
 }
 
-// The point of the flush is the moment at which the job runs, not that of the call: an image that
-// were older than an ingest which finished in between would undo the ingest.
+// The flush captures the state when the job runs, not when it was requested. An older image would
+// undo an ingest that finished in between.
 base::Status flush_now(State& state, std::uint64_t epoch) {
   const std::scoped_lock image_lock(state.image_mutex);
   TableBuilder image(FileKind::image);
@@ -106,7 +106,7 @@ base::Status write_now(State& state, const Batch& batch) {
   return {};
 }
 
-// Appends the entries of a table. Errors: corruption for what lies outside the ranges.
+// Appends the entries of a table. Errors: corruption for keys outside the ranges.
 base::Status read_table(State& state, const std::vector<port::FamilyRange>& ranges,
                         const port::TableFile& table, Batch& batch) {
   OSTRAKA_ASSIGN(auto reader, TableReader::open(state.files, table.path, FileKind::table));
@@ -142,7 +142,7 @@ void append(Batch& to, const Batch& from) {
   }
 }
 
-// The image of the state with `change` applied, without showing the change to readers yet.
+// Builds the image of the state with `change` applied, without making the change visible yet.
 void build_changed_image(const State& state, const Batch& change, TableBuilder& image) {
   VersionedMap changed;
   for (std::size_t family = 0; family < port::kFamilyCount; ++family) {
@@ -190,20 +190,21 @@ base::Status commit_change(State& state, Scope scope, const Batch& change,
     bytes = state.unflushed_bytes;
     build_changed_image(state, change, image);
   }
-  // Durable first, then visible. What the reactor writes in between is newer than the image and
-  // waits for the next flush, so no sequence number stands for the image.
+  // Durable first, then visible. The reactor's writes in between are newer than the image and wait
+  // for the next flush, so no sequence number corresponds to the image.
   OSTRAKA_TRY(write_image(state, image, 0, bytes));
   {
     const std::scoped_lock lock(state.mutex);
     state.map.apply(change);
-    // At the same moment: a batch that was made for what is gone would leave a state with holes.
+    // Raise the epoch atomically: a batch built for the old contents would leave an incomplete
+    // state.
     if (scope == Scope::everything) {
       ++state.epoch;
       state.health = state.health == Health::failing ? Health::good : state.health;
     }
   }
   for (const port::TableFile& table : tables) {
-    // The ingest is done; a file that stays behind is swept with its folder.
+    // The ingest is done; a leftover file is removed with its folder.
     std::ignore = state.files.remove(table.path);
   }
   return {};
@@ -344,7 +345,7 @@ void MemoryEngine::replace_all(std::vector<port::FamilyRange> ranges,
       });
 }
 
-// What is in memory was checked when it was loaded.
+// The data in memory was verified when it was loaded.
 base::Result<port::VerifyProgress> MemoryEngine::verify(const port::EnginePosition& /*from*/,
                                                         std::uint64_t /*bytes_max*/) {
   return port::VerifyProgress{};

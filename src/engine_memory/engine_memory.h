@@ -1,15 +1,14 @@
-// port::Engine as an ordered map in memory, with the crash semantics of the real engine: what was
-// not flushed is lost, and an opened engine holds exactly the state of the last completed flush.
+// port::Engine as an ordered map in memory, with the crash semantics of the real engine: unflushed
+// data is lost, and an opened engine holds exactly the state of the last completed flush.
 //
-// For the simulator and for tests; it keeps everything in memory and writes a whole image at each
-// flush (docs/formats/engine.md). Deterministic: it runs the same under a simulated executor and
-// file system as under real ones.
+// For the simulator and for tests. Each flush writes a complete image (docs/formats/engine.md). It
+// is deterministic, and behaves the same on a simulated and on a real executor and file system.
 //
-// It fails like engine_rocksdb when its disk does: after a failed flush it refuses writes, and once
+// It fails like engine_rocksdb when its disk does: after a failed flush it rejects writes, and once
 // the disk accepts writes again it reopens at the last checkpoint with a new epoch. Reads fail
 // while the disk fails reads.
 //
-// Threads: as port::Engine says. export_ranges and ingest_replacing may run on a pool thread while
+// Threads: as in port::Engine. export_ranges and ingest_replacing may run on a pool thread while
 // the reactor reads and writes; a mutex guards the maps.
 #pragma once
 
@@ -26,12 +25,12 @@
 namespace ostraka::engine_memory {
 
 struct Options {
-  std::string folder = "engine";  // inside the data directory; created
-  unsigned lane = 1;              // of Executor::run_blocking, for flushes
-  unsigned write_lane = 2;        // for writes beside the reactor
-  // stats().write_stalled once this many bytes wait for a flush
+  std::string folder = "engine";  // inside the data directory; created if missing
+  unsigned lane = 1;              // executor lane for flushes
+  unsigned write_lane = 2;        // executor lane for background writes
+  // stats().write_stalled is set once this many bytes are unflushed.
   std::uint64_t stall_bytes = std::uint64_t{256} << 20;
-  // between attempts to recover from a failed flush
+  // The interval between attempts to recover from a failed flush.
   base::Duration recovery_interval = base::Duration::seconds(1);
 };
 

@@ -51,10 +51,10 @@ ostraka_module(
   DEPS base model port engine_write
   EXTERNAL RocksDB::rocksdb)
 
-# Static, so that its checksum of large values can be ours (integrity/crc32c.h).
+# Linked statically, so that the blob checksum can be replaced (integrity/crc32c.h).
 target_link_options(ostraka_engine_rocksdb INTERFACE
                     "LINKER:--wrap=_ZN7rocksdb6crc32c6ExtendEjPKcm")
-# And so that no corruption that it meets goes unnoticed (integrity/read_errors.h).
+# Also wrap the Status constructor, so that no corruption is missed (integrity/read_errors.h).
 target_link_options(
   ostraka_engine_rocksdb INTERFACE
   "LINKER:--wrap=_ZN7rocksdb6StatusC1ENS0_4CodeENS0_7SubCodeERKNS_5SliceES5_NS0_8SeverityE")

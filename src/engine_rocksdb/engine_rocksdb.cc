@@ -105,7 +105,7 @@ std::unique_ptr<port::EngineWrite> RocksEngine::begin_write(port::WriteBatch& ba
 void RocksEngine::watch_writes(const Batch& batch) {
   load_.add(batch);
   removed_ = removed_ || batch.removes();
-  // Faster at once, slower only when the interval has shown it.
+  // Raise the rate immediately, but lower it only after a full interval.
   const std::int64_t wanted = load_.wanted_rate();
   if (wanted > pace()) {
     database_->pace().SetBytesPerSecond(wanted);
@@ -118,7 +118,7 @@ void RocksEngine::watch_writes(const Batch& batch) {
 
 void RocksEngine::check_write_load() {
   const bool is_idle = load_.is_light();
-  // Also when nothing follows a load. An engine at rest is looked at again after its next write.
+  // Keep checking even if no write follows a load. An idle engine is checked after its next write.
   watching_ = !is_idle;
   if (watching_) {
     rest_->arm(executor_.now() + options_.idle_interval);
@@ -150,8 +150,7 @@ void RocksEngine::check_write_load() {
 
 base::Result<bool> RocksEngine::get(port::Family family, base::ByteView key, std::string& value,
                                     const port::EngineSnapshot* snapshot) {
-  // What is read is kept above the engine, record by record: the block would take the place of
-  // indexes and filters.
+  // Records are cached above the engine, so data blocks would only evict indexes and filters.
   static const rocksdb::ReadOptions kNow = [] {
     rocksdb::ReadOptions made;
     made.fill_cache = false;
@@ -255,7 +254,8 @@ base::Result<std::vector<port::TableFile>> RocksEngine::export_ranges(
 base::Result<std::vector<port::TableFile>> RocksEngine::export_rate_limited(
     const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
     const std::string& folder, base::RateLimit& pace) {
-  // The snapshot's own database, whichever is current: if it is closed by now, so is the snapshot.
+  // Use the snapshot's own database, even if it is not current. If it is closed, so is the
+  // snapshot.
   const auto* native = dynamic_cast<const Snapshot*>(&snapshot);
   if (native == nullptr) {
     return ended();
@@ -295,8 +295,7 @@ base::Result<port::VerifyProgress> RocksEngine::verify(const port::EnginePositio
              : base::Result<port::VerifyProgress>(ended());
 }
 
-// Large values lie in files of their own, which RocksDB does not attribute to keys: the range gets
-// its share of them.
+// RocksDB does not attribute blob files to keys, so the range gets a proportional share of them.
 std::uint64_t RocksEngine::approximate_bytes(const port::FamilyRange& range) {
   if (!usable()) {
     return 0;
@@ -324,7 +323,7 @@ port::EngineStats RocksEngine::stats() {
     return stats;
   }
   rocksdb::DB& db = database_->db();
-  // A property that RocksDB cannot tell stays zero.
+  // A property that RocksDB cannot report stays zero.
   std::ignore = db.GetAggregatedIntProperty(rocksdb::DB::Properties::kCurSizeAllMemTables,
                                             &stats.memory_bytes);
   database_->listener().set_unflushed(stats.memory_bytes);
@@ -336,11 +335,11 @@ port::EngineStats RocksEngine::stats() {
   stats.disk_bytes += blob_bytes;
   std::ignore =
       db.GetAggregatedIntProperty(rocksdb::DB::Properties::kEstimateNumKeys, &stats.estimated_keys);
-  // Before RocksDB delays or stops writes, at the last two write buffers.
+  // Report a stall before RocksDB delays or stops writes, which it does at the last two memtables.
   stats.write_stalled = health_ != Health::good || database_->stalled() ||
                         stats.memory_bytes > options_.write_buffer_bytes * (kWriteBuffers - 3);
   if (stats.write_stalled) {
-    // The owner holds back writes from now on: flushes must not take their time any longer.
+    // The owner holds back writes from now on, so flushes must run at full speed.
     database_->pace().SetBytesPerSecond(kBackgroundRateMax);
   }
   return stats;

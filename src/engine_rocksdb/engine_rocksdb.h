@@ -1,19 +1,19 @@
 // port::Engine on RocksDB.
 //
-// RocksDB's own log is off: the replicated log is the log, and a flush of all column families at
-// one point (atomic flush) is the checkpoint. One column family per port::Family. Closing does not
-// flush: what was not flushed is gone, as after a crash, and is replayed from the replicated log.
+// RocksDB's WAL is off: the replicated log takes its place, and an atomic flush of all column
+// families is the checkpoint. There is one column family per port::Family. Closing does not flush:
+// unflushed data is lost, as in a crash, and is replayed from the replicated log.
 //
-// After a background error (a failed write or sync of RocksDB, a full disk) reads go on, writes and
-// flushes are refused with the error, and the engine tries every `recovery_interval` whether the
-// disk takes writes again. Then the database is closed and opened again inside the process: what
-// was not flushed is gone, EngineStats::epoch rises, and batches, snapshots and iterators of the
-// earlier epoch answer io_error. The owner replays from its log.
+// After a background error (a failed write or sync, a full disk), reads continue, writes and
+// flushes fail with that error, and the engine probes the disk every `recovery_interval`. Once the
+// disk accepts writes, the database is closed and reopened within the process. Unflushed data is
+// lost, EngineStats::epoch rises, and batches, snapshots and iterators of the earlier epoch return
+// io_error. The owner then replays its log.
 //
-// Threads: as port::Engine says. RocksDB's own threads flush and compact; nothing but
-// export_ranges, ingest_replacing, open and the destructor blocks, and EngineWrite::finish() while
-// the pool is at it. Writes never wait for RocksDB: during a
-// write stall they answer busy, and stats().write_stalled is set before that.
+// Threads: as in port::Engine. RocksDB's own threads flush and compact. Only export_ranges,
+// ingest_replacing, open and the destructor block, and EngineWrite::finish() while the pool runs
+// the write. Writes never wait for RocksDB: during a write stall they return busy, and
+// stats().write_stalled is set before that.
 #pragma once
 
 #include "base/result.h"
@@ -29,30 +29,31 @@
 namespace ostraka::engine_rocksdb {
 
 struct Options {
-  std::string folder = "engine";  // inside the data directory; created
-  unsigned lane = 1;              // of Executor::run_blocking, for flushes and recovery
-  unsigned write_lane = 2;        // for writes beside the reactor
-  // Blocks, indexes and filters; used lazily. Records that are read again are kept by the state
-  // machine, in a third of the memory.
+  std::string folder = "engine";  // inside the data directory; created if missing
+  unsigned lane = 1;              // executor lane for flushes and recovery
+  unsigned write_lane = 2;        // executor lane for background writes
+  // The block cache for data, indexes and filters; allocated lazily. The state machine caches
+  // frequently read records itself, in a third of the memory.
   std::uint64_t cache_bytes = std::uint64_t{64} << 20;
-  // All families; flushed when full. Twice as much as the log between two checkpoints, so that
-  // those are the only flushes: small ones in between would be merged as often as large ones.
+  // The memtable size of all families. Twice the log between two checkpoints, so that checkpoints
+  // are the only flushes: small flushes in between would trigger as many compactions as large ones.
   std::uint64_t write_buffer_bytes = std::uint64_t{96} << 20;
-  // Of one exported table. Lower: a snapshot is more files, each to be synced and ingested.
+  // Size of one exported table. Lower: a snapshot has more files to sync and ingest.
   std::uint64_t table_bytes_max = std::uint64_t{1} << 30;
-  // Tables kept open. Lower: reads open them again more often; higher: fewer descriptors are left
-  // for clients.
+  // Tables kept open. Lower: reads reopen tables more often. Higher: fewer file descriptors are
+  // left for clients.
   int open_files_max = 256;
-  // Flushes and merges at once. Higher: they keep up with more writes, and take more of the
-  // processors and the disk from the reactor and the log.
+  // Concurrent flushes and compactions. Higher: they keep up with more writes, and take more CPU
+  // and disk bandwidth from the reactor and the log.
   int background_jobs = 2;
-  // Between attempts to recover. Longer: writes come back later; shorter: more attempts in vain.
+  // The interval between recovery attempts. Longer: writes resume later. Shorter: more failed
+  // attempts.
   base::Duration recovery_interval = base::Duration::seconds(1);
-  // After a merge without room. Longer: the space of deleted data comes back later; shorter: more
-  // merges are begun in vain.
+  // The delay after a compaction ran out of space. Longer: deleted data is reclaimed later.
+  // Shorter: more compactions start and fail.
   base::Duration compaction_retry_interval = base::Duration::seconds(10);
-  // After so long with few writes it merges; the pace of merges is measured over it, too. Shorter:
-  // a mere pause starts merges; longer: reads look into more files for longer.
+  // After this long with few writes the engine compacts; the write rate is measured over it too.
+  // Shorter: a brief pause starts compactions. Longer: reads search more files for longer.
   base::Duration idle_interval = base::Duration::seconds(2);
 };
 

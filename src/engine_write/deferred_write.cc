@@ -9,7 +9,7 @@ namespace ostraka::engine_write {
 struct DeferredWrite::State {
   enum class Stage : std::uint8_t { waiting, running, done };
 
-  // Does it if nobody has begun.
+  // Runs the write unless it has already started.
   void run() {
     if (!leave_waiting(Stage::running)) {
       return;
@@ -18,13 +18,13 @@ struct DeferredWrite::State {
     stage.store(Stage::done, std::memory_order_release);
     stage.notify_all();
   }
-  // False when somebody has begun, or it is over.
+  // Returns false if the write has already started or ended.
   bool leave_waiting(Stage to) {
     Stage expected = Stage::waiting;
     return stage.compare_exchange_strong(expected, to, std::memory_order_acq_rel);
   }
   [[nodiscard]] bool done() const { return stage.load(std::memory_order_acquire) == Stage::done; }
-  // Requires that it has begun.
+  // Requires that the write has started.
   void wait() const { stage.wait(Stage::running, std::memory_order_acquire); }
 
   std::atomic<Stage> stage = Stage::waiting;

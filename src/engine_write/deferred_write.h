@@ -1,9 +1,11 @@
-// A write to the engine that a pool thread does, or whoever needs its end first.
+// An engine write that runs on a pool thread, or on the caller if the caller needs the result
+// first.
 //
-// Threads: constructed, asked and destroyed on one thread, the reactor's; the write runs there
-// (finish()) or on the pool, once. What it refers to must live until finish() has returned or the
-// DeferredWrite is gone. A simulated executor never runs it while the reactor waits, so nobody can
-// wait for ever: who waits and finds it not begun does it.
+// finish() runs a write that has not started and waits for a write that has. It therefore cannot
+// deadlock on a simulated executor, which runs no jobs while the reactor waits.
+//
+// Threads: constructed, queried and destroyed on the reactor. The write runs once, there or on the
+// pool. Whatever it refers to must live until finish() returns or the DeferredWrite is destroyed.
 #pragma once
 
 #include "base/result.h"
@@ -21,9 +23,9 @@ class DeferredWrite final : public port::EngineWrite {
 
   // Hands `write` to the lane.
   DeferredWrite(port::Executor& executor, unsigned lane, Write write);
-  // Has ended already, with this outcome.
+  // A write that has already finished with `outcome`.
   explicit DeferredWrite(base::Status outcome);
-  // Takes back what nobody has begun; waits for what somebody has.
+  // Cancels a write that has not started, and waits for a write that has.
   ~DeferredWrite() override;
 
   [[nodiscard]] bool done() const override;

@@ -1,3 +1,4 @@
+// Tests that a deferred write runs at most once, on the pool or on the caller.
 #include "engine_write/deferred_write.h"
 
 #include <gtest/gtest.h>
@@ -11,7 +12,7 @@
 namespace ostraka::engine_write {
 namespace {
 
-// Keeps the jobs; the tests run them.
+// Holds the jobs until the test runs them.
 class HeldJobs final : public port::Executor {
  public:
   base::Instant now() override { return {}; }

@@ -34,13 +34,13 @@ using base::Status;
 constexpr std::size_t kBuffersPerCall = 256;
 constexpr std::size_t kZeroChunkBytes = 1U << 20;
 constexpr const char* kLockName = "LOCK";
-// Past the page cache a write costs a third less processor time than write and fdatasync, and waits
-// less (docs/benchmarks.md). Needs whole sectors; 512 bytes fit most disks, and one that wants more
-// refuses (EINVAL).
+// Direct I/O uses a third less CPU than write plus fdatasync, and has lower latency
+// (docs/benchmarks.md). It needs whole sectors: 512 bytes suits most disks, and a disk that needs
+// more returns EINVAL.
 constexpr std::size_t kDirectAlignment = 512;
 constexpr std::size_t kBufferAlignment = 4096;
-constexpr std::size_t kDirectBytesMax = std::size_t{16} << 20;  // larger ones are not copied
-// What prepare_direct copies holds up its caller: at most some ten microseconds.
+constexpr std::size_t kDirectBytesMax = std::size_t{16} << 20;  // larger writes are not copied
+// The copy in prepare_direct blocks its caller; this limits it to tens of microseconds.
 constexpr std::size_t kPreparedBytesMax = std::size_t{128} << 10;
 
 ErrorCode code_of(int error) {
@@ -91,7 +91,7 @@ class Descriptor {
   int fd_;
 };
 
-// Refuses what could lead outside the data directory.
+// Rejects paths that could lead outside the data directory.
 Status check_path(const std::string& path) {
   if (path.empty() || path.front() == '/' || path.find('\0') != std::string::npos) {
     return base::fail(ErrorCode::invalid_argument, "path " + path);
@@ -158,7 +158,7 @@ class PosixFile final : public port::File {
   std::optional<port::DirectWrite> prepare_direct(std::uint64_t offset,
                                                   std::span<const base::ByteView> pieces) override {
     const std::size_t bytes = bytes_of(pieces);
-    // Opening may block: the first write_durably_at does it.
+    // Opening may block, so it is left to the first write_durably_at.
     if (direct_ != Direct::open || !is_direct(offset, bytes, kPreparedBytesMax)) {
       return std::nullopt;
     }
@@ -172,7 +172,7 @@ class PosixFile final : public port::File {
                                                              : std::nullopt;
     }
     switch (result) {
-      case -EINVAL:  // the file system does not want this alignment
+      case -EINVAL:  // the file system rejects this alignment
       case -EINTR:
       case -EAGAIN:
       case -ECANCELED:
@@ -199,14 +199,14 @@ class PosixFile final : public port::File {
     if (bytes <= old_size) {
       return truncate(bytes);
     }
-    // Reserves the space in one extent; then real zeroes, so that no later write inside converts
-    // extents. A file system without fallocate still gets the zeroes.
+    // Reserves the space in one extent, then writes real zeroes so that later writes need no extent
+    // conversion. A file system without fallocate still gets the zeroes.
     if (::fallocate(fd_.get(), 0, 0, static_cast<off_t>(bytes)) != 0 && errno != EOPNOTSUPP &&
         errno != ENOSYS && errno != EINVAL) {
       return failed("preallocating", path_, errno);
     }
-    // Past the page cache where that can be: nobody reads them, and many pages that are written out
-    // at once hold up the writes of others.
+    // Use direct I/O if possible: the zeroes are never read, and writing back many pages at once
+    // delays other writes.
     const std::string zeroes(std::min<std::uint64_t>(kZeroChunkBytes, bytes - old_size), '\0');
     for (std::uint64_t at = old_size; at < bytes;) {
       const base::ByteView piece =
@@ -235,13 +235,13 @@ class PosixFile final : public port::File {
   }
 
  private:
-  // Whether there is a descriptor for writes that go past the page cache.
+  // Opens the descriptor for direct I/O on first use, and returns whether it is available.
   bool open_direct() {
     if (direct_ == Direct::untried && (::fcntl(fd_.get(), F_GETFL) & O_ACCMODE) == O_RDONLY) {
       direct_ = Direct::refused;
     }
     if (direct_ == Direct::untried) {
-      // The same file, whatever its name is by now.
+      // Reopens the same file, even if it was renamed.
       direct_fd_ = Descriptor(::open(fmt::format("/proc/self/fd/{}", fd_.get()).c_str(),
                                      O_WRONLY | O_CLOEXEC | O_DIRECT | O_DSYNC));
       direct_ = direct_fd_.valid() ? Direct::open : Direct::refused;
@@ -262,7 +262,7 @@ class PosixFile final : public port::File {
            bytes <= bytes_max;
   }
 
-  // Without a buffer when there is no memory for it.
+  // The result has no buffer if the allocation fails.
   [[nodiscard]] port::DirectWrite make_direct(std::uint64_t offset,
                                               std::span<const base::ByteView> pieces,
                                               std::size_t bytes) const {
@@ -281,7 +281,7 @@ class PosixFile final : public port::File {
     return write;
   }
 
-  // False when the file system does not want this alignment: nothing was written then.
+  // Returns false, with nothing written, if the file system rejects this alignment.
   Result<bool> write_directly(std::uint64_t offset, std::span<const base::ByteView> pieces,
                               std::size_t bytes) {
     const port::DirectWrite write = make_direct(offset, pieces, bytes);
@@ -499,11 +499,11 @@ class PosixFileSystem final : public port::FileSystem {
   Descriptor lock_;
 };
 
-// Without its name in the parent folder all that is in a new folder is gone after a power cut. Also
-// at later starts: the one that made it may have died before this.
+// Until its name is durable in the parent, a new folder can vanish in a power cut. Every start does
+// this, because the process that created the folder may have died first.
 Status sync_name_of(const Descriptor& folder, const std::string& root) {
   const Descriptor parent(::openat(folder.get(), "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  // A parent that may be passed through, but not read, is reached with its whole file system.
+  // If the parent is searchable but not readable, sync the whole file system instead.
   const int done = parent.valid() ? ::fsync(parent.get()) : ::syncfs(folder.get());
   if (done != 0 && errno != EINVAL && errno != EOPNOTSUPP && errno != EROFS) {
     return failed("syncing the parent folder of", root, errno);

@@ -14,7 +14,7 @@
 
 namespace ostraka::file {
 
-// Opens the folder `root`, creating it (one level, mode 0700) when missing; its name is durable.
+// Opens the folder `root`, creating it (one level, mode 0700) if missing, and syncs its name.
 [[nodiscard]] base::Result<std::unique_ptr<port::FileSystem>> open_file_system(
     const std::string& root);
 

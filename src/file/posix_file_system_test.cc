@@ -1,3 +1,4 @@
+// Tests of port::FileSystem on real Linux files.
 #include "file/posix_file_system.h"
 
 #include "port/file_system_contract.h"

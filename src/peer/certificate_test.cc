@@ -1,3 +1,4 @@
+// Tests of which member a TLS certificate identifies.
 #include "peer/internal/certificate.h"
 
 #include <gmock/gmock.h>

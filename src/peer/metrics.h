@@ -1,4 +1,4 @@
-// The peers' part of /metrics (docs/metrics.md).
+// The peer connections' part of /metrics (docs/reference/metrics.md).
 #pragma once
 
 #include "base/metrics_text.h"

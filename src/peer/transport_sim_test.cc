@@ -1,5 +1,5 @@
-// The transport on the simulated network: partitions, half-open connections, crashes, corruption,
-// and peers that do not follow the rules.
+// Tests of the transport on the simulated network: partitions, half-open connections, crashes,
+// corruption, and peers that violate the protocol.
 #include "base/prng.h"
 #include "codec/peer/peer_frame.h"
 #include "codec/peer/peer_frame_message.h"
@@ -44,7 +44,7 @@ struct Recorder final : TransportHandler {
   std::string log;
 };
 
-// One process life on a simulated machine.
+// One run of a process on a simulated machine.
 struct Process {
   Process(sim_ports::SimScheduler& scheduler, sim_ports::SimFabric& fabric,
           sim_ports::SimClock& clock, const std::string& host, std::uint64_t seed)
@@ -184,7 +184,7 @@ TEST_F(TransportSimTest, PowerLossIsNoticedAndARestartedPeerIsBackAtOnce) {
   const base::Instant started = scheduler.now();
   const std::string before = a->seen.log;
   ASSERT_TRUE(run_until([&] { return a->seen.log == before + "+2"; }));
-  // The newcomer's greeting ends the back-off.
+  // The new process's handshake ends the backoff.
   EXPECT_LT(scheduler.now() - started, Duration::milliseconds(50));
 }
 
@@ -219,7 +219,7 @@ TEST_F(TransportSimTest, AMessageWithoutEntriesOvertakesThemUnlessItAsksNotTo) {
   EXPECT_EQ(b->seen.contexts, (std::vector<std::uint64_t>{7, 5, 6}));
 }
 
-// Whatever happens to the connections, what arrives is in order and each at most once.
+// Whatever happens to the connections, frames arrive in order and at most once.
 TEST_F(TransportSimTest, OrderHoldsOverResetsCutsAndRestarts) {
   connect_pair();
   base::Prng prng(5);
@@ -285,7 +285,7 @@ TEST_F(TransportSimTest, TheSameSeedsGiveTheSameRun) {
   EXPECT_EQ(run(), run());
 }
 
-// Somebody on the wire: sends what he likes to n2, keeps what comes.
+// A raw client that sends arbitrary bytes to n2 and records the replies.
 class Stranger final : public port::StreamHandler {
  public:
   std::size_t on_bytes(base::ByteView bytes) override {
@@ -318,8 +318,8 @@ class TransportAdversary : public TransportSimTest {
   }
   static void send(Stranger& stranger, base::ByteView bytes) { stranger.stream->write(bytes); }
 
-  // Greets as member n1, with the secret, as a hello that `change` may alter; leaves `writer` set
-  // for frames.
+  // Performs the handshake as member n1, with the secret and a hello that `change` may alter.
+  // Leaves `writer` ready for frames.
   void greet(Stranger& stranger, const std::function<void(codec::PeerHello&)>& change = {}) {
     codec::PeerFrameReader reader(codec::kPeerGreetingBytesMax, 0);
     std::size_t used = 0;
@@ -449,7 +449,7 @@ TEST_F(TransportAdversary, AMemberThatBreaksTheRulesIsThrownOut) {
   throws_out([&] { return frame(244, "short"); });
   throws_out([&] {
     std::string wire = frame(2, "x");
-    wire[12] = 99;  // a type that nobody knows
+    wire[12] = 99;  // an unknown type
     return wire;
   });
   throws_out([&] {
@@ -475,7 +475,7 @@ TEST_F(TransportAdversary, AMemberThatKeepsTheRulesIsHeard) {
   EXPECT_TRUE(run_until([&] { return b->seen.contexts == std::vector<std::uint64_t>{42}; }));
 }
 
-// Everything that a true peer sent, byte for byte, on a new connection.
+// Replays everything that a real peer sent, byte for byte, on a new connection.
 TEST_F(TransportAdversary, ARecordedSessionCannotBePlayedAgain) {
   struct Pipe {
     Stranger from_peer;  // n1's side

@@ -1,4 +1,4 @@
-// The transport over real loopback sockets.
+// Tests of the transport over real loopback sockets.
 #include "peer/transport.h"
 
 #include "net/network.h"
@@ -144,7 +144,7 @@ TEST_F(TransportTest, MessagesFramesAndPayloadsArrive) {
 TEST_F(TransportTest, ADeadProcessIsToldAsRefusedAtOnceAndComesBack) {
   connect_pair();
   const base::Instant killed = reactor.now();
-  b.reset();  // as a killed process: sockets close, nobody listens
+  b.reset();  // like a killed process: the sockets and the listener close
   ASSERT_TRUE(run_until([&] { return a->seen.log == "+2x2"; })) << a->seen.log;
   EXPECT_LT(reactor.now() - killed, Duration::seconds(1));
   EXPECT_FALSE(a->transport->send(model::ShardId(1), message(1, 2), {}));
@@ -152,8 +152,8 @@ TEST_F(TransportTest, ADeadProcessIsToldAsRefusedAtOnceAndComesBack) {
   ASSERT_TRUE(run_until([&] { return a->seen.log == "+2x2+2" && b->seen.log == "+1"; }));
 }
 
-// The sockets of a killed process close one by one, so an attempt may find its listener still open.
-// "Not refused" would cost its followers half a second: they may not campaign early.
+// A killed process's sockets close one by one, so an attempt may find its listener still open.
+// Reporting "not refused" would cost the followers half a second, as they could not campaign early.
 TEST_F(TransportTest, AProcessWhoseListenerClosesLastIsToldAsRefusedToo) {
   connect_pair();
   b.reset();
@@ -216,7 +216,7 @@ TEST_F(TransportTest, AFrameLargerThanTheQueueFindsAPlaceBesideSmallOnes) {
   EXPECT_EQ(b->seen.frames[1], std::string(3'000'000, 'c'));
 }
 
-// Programs of the first cluster version end the connection at a larger one.
+// Releases of cluster version 1 close the connection on a larger frame.
 TEST_F(TransportTest, FramesAreAsLargeAsTheProgramOfThePeerTakes) {
   TransportOptions older = options_of(1);
   older.version_known = model::kClusterVersionFirst;
@@ -245,7 +245,7 @@ TEST_F(TransportTest, FramesAreAsLargeAsTheProgramOfThePeerTakes) {
   c->transport->stop();
 }
 
-// One of the two differs in something; neither must take the other, and both say why.
+// The two nodes differ in some setting. Neither may accept the other, and both log why.
 class TransportRefusal : public TransportTest {
  protected:
   void expect_refusal(TransportOptions of_a, TransportOptions of_b, const std::string& reason) {
@@ -286,7 +286,7 @@ TEST_F(TransportRefusal, WrongCluster) {
 TEST_F(TransportRefusal, WrongIncarnation) {
   TransportOptions other = options_of(2);
   other.incarnation = model::Incarnation(201);
-  members[0].incarnation = {};  // b would take a; a does not take b
+  members[0].incarnation = {};  // b would accept a; a does not accept b
   expect_refusal(options_of(1), other, "another data directory");
 }
 
@@ -300,7 +300,7 @@ TEST_F(TransportTest, TheClusterVersionThatAPeerKnowsIsLearned) {
   EXPECT_EQ(b->transport->status()[0].knows, model::kClusterVersionNewest);
 }
 
-// Cut when the version is raised, refused when it comes again; both sides say why.
+// The peer is disconnected when the version rises, and refused on return. Both sides log why.
 TEST_F(TransportTest, WhoDoesNotKnowTheClusterVersionIsRefused) {
   std::string lines;
   TransportOptions older = options_of(2);
@@ -318,7 +318,7 @@ TEST_F(TransportTest, WhoDoesNotKnowTheClusterVersionIsRefused) {
                        "that is refused knows none above 1"),
             std::string::npos)
       << lines;
-  // A call is no way around it: a new node that knew less could not live there.
+  // Calls are refused too, because an older release could not join the cluster.
   std::string answer;
   b->transport->call_address(addresses[0], FrameType::join_request, "",
                              reactor.now() + Duration::seconds(10),
@@ -369,7 +369,7 @@ TEST_F(TransportTest, ACallIsAnsweredByWhoeverIsThere) {
                                        a->seen.last_shard, "welcome"));
   ASSERT_TRUE(run_until([&] { return !answer.empty(); }));
   EXPECT_EQ(answer, "welcome");
-  // Answered once; the second answer has nobody to go to.
+  // A call is answered once; a second reply has no recipient.
   EXPECT_FALSE(a->transport->send_frame(NodeId(), Channel::control, FrameType::join_reply,
                                         a->seen.last_shard, "again"));
   answer.clear();

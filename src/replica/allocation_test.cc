@@ -9,7 +9,7 @@
 namespace ostraka::replica::testing {
 namespace {
 
-// A log that keeps nothing: its own cost is not counted.
+// A log that stores nothing, so that its own allocations are not counted.
 class NoLog final : public port::LogStore {
  public:
   base::Result<port::RecoveredLog> take_recovered(model::ShardId) override {
@@ -33,7 +33,7 @@ class NoLog final : public port::LogStore {
   std::uint64_t cookie_ = 0;
 };
 
-// Turns by hand, in memory that is used again.
+// An executor whose turns the test runs explicitly, and that reuses its memory.
 class LeanExecutor final : public port::Executor {
  public:
   base::Instant now() override { return now_; }
@@ -191,7 +191,7 @@ TEST(DriverAllocations, FewPerEntryInTheSteadyState) {
       apply += base::testing::g_allocations - proposed;
     }
   }
-  ASSERT_EQ(static_cast<std::uint64_t>(sessions.results), serial);  // and the registration
+  ASSERT_EQ(static_cast<std::uint64_t>(sessions.results), serial);  // including the registration
   const double per_entry = static_cast<double>(propose) / kCounted;
   const double per_apply = static_cast<double>(apply) / kCounted;
   RecordProperty("propose_allocations_per_entry", std::to_string(per_entry));

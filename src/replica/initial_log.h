@@ -5,7 +5,7 @@
 
 namespace ostraka::replica {
 
-// The first two entries say who votes and which keys the shard holds. They stay in the stored log
+// The first two entries hold the voters and the shard's key range. They stay in the stored log
 // until a checkpoint covers them, although the protocol's log starts after them.
 inline constexpr model::LogIndex kBootstrapIndex{2};
 

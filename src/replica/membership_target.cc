@@ -9,7 +9,7 @@ namespace {
 
 using Members = std::vector<model::Member>;
 
-// Pieces of keyspaces know their members by identifier only.
+// Members of keyspace shards have only an id; their name and address are empty.
 bool clashes(const Members& members, const model::Member& member) {
   return std::any_of(members.begin(), members.end(), [&member](const model::Member& other) {
     return other.id == member.id || (!member.name.empty() && other.name == member.name) ||

@@ -1,4 +1,4 @@
-// The pure parts: log time, membership targets, frames, the ring.
+// Tests of the pure parts: log time, membership targets, frames and the ring queue.
 #include "base/prng.h"
 #include "replica/clock/log_clock.h"
 #include "replica/clock/protocol_clock.h"
@@ -30,7 +30,7 @@ TEST(LogClock, FollowsTheWallClockNearTheAnchor) {
   EXPECT_FALSE(clock.wants_quorum({at(100), wall(10'105)}));
 }
 
-// The machine slept for `ms` of wall time.
+// The machine was suspended for `ms` of wall time.
 TEST(SuspendDetector, FindsThatTheMonotonicClockStoodStill) {
   SuspendDetector watch(base::Duration::milliseconds(250));
   std::int64_t ms = 0;
@@ -54,13 +54,13 @@ TEST(SuspendDetector, AWallClockThatIsPutBackIsNoGap) {
   EXPECT_FALSE(watch.shows_gap({at(100), wall(100)}));
 }
 
-// It goes on at the rate of the monotonic clock, a twentieth slower, and the rest is made up for.
+// The log time runs a twentieth slower than the monotonic clock until the wall clocks catch up.
 TEST(LogClock, AClockThatWasPutBackIsApproachedWithoutAJump) {
   LogClock clock(kStep);
   clock.confirm({wall(10'000), wall(10'000)}, at(0));
   EXPECT_EQ(clock.next({at(200), wall(10'200)}), wall(10'200));
   std::int64_t last = 10'200;
-  // The wall clocks are put back by ten seconds. Asked more often than once in a millisecond.
+  // The wall clocks are set back ten seconds. The log time is read more than once per millisecond.
   clock.confirm({wall(200), wall(200)}, at(200));
   for (std::int64_t us = 200'000; us <= 240'000'000; us += 700) {
     const base::Instant now = base::Instant::from_nanoseconds(us * 1000);
@@ -85,7 +85,7 @@ TEST(LogClock, AKeyLivesATwentiethLongerAtMostWhileTheClockIsBehind) {
   EXPECT_EQ(clock.ahead_of_wall({at(527), wall(5'527)}).as_milliseconds(), kHour - 5'000 - 27);
 }
 
-// Its own clock alone is wrong: the others' are followed, from half a second behind.
+// Only the leader's clock is wrong, so it follows the others' clocks half a second behind.
 TEST(LogClock, ALeaderThatIsBehindFollowsTheMajority) {
   LogClock clock(kStep);
   clock.observe(wall(20'000), at(0));
@@ -102,8 +102,8 @@ TEST(LogClock, ALeaderThatIsBehindFollowsTheMajority) {
   }
 }
 
-// All clocks were put back by an hour, and a follower takes over after some time. Its anchor is no
-// time that any clock shows: it must not pull the log time forwards.
+// All clocks were set back an hour, and a follower later takes over. Its anchor is ahead of every
+// clock, and must not pull the log time forward.
 TEST(LogClock, AFollowerOfALogTimeThatIsAheadTakesOverWithoutAStep) {
   LogClock leader(kStep);
   LogClock follower(kStep);
@@ -123,7 +123,7 @@ TEST(LogClock, AFollowerOfALogTimeThatIsAheadTakesOverWithoutAStep) {
   EXPECT_FALSE(follower.is_ready({at(600'100), wall(last + 60'000)}));
 }
 
-// Nobody knows which of two is right when the third is away: the projection between them stays.
+// With the third clock missing, neither of the two can be trusted, so the projection stays.
 TEST(LogClock, AnUndecidedMajorityLeavesTheAnchorWhereItIs) {
   LogClock clock(kStep);
   clock.observe(wall(20'000), at(0));
@@ -133,7 +133,7 @@ TEST(LogClock, AnUndecidedMajorityLeavesTheAnchorWhereItIs) {
   EXPECT_EQ(clock.next({at(4'000), wall(99'000)}).as_milliseconds(), 22'000 + 2'000 * 95 / 100);
 }
 
-// The former leader's clock was an hour ahead, and so is this one's; the third has not answered.
+// The former leader's clock and this leader's are an hour ahead; the third has not answered.
 TEST(LogClock, WhatAFormerLeaderWasAheadIsNotGoneBeyond) {
   LogClock clock(kStep);
   clock.observe(wall(10'500), at(0));
@@ -146,7 +146,7 @@ TEST(LogClock, AJumpOfOneHourMovesItByTheBoundOnly) {
   LogClock clock(kStep);
   clock.confirm({wall(10'000), wall(10'000)}, at(0));
   EXPECT_EQ(clock.next({at(1'000), wall(11'000 + kHour)}), wall(11'500));
-  // However many entries it stamps: the bound does not creep.
+  // The bound does not creep, however many entries are stamped.
   for (int i = 1; i <= 100; ++i) {
     EXPECT_EQ(clock.next({at(1'000 + i), wall(11'000 + i + kHour)}), wall(11'500 + i));
   }
@@ -168,7 +168,7 @@ TEST(LogClock, ANewLeaderThatFollowedNeedsNoQuorum) {
   clock.observe(wall(10'000), at(0));
   clock.begin_leadership();
   EXPECT_TRUE(clock.is_ready({at(1'000), wall(11'050)}));
-  // One whose own clock is far ahead does.
+  // A leader whose own clock is far ahead must wait for a quorum.
   EXPECT_FALSE(clock.is_ready({at(1'000), wall(16'000)}));
 }
 
@@ -259,8 +259,8 @@ TEST(ReadIndexFrame, AQuiesceRequestSaysWhereEverybodyStands) {
   }
 }
 
-// Any number of sleeps of any length: it never falls, never runs ahead, and a sleep that outlasts a
-// lease ends it.
+// Over any quiesced periods, the clock never goes back and never runs ahead, and a period longer
+// than a lease ends the lease.
 TEST(ProtocolClock, CountsOfAQuiescenceALeaseAtMost) {
   constexpr base::Duration kLease = base::Duration::milliseconds(250);
   base::Prng prng(3);

@@ -1,4 +1,4 @@
-// Questions for a commit index or a clock, and their answers, on arbitrary bytes.
+// Fuzzes the decoders of read-index requests and replies.
 #include "base/assert.h"
 #include "base/testing/one_of_test.h"
 #include "base/testing/round_trip_test.h"

@@ -62,7 +62,7 @@ base::Status Replica::split(model::ShardId child, base::ByteView at, model::Epoc
 }
 
 base::Status Replica::merge(const codec::ShardMerge& step) {
-  OSTRAKA_TRY(impl_->check_writable({}, true));  // also on a full disk nobody stays frozen
+  OSTRAKA_TRY(impl_->check_writable({}, true));  // a full disk must not leave a shard frozen
   std::string body;
   codec::encode_merge(step, body);
   return impl_->proposal_queue().add_entry(codec::EntryType::merge_shards, {}, body);
@@ -110,7 +110,7 @@ void Replica::on_read_index_reply(model::NodeId from, base::ByteView body) {
 }
 
 void Replica::on_peer_unreachable(model::NodeId peer) {
-  if (!impl_->quiesced()) {  // else the store wakes it, if it has to
+  if (!impl_->quiesced()) {  // the store wakes a quiesced replica if needed
     impl_->feed(protocol::PeerUnreachable{peer});
   }
 }

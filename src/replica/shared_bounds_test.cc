@@ -1,4 +1,4 @@
-// Bounds that a replica has together with the other shards of its node.
+// Tests of the limits that a replica shares with the other shards of its node.
 #include "base/budget.h"
 #include "replica/log/log_cache.h"
 #include "replica/testing/driver_world_test.h"
@@ -23,7 +23,7 @@ TEST(SharedBounds, CommandsAreRefusedWhileOtherShardsLeaveNoRoom) {
   const base::Status busy = world.submit(2, set_command("k", std::string(3000, 'v')));
   ASSERT_FALSE(busy.has_value());
   EXPECT_EQ(busy.error().code, base::ErrorCode::busy);
-  // What is applied is given back.
+  // Applied commands return their budget.
   EXPECT_GT(world.proposals.used(), world.proposals.limit() - 4096);
   world.run();
   world.log.complete(1);
@@ -39,7 +39,7 @@ TEST(SharedBounds, TheLogCacheGivesWayToOtherShardsButForWhatIsPinned) {
   const auto put = [&](std::uint64_t index) {
     port::LogEntry made;
     made.meta.index = model::LogIndex(index);
-    made.payload = base::Buffer::take(std::string(872, 'x'));  // a thousand with what it costs
+    made.payload = base::Buffer::take(std::string(872, 'x'));  // 1,000 bytes with the overhead
     cache.put(std::move(made));
   };
   for (std::uint64_t i = 1; i <= 20; ++i) {

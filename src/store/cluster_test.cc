@@ -1,4 +1,5 @@
-// Three real nodes in one process: election, writes, crashes, catch-up, membership, reads.
+// Tests with three real nodes in one process: election, writes, crashes, catch-up, membership,
+// reads.
 #include "replica/membership_target.h"
 #include "store/testing/cluster_world_test.h"
 
@@ -112,7 +113,7 @@ TEST(StoreCluster, AFollowerCatchesUpBySnapshot) {
   put_many(cluster, "old", 5);
   const model::NodeId follower = follower_of(cluster);
   cluster.crash(follower);
-  cluster.run(base::Duration::seconds(1));  // nobody waits for it any more
+  cluster.run(base::Duration::seconds(1));  // the leader stops retaining log for it
   put_many(cluster, "k", 100, 500);
   cluster.restart(follower);
   ASSERT_TRUE(cluster.run_until([&] { return cluster.converged(); })) << cluster.describe();
@@ -120,7 +121,7 @@ TEST(StoreCluster, AFollowerCatchesUpBySnapshot) {
   EXPECT_EQ(cluster.machine(follower).process->store->status().snapshots_installed, 1U);
   EXPECT_EQ(cluster.get(follower, "k99", ReadKind::stale), std::string(500, 'v'));
   EXPECT_EQ(cluster.get(follower, "old0", ReadKind::stale), std::string(10, 'v'));
-  // It goes on by the log, also after a restart.
+  // It continues from the log, even after a restart.
   ASSERT_TRUE(cluster.put("more", "1"));
   ASSERT_TRUE(cluster.run_until([&] { return cluster.converged(); })) << cluster.describe();
   cluster.crash_power(follower);
@@ -145,7 +146,7 @@ TEST(StoreCluster, ASnapshotArrivesWhoseExportTakesLongerThanAReceiverMayBeSilen
   put_many(cluster, "k", 100, 500);
   cluster.run(base::Duration::seconds(2));
   cluster.heal();
-  // Each job of the sender is slow until it has something to send.
+  // Every job of the sender is slow until the first chunk is sent.
   ASSERT_TRUE(cluster.run_until([&] {
     *is_slow = cluster.frames(peer::FrameType::snapshot_chunk) == 0;
     return cluster.converged();
@@ -153,17 +154,18 @@ TEST(StoreCluster, ASnapshotArrivesWhoseExportTakesLongerThanAReceiverMayBeSilen
   EXPECT_EQ(cluster.machine(follower).process->store->status().snapshots_installed, 1U);
 }
 
-// What the engine was just taking belongs to the past that the snapshot replaces.
+// Engine writes in flight belong to the old state that the snapshot replaces.
 TEST(StoreCluster, ASnapshotIsInstalledBehindTheWritesThatWereUnderWay) {
   ClusterOptions options = small_log();
   options.store.checkpoint_log_bytes = 64U << 10;
-  options.store.replica.expiry_interval = base::Duration::seconds(3600);  // asks the engine as well
+  // expiry uses the engine too
+  options.store.replica.expiry_interval = base::Duration::seconds(3600);
   options.write_behind_bytes = 4000;
   Cluster cluster(std::move(options));
   ASSERT_TRUE(cluster.elect());
   const model::NodeId follower = follower_of(cluster);
   SlowEngine& engine = *cluster.machine(follower).process->engine;
-  // Values of 500 bytes: the engine is at the first batch, and what came after it is less.
+  // With 500-byte values, the engine is writing the first batch and less than a batch follows.
   put_many(cluster, "k", 12, 500);
   const model::LogIndex written = cluster.replica(cluster.leader())->applied();
   ASSERT_TRUE(cluster.run_until([&] { return cluster.replica(follower)->applied() == written; }));
@@ -189,7 +191,7 @@ ClusterOptions small_checkpoints_and_history(std::uint64_t bytes) {
   return options;
 }
 
-// The leader that saw the follower go is gone as well: what is left must have kept the log.
+// The leader that saw the follower leave fails too, so the remaining nodes must have kept the log.
 TEST(StoreCluster, WhoTakesOverHasTheHistoryThatAMemberWhoWasAwayNeeds) {
   Cluster cluster(small_checkpoints_and_history(1U << 20));
   ASSERT_TRUE(cluster.elect());
@@ -223,7 +225,7 @@ TEST(StoreCluster, TheHistoryIsBounded) {
   EXPECT_LT(most, 4 * kHistory);
 }
 
-// Waiting for the next look, a load of large values would fill the engine's memory meanwhile.
+// If a checkpoint waited for the next tick, large values would fill the engine's memory meanwhile.
 TEST(StoreCluster, MembersMakeTheirCheckpointsAtDifferentTimes) {
   Cluster cluster{ClusterOptions()};
   ASSERT_TRUE(cluster.elect());
@@ -260,7 +262,7 @@ TEST(StoreCluster, ACheckpointThatIsDueFollowsTheLastOneAtOnce) {
   EXPECT_EQ(engine.flushes_held(), 0U);
 }
 
-// Who stops a node does not wait for a disk that does not answer.
+// Stopping a node does not wait for an unresponsive disk.
 TEST(StoreCluster, TheLastCheckpointHasADeadline) {
   ClusterOptions options;
   options.nodes = 1;
@@ -365,7 +367,7 @@ TEST(StoreCluster, AddPromoteRemove) {
   ASSERT_TRUE(cluster.run_until([&] { return cluster.converged(); })) << cluster.describe();
   EXPECT_EQ(cluster.get(added, "k99", ReadKind::stale), std::string(500, 'v'));
   EXPECT_EQ(cluster.machine(added).process->transport->members.size(), 3U);
-  // A restart knows the membership from its own disk.
+  // After a restart the node reads the membership from its own disk.
   cluster.crash_power(added);
   cluster.restart(added);
   EXPECT_EQ(cluster.replica(added)->protocol().configuration().voters.size(), 3U);
@@ -430,7 +432,7 @@ TEST(StoreReads, BoundedStalenessOnAFollower) {
   EXPECT_EQ(cluster.get(follower, "k", ReadKind::stale), "2");
 }
 
-// Full disks: writes are refused while no quorum can store them, and nothing else ends.
+// Full disks: writes are rejected while no quorum can store them, and everything else continues.
 class StoreFullDisk : public ::testing::Test {
  protected:
   StoreFullDisk() : cluster_(small_log()) {}

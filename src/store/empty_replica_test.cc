@@ -1,4 +1,4 @@
-// Copies of a piece that have nothing yet.
+// Tests of keyspace shard replicas that have no data yet.
 #include "store/testing/cluster_world_test.h"
 
 #include <gtest/gtest.h>
@@ -24,7 +24,7 @@ class Newcomer : public ::testing::TestWithParam<const char*> {
     peer::ReceivedMessage asking{.shard = kSecondShard, .message = {}, .payloads = {}};
     asking.message.from = candidate;
     asking.message.to = self;
-    asking.message.kind = 1;  // with which each engine begins an election
+    asking.message.kind = 1;  // the message that starts an election in every engine
     asking.message.term = model::Term(1);
     asking.message.index = model::LogIndex(1);
     asking.message.log_term = model::Term(1);
@@ -37,14 +37,14 @@ class Newcomer : public ::testing::TestWithParam<const char*> {
   }
 };
 
-// Who has missed a split is a voter of the new shard, and has nothing of it.
+// A node that missed a split is a voter of the new shard, but has none of its data.
 TEST_P(Newcomer, VotesWhenItIsTheFirstReplicaOfItsNode) {
   Cluster cluster({.store = {}, .protocol_engine = GetParam()});
   EXPECT_TRUE(answers_a_candidate(cluster));
 }
 
-// It has forgotten what the first acknowledged. A candidate that still counts by the members of
-// that time would be elected without those entries.
+// The second replica has forgotten what the first acknowledged. A candidate that still uses the old
+// configuration could be elected without those entries.
 TEST_P(Newcomer, DoesNotVoteWhenItIsTheSecond) {
   Cluster cluster({.store = {}, .protocol_engine = GetParam()});
   const model::NodeId self(1);
@@ -59,8 +59,8 @@ TEST_P(Newcomer, DoesNotVoteWhenItIsTheSecond) {
   EXPECT_FALSE(answers_a_candidate(cluster));
 }
 
-// A heartbeat for the deleted replica was held up in the network. It names entries that the new one
-// never had, which must not count as a lost log: that would bar the whole node.
+// A heartbeat for the deleted replica was delayed in the network. It names entries that the new
+// replica never had. That must not count as a lost log, which would disable the whole node.
 TEST_P(Newcomer, IgnoresAHeartbeatThatWasMeantForItsPredecessor) {
   Cluster cluster({.store = {}, .protocol_engine = GetParam()});
   Store& store = *cluster.machine(model::NodeId(1)).process->store;
@@ -85,7 +85,7 @@ TEST_P(Newcomer, IgnoresAHeartbeatThatWasMeantForItsPredecessor) {
   EXPECT_EQ(store.find(kSecondShard)->protocol().status().term, model::Term());
 }
 
-// Without that copy the shard may have no majority, for the merge or for the thaw.
+// Without that replica the shard may lack the quorum to merge or to unfreeze.
 TEST_P(Newcomer, GetsASnapshotOfAShardThatIsFrozen) {
   Cluster cluster({.store = {}, .protocol_engine = GetParam()});
   const model::ShardBounds bounds{.keyspace = model::kPartitionedFirst,

@@ -1,5 +1,5 @@
-// The same driver, log, transport and state machine under every replication engine, with loss,
-// reordering and crashes: a log that is cut, and slots with gaps, overwrites and a ballot each.
+// Tests the same driver, log, transport and state machine under every replication engine, with
+// loss, reordering and crashes. Covers truncated logs, and slots with gaps, overwrites and ballots.
 #include "protocol/engines/engines.h"
 
 #include "store/testing/cluster_world_test.h"
@@ -34,7 +34,7 @@ TEST_P(Driver, ElectsWritesAndReads) {
   EXPECT_GT(counters.barrier_reads + counters.lease_reads, 0U);
 }
 
-// Under random schedules: everything acknowledged is there, on every node, the same.
+// Under random schedules, every node ends with the same state, including all acknowledged writes.
 TEST_P(Driver, KeepsWhatIsAcknowledgedUnderLossReorderingAndCrashes) {
   for (std::uint64_t seed = 1; seed <= 24; ++seed) {
     Cluster cluster(options_of(GetParam(), seed, 100));
@@ -53,7 +53,7 @@ TEST_P(Driver, KeepsWhatIsAcknowledgedUnderLossReorderingAndCrashes) {
         cluster.restart(victim);
       }
     }
-    // Equal is not enough: after a crash nobody may know yet what is committed.
+    // Equal states are not enough: after a crash no node may know the commit index yet.
     ASSERT_TRUE(cluster.put("end", "end"));
     const auto is_settled = [&cluster] {
       const model::NodeId leader = cluster.leader();

@@ -1,4 +1,4 @@
-// What the founders of a piece begin with.
+// Tests of the initial state of a keyspace shard's first replicas.
 #include "codec/log/entry.h"
 #include "engine_memory/engine_memory.h"
 #include "sim_ports/sim_disk.h"
@@ -27,7 +27,7 @@ struct World {
   kv::StateMachine state{kShard, *engine, {}, {.learns_bounds = true}};
 };
 
-// As its disk has it before the first checkpoint.
+// The log as stored before the first checkpoint.
 port::RecoveredLog log_of(const port::LogWrite& write) {
   port::RecoveredLog log;
   log.entries = write.entries;
@@ -87,7 +87,7 @@ TEST(Bootstrap, NobodyGetsTheFirstEntriesOfAKeyspaceShardFromItsLog) {
   }
 }
 
-// Its leader may have a snapshot only, which begins behind the split.
+// The leader may have only a snapshot from after the split.
 TEST(Bootstrap, WhatWasSplitOffBeginsAgainWithoutTheLeader) {
   auto initial = std::make_shared<model::Configuration>();
   initial->voters = {{.id = model::NodeId(1), .incarnation = {}, .name = {}, .peer_address = {}}};
@@ -95,7 +95,7 @@ TEST(Bootstrap, WhatWasSplitOffBeginsAgainWithoutTheLeader) {
       recover({}, {}, initial, false,
               model::ShardBounds{.keyspace = model::kPartitionedFirst, .lower = {}, .upper = {}});
   port::RecoveredLog log = log_of(*begun->first_write);
-  // The order was repeated: nobody has agreed on the second entry.
+  // The split request was repeated, and the second entry is not committed.
   log.entries.push_back(entry_of(3, codec::ShardSplit{.child = kChild, .at = "m"}));
   log.entries.push_back(entry_of(4, codec::ShardSplit{.child = kChild, .at = "m"}));
 
@@ -114,8 +114,8 @@ TEST(Bootstrap, WhatWasSplitOffBeginsAgainWithoutTheLeader) {
   }
 }
 
-// A merge that came to nothing holds nobody up. One that is to be done again has to wait for the
-// other shard, which is opened later.
+// An aborted merge blocks nothing. A merge that must be replayed has to wait for the right shard,
+// which is opened later.
 TEST(Bootstrap, WhatWasSplitOffBeginsAgainBehindAMergeThatIsOver) {
   auto initial = std::make_shared<model::Configuration>();
   initial->voters = {{.id = model::NodeId(1), .incarnation = {}, .name = {}, .peer_address = {}}};
@@ -138,7 +138,7 @@ TEST(Bootstrap, WhatWasSplitOffBeginsAgainBehindAMergeThatIsOver) {
         entry_of(3, {.step = codec::MergeStep::freeze, .other = model::ShardId(8)}));
     log.entries.push_back(entry_of(
         4, {.step = codec::MergeStep::thaw, .other = model::ShardId(8), .frozen_at = freeze}));
-    absorb.epoch = model::Epoch(is_due ? 2 : 1);  // the thaw has raised it
+    absorb.epoch = model::Epoch(is_due ? 2 : 1);  // unfreezing has raised it
     log.entries.push_back(entry_of(5, absorb));
     log.entries.push_back(entry_of(6, codec::ShardSplit{.child = kChild, .at = "m"}));
     World world;

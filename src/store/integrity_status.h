@@ -9,11 +9,11 @@
 
 namespace ostraka::store {
 
-// What reading all stored data in the background has come to.
+// Progress of the background scrub of all stored data.
 struct ScrubStatus {
   std::uint64_t bytes = 0;       // read since the start
-  std::uint64_t passes = 0;      // that reached the end
-  std::uint64_t pass_bytes = 0;  // of the one that is under way
+  std::uint64_t passes = 0;      // completed
+  std::uint64_t pass_bytes = 0;  // of the current pass
   std::uint64_t damages = 0;     // found
 };
 

@@ -1,5 +1,4 @@
-// What a node with many shards does for all of them: no turn, and no bound, grows with their
-// number.
+// Tests that no turn and no limit of a node grows with its number of shards.
 #include "store/internal/shard_scan.h"
 #include "store/testing/cluster_world_test.h"
 
@@ -55,7 +54,7 @@ TEST(ShardScan, LeavesTurnsToOthersAndVisitsEverybodyOnce) {
   }
 }
 
-// Under an even load each would hand its megabyte over in the same moment.
+// Under an even load, every shard would write its megabyte at the same time.
 TEST(ManyShards, LetNoMoreWaitForTheEngineThanOneMay) {
   constexpr std::uint32_t kShards = 12;
   ClusterOptions options;
@@ -72,7 +71,7 @@ TEST(ManyShards, LetNoMoreWaitForTheEngineThanOneMay) {
   }
 }
 
-// What thousands of shards let wait would be a long pause in one turn.
+// Writing the buffers of thousands of shards in one turn would cause a long pause.
 TEST(ManyShards, ACheckpointTakesWhatTheyHaveAppliedInSteps) {
   constexpr std::uint32_t kShards = 6;
   ClusterOptions options;
@@ -110,7 +109,7 @@ TEST(ManyShards, ACheckpointTakesWhatTheyHaveAppliedInSteps) {
   }
 }
 
-// Else the log would be dropped that alone has what the engine lost.
+// Otherwise the log, which holds the only copy of what the engine lost, would be dropped.
 TEST(ManyShards, AnEngineThatIsReopenedBetweenTheStepsHasNothingOfWhatItGotBefore) {
   constexpr std::uint32_t kShards = 3;
   ClusterOptions options;
@@ -132,14 +131,14 @@ TEST(ManyShards, AnEngineThatIsReopenedBetweenTheStepsHasNothingOfWhatItGotBefor
       cluster.run_until([&] { return machine.process->store->status().checkpoints > checkpoints; },
                         base::Duration::milliseconds(100)));
   EXPECT_EQ(log_begins(), before);
-  // With the state loaded again the next one counts.
+  // After the state is reloaded, the next checkpoint counts.
   cluster.run(base::Duration::seconds(1));
   machine.process->store->checkpoint([](const base::Status&) {});
   cluster.run(base::Duration::seconds(1));
   EXPECT_GT(log_begins(), before);
 }
 
-// A deletion relied on that checkpoint, and dropped the log of a shard whose state was back.
+// A deletion that relied on that checkpoint would drop the log of a shard whose state is back.
 TEST(ManyShards, ACheckpointFailsWhenTheEngineIsReopenedBeforeIt) {
   ClusterOptions options;
   options.nodes = 1;
@@ -154,7 +153,7 @@ TEST(ManyShards, ACheckpointFailsWhenTheEngineIsReopenedBeforeIt) {
   EXPECT_FALSE(queued->has_value());
 }
 
-// A clock belongs to a node.
+// Clocks are probed per node, not per shard.
 TEST(ManyShards, AsManyQuestionsAboutClocksAsOfOneShard) {
   const auto questions = [](std::uint32_t shards) {
     ClusterOptions options;
@@ -194,7 +193,7 @@ TEST(ManyShards, TheLogThatTheyKeepHasOneBound) {
     most = std::max(most, pinned);
   }
   EXPECT_GT(most, kKept / 2);
-  EXPECT_LT(most, 2 * kKept);  // without it each would keep that much
+  EXPECT_LT(most, 2 * kKept);  // without the shared limit, each shard would keep that much
 }
 
 }  // namespace

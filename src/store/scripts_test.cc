@@ -1,5 +1,5 @@
-// Scripts that count, under every replication engine, while leaders lose their power: each of them
-// finds what all before it have done, and is done once.
+// Tests counting scripts under every replication engine while leaders lose power. Each script must
+// see the effects of all earlier scripts, and take effect exactly once.
 #include "base/plant_bug.h"
 #include "replica/scripts/script_runner_test.h"
 #include "store/testing/cluster_world_test.h"
@@ -19,7 +19,7 @@ namespace {
 
 using replica::testing::script_command;
 
-// What a node sends to the leader for its clients: in order, and again when it may have been lost.
+// Sends commands to the leader as a router does: in order, and again if they may have been lost.
 class Sender {
  public:
   static constexpr std::uint64_t kScripts = 60;
@@ -166,7 +166,7 @@ TEST_P(Scripts, WouldNotIfTheyRanTooEarly) {
   EXPECT_FALSE(counts_right(GetParam(), 1));
 }
 
-// A slot that was open when its leader died may be filled with nothing, and the next one stay.
+// A slot that was open when its leader died may become a no-op while the next slot survives.
 TEST(ScriptsOfSlots, WouldNotIfOneEntryStoodOnAnother) {
   const base::PlantBug bug(base::PlantedBug::replica_scripts_stacked);
   const protocol::Engine* engine = protocol::find_engine("multi-paxos");

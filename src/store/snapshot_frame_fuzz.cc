@@ -1,5 +1,4 @@
-// Snapshots in pieces, and the answers, on arbitrary bytes: what is accepted,
-// encoded and decoded again, is the same.
+// Fuzzes the decoders of snapshot chunks and replies. Accepted input must survive a round trip.
 #include "base/assert.h"
 #include "base/testing/one_of_test.h"
 #include "base/testing/round_trip_test.h"
@@ -23,10 +22,10 @@ void comes_back(base::ByteView input, Decode decode) {
 void chunk(base::ByteView input) { comes_back(input, store::decode_snapshot_chunk); }
 void reply(base::ByteView input) { comes_back(input, store::decode_snapshot_reply); }
 
-// As many as one snapshot may have (snapshot_frame.cc).
+// The limit on files per snapshot (snapshot_frame.cc).
 constexpr std::uint32_t kFilesMax = 65'536;
 
-// With the right checksum.
+// A chunk with a valid checksum.
 void piece(base::ByteView input) {
   store::SnapshotChunk sent;
   sent.kind = store::ChunkKind::piece;

@@ -1,11 +1,11 @@
-// A node's shards on one engine and one log store: recovery, bootstrap, checkpoints, log
-// compaction, snapshot transfer and installation, and the way between the transport and the
-// replicas.
+// The store hosts a node's shard replicas on one storage engine and one log store. It handles
+// recovery, bootstrap, checkpoints, log compaction and snapshots, and routes messages between the
+// transport and the replicas.
 //
-// Crash safety: docs/design/0002-replica-driver.md lists every durable step of a snapshot install
-// and what a restart after it does.
+// Crash safety: docs/design/0002 lists every durable step of a snapshot installation and what a
+// restart after it does.
 // Threads: one reactor; blocking file work goes through Executor::run_blocking.
-// Ownership: owns replicas; what Environment names must outlive the store.
+// Ownership: owns the replicas; everything in Environment must outlive the store.
 #pragma once
 
 #include "base/budget.h"
@@ -41,7 +41,7 @@
 
 namespace ostraka::store {
 
-// Bytes; both 0 while they are not known.
+// In bytes; both are 0 while unknown.
 struct DiskUse {
   std::uint64_t used = 0;  // by log and engine
   std::uint64_t free = 0;
@@ -53,10 +53,10 @@ struct Environment {
   port::LogStore& log;
   port::FileSystem& files;
   peer::Transport& transport;
-  port::ScriptRunner* scripts = nullptr;  // of the node's replicas; null: scripts are refused
+  port::ScriptRunner* scripts = nullptr;  // for all replicas; null: scripts are rejected
 };
 
-// Told what concerns the node. All optional.
+// Notifies the node of store events. All methods are optional.
 class StoreListener {
  public:
   StoreListener() = default;
@@ -67,21 +67,23 @@ class StoreListener {
   // As Store::members(). The store has passed it to Transport::set_members.
   virtual void on_members(const std::vector<model::Member>&) {}
   virtual void on_removed(model::ShardId) {}
-  // A copy is stopped, and find() has it no more: the last look at what it has counted.
+  // A replica has stopped and find() no longer returns it. This is the last chance to read its
+  // counters.
   virtual void on_closed(replica::Replica&) {}
-  // A piece that was split off from `shard` is open here.
+  // The shard `child`, split off from `shard`, is now open on this node.
   virtual void on_split(model::ShardId /*shard*/, model::ShardId /*child*/) {}
-  // `shard` has the keys of `right`, which answers from its sessions only. From within apply.
+  // `shard` has taken over the keys of `right`, which now only answers repeated commands from its
+  // sessions. Called from within apply.
   virtual void on_merge(model::ShardId /*shard*/, model::ShardId /*right*/) {}
   virtual void on_stopped(model::ShardId, const base::Error&) {}
   virtual void on_state_hash(model::ShardId, model::LogIndex, std::uint64_t) {}
-  // A snapshot cannot go into the engine now; it is tried again.
+  // A snapshot cannot be ingested now; it will be retried.
   virtual void on_install_waits(model::ShardId, const base::Error&) {}
   // A checkpoint failed; proposals are refused once memory is short.
   virtual void on_checkpoint_failed(const base::Error&) {}
-  // Stored data is damaged and is fetched again from the others; or all of it has been.
+  // Stored data is damaged and is being fetched from other nodes; empty when the repair is done.
   virtual void on_damage(const std::optional<base::Error>&) {}
-  // Entries of the log are damaged; a checkpoint is made, and the log behind it is dropped.
+  // Log entries are damaged. The store takes a checkpoint and drops the log before it.
   virtual void on_log_damage(const base::Error&) {}
   virtual void on_leader_health(model::ShardId, const replica::LeaderHealth&) {}
   // As replica::Host.
@@ -91,11 +93,11 @@ class StoreListener {
   }
 };
 
-// What a node is to this one that says who it is.
+// How this node classifies a node that introduces itself.
 enum class MemberStanding : std::uint8_t {
-  member,             // or may be one, by all that is known here
-  other_incarnation,  // the member of this identifier has another disk history
-  removed,            // it was one: its identifier is given away and nobody has it
+  member,             // or may be, as far as this node knows
+  other_incarnation,  // the member with this id has another data directory
+  removed,            // a former member: its id was assigned and is no longer in use
 };
 
 struct StoreStatus {
@@ -113,12 +115,12 @@ struct StoreStatus {
   replica::ClockFenceStatus clock;
 };
 
-// What a copy has, also when nobody leads its shard.
+// A replica's progress, available even if its shard has no leader.
 struct ReplicaProgress {
   model::Term last_term;  // of the last entry of its log
   model::LogIndex last;
   model::LogIndex applied;
-  base::WallTime written;  // log time of what it has, about
+  base::WallTime written;  // approximate log time of its newest write
 };
 
 class Store final {
@@ -129,43 +131,43 @@ class Store final {
   Store& operator=(const Store&) = delete;
 
   void set_listener(StoreListener* listener);
-  // Given to every replica, present and future.
+  // Applies to all current and future replicas.
   void set_sessions(replica::SessionListener* sessions);
 
-  // Removes half snapshots. Once, before any shard is opened. Blocks (start-up).
+  // Removes incomplete snapshots. Call once at start-up, before any shard is opened. Blocks.
   [[nodiscard]] base::Status start();
   // True when this shard has a log or applied state here.
   [[nodiscard]] base::Result<bool> has_shard(model::ShardId shard);
-  // Opens a shard that is here, or creates it. `initial` is used only for creating: the first
-  // configuration, the same on every member; null = a joining node that waits for a leader.
-  // `state` says which keyspaces are the shard's; shards of one engine have disjoint ones.
+  // Opens an existing shard or creates it. `initial` is used only on creation: it is the first
+  // configuration, identical on every member, or null for a joining node that waits for a leader.
+  // `state` selects the shard's keyspaces, which are disjoint among the shards of one engine.
   // Blocks (start-up). Errors: corruption, format_unknown, io_error, already_exists (open, or still
   // being deleted).
   [[nodiscard]] base::Status open_shard(model::ShardId shard,
                                         const std::shared_ptr<const model::Configuration>& initial,
                                         const kv::StateMachineOptions& state = {});
-  // The same for a piece of a keyspace: `bounds` are what the shard holds when it begins here, and
-  // come with `initial`. Its configurations name nodes by identifier only; whoever they are,
-  // members of the home shard tell.
+  // The same for a shard of a keyspace. `bounds` is its initial key range, given together with
+  // `initial`. Its configurations contain only node ids; the meta shard's members supply the rest.
   [[nodiscard]] base::Status open_keyspace_shard(
       model::ShardId shard, const std::shared_ptr<const model::Configuration>& initial,
       const std::optional<model::ShardBounds>& bounds, kv::StateMachineOptions state);
-  // Pieces that have something on this disk, open or not; one that is being deleted is none.
+  // The keyspace shards with data on this disk, open or not, except those being deleted.
   [[nodiscard]] std::vector<model::ShardId> stored_keyspace_shards();
-  // Of a log without state: it is not the remainder of a deletion or a merge, and a consensus group
-  // may count on its vote and entries.
+  // For a log without state: true if it is not left over from a deletion or a merge, so a consensus
+  // group may rely on its vote and entries.
   [[nodiscard]] bool has_lost_state(model::ShardId shard);
-  // This node's copy of a piece goes, for good: closed at once, then deleted, durably. Only when no
-  // configuration that may be in force has this node. After a crash in between it is there again,
-  // whole or not, and is to be deleted again.
+  // Closes the local replica immediately, then deletes it durably. Allowed only if no configuration
+  // that may be in force contains this node. After a crash in between, the replica reappears,
+  // possibly incomplete, and must be deleted again.
   void delete_keyspace_shard(model::ShardId shard);
   // Errors: not_found.
   void examine_replica(model::ShardId shard,
                        std::move_only_function<void(base::Result<ReplicaProgress>)> on_examined);
-  // The group of this copy lost its majority for good: the copy goes on alone as `successor`, with
-  // all that its log holds, and nothing is left of `shard`. Told when the successor is durable.
-  // Only when the directory says so: the other copies may come back.
-  // Errors: not_found, busy (nothing has changed); corruption, format_unknown (it stays closed).
+  // Unsafe recovery of a shard that has permanently lost its quorum: this replica continues alone
+  // as `successor`, with its whole log applied, and `shard` is removed. `on_done` is called when
+  // the successor is durable. Call only if the directory says so, because the other replicas may
+  // return. Errors: not_found, busy (nothing changed); corruption, format_unknown (it stays
+  // closed).
   void recover_as(model::ShardId shard, model::ShardId successor, const model::Member& alone,
                   std::move_only_function<void(base::Status)> on_done);
   // A consistency check at `checked_at` found this replica diverged: it stops serving, its data is
@@ -174,50 +176,51 @@ class Store final {
                                         const std::string& reason);
   [[nodiscard]] bool is_diverged(model::ShardId shard) const;
   [[nodiscard]] QuarantineStatus quarantine_status() const;
-  // Deaf pieces take part in nothing. All: those of a node that comes back may have been given up.
+  // Suspended keyspace shards take no part in replication. This overload suspends all of them,
+  // because the replicas of a returning node may have been declared dead.
   void set_suspended(bool suspended);
   void set_suspended(
-      std::vector<model::ShardId> sorted);  // besides: these, which move to other nodes
-  // Some copy is being deleted: the engine may have its keys yet.
+      std::vector<model::ShardId> sorted);  // also suspends these, which are moving to other nodes
+  // True while a replica is being deleted: the engine may still hold its keys.
   [[nodiscard]] bool is_deleting() const;
-  // Somebody waits for the leader of this shard: its copy here, if it sleeps, wakes before those
-  // that nobody waits for. Not from within the call.
+  // A client waits for this shard's leader. A quiesced local replica is woken ahead of the wake
+  // queue, but not from within this call.
   void wake(model::ShardId shard);
   // Null when not open here.
   [[nodiscard]] replica::Replica* find(model::ShardId shard);
   [[nodiscard]] std::vector<model::ShardId> shards() const;
-  // Whoever may be a member of some shard, sorted by id: of every configuration that may be in
-  // force, and who introduced itself. Empty while this node knows nobody.
+  // All possible members of any shard, sorted by id: those of every configuration that may be in
+  // force, and nodes that introduced themselves. Empty while this node knows no members.
   [[nodiscard]] const std::vector<model::Member>& members() const;
-  // Of this node's wall clock.
+  // The fence for this node's wall clock.
   [[nodiscard]] replica::ClockFence& fence();
-  // A node of this cluster says who it is. One that entered while this node was away becomes known.
-  // Requires an identifier and an address.
+  // A node of this cluster introduces itself, with an id and an address. This makes known a member
+  // that joined while this node was down.
   [[nodiscard]] MemberStanding introduce(const model::Member& node);
 
   // Flushes now; calls back when the checkpoint is durable.
   void checkpoint(std::move_only_function<void(base::Status)> on_done);
-  // The last one: calls back by then, durable or not (deadline_exceeded).
+  // The final checkpoint. Calls back by `deadline`, with deadline_exceeded if it is not durable.
   void checkpoint_until(base::Instant deadline,
                         std::move_only_function<void(base::Status)> on_done);
-  // Gives up leaderships and stops the replicas; afterwards only destruction.
+  // Gives up all leaderships and stops the replicas. Only destruction may follow.
   void stop();
 
   // --- Plug into the node's peer::TransportHandler. ---
   void on_protocol_message(peer::ReceivedMessage& received);
-  // True when the frame was one of the store's (read_index_*, snapshot_*).
+  // Returns true if the frame belongs to the store (read_index_*, snapshot_*).
   bool on_frame(model::NodeId from, peer::FrameType type, model::ShardId shard,
                 base::ByteView body);
   void on_connected(model::NodeId peer);
   void on_disconnected(model::NodeId peer, bool refused);
-  // Nothing is heard of a node though its connections stand, and then it is heard again. Shards
-  // that sleep learn by this alone that their leader is gone, or that a member is back.
+  // A node became unresponsive although its connections are open, or responds again. Quiesced
+  // shards have no timers, and rely on this to learn that their leader failed or a member is back.
   void on_node_silent(model::NodeId node);
   void on_node_heard(model::NodeId node);
 
   [[nodiscard]] StoreStatus status() const;
   [[nodiscard]] DiskUse disk_use() const;
-  [[nodiscard]] bool is_out_of_space() const;   // writes would eat into the reserve of the disk
+  [[nodiscard]] bool is_out_of_space() const;   // writes would use the disk reserve
   [[nodiscard]] base::Budget& record_budget();  // of SharedBytes::records
   [[nodiscard]] bool is_damaged() const;
 

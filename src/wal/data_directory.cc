@@ -17,13 +17,13 @@ constexpr const char* kName = "IDENTITY";
 constexpr const char* kLogFolder = "wal";
 constexpr const char* kDisabledName = "BARRED";
 constexpr const char* kNextName = "IDENTITY.next";
-// Programs that do not know of changes find a barred directory.
+// Releases that do not know identity changes see a disabled directory.
 constexpr const char* kBeingChanged =
     "the recovery of this directory was interrupted: run 'ostraka recover' again";
 constexpr std::uint64_t kDisabledBytesMax = 4096;
 constexpr std::uint64_t kMagic = 0x5249444b'5254534fULL;  // "OSTRKDIR"
 constexpr std::uint16_t kVersion = 1;
-constexpr std::uint16_t kVersionWithEngine = 2;  // of any engine but Raft
+constexpr std::uint16_t kVersionWithEngine = 2;  // for every engine except Raft
 constexpr std::size_t kChecksummedBytes = 56;
 constexpr std::size_t kBytes = 64;
 
@@ -73,7 +73,7 @@ base::Result<Identity> decode(base::ByteView bytes) {
   }
   if (version == kVersionWithEngine) {
     if (engine <= kRaft || engine > std::numeric_limits<std::uint8_t>::max()) {
-      return damaged();  // nobody writes that
+      return damaged();  // never written in this format
     }
     identity.engine = static_cast<std::uint8_t>(engine);
   }
@@ -128,7 +128,7 @@ base::Result<std::optional<DirectoryState>> examine_data_directory(port::FileSys
     OSTRAKA_ASSIGN(state.barred, port::read_whole_file(files, kDisabledName, kDisabledBytesMax));
   }
   if (state.barred == kBeingChanged) {
-    // Without it the change was finished, but for the bar.
+    // Without that file, the change is complete except for re-enabling the directory.
     OSTRAKA_ASSIGN(const bool has_next, files.exists(kNextName));
     state.next = *identity;
     if (has_next) {

@@ -1,5 +1,5 @@
-// The identity and the bar of a data directory on arbitrary bytes: refused, or equal
-// to what was written.
+// Fuzzes a data directory's identity file and disable marker: they must be rejected, or equal what
+// was written.
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/testing/one_of_test.h"
@@ -27,7 +27,7 @@ void raw(base::ByteView input) {
   OSTRAKA_ASSERT(!found.has_value() || found->has_value(), "never taken for a fresh directory");
 }
 
-// A valid file, some bytes of it changed, with or without a new checksum.
+// A valid file with some bytes changed, with or without a recomputed checksum.
 void changed(base::ByteView input) {
   sim_ports::SimDisk disk;
   const auto files = disk.open_process();

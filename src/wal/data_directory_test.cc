@@ -1,3 +1,4 @@
+// Tests of a data directory's lock and identity.
 #include "wal/data_directory.h"
 
 #include "base/bytes.h"
@@ -110,7 +111,7 @@ TEST(DataDirectory, KeepsTheEngineAndTheVersionThatItBeganWith) {
   EXPECT_EQ(open_data_directory(*files).error().code, ErrorCode::format_unknown);
 }
 
-// Bytes of a directory from before there was a choice, and of one of Raft: the same.
+// A Raft directory has the same bytes as a directory from before the engine field existed.
 TEST(DataDirectory, OneWithoutAnEngineIsOfRaft) {
   sim_ports::SimDisk disk;
   auto files = disk.open_process();

@@ -9,7 +9,7 @@
 namespace ostraka::wal {
 namespace {
 
-// The streams that the options ask for and those that the disk has.
+// The streams that the options require, plus those on disk.
 base::Result<std::set<std::uint32_t>> streams_to_open(port::FileSystem& files,
                                                       const Options& options) {
   std::set<std::uint32_t> streams;
@@ -41,7 +41,7 @@ base::Result<std::unique_ptr<Wal>> Wal::open(port::FileSystem& files, port::Exec
   OSTRAKA_ASSIGN(const std::set<std::uint32_t> numbers, streams_to_open(files, options));
   std::unique_ptr<Wal> wal(new Wal);
   wal->streams_for_new_ = options.streams;
-  // Shared by the streams and kept while it runs: it may destroy the Wal.
+  // Shared by the streams and kept alive while it runs, because it may destroy the Wal.
   auto handler = std::make_shared<FatalHandler>(std::move(on_fatal));
   const auto report_once = [handler](const base::Error& error) {
     if (*handler) {
@@ -66,7 +66,7 @@ LogStream& Wal::stream_of(model::ShardId shard) {
   if (found != by_shard_.end()) {
     return *found->second;
   }
-  // Opened in order of their numbers, those for new shards first.
+  // Streams are opened in numeric order, so the streams for new shards come first.
   LogStream& stream = *streams_[shard.value() % streams_for_new_];
   by_shard_.emplace(shard, &stream);
   return stream;

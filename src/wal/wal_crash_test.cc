@@ -1,5 +1,5 @@
-// Power cuts at every disk event of every operation, two restarts after each, and long random
-// histories: what was durable is there, and nothing that was never written.
+// Cuts the power at every disk event of every operation, with two restarts after each, and runs
+// long random histories. Durable data must survive, and nothing unwritten may appear.
 #include "base/plant_bug.h"
 #include "wal/wal_world_test.h"
 
@@ -33,7 +33,7 @@ Options tiny_options() {
   return options;
 }
 
-// Appends, truncates, votes, resets, compacts, switches and recycles segments, collects.
+// Appends, truncates, votes, resets, compacts, switches and recycles segments, collects garbage.
 void busy_day(World& world) {
   world.use(kA);
   world.use(kB);
@@ -61,7 +61,7 @@ void busy_day(World& world) {
   world.run(base::Duration::milliseconds(500));
 }
 
-// Two restarts, a write, and another power cut. The first start reads what the cut left.
+// Two restarts, a write, and another power cut. The first start reads the result of the cut.
 void restart_twice(World& world, base::Prng& prng) {
   world.crash_power(prng);
   ASSERT_EQ(text(world.start()), "ok");
@@ -93,7 +93,7 @@ TEST(WalCrash, AtEveryDiskEvent) {
         busy_day(world);
       }
       if (seed % 2 == 1) {
-        // Only the process dies: what the next one reads, it must make durable first.
+        // Only the process dies. The next process must make what it reads durable first.
         world.crash_process();
         ASSERT_EQ(text(world.start()), "ok");
       }
@@ -105,7 +105,7 @@ TEST(WalCrash, AtEveryDiskEvent) {
   }
 }
 
-// A crash of the recovery itself, at every event of it.
+// Crashes during recovery itself, at each of its events.
 TEST(WalCrash, WhileRecovering) {
   for (std::uint64_t event = 1; event <= 12; ++event) {
     for (std::uint64_t seed = 0; seed < 8; ++seed) {
@@ -229,7 +229,7 @@ class History {
   void compact(ShardId shard) {
     world_.use(shard);
     const LogState& state = world_.model(shard).latest();
-    // Only what is durable is ever compacted.
+    // Only durable entries are ever compacted.
     if (!state.entries.empty() && world_.model(shard).all_durable()) {
       const std::uint64_t first = state.entries.begin()->first.value();
       const std::uint64_t last = state.entries.rbegin()->first.value();
@@ -261,7 +261,7 @@ TEST(WalCrash, RandomHistoriesLoseNothing) {
   }
 }
 
-// The planted bugs, found by chance within so many seeds.
+// Random histories must find each planted bug within a fixed number of seeds.
 TEST(WalCrash, RandomHistoriesCatchThePlantedBugs) {
   for (const base::PlantedBug bug :
        {base::PlantedBug::wal_no_generation, base::PlantedBug::wal_vote_collected_with_segment}) {

@@ -1,4 +1,4 @@
-// Torn tails are cut, damage in the middle is refused by name.
+// Tests that recovery truncates a torn tail, and reports other damage with its file and offset.
 #include "base/hash.h"
 #include "base/plant_bug.h"
 #include "codec/log/log_record.h"
@@ -99,7 +99,7 @@ class DamagedLog : public ::testing::Test {
     load(disk, image);
     return open(disk, {});
   }
-  // Opens the log and appends, until durable, `more` behind what was found.
+  // Opens the log, appends `more` after the recovered entries, and waits until it is durable.
   static Outcome open(sim_ports::SimDisk& disk, const std::string& more) {
     Options options = small_options();
     sim_ports::SimScheduler scheduler;
@@ -189,7 +189,7 @@ TEST_F(DamagedLog, EveryBatchButTheLastIsRefusedByName) {
   }
 }
 
-// The last batch was never followed by another: its damage cannot be told from a torn write.
+// No batch follows the last batch, so damage to it looks like a torn write.
 TEST_F(DamagedLog, TheTailIsTruncatedAndStaysTruncated) {
   const Batch& last = batches_.back();
   for (std::size_t at = 0; at < last.content; at += 3) {
@@ -219,7 +219,7 @@ TEST_F(DamagedLog, AZeroedLastSectorIsTruncated) {
   EXPECT_TRUE(is_prefix(outcome.indexes, kRecords - 1));
 }
 
-// A file that was cut never yields a prefix of acknowledged records in silence.
+// A truncated file never silently yields only a prefix of the acknowledged records.
 TEST_F(DamagedLog, ATruncatedFileIsRefusedWhereRecordsMayBeMissing) {
   const Batch& last = batches_.back();
   const std::size_t used = last.offset + last.total;
@@ -255,7 +255,7 @@ TEST_F(DamagedLog, ThePlantedBugIsCaught) {
   const Batch& batch = batches_[500];
   const base::PlantBug planted(base::PlantedBug::wal_stop_at_first_bad_record_always);
   const Outcome outcome = open(flipped(batch, 10));
-  EXPECT_EQ(outcome.text(), "ok");  // that is the bug: a silent prefix
+  EXPECT_EQ(outcome.text(), "ok");  // the planted bug: a silent prefix
   EXPECT_LT(outcome.indexes.size(), kRecords);
 }
 

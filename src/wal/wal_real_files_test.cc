@@ -1,4 +1,4 @@
-// The log on a real file system, and what an append costs there.
+// Tests of the log on a real file system, including the cost of an append.
 #include "file/posix_file_system.h"
 #include "net/reactor.h"
 #include "wal/wal_world_test.h"
@@ -54,7 +54,7 @@ TEST(WalRealFiles, SurvivesRestartsAndRecycles) {
   std::filesystem::remove_all(folder);
 }
 
-// The way of the server: each life ends with a batch in flight.
+// Runs as in the server. Each run ends with a batch in flight.
 TEST(WalRealFiles, SurvivesRestartsOnAReactor) {
   std::string folder = (std::filesystem::temp_directory_path() / "ostraka_XXXXXX").string();
   ASSERT_NE(::mkdtemp(folder.data()), nullptr);
@@ -66,7 +66,7 @@ TEST(WalRealFiles, SurvivesRestartsOnAReactor) {
     const auto files = file::open_file_system(folder);
     ASSERT_TRUE(files.has_value());
     net::Reactor reactor;
-    if (life % 4 != 0) {  // what one way has written the other takes over
+    if (life % 4 != 0) {  // each I/O method takes over what the other wrote
       static_cast<void>(reactor.open_ring());
     }
     auto wal = Wal::open(**files, reactor, options, {});

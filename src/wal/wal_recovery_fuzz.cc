@@ -1,9 +1,9 @@
-// Recovery on hostile disks. An input whose first byte is odd is the raw content of
-// segment files; otherwise it is a list of changes to a valid log.
+// Fuzzes recovery. An input whose first byte is odd is the raw content of segment files; any other
+// input is a list of changes to a valid log.
 //
-// Checked: recovery ends with an answer; what it gives is a prefix of what was written; every batch
-// that a later one declares durable is either there or recovery refuses; a second start gives the
-// same answer.
+// Checks that recovery terminates, that it returns a prefix of what was written, that it fails
+// unless every batch which a later batch declares durable is present, and that a second start gives
+// the same result.
 #include "base/bytes.h"
 #include "sim_ports/sim_disk.h"
 #include "sim_ports/sim_executor.h"
@@ -24,7 +24,7 @@ using namespace ostraka;
 
 constexpr model::ShardId kShard{1};
 constexpr std::uint64_t kRecords = 40;
-constexpr std::uint64_t kSealedRecords = 39;  // the last one is not evidence yet
+constexpr std::uint64_t kSealedRecords = 39;  // no later batch vouches for the last record
 
 using Image = std::map<std::string, std::string>;
 
@@ -75,7 +75,7 @@ Image make_valid_log() {
   return image;
 }
 
-// The number of records found, or nothing when refused.
+// The number of records found, or nothing if recovery fails.
 std::optional<std::uint64_t> open_log(sim_ports::SimDisk& disk, bool must_be_ours) {
   sim_ports::SimScheduler scheduler;
   sim_ports::SimClock clock;
@@ -91,7 +91,7 @@ std::optional<std::uint64_t> open_log(sim_ports::SimDisk& disk, bool must_be_our
   }
   for (std::size_t i = 0; i < found->entries.size() && must_be_ours; ++i) {
     if (found->entries[i].payload.view() != payload(i + 1)) {
-      std::abort();  // neither refused nor a prefix
+      std::abort();  // neither rejected nor a prefix
     }
   }
   return found->entries.size();
@@ -115,7 +115,7 @@ void check(const Image& image, bool from_valid) {
   disk.crash_process();
   const std::optional<std::uint64_t> second = open_log(disk, from_valid);
   if (first != second) {
-    std::abort();  // an answer that changes is none
+    std::abort();  // the result must be stable
   }
 }
 

@@ -1,4 +1,4 @@
-// Recycling, collection and full disks.
+// Tests of segment recycling, garbage collection and full disks.
 #include "base/plant_bug.h"
 #include "wal/wal_world_test.h"
 
@@ -80,7 +80,7 @@ TEST(WalSpace, WhatComesBackTogetherIsKeptWhileTheLoadLasts) {
   };
   fill_and_free();
   fill_and_free();
-  const auto files = world.disk().paths();  // a new one would have a new name
+  const auto files = world.disk().paths();  // a new file would have a new name
   EXPECT_GT(files.size(), world.options().spare_segments + 3U);
   for (int round = 0; round < 5; ++round) {
     fill_and_free();
@@ -107,12 +107,12 @@ TEST(WalSpace, AnIdleShardNeverPinsTheLog) {
   EXPECT_EQ(world.wal().take_recovered(kIdle).value().hard_state.vote, NodeId{2});
 }
 
-// Fills segments, frees them and stops soon after a recycled one was begun.
+// Fills segments, frees them, and stops soon after a recycled segment is first written.
 base::Status recycle_and_restart(std::uint64_t extra) {
   World world(small_options());
   EXPECT_EQ(text(world.start()), "ok");
   world.use(kBusy);
-  // Batches of one size, so that stale ones lie exactly behind new ones; their terms are old.
+  // Equal batch sizes put stale batches, with old terms, exactly after the new batches.
   for (std::uint64_t i = 1; i <= 100 + extra; ++i) {
     port::LogWrite write = World::entries(i, {std::string(200, 'x')}, i);
     write.hard_state = protocol::HardState{Term{i}, NodeId{1}, Term{}};
@@ -139,7 +139,7 @@ TEST(WalSpace, WithoutGenerationsStaleBatchesComeBack) {
   EXPECT_GE(caught, 10);
 }
 
-// The file of the newest segment: its generation stands at offset 24 of the first batch.
+// The newest segment's file. Its generation is at offset 24 of the first batch.
 std::string newest_segment(const sim_ports::SimDisk& disk) {
   std::string newest;
   std::uint64_t highest = 0;
@@ -156,7 +156,7 @@ std::string newest_segment(const sim_ports::SimDisk& disk) {
   return newest;
 }
 
-// A batch behind the damaged one had freed the older segments, whose files are gone since.
+// A batch after the damaged batch freed the older segments, whose files are now gone.
 TEST(WalSpace, DamageIsToldByItsPlaceAlsoWhenItHidesTheFloor) {
   int refused = 0;
   for (std::uint64_t count = 60; count < 100; ++count) {
@@ -172,7 +172,7 @@ TEST(WalSpace, DamageIsToldByItsPlaceAlsoWhenItHidesTheFloor) {
     world.crash_process();
     const std::string path = newest_segment(world.disk());
     const std::string intact = world.disk().contents(path).value_or("");
-    std::uint64_t last = 0;  // batch; none testifies that it was durable
+    std::uint64_t last = 0;  // batch; no later batch proves that it was durable
     for (std::uint64_t at = 0; at + 512 <= intact.size(); at += 512) {
       last =
           intact.compare(at, 8, intact, 0, 8) == 0 && intact.compare(at + 24, 8, intact, 24, 8) == 0

@@ -1,3 +1,4 @@
+// Tests of the write-ahead log's operations and restarts on a simulated disk.
 #include "wal/wal.h"
 
 #include "wal/wal_world_test.h"
@@ -122,7 +123,7 @@ TEST_F(WalTest, TruncationOverwriteAndGaps) {
   cut.truncate_from = LogIndex{3};
   cut.hard_state = protocol::HardState{Term{2}, NodeId{1}, Term{}};
   world_.append(kA, std::move(cut));
-  // A slot engine leaves gaps, fills them later and overwrites.
+  // A slot-based engine leaves gaps, fills them later and overwrites slots.
   world_.append(kB, World::entries(5, {"5"}));
   world_.append(kB, World::entries(9, {"9"}));
   world_.append(kB, World::entries(7, {"7"}));
@@ -160,7 +161,7 @@ TEST_F(WalTest, CompactionAndReset) {
   EXPECT_EQ(b.hard_state.vote, NodeId{2});
 }
 
-// A slot engine installs a snapshot: what it accepted behind it survives.
+// A slot-based engine installs a snapshot; the slots that it accepted after it survive.
 TEST_F(WalTest, StartsBehindASnapshotAndKeepsTheSlotsBehindIt) {
   world_.append(kA, World::entries(1, {"1", "2"}));
   world_.append(kA, World::entries(12, {"12", "13"}, 4));
@@ -184,7 +185,7 @@ TEST_F(WalTest, ReadsByIndexWithinABound) {
     payloads.emplace_back(100, static_cast<char>('a' + i % 26));
   }
   world_.append(kA, World::entries(1, payloads));
-  // Asked before it is durable: answered when it is.
+  // A read of entries that are not yet durable completes once they are.
   EXPECT_EQ(world_.read(kA, 1, 101).size(), 100U);
   const auto some = world_.read(kA, 10, 101, 250);
   ASSERT_EQ(some.size(), 2U);
@@ -263,7 +264,8 @@ TEST_F(WalTest, AFailedSyncEndsTheLog) {
   EXPECT_EQ(world_.disk().events(), events);  // not retried
 }
 
-// The next life reads it from the cache, whose pages pass for clean: a sync alone would not help.
+// The next process reads the batch from the page cache, where it is marked clean, so a sync alone
+// would not help.
 TEST(WalAfterAFailedSync, WhatTheNextLifeReadsAndBuildsOnIsDurable) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     World world;
@@ -333,7 +335,7 @@ TEST(WalStreams, EveryShardStaysInItsStream) {
   world.run();
   EXPECT_EQ(world.wal().stats().syncs, 3U);
   world.crash_process();
-  world.options().streams = 1;  // fewer for new shards: the old ones stay where they are
+  world.options().streams = 1;  // fewer streams for new shards; existing shards stay in theirs
   ASSERT_EQ(text(world.start()), "ok");
   EXPECT_EQ(world.wal().shards().size(), 7U);
   world.append(ShardId{5}, World::entries(2, {"more"}));

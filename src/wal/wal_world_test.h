@@ -1,4 +1,4 @@
-// A machine with a log, for tests: simulated disk, scheduler and executor, and a model of what each
+// A test machine with a log: simulated disk, scheduler and executor, and a model of what each
 // shard's log must hold after a restart.
 #pragma once
 
@@ -65,7 +65,7 @@ struct LogState {
   }
 };
 
-// All states that a crash may leave: one for each write since the last one known to be durable.
+// All states that a crash may leave: one for each write since the last known durable write.
 class ShardModel final : public port::DurableListener {
  public:
   void on_durable(std::uint64_t cookie) override { durable_ = std::max(durable_, cookie); }
@@ -79,7 +79,7 @@ class ShardModel final : public port::DurableListener {
     states_.push_back(std::move(state));
     return ++last_;
   }
-  // What was asked for so far.
+  // The state after all writes issued so far.
   [[nodiscard]] const LogState& latest() const { return states_.back(); }
   [[nodiscard]] bool all_durable() const { return durable_ == last_; }
   [[nodiscard]] std::uint64_t durable() const { return durable_; }
@@ -92,8 +92,8 @@ class ShardModel final : public port::DurableListener {
     }
   }
 
-  // Whether `found` is a state that the crash may leave; it is then the only one. Compaction may
-  // have been forgotten, in part.
+  // Whether the crash may have left `found`, which then becomes the only state. Compactions may
+  // have been partly lost.
   [[nodiscard]] bool accept(const LogState& found) {
     const std::uint64_t first = last_ + 1 - states_.size();
     for (std::uint64_t cookie = std::max(durable_, first); cookie <= last_; ++cookie) {
@@ -163,7 +163,7 @@ class World {
     scheduler_.run_until(scheduler_.now() + time);
   }
 
-  // Appends `write` and tells the model.
+  // Appends `write` and updates the model.
   void append(model::ShardId shard, port::LogWrite write) {
     ShardModel& model = models_[shard];
     LogState next = model.latest();
@@ -175,7 +175,7 @@ class World {
     wal_->reset(shard, models_[shard].push(LogState{hard_state, index, term, {}}), index, term,
                 hard_state);
   }
-  // Keeps what lies behind, gaps and all.
+  // Keeps the entries after `index`, including gaps.
   void start_after(model::ShardId shard, model::LogIndex index, model::Term term) {
     LogState state = models_[shard].latest();
     state.compact(index, term);

@@ -1,4 +1,4 @@
-// A write batch as a list of operations over one string of bytes, reused by clear().
+// A write batch as a list of operations over one byte string, which clear() keeps for reuse.
 #pragma once
 
 #include "base/bytes.h"
@@ -41,9 +41,9 @@ class Batch final : public port::WriteBatch {
   [[nodiscard]] std::size_t bytes() const override { return bytes_.size(); }
   [[nodiscard]] bool empty() const override { return slots_.empty(); }
 
-  // Of the engine when the batch was made.
+  // The engine's epoch when the batch was created.
   [[nodiscard]] std::uint64_t epoch() const { return epoch_; }
-  // A key behind the end of all keys was put.
+  // True if a key beyond the end of the key space was put.
   [[nodiscard]] bool refused() const { return refused_; }
   [[nodiscard]] std::size_t count() const { return slots_.size(); }
   [[nodiscard]] Operation operation(std::size_t i) const {

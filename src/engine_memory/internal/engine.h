@@ -1,4 +1,4 @@
-// The memory engine: snapshots, iterators and the class behind open().
+// The memory engine's snapshots and iterators, and the class that open() returns.
 #pragma once
 
 #include "engine_memory/engine_memory.h"
@@ -44,14 +44,14 @@ class Iterator final : public port::EngineIterator {
  private:
   // Requires the mutex. False when the read fails, which ends the iteration.
   [[nodiscard]] bool begin_read();
-  // Requires the mutex. Settles on the first visible key at or behind (before) `at`, inside the
-  // range, or becomes invalid.
+  // Require the mutex. Move to the first visible key in the range from `at` on, or to the last
+  // before `end`, or else become invalid.
   void settle_forward(VersionedMap::Map::const_iterator at);
   void settle_backward(VersionedMap::Map::const_iterator end);
 
   std::shared_ptr<State> state_;
   port::FamilyRange range_;
-  Sequence sequence_;  // what it sees; retained, so that the nodes it stands on stay
+  Sequence sequence_;  // retained, so that the map nodes that the iterator uses stay
   std::uint64_t epoch_ = kNoEpoch;
   base::Status status_;
   VersionedMap::Map::const_iterator at_;

@@ -19,7 +19,7 @@ base::Status probe(State& state) {
   if (status.has_value()) {
     status = file->sync();
   }
-  std::ignore = state.files.remove(path);  // the next probe reuses a file that stays
+  std::ignore = state.files.remove(path);  // the next probe reuses a leftover file
   return status;
 }
 

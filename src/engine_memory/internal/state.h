@@ -1,5 +1,5 @@
-// The state of the memory engine, shared by the engine, its jobs, snapshots and iterators: a job
-// that still runs when the engine is destroyed finds what it needs.
+// The state of the memory engine. It is shared by the engine, its jobs, snapshots and iterators, so
+// a job may outlive the engine.
 #pragma once
 
 #include "base/result.h"
@@ -28,8 +28,7 @@ struct State {
   State(port::FileSystem& files_in, Options options_in)
       : files(files_in), options(std::move(options_in)) {}
 
-  // These three require the mutex.
-  // The epoch for a new snapshot or iterator.
+  // These three methods require the mutex. Returns the epoch for a new snapshot or iterator.
   [[nodiscard]] std::uint64_t readable_epoch() const;
   // Whether a handle of that epoch may read. Reads one byte of the image, so that a disk that fails
   // reads fails the engine's reads too.
@@ -39,9 +38,9 @@ struct State {
 
   port::FileSystem& files;
   const Options options;
-  // Order of locking: image_mutex, then mutex.
+  // Lock order: image_mutex, then mutex.
   std::mutex image_mutex;  // one image is written at a time
-  std::mutex mutex;        // everything below
+  std::mutex mutex;        // guards everything below
   VersionedMap map;
   std::unique_ptr<port::File> image;  // null before the first flush
   std::uint64_t unflushed_bytes = 0;
@@ -51,7 +50,7 @@ struct State {
   std::atomic<std::uint64_t> epoch = 1;
   Health health = Health::good;
   base::Error failure = {};  // why the health is not good
-  bool closed = false;       // the engine is gone: no more callbacks
+  bool closed = false;       // the engine was destroyed: no more callbacks
 };
 
 // The name of the image inside Options::folder.

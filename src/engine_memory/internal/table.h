@@ -1,8 +1,8 @@
-// Files of the memory engine: the image of a flush and the tables of an export share one form.
+// The file format of the memory engine, shared by flush images and exported tables.
 //
-// {magic, format version, entries, XXH3-64}. An entry is {family, key, value}; keys of a family
-// rise. A file is written under a temporary name and renamed when complete. Blocking.
-// Format: docs/formats/engine.md.
+// A file is {magic, format version, entries, XXH3-64}, and an entry is {family, key, value}; keys
+// ascend within a family. A file is written under a temporary name and renamed when complete.
+// Blocking. Format: docs/formats/engine.md.
 #pragma once
 
 #include "base/bytes.h"

@@ -37,7 +37,7 @@ void VersionedMap::release(Sequence sequence) {
 
 bool VersionedMap::drop_unseen(Cells& cells) const {
   const Sequence oldest = retained_.empty() ? sequence_ : *retained_.begin();
-  // The newest cell at or before the oldest snapshot is the first that anyone can see.
+  // The newest cell at or before the oldest snapshot is the oldest visible cell.
   const auto newest = std::find_if(cells.rbegin(), cells.rend(),
                                    [oldest](const Cell& cell) { return cell.sequence <= oldest; });
   if (newest == cells.rend()) {
@@ -45,7 +45,7 @@ bool VersionedMap::drop_unseen(Cells& cells) const {
   }
   auto first_kept = newest.base() - 1;
   if (first_kept->value == nullptr) {
-    ++first_kept;  // a removal with nothing behind it says nothing
+    ++first_kept;  // a tombstone with no older value is redundant
   }
   cells.erase(cells.begin(), first_kept);
   return cells.empty();

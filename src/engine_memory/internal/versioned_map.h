@@ -1,9 +1,9 @@
-// The maps behind the memory engine: per family an ordered map from key to its values by sequence
-// number, so that a snapshot is one number.
+// The memory engine's multi-version maps: per family, an ordered map from a key to its values by
+// sequence number, so that a snapshot is a single number.
 //
-// Every write batch gets one sequence number. A value is visible at sequence s when it is the
-// newest one with a number <= s. Values that no live snapshot can see are dropped when their key is
-// written again, and all of them by prune(). Not synchronised: the owner holds a mutex.
+// Every write batch gets one sequence number. A value is visible at sequence s if it is the newest
+// with a number <= s. Values that no live snapshot can see are dropped when their key is written
+// again, or by prune(). Not synchronised: the owner holds a mutex.
 #pragma once
 
 #include "base/bytes.h"
@@ -21,7 +21,7 @@
 namespace ostraka::engine_memory {
 
 using Sequence = std::uint64_t;
-// Shared with iterators, so that a value stays while its key is written; null = removed.
+// Shared with iterators, so that a value survives an overwrite of its key. Null is a tombstone.
 using ValuePtr = std::shared_ptr<const std::string>;
 
 class VersionedMap {
@@ -30,13 +30,13 @@ class VersionedMap {
     Sequence sequence;
     ValuePtr value;
   };
-  using Cells = std::vector<Cell>;  // rising sequence
+  using Cells = std::vector<Cell>;  // in sequence order
   using Map = std::map<std::string, Cells, std::less<>>;
 
   [[nodiscard]] Sequence sequence() const { return sequence_; }
   // Applies all operations, in order, under the next sequence number.
   void apply(const Batch& batch);
-  // Puts one pair without history, for loading an image. Requires rising keys for speed only.
+  // Puts one pair without history, for loading an image. Faster if keys ascend.
   void load(port::Family family, base::ByteView key, base::ByteView value);
 
   [[nodiscard]] const Map& map(port::Family family) const {
@@ -46,20 +46,20 @@ class VersionedMap {
   [[nodiscard]] static const ValuePtr* visible(const Cells& cells, Sequence at);
   [[nodiscard]] ValuePtr find(port::Family family, base::ByteView key, Sequence at) const;
 
-  // Keeps what is visible at the current sequence number (or at one that is retained already) until
-  // release() with the same number.
+  // Keeps the values visible at the current (or an already retained) sequence number until
+  // release() is called with that number.
   Sequence retain() { return retain_at(sequence_); }
   Sequence retain_at(Sequence sequence);
   void release(Sequence sequence);
 
-  // Drops everything that nobody can see any more.
+  // Drops all values that no snapshot can see.
   void prune();
   [[nodiscard]] std::uint64_t keys() const;
 
  private:
   void put(Map& map, base::ByteView key, ValuePtr value);
   void remove_range(Map& map, base::ByteView lower, base::ByteView upper);
-  // True when nothing is left and the key can go.
+  // Returns true if no cell is left, so the key can be erased.
   [[nodiscard]] bool drop_unseen(Cells& cells) const;
 
   std::array<Map, port::kFamilyCount> families_;

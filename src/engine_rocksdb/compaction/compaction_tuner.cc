@@ -15,18 +15,18 @@
 namespace ostraka::engine_rocksdb {
 namespace {
 
-// The average of level 0, below which it may have kLevel0FilesSmall of them.
+// Below this average file size, level 0 may have kLevel0FilesSmall files.
 constexpr std::uint64_t kSmallFileBytes = std::uint64_t{1} << 20;
-// An ingest leaves so many: of the flush before it, of the ranges that it clears, and its table.
+// An ingest leaves three files: the preceding flush, its range tombstones and its table.
 constexpr int kFilesOfAnIngest = 3;
-// The first merge rewrites a level, whatever was removed: it has to free this part of one.
+// The first compaction rewrites a whole level, so it must free at least this fraction of a level.
 constexpr std::uint64_t kLevelParts = 8;
 constexpr std::uint64_t kRemovedBytesMin = std::uint64_t{4} << 20;
-// The others hold little.
+// The other families hold little data.
 constexpr std::array kLargeFamilies = {port::Family::data, port::Family::history};
 
-// How many files at level 0 start a merge, where there are so many that take so much together.
-// Without `ingested` a node that gets copies would rewrite all that it has for every third one.
+// The level 0 compaction trigger for this number and total size of files. Without `ingested`, a
+// node that receives replicas would rewrite all its data for every third replica.
 int level0_files(bool is_idle, std::size_t files, std::uint64_t bytes, int ingested) {
   if (is_idle) {
     return kLevel0FilesIdle;
@@ -38,10 +38,10 @@ int level0_files(bool is_idle, std::size_t files, std::uint64_t bytes, int inges
 }  // namespace
 
 bool CompactionTuner::tune_level0(bool is_idle) {
-  std::uint64_t waiting = 0;  // stays zero when RocksDB cannot tell
+  std::uint64_t waiting = 0;  // stays zero if RocksDB cannot report it
   std::ignore = database_.db().GetAggregatedIntProperty(
       rocksdb::DB::Properties::kCurSizeAllMemTables, &waiting);
-  // Then few writes come because they are held back.
+  // In that case the write rate is low only because writes are held back.
   const bool held_back = waiting > database_.options().write_buffer_size;
   bool is_behind = held_back;
   for (const port::Family family : kLargeFamilies) {
@@ -49,11 +49,11 @@ bool CompactionTuner::tune_level0(bool is_idle) {
     database_.db().GetColumnFamilyMetaData(database_.handle(family), &tables);
     const rocksdb::LevelMetaData& level = tables.levels.front();
     if (family == port::Family::data && std::cmp_less(level.files.size(), kFilesOfAnIngest)) {
-      ingested_files_.store(0);  // they were merged
+      ingested_files_.store(0);  // they were compacted
     }
     const int wanted =
         level0_files(is_idle && !held_back, level.files.size(), level.size, ingested_files_.load());
-    // RocksDB up to 9.10 may forget what is set during a flush: it is asked each time.
+    // RocksDB up to 9.10 may lose an option that is set during a flush, so read it back each time.
     if (wanted !=
         database_.db().GetOptions(database_.handle(family)).level0_file_num_compaction_trigger) {
       std::ignore = database_.db().SetOptions(
@@ -72,7 +72,7 @@ void CompactionTuner::expect_ingest() {
   for (const port::Family family : kLargeFamilies) {
     const int now =
         database_.db().GetOptions(database_.handle(family)).level0_file_num_compaction_trigger;
-    if (now >= kLevel0Files && now < wanted) {  // else it rests, or is short of room
+    if (now >= kLevel0Files && now < wanted) {  // otherwise idle, or short of space
       std::ignore = database_.db().SetOptions(
           database_.handle(family),
           {{"level0_file_num_compaction_trigger", std::to_string(wanted)}});
@@ -97,17 +97,17 @@ void CompactionTuner::compact_now() {
   }
 }
 
-// Large values lie in files of their own ("blobs"), so that merging tables does not copy them.
+// Large values are stored in blob files, so that compactions do not copy them.
 //
-// A file goes when nothing refers to it. What is left in old ones can be moved by the merges, and
-// RocksDB would move half of it with each of them, garbage or not. So it is told to only while
-// overwritten values take more than everything else: then each byte that is moved gives back as
-// much, and the engine takes at most about twice its data.
+// A blob file is deleted when nothing refers to it. Compactions can relocate the live values of old
+// files, but RocksDB would relocate half of them in each compaction, garbage or not. Blob garbage
+// collection is therefore on only while the garbage exceeds the live data. Each relocated byte then
+// frees at least one byte, and the engine uses at most about twice the size of its data.
 void CompactionTuner::check_blob_garbage(port::Family family) {
   using Properties = rocksdb::DB::Properties;
   rocksdb::ColumnFamilyHandle* const values = database_.handle(family);
   const auto bytes = [&](const std::string& property) {
-    std::uint64_t value = 0;  // stays zero when RocksDB cannot tell
+    std::uint64_t value = 0;  // stays zero if RocksDB cannot report it
     std::ignore = database_.db().GetIntProperty(values, property, &value);
     return value;
   };
@@ -115,8 +115,8 @@ void CompactionTuner::check_blob_garbage(port::Family family) {
   const std::uint64_t all =
       bytes(Properties::kLiveBlobFileSize) + bytes(Properties::kLiveSstFilesSize);
   const std::uint64_t alive = all - std::min(all, garbage);
-  // What comes between two merges is not worth a copy: most of it goes by itself. On a small disk
-  // there is less to wait for, and what is moved needs room of its own.
+  // Garbage from between two compactions mostly disappears without relocation. On a small disk the
+  // threshold is lower, because relocation needs space of its own.
   std::uint64_t ignored = database_.options().write_buffer_size * std::uint64_t{kLevel0Files};
   const DiskSpace room = disk_space_at(database_.location().root);
   if (room.total > 0) {
@@ -133,7 +133,7 @@ void CompactionTuner::check_blob_garbage(port::Family family) {
 void CompactionTuner::compact_removed_ranges(const std::vector<port::FamilyRange>& ranges) {
   std::vector<port::FamilyRange> large;
   for (const port::FamilyRange& range : ranges) {
-    std::uint64_t bytes = 0;  // both stay zero when RocksDB cannot tell
+    std::uint64_t bytes = 0;  // both stay zero if RocksDB cannot report them
     std::uint64_t all = 0;
     const rocksdb::Range native(range.lower, range.upper);
     std::ignore =
@@ -145,7 +145,7 @@ void CompactionTuner::compact_removed_ranges(const std::vector<port::FamilyRange
       removed_->add(large.emplace_back(range));
     }
   }
-  // A flush that fails is a background error, which the listener tells.
+  // A failed flush is a background error, which the listener reports.
   if (large.empty() || !flush_all(database_).has_value()) {
     return;
   }

@@ -1,10 +1,10 @@
 // Adjusts RocksDB's compaction options to the load while the database is open.
 //
 // Level 0 is compacted late (db_options.cc), which halves the cost of a load, but a read may have
-// to consult each of its files. After the load nothing would compact what it left, so an engine
+// to consult each of its files. Nothing would compact the files that a load leaves, so an engine
 // with few writes compacts at two files. A flush of large values, which go to blob files, leaves a
-// table of a few kilobytes. Compacting it rewrites the next level all the same, so more such tables
-// are allowed.
+// table of a few kilobytes. Compacting it still rewrites the next level, so more such tables are
+// allowed.
 //
 // Threads: as stated for each method. The caller holds a Database::Use.
 #pragma once
@@ -27,25 +27,24 @@ class CompactionTuner {
   // To be installed in RocksDB's options. Marks the tables that cover large removed ranges.
   [[nodiscard]] const std::shared_ptr<RemovedRanges>& removed_ranges() const { return removed_; }
 
-  // How many files may lie at level 0, by what lies there and whether few writes come. Returns
-  // whether flushes or merges have not kept up with what is written. On the lane of Options.
+  // Sets the level 0 compaction trigger from the files there and the write load. Returns whether
+  // flushes or compactions have fallen behind. Runs on Options::lane.
   [[nodiscard]] bool tune_level0(bool is_idle);
 
-  // Before an ingest: what it adds to level 0 starts no merge. While the database is in use.
+  // Call before an ingest, so that the files that it adds to level 0 trigger no compaction.
   void expect_ingest();
 
-  // Has the space of overwritten large values given back, when there is much of it. On the lane of
-  // Options, while the database is in use.
+  // Enables blob garbage collection while there is much garbage. Runs on Options::lane.
   void check_blob_garbage(port::Family family);
 
-  // Has those merged away that held much. On the lane of Options, while the database is in use.
+  // Compacts those ranges that held much data. Runs on Options::lane.
   void compact_removed_ranges(const std::vector<port::FamilyRange>& ranges);
 
-  // A merge that cannot end is begun again each second, so it is told not to. On the lane of
-  // Options.
+  // RocksDB restarts a failing compaction every second unless it is disabled. Runs on
+  // Options::lane.
   void set_compacting(bool compacts);
-  // Merges what there is, however few files that are: what was removed or overwritten gives its
-  // room back. On the lane of Options.
+  // Compacts however few files there are, to reclaim deleted and overwritten data. Runs on
+  // Options::lane.
   void compact_now();
 
  private:

@@ -38,7 +38,7 @@ void RateLimit::Request(std::int64_t bytes, rocksdb::Env::IOPriority priority,
       changed_.wait_until(lock,
                           std::min(limit, now + std::chrono::duration_cast<Clock::duration>(wait)));
     } else if (!flush && flushes_waiting_ > 0) {
-      changed_.wait_until(lock, limit);  // a flush wakes the others when it goes
+      changed_.wait_until(lock, limit);  // a flush wakes the others when it proceeds
     } else {
       break;
     }

@@ -1,8 +1,8 @@
-// How fast flushes and merges write: RocksDB asks before each piece.
+// A rate limiter for flushes and compactions. RocksDB calls it before each write.
 //
-// RocksDB's own limiter can forget a request that waits (7.8.3: two threads that leave at the same
-// time wake nobody), and the flush behind it never ends. Here each request waits on its own clock,
-// and for kWaitMax at the longest, whatever the others do.
+// RocksDB's own limiter can lose a waiting request (in 7.8.3, two threads that leave at the same
+// time wake no waiter), and that flush then never ends. Here each request waits on its own timeout,
+// for at most kWaitMax, whatever the other threads do.
 //
 // Threads: any.
 #pragma once
@@ -28,7 +28,7 @@ class RateLimit final : public rocksdb::RateLimiter {
   using RateLimiter::Request;
   void Request(std::int64_t bytes, rocksdb::Env::IOPriority priority,
                rocksdb::Statistics* statistics) override;
-  // What RocksDB asks for at once.
+  // The most that RocksDB requests at once.
   [[nodiscard]] std::int64_t GetSingleBurstBytes() const override;
   [[nodiscard]] std::int64_t GetTotalBytesThrough(rocksdb::Env::IOPriority priority) const override;
   [[nodiscard]] std::int64_t GetTotalRequests(rocksdb::Env::IOPriority priority) const override;
@@ -36,15 +36,15 @@ class RateLimit final : public rocksdb::RateLimiter {
  private:
   using Clock = std::chrono::steady_clock;
 
-  // Requires the mutex. Forgives what the time since the last call has paid for.
+  // Requires the mutex. Reduces the debt by what the time since the last call has paid for.
   void settle(Clock::time_point now);
 
   std::atomic<std::int64_t> rate_;
   std::atomic<std::int64_t> bytes_ = 0;
   std::atomic<std::int64_t> requests_ = 0;
-  std::mutex mutex_;  // the rest
+  std::mutex mutex_;  // guards everything below
   std::condition_variable changed_;
-  double owed_ = 0;  // bytes that were let through ahead of their time
+  double owed_ = 0;  // bytes admitted ahead of the rate
   Clock::time_point settled_ = Clock::now();
   int flushes_waiting_ = 0;
 };

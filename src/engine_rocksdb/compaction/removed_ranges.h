@@ -1,8 +1,9 @@
-// Gives the space of large removed ranges back without waiting for other writes.
+// Reclaims the space of large deleted ranges without waiting for other writes.
 //
-// To RocksDB the removal of ten million keys is one small entry, which merges carry down as slowly
-// as any other. Tables that hold such a removal are marked here as they are written, and are merged
-// next; so are those that come of it, down to the last level. Threads: any.
+// To RocksDB the deletion of ten million keys is one small range tombstone, which compactions carry
+// down as slowly as any other entry. Tables that contain such a tombstone are marked for compaction
+// as they are written, and so are the resulting tables, down to the last level.
+// Threads: any.
 #pragma once
 
 #include "port/engine.h"
@@ -16,7 +17,7 @@ namespace ostraka::engine_rocksdb {
 
 class RemovedRanges final : public rocksdb::TablePropertiesCollectorFactory {
  public:
-  // The newest ones are kept.
+  // Only the newest ranges are remembered.
   void add(port::FamilyRange range);
 
   [[nodiscard]] const char* Name() const override { return "ostraka.RemovedRanges"; }

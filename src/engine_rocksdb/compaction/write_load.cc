@@ -9,15 +9,14 @@
 namespace ostraka::engine_rocksdb {
 namespace {
 
-// In one `idle_interval`. Below it even merging at two files costs a few per cent of a core.
+// Per `idle_interval`. Below it, even compacting at two files costs only a few percent of a core.
 constexpr std::size_t kIdleBytesMax = std::size_t{512} << 10;
-// Each byte is written once by a flush and two to four times by merges.
+// Each byte is written once by a flush and two to four times by compactions.
 constexpr std::int64_t kRatePerByte = 6;
-// That wait to be looked at; the space of others comes back with the usual merges.
+// Limit on pending ranges. Ordinary compactions reclaim the space of any others.
 constexpr std::size_t kRemovedRangesMax = 1024;
-// Copies leave one after the other, and each merge rewrites those that are still there. So under
-// load removed ranges wait for so many intervals without another one, and no longer than the
-// second.
+// Replicas leave one after another, and each compaction rewrites those that remain. Under load,
+// removed ranges therefore wait for several intervals without a new removal, up to a maximum.
 constexpr int kRemovedQuietIntervals = 5;
 constexpr int kRemovedIntervalsMax = 30;
 

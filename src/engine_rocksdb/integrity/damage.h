@@ -1,4 +1,4 @@
-// What is known to be damaged in the engine's files. Outlives the databases of all epochs.
+// Records known damage in the engine's files. Outlives the databases of all epochs.
 //
 // Threads: any.
 #pragma once
@@ -12,11 +12,11 @@ namespace ostraka::engine_rocksdb {
 
 class Damage {
  public:
-  // Notes a corruption, which names the file; the first one stays. Other errors are none of it.
+  // Records the first corruption error, which names the file. Other errors are ignored.
   void note(const base::Error& error);
-  // Everything was replaced.
+  // Call after all data was replaced.
   void clear();
-  [[nodiscard]] std::string text() const;  // empty = nothing is known
+  [[nodiscard]] std::string text() const;  // empty if no damage is known
 
  private:
   mutable std::mutex mutex_;

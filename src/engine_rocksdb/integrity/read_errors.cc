@@ -8,7 +8,7 @@
 namespace ostraka::engine_rocksdb {
 namespace {
 
-// Later versions report every error, and may create one that they handle themselves.
+// Later versions report every error, and may create errors that they handle themselves.
 constexpr bool kDropsReadErrors = ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR < 807;
 
 constinit thread_local rocksdb::Status* first_read_error = nullptr;

@@ -16,7 +16,7 @@ namespace {
 constexpr const char* kNext = ".next";
 constexpr const char* kOld = ".old";
 
-// A missing one is fine.
+// A missing folder is not an error.
 base::Status remove_folder(const Location& location, const std::string& folder) {
   const std::string path = location.root + "/" + folder;
   std::vector<std::string> names;
@@ -30,7 +30,7 @@ base::Status remove_folder(const Location& location, const std::string& folder) 
       OSTRAKA_TRY(to_status(location.env->DeleteFile(path + "/" + name)));
     }
   }
-  std::ignore = location.env->DeleteDir(path);  // an empty folder harms nobody
+  std::ignore = location.env->DeleteDir(path);  // an empty folder is harmless
   return {};
 }
 
@@ -65,7 +65,7 @@ base::Status build_replacement(const Location& location, const Options& options,
   OSTRAKA_TRY(remove_folder(location, beside.folder));
   base::Status built = build(location, beside, ranges, tables);
   if (!built.has_value()) {
-    // Else the next opening does it.
+    // If this fails, the next opening removes it.
     std::ignore = remove_folder(location, beside.folder);
   }
   return built;

@@ -1,8 +1,8 @@
-// An engine whose files are damaged gets new ones: a whole database is built beside it, takes its
-// name, and the old one is removed. Nothing of the old one is read.
+// Replaces a damaged database without reading it: a new database is built next to it and takes its
+// name, and the old database is removed.
 //
-//     <folder>.next   being built, or complete when there is no <folder>
-//     <folder>.old    on its way out
+// - <folder>.next: being built, or complete if there is no <folder>
+// - <folder>.old: being removed
 //
 // Blocking. Paths are relative to `location.root`.
 #pragma once
@@ -17,13 +17,13 @@
 
 namespace ostraka::engine_rocksdb {
 
-// Durable when it returns; leaves nothing behind when it fails.
+// The result is durable on return. A failure leaves nothing behind.
 [[nodiscard]] base::Status build_replacement(const Location& location, const Options& options,
                                              const std::vector<port::FamilyRange>& ranges,
                                              const std::vector<port::TableFile>& tables);
-// The database is closed. From here on finish_replacement() ends it, also after a crash.
+// The database must be closed. From here on finish_replacement() completes it, even after a crash.
 [[nodiscard]] base::Status begin_replacement(const Location& location, const std::string& folder);
-// Before each opening: puts what is complete in its place, and removes the rest.
+// Call before each opening. Moves a complete replacement into place and removes any leftovers.
 [[nodiscard]] base::Status finish_replacement(const Location& location, const std::string& folder);
 
 }  // namespace ostraka::engine_rocksdb

@@ -1,4 +1,4 @@
-// Reads what is stored, to find damage before a client does. Blocking.
+// Reads stored data to find damage before a client does. Blocking.
 #pragma once
 
 #include "base/result.h"

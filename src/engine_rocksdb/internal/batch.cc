@@ -14,11 +14,11 @@ rocksdb::ColumnFamilyHandle* handle_of(port::Family family) {
 }
 
 bool after_end(base::ByteView key) {
-  // The first byte decides for all keys but the strangest.
+  // The first byte decides for almost all keys.
   return !key.empty() && key.front() == '\xff' && key >= end_of_keys();
 }
 
-// With hardly any key between the two. Requires a key.
+// Returns a key just before `key`, with hardly any key in between. `key` must not be empty.
 std::string right_before(base::ByteView key) {
   constexpr std::size_t kHighBytes = 8;
   std::string before(key.substr(0, key.size() - 1));
@@ -73,15 +73,15 @@ void Batch::remove(port::Family family, base::ByteView key) {
 
 void Batch::remove_range(port::Family family, base::ByteView lower, base::ByteView upper) {
   const base::ByteView end = upper.empty() ? base::ByteView(end_of_keys()) : upper;
-  if (lower >= end) {  // RocksDB refuses a range whose end comes first
+  if (lower >= end) {  // RocksDB rejects an inverted range
     return;
   }
   refused_ = refused_ || !batch_.DeleteRange(handle_of(family), slice(lower), slice(end)).ok();
   if (family == port::Family::session || family == port::Family::meta) {
-    return;  // few keys, and nobody searches beside them
+    return;  // few keys, and no scans next to them
   }
-  // Until they are flushed, RocksDB steps over the removed keys one by one, also far beyond the
-  // bounds of a walk that only lies beside them. A newer mark at each end stops it.
+  // Until a flush, RocksDB steps over the deleted keys one by one, even far beyond the bounds of an
+  // adjacent scan. A newer point tombstone at each end stops it.
   remove(family, lower);
   if (const std::string last = right_before(end); last > lower) {
     remove(family, last);

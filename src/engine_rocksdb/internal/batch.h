@@ -1,4 +1,4 @@
-// A write batch: RocksDB's own, with the epoch of the engine that made it.
+// A RocksDB write batch, with the epoch of the engine that created it.
 #pragma once
 
 #include "base/bytes.h"
@@ -24,8 +24,8 @@ namespace ostraka::engine_rocksdb {
   return {bytes.data(), bytes.size()};
 }
 
-// The exclusive bound that stands for "to the end": RocksDB's range removals need one, and keys at
-// or behind it are refused.
+// The exclusive bound that means "to the end". RocksDB's range deletions need such a bound, and
+// keys at or after it are rejected.
 [[nodiscard]] const std::string& end_of_keys();
 
 class Batch final : public port::WriteBatch {
@@ -40,9 +40,9 @@ class Batch final : public port::WriteBatch {
 
   [[nodiscard]] std::uint64_t epoch() const { return epoch_; }
   [[nodiscard]] bool removes() const { return batch_.HasDelete() || batch_.HasDeleteRange(); }
-  // Of keys, elements and deadlines.
+  // The removed ranges of keys, collection elements and expiry entries.
   [[nodiscard]] const std::vector<port::FamilyRange>& removed_ranges() const { return removed_; }
-  // What was refused while the batch was filled: invalid_argument for a key behind the end.
+  // Any error from filling the batch: invalid_argument for a key at or after end_of_keys().
   [[nodiscard]] base::Status fill_status() const;
   [[nodiscard]] rocksdb::WriteBatch& native() { return batch_; }
 
@@ -53,8 +53,7 @@ class Batch final : public port::WriteBatch {
   bool refused_ = false;
 };
 
-// What a batch comes to for one family: removed ranges first, then one value (or none: removed)
-// per key.
+// A batch's net effect on one family: removed ranges first, then a value or a deletion per key.
 struct FamilyChange {
   std::vector<std::pair<std::string, std::string>> removed_ranges;
   std::map<std::string, std::optional<std::string>, std::less<>> keys;

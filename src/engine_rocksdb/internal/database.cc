@@ -24,7 +24,7 @@ bool is_of_table(const base::Error& error) {
   return error.code == base::ErrorCode::corruption && error.context.contains(".sst");
 }
 
-// A sector that the disk cannot read. Other errors of the system pass, such as too many open files.
+// An unreadable sector. Other system errors, such as too many open files, are transient.
 bool is_unreadable(const rocksdb::Status& status) {
   static const std::string kText = std::make_error_code(std::errc::io_error).message();
   return status.IsIOError() && status.ToString().ends_with(kText);
@@ -56,10 +56,9 @@ std::optional<base::Error> Listener::error() {
   return error_;
 }
 
-// On RocksDB's thread for flushes. A flush has until the next one, and clients wait for the
-// reactors that it shares the processors with: a third of a usual thread's share spreads it over
-// that time. With less (as merges have, db_options.cc) it could fall behind under load, and writes
-// would stall.
+// Runs on RocksDB's flush thread. A flush has until the next flush to finish, while clients wait
+// for the reactors that share the CPUs with it. A third of a normal thread's share spreads it over
+// that time. With less (as compactions get, db_options.cc) it could fall behind and stall writes.
 void Listener::OnFlushBegin(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& /*info*/) {
   constexpr int kNiceness = 5;
   std::ignore = ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), kNiceness);
@@ -129,7 +128,7 @@ base::Result<std::shared_ptr<Database>> Database::open(const Location& location,
     if (location.tolerant || !is_of_table(error)) {
       return std::unexpected(std::move(error));
     }
-    // What the other tables hold says who the members are, and where the log goes on.
+    // The intact tables still hold the membership and the position at which the log continues.
     damage->note(error);
     Location rest = location;
     rest.tolerant = true;
@@ -154,7 +153,8 @@ base::Status Database::noted(const rocksdb::Status& status) const {
   base::Status told = to_status(status);
   if (!told.has_value()) {
     if (is_unreadable(status)) {
-      told.error().code = base::ErrorCode::corruption;  // no less lost than what is wrong
+      // unreadable data is as lost as corrupt data
+      told.error().code = base::ErrorCode::corruption;
     }
     damage_->note(told.error());
   }
@@ -165,7 +165,7 @@ bool Database::stalled() {
   using Properties = rocksdb::DB::Properties;
   std::uint64_t stopped = 0;
   std::uint64_t rate_when_delayed = 0;
-  // Both stay zero when RocksDB cannot tell.
+  // Both stay zero if RocksDB cannot report them.
   std::ignore = db_->GetIntProperty(Properties::kIsWriteStopped, &stopped);
   std::ignore = db_->GetIntProperty(Properties::kActualDelayedWriteRate, &rate_when_delayed);
   return stopped != 0 || rate_when_delayed != 0;
@@ -175,7 +175,7 @@ void Database::retire() {
   if (retired_.exchange(true)) {
     return;
   }
-  // A flush that somebody waits for ends with an error, and so does a merge.
+  // Running flushes and compactions end with an error.
   pace_->SetBytesPerSecond(kBackgroundRateMax);
   rocksdb::CancelAllBackgroundWork(db_.get(), false);
   for (Iterator* iterator : iterators_) {

@@ -1,8 +1,8 @@
-// One opened RocksDB database: one epoch of the engine.
+// One opened RocksDB database, which is one epoch of the engine.
 //
-// Life: open, used by the reactor and by pool jobs, retire() on the reactor (its iterators end with
-// io_error), close() (waits for the jobs that use it). Pool jobs hold a Use while they touch db();
-// the reactor touches it freely until it has retired it.
+// Life cycle: open(); use by the reactor and pool jobs; retire() on the reactor, which ends its
+// iterators with io_error; close(), which waits for the jobs. Pool jobs hold a Use while they
+// access db(). The reactor accesses it freely until retire().
 #pragma once
 
 #include "base/result.h"
@@ -35,25 +35,25 @@ namespace ostraka::engine_rocksdb {
 class Batch;
 class Iterator;
 
-// Where a database lies and through what it is reached. `env` outlives the engine.
+// Where a database is stored and how it is accessed. `env` outlives the engine.
 struct Location {
   rocksdb::Env* env = nullptr;
   std::string root;  // the data directory, absolute
   bool compactions = true;
-  // Opens although tables are damaged or missing: who reads them meets it.
+  // Open despite damaged or missing tables. Reads of those tables fail.
   bool tolerant = false;
-  std::shared_ptr<rocksdb::Logger> info_log;  // null: one that `env` makes
+  std::shared_ptr<rocksdb::Logger> info_log;  // null: `env` creates a logger
 };
 
-// Background errors and flushes of one database, told by RocksDB's threads: the first may come
-// before DB::Open has returned, so they are kept here until somebody asks.
+// Receives one database's background errors and flush events from RocksDB's threads. They may
+// arrive before DB::Open returns, so they are stored until queried.
 class Listener final : public rocksdb::EventListener {
  public:
-  // `on_error` is called on any thread when there is something new to ask for.
+  // `on_error` is called, on any thread, when there is something new to query.
   Listener(std::function<void()> on_error, std::shared_ptr<Damage> damage)
       : on_error_(std::move(on_error)), damage_(std::move(damage)) {}
-  // What ends a merge ends nothing else, since the tables are as they were: damaged data, which
-  // would be met again after each reopening, and a disk that has no room for what it writes.
+  // A failed compaction leaves the tables unchanged, so two of its errors do not fail the database:
+  // corruption, which would recur after every reopening, and lack of space.
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override;
   void OnFlushBegin(rocksdb::DB* db, const rocksdb::FlushJobInfo& info) override;
   void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo& info) override;
@@ -61,20 +61,20 @@ class Listener final : public rocksdb::EventListener {
   void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& info) override;
   void OnExternalFileIngested(rocksdb::DB* db,
                               const rocksdb::ExternalFileIngestionInfo& info) override;
-  // Recovery is this module's own decision.
+  // Disables RocksDB's automatic recovery; this module recovers by itself.
   void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason reason, rocksdb::Status error,
                             bool* auto_recovery) override;
 
-  // Why the database writes nothing any more.
+  // The error that stopped the database's writes, if any.
   [[nodiscard]] std::optional<base::Error> error();
-  // Bytes in memory, for which merges leave room.
+  // Unflushed bytes, for which compactions leave disk space.
   void set_unflushed(std::uint64_t bytes) { unflushed_.store(bytes); }
   // Rises with each flush, compaction and ingest.
   [[nodiscard]] std::uint64_t tables_version() const { return tables_version_.load(); }
-  // Whether a merge found no room since this was asked last.
+  // Whether a compaction has run out of space since the last call.
   [[nodiscard]] bool take_out_of_space() { return is_low_on_space_.exchange(false); }
-  // Whether every write up to that one is in tables: a flush covers all families at one point.
-  // Waits for it, but not for long.
+  // Waits briefly, and returns whether all writes up to `upto` are in tables. A flush covers all
+  // families atomically.
   [[nodiscard]] bool wait_for_flush(rocksdb::SequenceNumber upto);
 
  private:
@@ -83,7 +83,7 @@ class Listener final : public rocksdb::EventListener {
   std::atomic<bool> is_low_on_space_ = false;
   std::atomic<std::uint64_t> unflushed_ = 0;
   std::atomic<std::uint64_t> tables_version_ = 0;
-  std::mutex mutex_;  // everything below
+  std::mutex mutex_;  // guards everything below
   std::optional<base::Error> error_;
   std::condition_variable flushed_;
   rocksdb::SequenceNumber flushed_upto_ = 0;
@@ -99,7 +99,7 @@ class Database {
   Database(const Database&) = delete;
   Database& operator=(const Database&) = delete;
 
-  // Keeps close() away; converts to false when the database is closed already.
+  // Blocks close(). Converts to false if the database is already closed.
   class Use {
    public:
     explicit Use(Database& database) : lock_(database.use_), open_(database.db_ != nullptr) {}
@@ -129,27 +129,27 @@ class Database {
     return boundaries_.of(*db_, handle(family), listener_->tables_version());
   }
 
-  // An error of reading, which may be damage.
+  // Converts a read error, and records it if it indicates damage.
   [[nodiscard]] base::Status noted(const rocksdb::Status& status) const;
 
   // Any thread, as long as the database is open.
   [[nodiscard]] base::Status write(Batch& batch);
-  // Whether RocksDB holds writes back or refuses them. Asked each time: it tells only changes, and
-  // a database may be opened in that state.
+  // Whether RocksDB delays or stops writes. Queried each time, because RocksDB reports only changes
+  // and a database may open in that state.
   [[nodiscard]] bool stalled();
 
   // Reactor only.
   void add(Iterator& iterator) { iterators_.push_back(&iterator); }
   void remove(Iterator& iterator) { iterators_.remove(&iterator); }
   void retire();
-  // Any thread: long work gives up then.
+  // Any thread. Long-running work stops when this is true.
   [[nodiscard]] bool retired() const { return retired_.load(); }
 
   // Reactor only. A snapshot is released by release() or by close(), whichever is first.
   [[nodiscard]] const rocksdb::Snapshot* take_snapshot();
   void release(const rocksdb::Snapshot* snapshot);
 
-  // Waits for all uses, which end soon: flushes are given up. What was not flushed is gone.
+  // Waits for all uses, which end soon because flushes are cancelled. Unflushed data is lost.
   void close();
 
  private:

@@ -17,13 +17,13 @@ namespace ostraka::engine_rocksdb {
 namespace {
 
 constexpr int kLevels = 7;
-// A filter takes a block of memory in a family that is empty, too. Of a smaller write buffer that
-// is so much that RocksDB would refuse writes before stats() says that it stalls.
+// A memtable filter takes a memory block even in an empty family. With a smaller memtable, that
+// share is so large that RocksDB would reject writes before stats() reports a stall.
 constexpr std::size_t kFilteredBufferMin = std::size_t{8} << 20;
 
 void set_table_options(rocksdb::Options& to, const Options& options) {
   rocksdb::BlockBasedTableOptions table;
-  // Two shards: one reactor and a compaction are all who compete.
+  // Two cache shards, because only the reactor and a compaction contend.
   table.block_cache = rocksdb::NewLRUCache(options.cache_bytes, 1);
   table.cache_index_and_filter_blocks = true;  // so that the cache bounds them too
   table.pin_l0_filter_and_index_blocks_in_cache = true;
@@ -31,7 +31,7 @@ void set_table_options(rocksdb::Options& to, const Options& options) {
   to.blob_cache = table.block_cache;
   table.checksum = rocksdb::kXXH3;
   table.format_version = 5;
-  // A read of one key finds it in its block without a binary search.
+  // A point lookup finds its key in a block without a binary search.
   table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
   to.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
 }
@@ -39,8 +39,8 @@ void set_table_options(rocksdb::Options& to, const Options& options) {
 void set_memory(rocksdb::Options& to, const Options& options) {
   to.db_write_buffer_size = options.write_buffer_bytes;
   to.write_buffer_size = options.write_buffer_bytes;
-  // One active, the others being flushed. When one is left RocksDB would delay writes, which here
-  // means that they answer busy.
+  // One is active and the others are being flushed. When only one is left RocksDB delays writes,
+  // which here means that they return busy.
   to.max_write_buffer_number = kWriteBuffers;
   to.arena_block_size = std::size_t{128} << 10;  // five families, most of them nearly empty
   to.max_open_files = options.open_files_max;
@@ -52,11 +52,11 @@ void set_compaction(rocksdb::Options& to, const Options& options) {
   to.level_compaction_dynamic_level_bytes = true;
   to.num_levels = kLevels;
   to.level0_file_num_compaction_trigger = kLevel0Files;
-  // RocksDB also merges level 0 when it is larger than this, however few its files are.
+  // RocksDB also compacts level 0 when it exceeds this size, however few files it has.
   to.max_bytes_for_level_base = kLevel0Files * std::uint64_t{options.write_buffer_bytes};
   to.level0_slowdown_writes_trigger = 40;
   to.level0_stop_writes_trigger = 40;
-  to.compaction_readahead_size = std::size_t{1} << 20;  // not a system call for each block
+  to.compaction_readahead_size = std::size_t{1} << 20;  // avoids a system call per block
   to.soft_pending_compaction_bytes_limit = 0;           // bounded by the number of files at level 0
   to.hard_pending_compaction_bytes_limit = 0;
   to.compression_per_level.assign(kLevels, rocksdb::kLZ4Compression);
@@ -64,29 +64,29 @@ void set_compaction(rocksdb::Options& to, const Options& options) {
   to.compression_per_level[1] = rocksdb::kNoCompression;
 }
 
-// What clients notice of flushes and merges.
+// Limits the effect of flushes and compactions on client latency.
 void set_io_limits(rocksdb::Options& to) {
-  // To the disk as soon as it is in the page cache, not all of a file at its end.
+  // Write back incrementally, instead of a whole file at its end.
   to.bytes_per_sync = std::uint64_t{256} << 10;
-  // A disk that is told what becomes free (discard) does nothing else meanwhile: 20 to 40 ms for a
-  // file of 32 MiB, and a merge removes eight. So they go piece by piece.
+  // A disk does nothing else while it discards freed blocks: 20 to 40 ms for a 32 MiB file, and a
+  // compaction deletes eight files. Files are therefore deleted in steps.
   constexpr std::int64_t kRemovedBytesPerSecond = std::int64_t{256} << 20;
   constexpr std::uint64_t kRemovedAtOnce = std::uint64_t{1} << 20;
-  constexpr double kWaitingShareMax = 1;  // of the database; beyond, they go at once
+  constexpr double kWaitingShareMax = 1;  // of the database; any more is deleted at once
   to.sst_file_manager.reset(rocksdb::NewSstFileManager(to.env, to.info_log, "",
                                                        kRemovedBytesPerSecond, true, nullptr,
                                                        kWaitingShareMax, kRemovedAtOnce));
-  // Merges can wait; what clients wait for cannot. It is the threads of the whole process that this
-  // speaks of, and where it is refused all is as it was.
+  // Compactions can wait; clients cannot. This affects the whole process's thread pool, and a
+  // failure changes nothing.
   std::ignore = to.env->LowerThreadPoolCPUPriority(rocksdb::Env::LOW, rocksdb::CpuPriority::kLow);
 }
 
-// Nodes with different RocksDBs send each other tables, and a node may be given an older one again:
-// what later versions write by default, 7.8.3 has to be able to read.
+// Nodes with different RocksDB versions exchange tables, and a node may be downgraded. Version
+// 7.8.3 must therefore be able to read everything that later versions write.
 void set_formats(rocksdb::Options& to) {
   to.write_dbid_to_manifest = false;
   to.compression = rocksdb::kLZ4Compression;
-  to.bottommost_compression = rocksdb::kDisableCompressionOption;  // as the level says
+  to.bottommost_compression = rocksdb::kDisableCompressionOption;  // use the level's setting
   to.blob_compression_type = rocksdb::kNoCompression;
 }
 
@@ -108,7 +108,7 @@ rocksdb::Options make_options(const Location& location, const Options& options,
   to.create_if_missing = true;
   to.create_missing_column_families = true;
   to.atomic_flush = true;
-  to.avoid_flush_during_shutdown = true;  // a checkpoint is made only when asked for
+  to.avoid_flush_during_shutdown = true;  // checkpoints happen only on request
   to.paranoid_checks = !location.tolerant;
   to.force_consistency_checks = true;
   to.max_bgerror_resume_count = 0;
@@ -119,7 +119,7 @@ rocksdb::Options make_options(const Location& location, const Options& options,
   set_memory(to, options);
   set_compaction(to, options);
   to.disable_auto_compactions = !location.compactions || !compacts;
-  to.rate_limiter = std::move(pace);  // how fast is decided in WriteLoad, by what is written
+  to.rate_limiter = std::move(pace);  // WriteLoad sets the rate from the incoming writes
   set_io_limits(to);
   set_formats(to);
   set_housekeeping(to);
@@ -130,19 +130,19 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb::Options& options, por
   rocksdb::ColumnFamilyOptions to(options);
   if (family == port::Family::data) {
     to.memtable_factory = std::make_shared<RunMemtableFactory>(options.write_buffer_size);
-    // Most reads pass the write buffers by: 2 % of their memory say so without a search.
+    // Most reads miss the memtables. A bloom filter of 2% of their size avoids the search.
     to.memtable_prefix_bloom_size_ratio = 0.02;
     to.memtable_whole_key_filtering = true;
   }
   if (has_blobs(family)) {
-    // Merged again and again, large values would be most of what the disk writes. And in a table
-    // each would be read with every key beside it.
+    // Repeated compaction of large values would dominate disk writes, and inside a table each value
+    // would be read along with every neighbouring key.
     to.enable_blob_files = true;
     to.min_blob_size = kBlobBytesMin;
-    to.blob_garbage_collection_age_cutoff = 0.5;  // of the files, at each merge (CompactionTuner)
+    to.blob_garbage_collection_age_cutoff = 0.5;  // of the files, per compaction (CompactionTuner)
   }
   if (family == port::Family::history && options.write_buffer_size >= kFilteredBufferMin) {
-    // Each new element is looked for first. Smaller than above: an idle node has it, too.
+    // Every new element is looked up first. Smaller than above, because an idle node has it too.
     to.memtable_prefix_bloom_size_ratio = 0.005;
     to.memtable_whole_key_filtering = true;
   }

@@ -17,7 +17,7 @@
 
 namespace ostraka::engine_rocksdb {
 
-// As engine_rocksdb::open, over any rocksdb::Env: for tests that cut the power.
+// Like engine_rocksdb::open, but on any rocksdb::Env, for tests that cut the power.
 [[nodiscard]] base::Result<std::unique_ptr<port::Engine>> open_at(const Location& location,
                                                                   port::Executor& executor,
                                                                   const Options& options);
@@ -54,12 +54,12 @@ class RocksEngine final : public port::Engine {
   [[nodiscard]] port::EngineStats stats() override;
   [[nodiscard]] std::uint64_t approximate_bytes(const port::FamilyRange& range) override;
   [[nodiscard]] std::uint64_t epoch() const override { return epoch_; }
-  // Of flushes and merges together, bytes a second (WriteLoad).
+  // The combined rate of flushes and compactions, in bytes per second (WriteLoad).
   [[nodiscard]] std::int64_t pace() const { return database_->pace().GetBytesPerSecond(); }
 
  private:
-  // good: in use. failing: a background error is there; reads work, writes and flushes are refused
-  // until the disk takes writes again. reopening: there is no database.
+  // good: in use. failing: after a background error; reads work, and writes and flushes fail until
+  // the disk accepts writes again. reopening: no database is open.
   enum class Health : std::uint8_t { good, failing, reopening };
 
   // What pool jobs share with the engine.
@@ -67,17 +67,16 @@ class RocksEngine final : public port::Engine {
     std::mutex mutex;                   // held while the database is reopened
     std::shared_ptr<Database> current;  // changed under the mutex
     bool closed = false;
-    // For replace_all(): a database is ready to take this one's place at the next reopening, and
-    // what became of that.
+    // For replace_all(): whether a replacement is ready for the next reopening, and the outcome.
     bool replacement_is_ready = false;
     std::optional<base::Status> replaced;
   };
-  // Lets callbacks on the reactor find out whether the engine is still there.
+  // Lets callbacks on the reactor detect that the engine was destroyed.
   struct LifetimeToken {
     RocksEngine* engine;
   };
 
-  // All that opening takes: pool jobs have a copy, since they may outlive the engine.
+  // Everything needed to open the database. Pool jobs get a copy, as they may outlive the engine.
   struct Opener {
     Location location;
     Options options;
@@ -89,7 +88,7 @@ class RocksEngine final : public port::Engine {
     [[nodiscard]] base::Status reopen(Shared& shared, std::uint64_t epoch) const;
   };
 
-  // Why a batch cannot be written.
+  // Returns the reason why the batch cannot be written, if any.
   [[nodiscard]] base::Status check(const port::WriteBatch& batch) const;
   [[nodiscard]] bool usable() const { return health_ != Health::reopening; }
   // The database for a pool job.
@@ -97,13 +96,13 @@ class RocksEngine final : public port::Engine {
   [[nodiscard]] Opener opener() const {
     return {location_, options_, &executor_, lifetime_token_, damage_};
   }
-  // Looks at what the database has noted since.
+  // Handles the errors that the database has recorded since the last call.
   void check_errors();
   void fail(const base::Error& error);
   void set_compacting(bool compacts);
   void try_probe();
   void probed(const base::Status& status);
-  // The end of this epoch.
+  // Ends the current epoch.
   void abandon_database();
   void try_reopen();
   void reopened(const base::Status& status);
@@ -121,14 +120,14 @@ class RocksEngine final : public port::Engine {
   std::shared_ptr<Database> database_;  // the reactor's copy of Shared::current
   std::unique_ptr<port::Timer> retry_;
   std::unique_ptr<port::Timer> rest_;
-  std::unique_ptr<port::Timer> compaction_retry_;  // after one that found no room
-  bool is_low_on_space_ = false;                   // until then, or until something was removed
+  std::unique_ptr<port::Timer> compaction_retry_;  // after a compaction ran out of space
+  bool is_low_on_space_ = false;                   // until that retry, or until data is removed
   bool removed_ = false;                           // since the last flush
   WriteLoad load_;
   bool watching_ = false;  // the timer is armed
   std::uint64_t epoch_ = 1;
   Health health_ = Health::good;
-  base::Error failure_ = {};  // why the engine is not good
+  base::Error failure_ = {};  // why the health is not good
   bool opening_ = false;      // a job closes and opens the database
   OnFlushed on_replaced_;     // of replace_all(), until the next epoch has begun
 };

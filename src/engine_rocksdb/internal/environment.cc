@@ -18,21 +18,21 @@
 namespace ostraka::engine_rocksdb {
 namespace {
 
-using Name = std::array<char, 24>;  // "000012.blob" and its like; longer ones are cut
+using Name = std::array<char, 24>;  // such as "000012.blob"; longer names are truncated
 
 constinit thread_local Name last_read = {};
 constinit thread_local const std::atomic<std::uint64_t>* compaction_thread = nullptr;
 
 constexpr std::uint64_t kSpareMax = std::uint64_t{64} << 20;
 constexpr std::uint64_t kSpareShare = 10;
-// A merge whose output is nothing but removed ranges must not fail: RocksDB asserts (7.8.3). Such a
-// file is small.
+// A compaction whose output holds only range tombstones must not fail, or RocksDB 7.8.3 asserts.
+// Such a file is small.
 constexpr std::uint64_t kAlwaysWritten = std::uint64_t{2} << 20;
 
-// A compaction that drops all its keys still writes a table, an empty one. If that write finds the
-// disk full, RocksDB 7.8.3 asserts in SmallestUserKey(); a failure to create the file is harmless.
-// So the space for an empty table is reserved when the file is created. Returns false only if there
-// is none: a file system that cannot reserve must still be able to compact.
+// A compaction that drops all its keys still writes an empty table. If that write finds the disk
+// full, RocksDB 7.8.3 asserts in SmallestUserKey(), whereas a failure to create the file is
+// harmless. The space for an empty table is therefore reserved on creation. Returns false only if
+// there is no space: a file system without fallocate must still be able to compact.
 bool reserve_empty_table(const std::string& path) {
   constexpr off_t kEmptyTableMax = 8192;
   const int file = ::open(path.c_str(), O_WRONLY | O_CLOEXEC);
@@ -149,8 +149,8 @@ class Files final : public rocksdb::FileSystemWrapper {
     return status;
   }
 
-  // Before 9.5 a failure to write a new manifest makes RocksDB treat the old one as obsolete. Its
-  // deletion would leave a database that cannot be opened.
+  // Before 9.5, a failure to write a new manifest makes RocksDB treat the old manifest as obsolete.
+  // Deleting it would leave a database that cannot be opened.
   rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
                                rocksdb::IODebugContext* debug) override {
     return may_be_current_manifest(path)
@@ -210,7 +210,7 @@ std::unique_ptr<rocksdb::Env> make_environment(const std::shared_ptr<rocksdb::Fi
 }
 
 rocksdb::Env& environment() {
-  // RocksDB's threads may still look at it when the process ends.
+  // Never destroyed, because RocksDB's threads may still use it at process exit.
   static rocksdb::Env* const kEnvironment =
       make_environment(rocksdb::FileSystem::Default()).release();
   return *kEnvironment;

@@ -22,9 +22,9 @@ inline constexpr std::array<port::Family, port::kFamilyCount> kFamilies = {
   return kNames[static_cast<std::size_t>(family)];
 }
 
-// A write batch asks its handle for nothing but the id and the comparator. These handles answer
-// that without a database, so that a batch stays usable while the database is closed and reopened;
-// opening checks that the ids are the numbers of port::Family.
+// A write batch needs only the id and the comparator from its handle. These handles provide both
+// without a database, so a batch stays usable while the database is closed and reopened. Opening
+// checks that the ids equal the values of port::Family.
 class BatchFamily final : public rocksdb::ColumnFamilyHandle {
  public:
   explicit BatchFamily(port::Family family) : family_(family) {}

@@ -15,7 +15,7 @@ namespace ostraka::engine_rocksdb {
 namespace {
 
 constexpr std::size_t kFileBytesMax = std::size_t{1} << 20;
-constexpr std::size_t kMessageBytesMax = 2048;  // longer ones are cut
+constexpr std::size_t kMessageBytesMax = 2048;  // longer messages are truncated
 
 class InfoLog final : public rocksdb::Logger {
  public:
@@ -35,7 +35,7 @@ class InfoLog final : public rocksdb::Logger {
     if (gmtime_r(&now, &utc) != nullptr) {
       size = std::strftime(line.data(), line.size(), "%Y-%m-%dT%H:%M:%SZ ", &utc);
     }
-    const std::size_t room = line.size() - size - 1;  // one byte for the end of the line
+    const std::size_t room = line.size() - size - 1;  // one byte for the newline
     const int wanted = std::vsnprintf(&line[size], room, format, arguments);
     if (wanted < 0) {
       return;
@@ -54,14 +54,14 @@ class InfoLog final : public rocksdb::Logger {
     const std::scoped_lock lock(mutex_);
     if (size_ + line.size() > kFileBytesMax) {
       close();
-      // Should this fail, the file grows on: the next message tries again.
+      // If this fails the file keeps growing, and the next message retries.
       std::ignore = std::rename(path_.c_str(), (path_ + ".old").c_str());
       open();
     }
     if (file_ == nullptr) {
       return;
     }
-    // Unbuffered; what a full disk does not take is lost.
+    // Unbuffered; on a full disk the message is lost.
     size_ += std::fwrite(line.data(), 1, line.size(), file_);
     std::clearerr(file_);
   }

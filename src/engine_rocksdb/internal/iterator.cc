@@ -29,7 +29,7 @@ Iterator::Iterator(std::shared_ptr<Database> database, const port::FamilyRange& 
       upper_(range.upper),
       lower_slice_(lower_),
       upper_slice_(upper_),
-      // RocksDB wants bounds in order.
+      // RocksDB requires ordered bounds.
       empty_range_(!upper_.empty() && lower_ >= upper_),
       yields_at_tombstones_(range.yields_at_tombstones) {
   rocksdb::ReadOptions options;
@@ -54,8 +54,8 @@ std::optional<std::string> Iterator::skip_limit_key() const {
   return key;
 }
 
-// The key where RocksDB gave up may be one that is there, so the gap is where the search began.
-// Without progress the error stays, and ends the walk.
+// The key at which RocksDB stopped may be live, so the gap is where the search began. Without
+// progress the error remains and ends the scan.
 void Iterator::seek(base::ByteView key) {
   if (native_ == nullptr || empty_range_) {
     return;

@@ -28,7 +28,7 @@ class Snapshot final : public port::EngineSnapshot {
   std::shared_ptr<const rocksdb::Snapshot> native_;
 };
 
-// What a snapshot() gives while there is no database: everything read through it is io_error.
+// Returned by snapshot() while no database is open. Every read through it fails with io_error.
 class NoSnapshot final : public port::EngineSnapshot {};
 
 // The database must not be retired yet.
@@ -50,11 +50,11 @@ class Iterator final : public port::EngineIterator {
   [[nodiscard]] base::ByteView value() const override;
   [[nodiscard]] base::Status status() const override;
 
-  // The database is going away: invalid from here on, with io_error.
+  // The database is closing. The iterator is invalid from now on, with io_error.
   void end() { native_.reset(); }
 
  private:
-  // The key at which RocksDB has had enough of removed ones, if it has.
+  // The key at which RocksDB hit its limit of skipped tombstones, if it did.
   [[nodiscard]] std::optional<std::string> skip_limit_key() const;
 
   std::shared_ptr<Database> database_;
@@ -65,12 +65,12 @@ class Iterator final : public port::EngineIterator {
   const rocksdb::Slice upper_slice_;
   const bool empty_range_;
   const bool yields_at_tombstones_;
-  std::optional<std::string> gap_;  // where it stands, when that is no key
-  std::string passed_;              // no key that is still to come lies in front of it
+  std::optional<std::string> gap_;  // the position, while inside a run of tombstones
+  std::string passed_;              // no key still to be returned is before this
   std::unique_ptr<rocksdb::Iterator> native_;
 };
 
-// Stands on nothing, with io_error.
+// An iterator that is never valid and reports io_error.
 class EndedIterator final : public port::EngineIterator {
  public:
   void seek(base::ByteView /*key*/) override {}

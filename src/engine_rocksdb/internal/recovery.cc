@@ -1,9 +1,9 @@
-// After a background error: wait until the disk takes writes, then close and open again.
+// Recovery after a background error: wait until the disk accepts writes, then close and reopen.
 //
-// RocksDB's own Resume() is not used: in 7.8.3 with atomic flush it can wait for ever for a flush
-// that nobody runs, and a Flush() after it can answer OK before it is done (docs/formats/engine.md;
-// both were seen in tests/engine_contract). A fresh database has no such history, and what was not
-// flushed lies in the replicated log.
+// RocksDB's Resume() is not used. In 7.8.3 with atomic flush it can wait forever for a flush that
+// never runs, and a later Flush() can return OK before it is done (docs/formats/engine.md; both
+// were seen in tests/engine_contract). A reopened database has no such state, and the unflushed
+// data is in the replicated log.
 #include "engine_rocksdb/integrity/replace.h"
 #include "engine_rocksdb/internal/engine.h"
 #include "engine_rocksdb/internal/status.h"
@@ -19,7 +19,7 @@
 namespace ostraka::engine_rocksdb {
 namespace {
 
-// Writes and syncs a file of some size, so that a reopen does not start on a disk that is still
+// Writes and syncs a sizeable file, so that the database does not reopen on a disk that is still
 // full.
 base::Status probe(const Location& location, const std::string& folder) {
   constexpr std::size_t kProbeBytes = std::size_t{1} << 20;
@@ -33,7 +33,7 @@ base::Status probe(const Location& location, const std::string& folder) {
     status = file->Sync();
   }
   if (file != nullptr) {
-    // The verdict is there already.
+    // The result is already known.
     std::ignore = file->Close();
     std::ignore = location.env->DeleteFile(path);
   }
@@ -71,7 +71,7 @@ base::Status RocksEngine::Opener::reopen(Shared& shared, std::uint64_t epoch) co
   return {};
 }
 
-// Errors of a database that is being opened wait in its listener until reopened().
+// Errors of a database that is being opened stay in its listener until reopened().
 void RocksEngine::check_errors() {
   if (health_ != Health::good) {
     return;
@@ -170,7 +170,7 @@ void RocksEngine::reopened(const base::Status& status) {
   if (!status.has_value()) {
     failure_ = status.error();
     damage_->note(failure_);
-    // Damage stays as it is: replace_all() opens again.
+    // Retrying does not repair damage; replace_all() reopens the database.
     if (failure_.code != base::ErrorCode::corruption) {
       retry_later();
     }
@@ -217,7 +217,7 @@ void RocksEngine::replacement_built(base::Status status, OnFlushed on_done) {
     failure_ = {base::ErrorCode::io_error, "engine: damaged data is being replaced"};
     abandon_database();
   }
-  // A reopening that is on its way came behind the building, and finds what is ready.
+  // A reopening in progress was queued after the build, so it will find the replacement.
   if (!opening_) {
     try_reopen();
   }

@@ -1,4 +1,4 @@
-// RocksDB's status as an error of the product. A corruption names the file that this thread read.
+// Converts RocksDB statuses to errors. A corruption error names the file that this thread read.
 #pragma once
 
 #include "base/result.h"

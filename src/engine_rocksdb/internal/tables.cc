@@ -67,10 +67,10 @@ class RangeExport {
  private:
   using Clock = std::chrono::steady_clock;
 
-  // In steps of a fraction of a millisecond: a reactor that wakes on this processor waits for one.
+  // Steps take a fraction of a millisecond, because a reactor that wakes on this CPU waits for one.
   void throttle(std::size_t bytes) {
     constexpr std::size_t kStepBytes = std::size_t{32} << 10;
-    // What a pause took beyond this is not made up for; and hurry() is noticed within it.
+    // Oversleeping is made up only to this extent, and hurry() takes effect within this time.
     constexpr std::chrono::milliseconds kSlack(10);
     unbooked_ += bytes;
     if (unbooked_ < kStepBytes || target_.pace.is_unlimited()) {
@@ -88,7 +88,7 @@ class RangeExport {
                        .path = target_.folder + "/" + std::to_string(tables_.size()) + ".sst",
                        .bytes = 0});
     rocksdb::EnvOptions writing;
-    // Else all of a table goes to the disk at its end, in front of the log's next write.
+    // Otherwise a whole table is written back at its end, ahead of the log's next write.
     writing.bytes_per_sync = database_.options().bytes_per_sync;
     writer_ = std::make_unique<rocksdb::SstFileWriter>(writing, database_.options(),
                                                        database_.handle(family));
@@ -118,7 +118,7 @@ bool inside_one(const std::vector<port::FamilyRange>& ranges, port::Family famil
   });
 }
 
-// A table comes from another node: it must hold plain keys inside the ranges and be undamaged.
+// A table from another node must be intact, and hold only plain keys inside the ranges.
 base::Status check_table(const Database& database, const std::vector<port::FamilyRange>& ranges,
                          const port::TableFile& table) {
   rocksdb::SstFileReader reader(database.options());
@@ -138,13 +138,13 @@ base::Status check_table(const Database& database, const std::vector<port::Famil
 
 using Ranges = std::vector<std::pair<std::string, std::string>>;
 
-// Collects the files of one ingest; removes those it wrote when it is not completed.
+// Collects the files of one ingest, and removes the files that it wrote if the ingest fails.
 class Ingest {
  public:
   explicit Ingest(Database& database) : database_(database) {}
   ~Ingest() {
     for (const std::string& path : written_) {
-      // Consumed files are gone already.
+      // Ingested files are already gone.
       std::ignore = database_.location().env->DeleteFile(path);
     }
   }
@@ -155,8 +155,8 @@ class Ingest {
     of(table.family).push_back(absolute(database_, table.path));
   }
 
-  // A table of range tombstones and then keys, of which the tombstones do not cover any: all
-  // entries of one ingested table have the same sequence number.
+  // Adds a table of range tombstones and keys. The tombstones do not cover those keys, because all
+  // entries of an ingested table have the same sequence number.
   base::Status add_layer(port::Family family, const Ranges& removed, const FamilyChange* change) {
     if (removed.empty() && (change == nullptr || change->keys.empty())) {
       return {};
@@ -210,7 +210,7 @@ class Ingest {
   std::vector<std::string> written_;
 };
 
-// No family has a full write buffer that is not in a table.
+// True if no family has an unflushed immutable memtable.
 bool nothing_waits(Database& database) {
   return std::ranges::all_of(database.handles(), [&](rocksdb::ColumnFamilyHandle* handle) {
     std::uint64_t waiting = 1;
@@ -255,8 +255,8 @@ base::Status ingest_tables(Database& database, const std::vector<port::FamilyRan
     OSTRAKA_TRY(check_table(database, ranges, table));
   }
   database.compaction().expect_ingest();
-  // Ingest would flush what it overlaps while it holds up all writers; little is left for that
-  // after this.
+  // The ingest would flush overlapping memtables while it blocks all writers. Flushing first leaves
+  // little for it to do.
   OSTRAKA_TRY(flush_all(database));
   Ingest ingest(database);
   for (std::size_t family = 0; family < port::kFamilyCount; ++family) {
@@ -276,10 +276,10 @@ base::Status ingest_tables(Database& database, const std::vector<port::FamilyRan
 base::Status flush_all(Database& database) {
   rocksdb::FlushOptions options;
   options.allow_write_stall = true;  // this flush is what ends a stall
-  // What is written meanwhile is not waited for: under load there is always some.
+  // Do not wait for concurrent writes; under load there always are some.
   const rocksdb::SequenceNumber upto = database.db().GetLatestSequenceNumber();
-  // Flush() of 7.8.3 was seen to answer OK before it was done (after Resume(), which is not used
-  // any more), so its answer is believed only when the tables say so, too.
+  // Flush() in 7.8.3 can return OK before it is done (seen after Resume(), which this module
+  // avoids), so the result is trusted only if the tables confirm it.
   constexpr int kAttempts = 200;
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     OSTRAKA_TRY(to_status(database.db().Flush(options, database.handles())));

@@ -1,10 +1,10 @@
-// Sorted tables: export of ranges, and their ingest in place of what was there. Blocking.
+// Exports key ranges as SST files, and ingests such files in place of the old data. Blocking.
 //
-// Ingest is one IngestExternalFiles call over all families, which RocksDB records in one atomic
-// group of its manifest. Per family it takes up to three layers, in this order: a table of range
-// tombstones that clears the ranges, the tables themselves, a table with the extra batch. Where
-// files overlap RocksDB numbers them in the order of the call, so each layer hides what lies below
-// (docs/design/0003-snapshot-ingest.md).
+// An ingest is one IngestExternalFiles call over all families, which RocksDB records as one atomic
+// group in its manifest. Each family gets up to three layers, in this order: a table of range
+// tombstones that clears the ranges, the exported tables, and a table with the extra batch. RocksDB
+// numbers overlapping files in call order, so each layer hides the layers below it
+// (docs/design/0003).
 #pragma once
 
 #include "base/result.h"
@@ -23,7 +23,7 @@ struct ExportTarget {
   base::RateLimit& pace;
 };
 
-// Both: the caller holds a Database::Use. Paths are relative to `location.root`.
+// For both functions the caller holds a Database::Use. Paths are relative to `location.root`.
 [[nodiscard]] base::Result<std::vector<port::TableFile>> export_tables(
     Database& database, const rocksdb::Snapshot& snapshot,
     const std::vector<port::FamilyRange>& ranges, const ExportTarget& target);
@@ -32,7 +32,7 @@ struct ExportTarget {
                                          const std::vector<port::FamilyRange>& ranges,
                                          const std::vector<port::TableFile>& tables, Batch& extra);
 
-// Makes everything written so far durable, all families at one point.
+// Makes everything written so far durable, atomically over all families.
 [[nodiscard]] base::Status flush_all(Database& database);
 
 }  // namespace ostraka::engine_rocksdb

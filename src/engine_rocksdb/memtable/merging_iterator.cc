@@ -90,7 +90,7 @@ void MergingIterator::settle_top() {
   } else {
     read_key(cursors_.front());
   }
-  // Down to its place: the new top is mostly near it already, since runs overlap everywhere.
+  // Sift down. Runs overlap everywhere, so the new top is usually near its position already.
   const Cursor moved = cursors_.front();
   std::size_t at = 0;
   while (2 * at + 1 < live_) {
@@ -111,7 +111,7 @@ void MergingIterator::settle_top() {
 void MergingIterator::read_key(Cursor& cursor) const {
   const rocksdb::Slice internal_key = compare_.decode_key(entry(cursor));
   cursor.user_key = {internal_key.data(), internal_key.size() - kSequenceBytes};
-  // The run's next entry is wanted when the other runs had their turns, and is in no cache yet.
+  // The run's next entry is needed after the other runs' turns, and is not in the CPU cache yet.
   if (direction_ == Direction::forward && cursor.at + 1 < cursor.run->size()) {
     __builtin_prefetch((*cursor.run)[cursor.at + 1]);
   }

@@ -1,6 +1,6 @@
-// Walks several sorted runs of a memory table as one.
+// Iterates over several sorted runs of a memtable as one sequence.
 //
-// Threads: the one that made it.
+// Threads: the thread that created it.
 #pragma once
 
 #include <rocksdb/memtablerep.h>
@@ -16,11 +16,11 @@ namespace ostraka::engine_rocksdb {
 // Entries as RocksDB encodes them, in the order of its comparator. No two compare equal.
 using Run = std::vector<const char*>;
 
-constexpr std::size_t kSequenceBytes = 8;  // behind the key, in RocksDB's internal keys
+constexpr std::size_t kSequenceBytes = 8;  // after the user key, in RocksDB's internal keys
 
 class MergingIterator : public rocksdb::MemTableRep::Iterator {
  public:
-  // `compare`, which orders user keys by their bytes, and the entries outlive the iterator.
+  // `compare` must order user keys bytewise. It and the entries must outlive the iterator.
   MergingIterator(const rocksdb::MemTableRep::KeyComparator& compare,
                   std::vector<std::shared_ptr<const Run>> runs);
 
@@ -36,11 +36,11 @@ class MergingIterator : public rocksdb::MemTableRep::Iterator {
  private:
   enum class Direction : std::uint8_t { forward, backward };
 
-  // What lies before `at` is behind the walk when it goes forward, and before it when it goes back.
+  // Going forward, the entries before `at` are consumed; going backward, they are still to come.
   struct Cursor {
     const Run* run;
     std::size_t at;
-    std::string_view user_key = {};  // of the entry it stands at, when there is one
+    std::string_view user_key = {};  // of the current entry, if any
   };
 
   [[nodiscard]] const char* entry(const Cursor& cursor) const {
@@ -49,12 +49,12 @@ class MergingIterator : public rocksdb::MemTableRep::Iterator {
   [[nodiscard]] bool exhausted(const Cursor& cursor) const {
     return cursor.at == (direction_ == Direction::forward ? cursor.run->size() : 0);
   }
-  // Entries before `key`, or up to and with it, of each run.
+  // Places each cursor after the entries before `key`, or with `with_key` also after `key`.
   template <typename Key>
   void place(const Key& key, bool with_key);
-  // Makes the heap after the cursors were placed.
+  // Builds the heap after the cursors were placed.
   void start(Direction direction);
-  // The entry on top has been left.
+  // Restores the heap after the top cursor has moved.
   void settle_top();
   void read_key(Cursor& cursor) const;
   [[nodiscard]] bool comes_later(const Cursor& a, const Cursor& b) const;

@@ -22,14 +22,14 @@ namespace ostraka::engine_rocksdb {
 namespace {
 
 constexpr std::size_t kBytesPerBucket = 256;
-// Bounds what an iterator copies. Shorter runs are merged while nobody reads them.
+// Bounds what an iterator copies. Shorter runs are merged while no reader uses them.
 constexpr std::size_t kRunMax = 4096;
 
 struct Free {
   void operator()(const char** memory) const { std::free(static_cast<void*>(memory)); }
 };
 
-// Frees the memory of the object that it is a base of, when all else of that is destroyed.
+// A base class that frees the object's memory after the rest of the object is destroyed.
 class OwnMemory {
  public:
   explicit OwnMemory(void* memory) : memory_(memory) {}
@@ -43,8 +43,8 @@ class OwnMemory {
   void* const memory_;
 };
 
-// An iterator that is asked for with an arena: RocksDB destroys it in place and leaves its memory
-// to the arena. What an arena is stands in no public header, so the memory is the iterator's own.
+// An iterator requested with an arena. RocksDB destroys it in place and leaves its memory to the
+// arena. No public header defines the arena, so this iterator owns its memory instead.
 class PlacedMerge final : private OwnMemory, public MergingIterator {
  public:
   PlacedMerge(void* memory, const rocksdb::MemTableRep::KeyComparator& compare,
@@ -62,13 +62,13 @@ class RunMemtable final : public rocksdb::MemTableRep {
   RunMemtable(const KeyComparator& compare, rocksdb::Allocator* allocator, std::size_t buckets)
       : rocksdb::MemTableRep(allocator),
         compare_(compare),
-        // Zeroes that take no memory before they are used.
+        // calloc's zero pages use no memory until they are touched.
         buckets_(static_cast<const char**>(std::calloc(buckets, sizeof(const char*)))),
         mask_(buckets - 1) {
     OSTRAKA_ASSERT(buckets_ != nullptr, "out of memory for a hash table");
   }
 
-  // Before each entry lies the one that was first in its bucket.
+  // Each entry is preceded by a pointer to the previous head of its bucket.
   rocksdb::KeyHandle Allocate(std::size_t bytes, char** buffer) override {
     char* raw = nullptr;
     MemTableRep::Allocate(bytes + 2 * sizeof(const char*) - 1, &raw);
@@ -112,9 +112,9 @@ class RunMemtable final : public rocksdb::MemTableRep {
     return PlacedMerge::make(compare_, runs());
   }
 
-  // What a key looks like is RocksDB's secret, so its own Get() does the reading. It asks for an
-  // iterator and, in 7.8.3 and 9.10, never deletes that. The one that it is given lies here and has
-  // nothing to release, so that it is right with a version that does, too.
+  // The key layout is private to RocksDB, so its own Get() does the reading. Get() requests an
+  // iterator and, in 7.8.3 and 9.10, never deletes it. The iterator here is on the stack and owns
+  // nothing, so it also works with a version that does delete it.
   void Get(const rocksdb::LookupKey& key, void* argument,
            bool (*callback)(void* argument, const char* entry)) override {
     alignas(Versions) std::array<std::byte, sizeof(Versions)> place;
@@ -127,7 +127,7 @@ class RunMemtable final : public rocksdb::MemTableRep {
   }
 
  private:
-  // The entries of one key, the latest first.
+  // The entries of one key, newest first.
   class Versions final : public Iterator {
    public:
     explicit Versions(const RunMemtable& table) : table_(table) {}
@@ -139,7 +139,7 @@ class RunMemtable final : public rocksdb::MemTableRep {
       const rocksdb::Slice user_key(internal_key.data(), internal_key.size() - kSequenceBytes);
       find(user_key, table_.first_of(user_key));
       while (entry_ != nullptr && table_.compare_(entry_, internal_key) < 0) {
-        Next();  // later than the reader's snapshot
+        Next();  // newer than the reader's snapshot
       }
     }
     void Prev() override { OSTRAKA_UNREACHABLE("the versions of a key are read forwards"); }
@@ -173,7 +173,7 @@ class RunMemtable final : public rocksdb::MemTableRep {
     return next;
   }
 
-  // All of them; the open one as it is now.
+  // All runs, with a copy of the open run.
   [[nodiscard]] std::vector<std::shared_ptr<const Run>> runs() {
     const std::scoped_lock lock(mutex_);
     std::vector<std::shared_ptr<const Run>> all = sealed_;
@@ -183,8 +183,8 @@ class RunMemtable final : public rocksdb::MemTableRep {
     return all;
   }
 
-  // Requires the lock. Entries in no order make runs of one; merged with their equals, each is
-  // moved a logarithmic number of times, and few runs are left for the iterators.
+  // Requires the lock. Unordered entries produce runs of length one. Merging runs of similar size
+  // moves each entry a logarithmic number of times, and leaves few runs for the iterators.
   void seal() {
     Run run = std::exchange(open_, {});
     while (!sealed_.empty() && sealed_.back()->size() <= 2 * run.size() &&
@@ -204,7 +204,7 @@ class RunMemtable final : public rocksdb::MemTableRep {
   const std::unique_ptr<const char*[], Free> buckets_;
   const std::size_t mask_;
   std::atomic<std::size_t> entries_ = 0;
-  std::mutex mutex_;  // the two below
+  std::mutex mutex_;  // guards the two members below
   std::vector<std::shared_ptr<const Run>> sealed_;
   Run open_;
 };

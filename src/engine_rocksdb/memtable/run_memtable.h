@@ -1,13 +1,12 @@
-// Where RocksDB keeps what was written to the family `data` and is not flushed yet.
+// The memtable of the `data` family.
 //
-// Batches come in key order, so a new entry nearly always belongs behind the one before it. A table
-// is therefore a list of sorted runs: an insert appends, where RocksDB's skip list walks through
-// memory that is in no cache. A hash table over the keys serves reads of one key; iterators, the
-// flush among them, merge the runs.
+// Batches arrive in key order, so a new entry almost always follows the previous entry. The
+// memtable is therefore a list of sorted runs, and an insert is an append, whereas RocksDB's skip
+// list would chase pointers through uncached memory. A hash table serves point lookups; iterators,
+// including the flush, merge the runs.
 //
-// Threads: one writer, any number of readers beside it. RocksDB hides from a reader whatever has a
-// later sequence number than its snapshot, so it does not matter whether a reader meets an entry
-// that is being inserted.
+// Threads: one writer and any number of concurrent readers. RocksDB hides entries newer than a
+// reader's snapshot, so it does not matter whether a reader sees an entry that is being inserted.
 #pragma once
 
 #include <rocksdb/memtablerep.h>
@@ -18,7 +17,7 @@ namespace ostraka::engine_rocksdb {
 
 class RunMemtableFactory final : public rocksdb::MemTableRepFactory {
  public:
-  // `table_bytes`: when a table is flushed; the hash table is made for that.
+  // `table_bytes` is the size at which a memtable is flushed; it sizes the hash table.
   explicit RunMemtableFactory(std::size_t table_bytes);
 
   [[nodiscard]] const char* Name() const override { return "ostraka.RunTable"; }

@@ -1,8 +1,9 @@
-// Whose certificate it is, when connections between nodes are encrypted.
+// Matches TLS certificates to members.
 //
-// One that has the name of a member among its alternative names is that member's. One that has no
-// member's name is that of whoever is reached at a host that it has. So a node cannot pass for
-// another with a certificate of its own, even on one machine, and certificates for hosts alone do.
+// A certificate with a member's name among its subject alternative names belongs to that member. A
+// certificate with no member's name belongs to any member whose host it lists. A node therefore
+// cannot impersonate another with a certificate issued to its own name, even on the same machine,
+// and host-only certificates still work.
 //
 // Threads: pure functions.
 #pragma once
@@ -14,7 +15,7 @@
 
 namespace ostraka::peer::internal {
 
-// Why these names are not of `member`; empty when they are.
+// Why these names do not identify `member`; empty if they do.
 [[nodiscard]] std::string certificate_error(std::span<const std::string> names,
                                             const model::Member& member,
                                             std::span<const model::Member> all);

@@ -6,7 +6,7 @@
 namespace ostraka::peer::internal {
 namespace {
 
-// What the proof is about stands in front of it, so that none can be taken for another.
+// Each input is prefixed with its purpose, so that no proof can be reused as another.
 constexpr base::ByteView kNonceLabel = "ostraka peer nonce 1";
 constexpr base::ByteView kHelloLabel = "ostraka peer hello 1";
 constexpr base::ByteView kWelcomeLabel = "ostraka peer welcome 1";

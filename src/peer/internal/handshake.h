@@ -1,5 +1,5 @@
-// What two nodes prove to each other: that they know the secret of the cluster, now, for these two
-// identities and this connection (docs/formats/peer.md, "Greeting").
+// The handshake's cryptography. Two nodes prove to each other that they know the cluster secret,
+// with proofs bound to fresh nonces, both identities and this connection (docs/formats/peer.md).
 //
 // Threads: pure functions.
 #pragma once
@@ -20,20 +20,20 @@ inline constexpr std::uint16_t kVersionMin = 1;
 inline constexpr std::uint16_t kVersionMax = 1;
 inline constexpr std::uint64_t kFeatures = 0;
 
-// The encoded greeting so far; the proofs cover it.
+// The encoded handshake so far, which the proofs cover.
 struct Transcript {
   std::string challenge;
   std::string hello;
   std::string welcome;
 };
 
-// Checksum seeds of the two directions once greeting is over.
+// The checksum seeds of the two directions after the handshake.
 struct FrameSeeds {
   std::uint64_t from_dialler = 0;
   std::uint64_t from_acceptor = 0;
 };
 
-// A nonce that nobody without the secret can foresee and that never comes again for this seed.
+// A nonce that is unpredictable without the secret, and never repeats for this seed.
 [[nodiscard]] codec::PeerNonce make_nonce(base::ByteView secret, std::uint64_t seed,
                                           std::uint64_t counter);
 
@@ -47,7 +47,7 @@ void sign_welcome(base::ByteView secret, codec::PeerWelcome welcome, Transcript&
 
 [[nodiscard]] FrameSeeds frame_seeds(base::ByteView secret, const Transcript& transcript);
 
-// The highest version that both speak, or nothing.
+// The highest protocol version that both sides support, if any.
 [[nodiscard]] std::optional<std::uint16_t> common_version(std::uint16_t peer_min,
                                                           std::uint16_t peer_max);
 

@@ -22,7 +22,7 @@ void RefusalLog::report(base::Instant now, const base::Error& error) {
   if (kind.suppressed > 0) {
     line += " (and " + std::to_string(kind.suppressed) + " more of this kind)";
   }
-  // A kind that was not seen for a whole pause begins anew.
+  // The backoff resets if the kind was not seen for a whole pause.
   const bool goes_on = kind.pause > base::Duration() && now - kind.next < kind.pause;
   const base::Duration pause = goes_on ? std::min(kind.pause * 2, interval_ * 64) : interval_;
   kind = Kind{.next = now + pause, .pause = pause, .suppressed = 0};

@@ -1,5 +1,5 @@
-// Lines for people about peers that are refused or refuse: at most one per kind of error and
-// interval, with the number of those that were left out. The interval doubles while it goes on.
+// A rate-limited log of refused and refusing peers: at most one line per error kind and interval,
+// with the number of suppressed lines. The interval doubles while the errors continue.
 //
 // Threads: one reactor.
 #pragma once
@@ -21,7 +21,7 @@ class RefusalLog {
 
  private:
   struct Kind {
-    base::Instant next;  // no line before
+    base::Instant next;  // the earliest time for the next line
     base::Duration pause;
     std::uint64_t suppressed = 0;
   };

@@ -12,7 +12,7 @@ namespace {
 using codec::RefuseReason;
 using codec::SessionFrame;
 
-// Programs that know it take frames beyond kFrameBytesFirst.
+// Releases that support this version accept frames above kFrameBytesFirst.
 constexpr model::ClusterVersion kVersionOfLargeFrames{2};
 
 base::ErrorCode code_of(RefuseReason reason) {
@@ -35,7 +35,7 @@ base::ErrorCode code_of(RefuseReason reason) {
   return base::ErrorCode::malformed;
 }
 
-// What the refused node's operator is told besides.
+// Additional advice for the operator of the refused node.
 const char* advice_for(RefuseReason reason) {
   return reason == RefuseReason::cluster
              ? "made or recovered without this node: to enter it, start with --join and an empty "
@@ -119,11 +119,11 @@ void Session::send_session_frame(SessionFrame type, base::ByteView body) {
 void Session::end() {
   if (state_ != State::ended) {
     state_ = State::ended;
-    stream_.reset();  // closes; what is queued still leaves
+    stream_.reset();  // closes the stream; queued data is still sent
   }
 }
 
-// The reason is a copy: it may lie in the stream, which end() closes.
+// `reason` is a copy, because the original may be owned by the stream that end() closes.
 void Session::fail(base::Error reason) {  // NOLINT(performance-unnecessary-value-param): see above
   if (state_ != State::ended) {
     end();
@@ -132,8 +132,8 @@ void Session::fail(base::Error reason) {  // NOLINT(performance-unnecessary-valu
 }
 
 base::Duration Session::tick(base::Instant now, base::Duration ping_interval) {
-  // A queue that is being taken is a sign of life (a pong behind much data comes late); an empty
-  // one is not: the kernel also takes bytes for a peer that has gone.
+  // A draining queue is a sign of life, since a pong is delayed by queued data. An empty queue is
+  // not: the kernel also accepts bytes for a dead peer.
   const std::size_t pending = pending_bytes();
   const std::uint64_t sent = written_ - pending;
   if (pending > 0 && sent > last_sent_) {
@@ -277,7 +277,7 @@ std::optional<RefuseReason> Session::validate_hello(const codec::PeerHello& hell
   incarnation_ = hello.incarnation;
   channel_ = hello.channel;
   if (!version_error().empty()) {
-    return RefuseReason::version;  // it would stop at the first thing that it does not know
+    return RefuseReason::version;  // it would stop at the first unknown format
   }
   if (channel_ == kCall) {
     return std::nullopt;
@@ -309,7 +309,7 @@ std::optional<RefuseReason> Session::validate_welcome(const codec::PeerWelcome& 
     return RefuseReason::version;
   }
   if (channel_ == kCall) {
-    return std::nullopt;  // the answer tells which cluster it is
+    return std::nullopt;  // the reply identifies the cluster
   }
   if (welcome.cluster != local_.cluster) {
     return RefuseReason::cluster;
@@ -322,14 +322,14 @@ std::optional<RefuseReason> Session::validate_welcome(const codec::PeerWelcome& 
 
 std::string Session::version_error() const {
   if (version_ == 0 || knows_ >= local_.cluster_version) {
-    return {};  // not heard yet, or good enough
+    return {};  // not announced yet, or sufficient
   }
   return "the cluster is at version " + std::to_string(local_.cluster_version.value()) +
          ", the program that is refused knows none above " + std::to_string(knows_.value()) +
          ": start the one that the other nodes run";
 }
 
-// Tells the other side why, where it listens for that, and ends the session with the same reason.
+// Sends the reason to a peer that dialled this node, and ends the session with the same reason.
 base::Status Session::refuse(RefuseReason reason) {
   const std::string text = reason == RefuseReason::version ? version_error() : certificate_error_;
   if (!dialled_) {
@@ -347,7 +347,7 @@ base::Status Session::refuse(RefuseReason reason) {
 
 void Session::become_ready() {
   const FrameSeeds seeds = frame_seeds(local_.secret, transcript_);
-  // Callers are strangers, and may be many.
+  // Callers are not members, and there may be many of them.
   const std::size_t bytes_max = channel_ == kBulk
                                     ? local_.frame_bytes_max
                                     : std::min(local_.frame_bytes_max, kFrameBytesFirst);

@@ -1,10 +1,10 @@
-// One connection between two nodes: the greeting, then frames. Either side of it.
+// Either end of one connection between two nodes: the handshake, then frames.
 //
-// Each node dials its own two connections to every peer and sends on them; on the connections that
-// it accepted it only receives (and answers pings). So nobody has to decide who dials.
+// Each node dials its own two connections to every peer and sends on them. On accepted connections
+// it only receives and answers pings, so the nodes need not agree on which side dials.
 //
-// Ownership: the transport owns the session; end() gives up the stream at once, the object itself
-// is freed later, because it may be on the stack. After end() the owner hears nothing more of it.
+// Ownership: the transport owns the session. end() releases the stream immediately, but the object
+// is freed later because it may be on the call stack. No callback follows end().
 #pragma once
 
 #include "base/bytes.h"
@@ -28,23 +28,23 @@
 
 namespace ostraka::peer::internal {
 
-// The wire's channel numbers: peer::Channel, and calls of one request.
+// Channel numbers on the wire: those of peer::Channel, and single-request calls.
 inline constexpr std::uint8_t kControl = 0;
 inline constexpr std::uint8_t kBulk = 1;
 inline constexpr std::uint8_t kCall = 2;
 
-// Who this node is, for all its sessions.
+// This node's identity, shared by all its sessions.
 struct LocalIdentity {
   model::ClusterId cluster;
   model::NodeId node;
   model::Incarnation incarnation;
   std::uint8_t engine = codec::kPeerEngineRaft;
-  model::ClusterVersion version_known = model::kClusterVersionFirst;  // by this program
-  // of the cluster, as far as it is known here; who does not know it is refused
+  model::ClusterVersion version_known = model::kClusterVersionFirst;  // by this release
+  // The cluster's version as known here. Peers that do not support it are refused.
   model::ClusterVersion cluster_version = model::kClusterVersionFirst;
   std::string secret;
   std::uint64_t nonce_seed = 0;
-  std::uint64_t nonces = 0;  // given out
+  std::uint64_t nonces = 0;  // issued so far
   std::size_t frame_bytes_max = 0;
   std::uint16_t version_max = kVersionMax;  // announced
 };
@@ -57,20 +57,19 @@ class SessionOwner {
   SessionOwner(const SessionOwner&) = delete;
   SessionOwner& operator=(const SessionOwner&) = delete;
   virtual ~SessionOwner() = default;
-  // The other side has proved that it knows the secret; may this identity come in? A reason refuses
-  // it. (Version, secret and cluster are checked already.)
+  // Decides whether to admit a peer that has proved that it knows the secret. Returning a reason
+  // refuses it. Version, secret and cluster are already checked.
   virtual std::optional<codec::RefuseReason> admit(Session& session) = 0;
   virtual void on_ready(Session& session) = 0;
-  // A frame above the session. An error ends the session.
+  // A frame for the layer above. An error ends the session.
   virtual base::Status on_frame(Session& session, codec::PeerFrameReader& frame) = 0;
-  // The stream broke, the peer refused, or it broke the rules. The session has ended already.
+  // The stream broke, or the peer refused or violated the protocol. The session has already ended.
   virtual void on_ended(Session& session, const base::Error& reason) = 0;
 };
 
 class Session final : public port::StreamHandler {
  public:
-  // Dialled when `dialled`: then target and channel say what is wanted. `local` and `owner` outlive
-  // it.
+  // Follow with dialled() or accepted(). `local` and `owner` outlive the session.
   Session(port::Executor& executor, LocalIdentity& local, SessionOwner& owner, std::uint64_t id);
   void dialled(std::unique_ptr<port::Stream> stream, model::NodeId target, std::uint8_t channel);
   void accepted(std::unique_ptr<port::Stream> stream);
@@ -79,38 +78,38 @@ class Session final : public port::StreamHandler {
   [[nodiscard]] bool is_dialled() const { return dialled_; }
   [[nodiscard]] bool is_ready() const { return state_ == State::ready; }
   [[nodiscard]] bool has_ended() const { return state_ == State::ended; }
-  // Known once admitted, before that what was wanted.
+  // The admitted peer; before admission, the node that was dialled.
   [[nodiscard]] model::NodeId peer() const { return peer_; }
   [[nodiscard]] model::Incarnation incarnation() const { return incarnation_; }
   [[nodiscard]] std::uint8_t channel() const { return channel_; }
   [[nodiscard]] std::uint16_t version() const { return version_; }
-  // The highest cluster version that the other side's program knows.
+  // The highest cluster version that the peer supports.
   [[nodiscard]] model::ClusterVersion knows() const { return knows_; }
-  // Why that is not enough; empty when it is. Said to the other side and logged here.
+  // Why that version is too old; empty if it is not. Sent to the peer and logged here.
   [[nodiscard]] std::string version_error() const;
-  // Whom the other side's certificate is for; null: the connection is not encrypted.
+  // The names in the peer's certificate; null if the connection is not encrypted.
   [[nodiscard]] const std::vector<std::string>* certified_names() const {
     return stream_ == nullptr ? nullptr : stream_->certified_names();
   }
-  // What a refusal says besides its reason.
+  // Sets the detail text that accompanies a refusal.
   void set_certificate_error(std::string text) { certificate_error_ = std::move(text); }
   [[nodiscard]] base::Duration round_trip() const { return round_trip_; }
   [[nodiscard]] std::size_t pending_bytes() const;
   [[nodiscard]] std::uint64_t written_bytes() const { return written_; }
-  // Of the body of a frame that the other side takes.
+  // The largest frame body that the peer accepts.
   [[nodiscard]] std::size_t frame_bytes_max() const;
   [[nodiscard]] const std::string& address() const { return address_; }
   [[nodiscard]] base::Instant since() const { return since_; }
 
-  // Sends one frame; `build` bytes were appended to frame_body() before. Only when ready.
+  // Append the body to the string from begin_frame(), then call send_frame(). Requires is_ready().
   [[nodiscard]] std::string& begin_frame();
   void send_frame(std::uint8_t type, model::ShardId shard,
                   std::span<const base::Buffer> attached = {});
 
-  // Ends the session: closes the stream after what is queued. No callback follows.
+  // Ends the session, and closes the stream after the queued data. No callback follows.
   void end();
-  // Asks for a pong (when none is under way), and says how long nothing moved: no byte came and
-  // none of those queued left.
+  // On a dialled link, sends a ping every `ping_interval`. Returns the time since the last
+  // progress, that is, since a byte was received or a queued byte was sent.
   [[nodiscard]] base::Duration tick(base::Instant now, base::Duration ping_interval);
 
   std::size_t on_bytes(base::ByteView bytes) override;
@@ -147,7 +146,7 @@ class Session final : public port::StreamHandler {
   base::Instant since_;
   base::Instant last_progress_;
   base::Instant last_ping_;
-  std::uint64_t written_ = 0;  // bytes, since the beginning
+  std::uint64_t written_ = 0;  // total bytes
   std::uint64_t last_sent_ = 0;
   base::Duration round_trip_;
   model::Incarnation incarnation_;

@@ -20,9 +20,10 @@ constexpr base::Duration kPingInterval = base::Duration::seconds(1);
 constexpr base::Duration kGreetingTimeout = base::Duration::seconds(2);
 constexpr base::Duration kSilenceMax = base::Duration::seconds(5);
 constexpr base::Duration kCallMax = base::Duration::seconds(60);
-// Connections of strangers that have not greeted yet, and calls under way; beyond, the oldest goes.
+// Limit on connections that are still in the handshake or serve a call. The oldest is dropped
+// first.
 constexpr std::size_t kUnknownPeersMax = 256;
-// A larger body goes to the stream as a buffer of its own, so that no session keeps room for it.
+// A larger body is passed to the stream as its own buffer, so that no session retains that memory.
 constexpr std::size_t kCopiedTwiceMax = 256U << 10;
 
 }  // namespace
@@ -82,7 +83,7 @@ bool TransportImpl::may_queue(const Session& session, std::size_t bytes) const {
   const std::size_t pending = session.pending_bytes();
   const std::size_t bound =
       session.channel() == kBulk ? options_.bulk_bytes_max : options_.control_bytes_max;
-  // Under load the queue is never empty, and what is larger than its bound would wait for ever.
+  // Under load the queue is never empty, so a frame larger than the limit would wait forever.
   return bytes <= session.frame_bytes_max() &&
          (pending == 0 || pending + std::min(bytes, bound / 2) <= bound);
 }
@@ -152,7 +153,7 @@ Session& TransportImpl::add_session() {
   return *sessions_.emplace(number, std::move(session)).first->second;
 }
 
-// Ends it and frees it when nothing on the stack can use it any more.
+// Ends the session, and frees it once nothing on the call stack can use it.
 void TransportImpl::remove_session(Session& session) {
   session.end();
   auto node = sessions_.extract(session.id());
@@ -203,7 +204,7 @@ void TransportImpl::on_ready(Session& session) {
   OSTRAKA_ASSERT(peer != nullptr, "admitted sessions are of members");
   peer->member.incarnation = session.incarnation();
   if (!session.is_dialled()) {
-    // A newer connection replaces one that may be half open.
+    // A newer connection replaces the older connection, which may be half-open.
     Session*& in = peer->in[session.channel()];
     if (Session* older = std::exchange(in, &session); older != nullptr) {
       remove_session(*older);
@@ -304,7 +305,7 @@ void TransportImpl::set_cluster_version(model::ClusterVersion version) {
     }
   }
   for (const std::uint64_t number : version_error) {
-    // One that ends may take the others of its link along.
+    // Ending one session may remove the other sessions of its link.
     if (const auto found = sessions_.find(number); found != sessions_.end()) {
       Session& session = *found->second;
       session.end();
@@ -355,7 +356,7 @@ bool TransportImpl::answer_call(std::uint64_t number, FrameType type, base::Byte
   const auto found = sessions_.find(number);
   if (found == sessions_.end() || found->second->is_dialled() ||
       found->second->channel() != kCall || !found->second->is_ready()) {
-    return false;  // the caller has gone
+    return false;  // the caller has disconnected
   }
   Session& session = *found->second;
   session.begin_frame().append(body);

@@ -1,11 +1,11 @@
-// The Transport: all sessions of a node, the links to its peers, and calls.
+// The implementation of Transport: a node's sessions, its links to peers, and calls.
 //
-// A link = the two connections that this node dialled to one peer; it is up when both have greeted.
-// When either breaks, both are dropped, so that "the link broke" is one event for what runs above.
-// After a break it is dialled again at once; if that fails, with exponential back-off and jitter.
+// A link is the two connections that this node dialled to one peer, and is up once both have
+// completed the handshake. If either breaks, both are dropped, so the layer above sees one event. A
+// broken link is redialled immediately, and then with exponential backoff and jitter.
 //
-// Threads: one reactor. Sessions are owned here by number; callbacks of connection attempts find
-// the transport through a weak token and the link by its generation.
+// Threads: one reactor. Sessions are owned here, by number. Callbacks of connection attempts find
+// the transport through a weak token, and the link by its generation.
 #pragma once
 
 #include "base/prng.h"
@@ -50,8 +50,8 @@ class TransportImpl final : public Transport, private SessionOwner, private Sess
  private:
   struct Peer {
     model::Member member;
-    std::string address;  // connected there, or looked for there
-    std::string other;    // where it may be as well; empty: nowhere
+    std::string address;  // connected, or being tried
+    std::string other;    // an alternative address; may be empty
     base::Error failure;  // of the last attempt, while `failed`
     bool failed = false;
     std::array<Session*, 2> out = {};  // by channel; null: not dialled or still connecting
@@ -90,7 +90,7 @@ class TransportImpl final : public Transport, private SessionOwner, private Sess
   void remove_session(Session& session) override;
   void tick();
 
-  // Calls that others make.
+  // Incoming calls.
   bool answer_call(std::uint64_t session, FrameType type, base::ByteView body);
 
   Peer* find(model::NodeId id);
@@ -106,7 +106,7 @@ class TransportImpl final : public Transport, private SessionOwner, private Sess
   std::unique_ptr<port::Timer> tick_;
   std::map<std::uint64_t, std::unique_ptr<Session>> sessions_;
   std::map<model::NodeId, Peer> peers_;
-  std::vector<model::Member> members_;  // this node among them
+  std::vector<model::Member> members_;  // including this node
   OutgoingCalls calls_{executor_, network_, *this};
   std::uint64_t next_number_ = 1;  // of sessions and calls
   ReceivedMessage received_;       // reused

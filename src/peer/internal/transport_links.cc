@@ -1,4 +1,4 @@
-// Links to peers: dialling, breaking, dialling again.
+// The part of TransportImpl that manages links to peers: dialling, failure and redialling.
 #include "base/assert.h"
 #include "peer/internal/transport_impl.h"
 
@@ -11,12 +11,12 @@ namespace {
 constexpr base::Duration kConnectTimeout = base::Duration::seconds(1);
 constexpr base::Duration kRetryFirst = base::Duration::milliseconds(50);
 constexpr base::Duration kRetryMax = base::Duration::seconds(1);
-// A process that dies closes its connections and its listener one after the other: an attempt
-// between the two is accepted and then closed. So that is asked again before it is believed.
+// A dying process closes its connections and its listener separately, so an attempt in between is
+// accepted and then closed. Such an attempt is repeated before its result is trusted.
 constexpr base::Duration kDyingRetry = base::Duration::milliseconds(10);
 constexpr std::uint32_t kDyingRetries = 3;
 
-// In a few words, beside an address.
+// A short reason, for display next to an address.
 std::string reason_of(const base::Error& failure) {
   if (failure.code == base::ErrorCode::connection_refused) {
     return "connection refused";
@@ -87,7 +87,7 @@ void TransportImpl::set_members(std::span<const model::Member> members) {
   }
 }
 
-// The address of the membership comes first, this one when nobody answers there.
+// The membership's address is tried first, and this address if that fails.
 void TransportImpl::try_address(model::NodeId member, const std::string& address) {
   Peer* peer = find(member);
   if (peer == nullptr || peer->address == address || peer->other == address) {
@@ -100,7 +100,7 @@ void TransportImpl::try_address(model::NodeId member, const std::string& address
   }
 }
 
-// A link that works is left alone: the new address is for when it breaks.
+// A working link is kept; the new address is used when it breaks.
 void TransportImpl::move_to(Peer& peer, const std::string& address) {
   if (peer.address == address) {
     peer.other.clear();
@@ -151,7 +151,7 @@ void TransportImpl::on_dialled(model::NodeId id, std::uint8_t channel, std::uint
   session.dialled(std::move(*stream), id, channel);
 }
 
-// Forgets both connections of the link; nobody is told.
+// Drops both connections of the link without notifying the handler.
 void TransportImpl::drop_link(Peer& peer) {
   ++peer.generation;
   for (Session*& session : peer.out) {
@@ -167,7 +167,7 @@ void TransportImpl::link_failed(Peer& peer, const base::Error& reason) {
   peer.failure = reason;
   peer.failed = true;
   if (peer.up) {
-    // Told when it is known whether the process is gone, which the next attempt shows.
+    // The handler is notified after the next attempt, which shows whether the process is gone.
     peer.up = false;
     peer.is_disconnect_pending = true;
     peer.failures = 0;
@@ -199,7 +199,7 @@ void TransportImpl::schedule_retry(Peer& peer) {
   peer.retry->arm(executor_.now() + base::Duration::nanoseconds(jittered));
 }
 
-// The peer has just shown that it is there: no reason to wait longer.
+// The peer has just shown that it is up, so skip the backoff.
 void TransportImpl::dial_again_now(Peer& peer) {
   if (peer.waiting) {
     peer.retry->disarm();

@@ -14,14 +14,14 @@ namespace {
 
 constexpr std::size_t kClockPeersMax = 8;
 constexpr base::Duration kFenceInterval = base::Duration::seconds(1);
-// After a start the connections are not up yet.
+// Connections are not up yet right after a start.
 constexpr base::Duration kFenceRetry = base::Duration::milliseconds(20);
-// Longer: a shard with one copy serves nothing for longer when its node starts alone.
+// Longer: a single-replica shard is unavailable for longer when its node starts alone.
 constexpr base::Duration kClockCheckTimeout = base::Duration::seconds(1);
 constexpr base::Duration kAnswerAgeMax = base::Duration::milliseconds(2500);
-// Leaders number their questions from 1 on.
+// Distinct from the leaders' tickets, which count from 1.
 constexpr std::uint64_t kFenceTicket = std::uint64_t{1} << 63U;
-// Of a clock that another node tells: differences of such cannot overflow.
+// Limit on a clock reported by another node, so that differences cannot overflow.
 constexpr std::int64_t kWallMsMax = std::int64_t{1} << 60;
 
 std::int64_t whole_ms(base::Instant instant) {
@@ -47,7 +47,7 @@ base::WallTime ClockFence::wall() {
 }
 
 bool ClockFence::is_wall_corrected() {
-  static_cast<void>(wall());  // so that the others are asked from now on
+  static_cast<void>(wall());  // starts the probing
   return trust_ >= ClockTrust::suspect;
 }
 
@@ -64,7 +64,7 @@ std::int64_t ClockFence::own_lead() const {
   return env_.executor.wall_now().as_milliseconds() - whole_ms(env_.executor.now());
 }
 
-// A step is seen at once. Until the next answers came, keys would have expired by it.
+// Detects a step immediately. Waiting for the next answers would let the step expire keys.
 void ClockFence::watch(base::Instant now, std::int64_t lead) {
   const bool has_stepped = is_watching_ && trust_ < ClockTrust::suspect &&
                            std::abs(lead - lead_) > offset_max_ms_ &&
@@ -79,12 +79,12 @@ void ClockFence::watch(base::Instant now, std::int64_t lead) {
   }
   is_watching_ = true;
   asking_since_ = now;
-  answers_.clear();  // it may be the monotonic clock that stood still
+  answers_.clear();  // the monotonic clock may have stalled instead
   timer_->arm(now);
   judge();
 }
 
-// Evenly spread: neighbours by identifier are likely to share a rack, and its time service.
+// Evenly spread, because nodes with adjacent ids are likely to share a rack and its time service.
 std::vector<model::NodeId> ClockFence::clock_peers() const {
   std::vector<model::NodeId> others;
   for (const model::Member& member : env_.members) {
@@ -99,7 +99,7 @@ std::vector<model::NodeId> ClockFence::clock_peers() const {
   return chosen;
 }
 
-// Who has not answered may say anything: there is a verdict only when that would not change it.
+// Gives a verdict only if no missing answer could change it.
 ClockFence::Verdict ClockFence::verdict_on(std::int64_t lead, std::int64_t bound) const {
   const std::vector<model::NodeId> asked = clock_peers();
   const std::size_t majority = (asked.size() + 1) / 2 + 1;
@@ -131,17 +131,17 @@ ClockFence::Verdict ClockFence::verdict_on(std::int64_t lead, std::int64_t bound
 
 void ClockFence::judge() {
   const std::int64_t own = own_lead();
-  // Less to come back, so that a clock at the bound is not in and out all the time.
+  // Hysteresis, so that a clock at the bound does not flap.
   const Verdict verdict =
       verdict_on(own, trust_ == ClockTrust::fenced ? offset_max_ms_ * 4 / 5 : offset_max_ms_);
   if (verdict.middle.has_value()) {
     trust_ = ClockTrust::fenced;
-    // No further than it has to: else the time would go back and forth with every slow answer.
+    // Move no further than necessary, or every slow answer would move the time back and forth.
     const Answer& middle = *verdict.middle;
     lead_ = std::clamp(lead_, middle.lead - middle.error, middle.lead + middle.error);
     return;
   }
-  // Answers may be too slow to prove the clock right, and still prove the time in use wrong.
+  // Answers may be too slow to prove the clock right, yet still prove the time in use wrong.
   if (verdict.is_within ||
       (trust_ >= ClockTrust::suspect && verdict_on(lead_, offset_max_ms_).middle.has_value())) {
     trust_ = ClockTrust::trusted;
@@ -175,13 +175,13 @@ void ClockFence::stop() {
   timer_->disarm();
 }
 
-// Every node has a copy of the home shard, which answers with its own clock, fenced or not.
+// Every node has a meta shard replica, which answers with its uncorrected clock.
 void ClockFence::tick() {
   const base::Instant now = env_.executor.now();
   const std::int64_t lead = own_lead();
   watch(now, lead);
   if (trust_ < ClockTrust::suspect) {
-    lead_ = lead;  // a drift is no step
+    lead_ = lead;  // drift is not a step
   }
   std::erase_if(answers_,
                 [now](const auto& each) { return now - each.second.requested_at > kAnswerAgeMax; });

@@ -1,10 +1,10 @@
-// The wall clock of this node for what no quorum judges: shards with one voter, and leaderless
-// keyspaces. A clock that differs from those of a majority of the members by more than a bound is
-// *fenced*: the time is then theirs, moved on by the monotonic clock.
-// docs/design/0025-clock-fence.md.
+// The clock fence: this node's wall clock for uses that no quorum checks, namely shards with one
+// voter and leaderless keyspaces. A clock that differs from a majority of the members' clocks by
+// more than a bound is *fenced*: the node then uses the majority's time, advanced by its monotonic
+// clock. See docs/design/0025.
 //
-// Nobody is asked before the time is first wanted. Threads: one reactor. Bounds: eight members are
-// asked, once a second.
+// Probing starts when the time is first needed.
+// Threads: one reactor. Bounds: at most eight members are probed, once a second.
 #pragma once
 
 #include "base/time.h"
@@ -22,15 +22,15 @@
 namespace ostraka::replica {
 
 enum class ClockTrust : std::uint8_t {
-  unchecked,  // no majority has answered yet; it is followed
+  unchecked,  // no majority has answered yet; the clock is used
   trusted,
-  suspect,  // it has made a step, and no majority has answered since; the time runs on as before
+  suspect,  // the clock stepped and no majority has answered since; the step is ignored
   fenced,
 };
 
 struct ClockFenceStatus {
   ClockTrust trust = ClockTrust::unchecked;
-  std::int64_t correction_ms = 0;  // the time that is used, minus this node's clock
+  std::int64_t correction_ms = 0;  // the time in use minus this node's clock
 
   [[nodiscard]] bool is_fenced() const { return trust >= ClockTrust::suspect; }
 };
@@ -41,36 +41,35 @@ class ClockFence {
     model::NodeId self;
     port::Executor& executor;
     Peers& peers;
-    const std::vector<model::Member>& members;  // empty while they are not known
+    const std::vector<model::Member>& members;  // empty while unknown
   };
-  // `offset_max` zero: the clock is always followed.
+  // A zero `offset_max` disables the fence.
   ClockFence(const Environment& environment, base::Duration offset_max);
 
   [[nodiscard]] base::WallTime wall();
-  // Whether wall() is not this node's clock.
+  // Whether wall() differs from this node's clock.
   [[nodiscard]] bool is_wall_corrected();
-  // The others have just been asked, and wall() may be another time in a moment. Who can wait does.
+  // A probe has just been sent, so wall() may change soon. Callers that can wait should.
   [[nodiscard]] bool is_check_pending() const;
   [[nodiscard]] ClockFenceStatus status() const;
 
-  // Whether an answer with a wall clock is to a question of this one.
+  // Whether a clock reply with this ticket answers one of the fence's probes.
   [[nodiscard]] static bool is_own(std::uint64_t ticket);
   void on_clock(model::NodeId from, std::uint64_t ticket, base::WallTime wall);
   void stop();
 
  private:
-  // A wall clock is known by its *lead*: how many milliseconds it is ahead of the monotonic one
-  // here.
+  // A wall clock is represented by its *lead*: its milliseconds ahead of the local monotonic clock.
   struct Answer {
     std::int64_t lead = 0;
     std::int64_t error = 0;
     base::Instant requested_at;
   };
 
-  // Neither: the answers do not tell.
+  // If neither field is set, the answers are inconclusive.
   struct Verdict {
     bool is_within = false;
-    std::optional<Answer> middle = {};  // a majority is beyond the bound, up to this one
+    std::optional<Answer> middle = {};  // a majority is beyond the bound, at least this far
   };
 
   [[nodiscard]] std::int64_t own_lead() const;
@@ -83,7 +82,7 @@ class ClockFence {
   Environment env_;
   const std::int64_t offset_max_ms_;
   ClockTrust trust_ = ClockTrust::unchecked;
-  std::int64_t lead_ = 0;  // of the time that is used
+  std::int64_t lead_ = 0;  // of the time in use
   bool is_watching_ = false;
   bool is_stopped_ = false;
   base::Instant asking_since_;  // the first use, or the last step

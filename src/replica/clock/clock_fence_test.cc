@@ -1,4 +1,4 @@
-// When a node believes its wall clock, and which time it uses when it does not.
+// Tests of when a node trusts its wall clock, and which time it uses otherwise.
 #include "replica/clock/clock_fence.h"
 
 #include "replica/testing/driver_world_test.h"
@@ -17,7 +17,7 @@ constexpr std::int64_t kHourMs = 3'600'000;
 
 class ClockFenceTest : public ::testing::Test {
  protected:
-  // This node is the first. All others are there, with right clocks.
+  // This node is the first member. All others are reachable and have correct clocks.
   void form(std::uint32_t nodes) {
     for (std::uint32_t id = 1; id <= nodes; ++id) {
       members.emplace_back().id = model::NodeId(id);
@@ -59,7 +59,7 @@ class ClockFenceTest : public ::testing::Test {
   sim_ports::SimExecutor executor{scheduler, clock, 1};
   TestPeers link;
   std::vector<model::Member> members;
-  std::map<std::uint32_t, std::int64_t> others_ahead_ms;  // of those that answer
+  std::map<std::uint32_t, std::int64_t> others_ahead_ms;  // of the nodes that answer
   ClockFence fence{{model::NodeId(1), executor, link, members}, Duration::milliseconds(500)};
 };
 

@@ -1,4 +1,4 @@
-// How a new leader settles the log time.
+// Tests of how a new leader confirms the log time.
 #include "replica/reads/read_index_frame.h"
 #include "replica/testing/driver_world_test.h"
 
@@ -16,7 +16,7 @@ class ClockTest : public ::testing::Test {
     world.protocol->configuration_now.voters.push_back({kOther, {}, "n3", "n3:1"});
     world.lead();
   }
-  // `from` answers the latest question, or an earlier one: its clock is `behind` this one's.
+  // `from` answers the latest probe, or an earlier one, with a clock that is `behind` this node's.
   void answer(model::NodeId from, base::Duration behind) {
     answer(from, behind, world.peers.requests.size() - 1);
   }
@@ -50,8 +50,8 @@ TEST_F(ClockTest, TheFirstAnswerThatAgreesSettlesIt) {
   EXPECT_TRUE(is_settled());
 }
 
-// Else log time would begin five seconds behind and step with the next answer, over the deadlines
-// that were counted from it in between.
+// Otherwise the log time would start five seconds behind, and with the next reply step over the
+// expiry times computed in between.
 TEST_F(ClockTest, ASlowClockThatAnswersFirstWaitsForTheRest) {
   answer(kPeer, kSlow);
   EXPECT_FALSE(is_settled());
@@ -60,7 +60,7 @@ TEST_F(ClockTest, ASlowClockThatAnswersFirstWaitsForTheRest) {
   EXPECT_GE(world.replica->log_time_now().as_milliseconds(), wall() - 1);
 }
 
-// The simulator's ttl_slow_clock, seed 263: the right clock's answer came after the next question.
+// From the simulator's ttl_slow_clock, seed 263: the correct clock replied after the next probe.
 TEST_F(ClockTest, ASlowClockThatIsTheOnlyOtherOneIsTakenWhenNoAnswerCanBeOnItsWay) {
   answer(kPeer, kSlow);
   world.run(base::Duration::milliseconds(250));
@@ -71,7 +71,7 @@ TEST_F(ClockTest, ASlowClockThatIsTheOnlyOtherOneIsTakenWhenNoAnswerCanBeOnItsWa
             wall() - kSlow.as_milliseconds() + 1000);
 }
 
-// Questions are repeated every few milliseconds; other data centres are further away than that.
+// Probes repeat every few milliseconds, which is less than the round trip to another data centre.
 TEST_F(ClockTest, AnAnswerMayTakeLongerThanTheNextQuestion) {
   const std::size_t first = world.peers.requests.size() - 1;
   world.run(base::Duration::milliseconds(300));
@@ -81,7 +81,7 @@ TEST_F(ClockTest, AnAnswerMayTakeLongerThanTheNextQuestion) {
   EXPECT_TRUE(is_settled());
 }
 
-// The same comes of a former leader's entry that is applied while the answers are awaited.
+// The same happens when a former leader's entry is applied while replies are outstanding.
 TEST_F(ClockTest, ALeaderThatNeedsNoAnswerAnyMoreDoesNotWaitForEver) {
   answer(kOther, {});
   world.replica->step_down();
@@ -100,14 +100,14 @@ TEST_F(ClockTest, AnAnswerFromLongAgoDoesNotCount) {
   EXPECT_FALSE(is_settled());
 }
 
-// A voter's answers to questions for its monotonic clock, and what that means for its promises.
+// A voter's replies to monotonic clock probes, and their effect on its promises.
 class PeerClockTest : public ::testing::Test {
  protected:
   PeerClockTest() {
     world.protocol->configuration_now.voters.push_back({kPeer, {}, "n2", "n2:1"});
     world.lead();
   }
-  // It answers every question for `time`; its clock runs at `rate`.
+  // The voter answers every probe for `time`, with a clock that runs at the given rate.
   void answer_for(base::Duration time, std::int64_t rate_per_mille) {
     for (const base::Instant end = now() + time; now() < end;) {
       world.run(base::Duration::milliseconds(1));
@@ -125,7 +125,7 @@ class PeerClockTest : public ::testing::Test {
       }
     }
   }
-  // When the protocol learns that a promise was asked for.
+  // The request time of a promise, as the protocol sees it.
   base::Instant promise() {
     base::Instant seen;
     const auto before = std::exchange(
@@ -164,7 +164,7 @@ TEST_F(PeerClockTest, OfAVoterWhoseClockRunsAwayItDoesNot) {
   EXPECT_EQ(promise(), now());
 }
 
-// A read by the lease would be answered from before the sleep.
+// A lease read would return the state from before the suspension.
 TEST_F(PeerClockTest, AfterTheMachineSleptReadsWaitForANewLease) {
   world.protocol->lease = true;
   world.run(base::Duration::seconds(1));

@@ -28,7 +28,7 @@ void LogClock::recover(base::WallTime log_time, base::Instant now) {
 
 void LogClock::observe(base::WallTime log_time, base::Instant now) {
   if (!advances_clock(log_time)) {
-    return;  // anchored at one's own entries the bound would creep
+    return;  // anchoring at this replica's own entries would let the bound creep
   }
   last_ = log_time;
   if (log_time.as_milliseconds() * kNanosecondsPerMillisecond > running(now)) {
@@ -40,9 +40,9 @@ void LogClock::observe(base::WallTime log_time, base::Instant now) {
 }
 
 void LogClock::confirm(const WallRange& majority, base::Instant now) {
-  // The quorum's word replaces the projection in both directions: monotonic clocks drift. One of a
-  // former leader's entries may be ahead of all clocks by `step_max_`: while answers are missing, a
-  // leader whose clock is ahead would go as far beyond it once more, and keys would expire early.
+  // The quorum's answer corrects the projection in both directions, because monotonic clocks drift.
+  // A former leader's entry may be `step_max_` ahead of all clocks. While answers are missing, a
+  // leader with a fast clock would add that much again, and keys would expire early.
   const base::WallTime seen = confirmed_ ? projected(now) : minus(projected(now), step_max_);
   anchor_ = anchored_ ? std::clamp(seen, majority.from, majority.to) : majority.from;
   anchored_ = true;
@@ -88,8 +88,8 @@ bool LogClock::is_beyond(const ClockSample& sample) const {
   return sample.wall > plus(projected(sample.now), step_max_ / 2);
 }
 
-// A leader whose own clock alone is behind follows the others' from as far behind. Without their
-// word the anchor may be a log time that runs ahead of all clocks: it bounds nothing from below.
+// A leader whose clock alone is behind trails the quorum's clocks by at most `step_max_`. An
+// unconfirmed anchor may be ahead of all clocks, so it gives no lower bound.
 base::WallTime LogClock::followed(const ClockSample& sample) const {
   const base::WallTime reference = projected(sample.now);
   const base::WallTime from = confirmed_ ? minus(reference, step_max_) : base::WallTime();

@@ -1,12 +1,14 @@
-// The log time of a shard: the leader's wall clock as far as a quorum's clocks bear it out, and
-// never back.
+// The log time of a shard: the leader's wall clock, as far as a quorum's clocks confirm it. It
+// decides key expiry and never goes back.
 //
-// Forwards it steps, but no further than `step_max` ahead of an anchor that moves with the
-// monotonic clock: a log time that was seen at a monotonic instant, from a former leader's entries
-// or from a quorum's clocks. Beyond that a quorum's clocks must agree (confirm()). After a restart
-// there is no anchor: the time that passed is unknown. Backwards it never goes. Where the clocks
-// are behind it, it runs on with the monotonic clock, a little slower (kSlewPerMille) until they
-// have caught up: a key lives that much longer, instead of for as long as the clocks were put back.
+// It may step forward, but at most `step_max` beyond an anchor. The anchor is a log time observed
+// at a monotonic instant, from a former leader's entries or a quorum's clocks, and advances with
+// the monotonic clock. A larger step needs confirmation by a quorum (confirm()). After a restart
+// there is no anchor, because the elapsed time is unknown.
+//
+// If the wall clocks fall behind the log time, it slews: it advances slightly more slowly than the
+// monotonic clock (kSlewPerMille) until they catch up. A key then lives that fraction longer,
+// instead of by the whole amount by which the clocks were set back.
 // Threads: none.
 #pragma once
 
@@ -23,7 +25,7 @@ struct ClockSample {
   base::WallTime wall;
 };
 
-// A clock reading that is known within bounds, both included.
+// A clock reading that is known to lie within inclusive bounds.
 struct WallRange {
   base::WallTime from;
   base::WallTime to;
@@ -31,48 +33,46 @@ struct WallRange {
 
 class LogClock {
  public:
-  // An hour is made up for in 20 hours. More would show in short deadlines, less would keep
-  // absolute ones wrong for longer.
+  // Makes up one hour in 20 hours. A higher rate would distort short TTLs; a lower rate would keep
+  // absolute expiry times wrong for longer.
   static constexpr std::int64_t kSlewPerMille = 50;
 
   explicit LogClock(base::Duration step_max) : step_max_(step_max) {}
 
   // The log time of the recovered state.
   void recover(base::WallTime log_time, base::Instant now);
-  // False: observe() would learn nothing.
+  // False if observe() would have no effect.
   [[nodiscard]] bool advances_clock(base::WallTime log_time) const { return log_time > last_; }
-  // An entry with this log time was applied; one of this replica's own says nothing new.
+  // An entry with this log time was applied. Entries that this replica stamped have no effect.
   void observe(base::WallTime log_time, base::Instant now);
   // A majority of the voters' clocks has reached some time within `majority`.
   void confirm(const WallRange& majority, base::Instant now);
-  // For an entry that is proposed now; never falls.
+  // The log time for an entry proposed now. Never decreases.
   [[nodiscard]] base::WallTime next(const ClockSample& sample);
-  // For a read that a leader judges now: no entry that is proposed later has an earlier one.
+  // The log time for a read on the leader. No entry proposed later has an earlier log time.
   [[nodiscard]] base::WallTime for_read(const ClockSample& sample) {
     return is_ready(sample) ? next(sample) : last_;
   }
-  // What next() would give, near enough, on any replica.
+  // Approximates next() on any replica.
   [[nodiscard]] base::WallTime estimate(const ClockSample& sample) const;
-  // Of this node; below zero when the log time is behind it.
+  // Relative to this node's wall clock; negative if the log time is behind.
   [[nodiscard]] base::Duration ahead_of_wall(const ClockSample& sample) const;
-  // This replica begins to lead.
   void begin_leadership() { confirmed_ = false; }
-  // Commands may be stamped: no large step of the log time is to be expected. A step between a
-  // session's commands would end the session as if it had been idle.
+  // True if commands may be stamped, because no large step of the log time is expected. A step
+  // between a session's commands would expire the session as if it had been idle.
   [[nodiscard]] bool is_ready(const ClockSample& sample) const {
     return confirmed_ || (anchored_ && !is_beyond(sample));
   }
-  // A quorum should be asked: the wall clock is (nearly) too far from the anchor to be followed.
+  // True if the wall clock is (nearly) too far from the anchor to follow without a quorum.
   [[nodiscard]] bool wants_quorum(const ClockSample& sample) const;
 
  private:
-  // The anchor, moved on by the monotonic clock.
+  // The anchor, advanced by the monotonic clock.
   [[nodiscard]] base::WallTime projected(base::Instant now) const;
   [[nodiscard]] bool is_beyond(const ClockSample& sample) const;
-  // What the clocks say, within the bounds. Requires an anchor.
+  // The wall clock, clamped to the bounds around the anchor. Requires an anchor.
   [[nodiscard]] base::WallTime followed(const ClockSample& sample) const;
-  // The log time when no clock is followed, in nanoseconds: it is asked more often than it grows by
-  // a millisecond.
+  // The slewed log time. In nanoseconds, because it is read more than once per millisecond.
   [[nodiscard]] std::int64_t running(base::Instant now) const;
   [[nodiscard]] base::WallTime free_running_time(base::Instant now) const;
   void run_from(base::WallTime log_time, base::Instant now);
@@ -87,7 +87,7 @@ class LogClock {
   base::Instant anchored_at_;
 };
 
-// The latest time that a majority of `clocks` has reached; sorts them. Requires at least one.
+// The latest time that a majority of `clocks` has reached. Sorts `clocks`, which must not be empty.
 [[nodiscard]] base::WallTime majority_time(std::span<base::WallTime> clocks);
 
 }  // namespace ostraka::replica

@@ -4,8 +4,8 @@ namespace ostraka::replica {
 namespace {
 
 constexpr base::Duration kAskInterval = base::Duration::milliseconds(50);
-// Who is not asked for longer is not watched: what was measured before says nothing of the present.
-// The least that a replica asks is once a second.
+// An estimate is dropped after this long without a probe, because it says nothing about the current
+// rate. An active replica probes at least once a second.
 constexpr base::Duration kWatchedFor = base::Duration::seconds(3);
 
 }  // namespace
@@ -15,14 +15,14 @@ bool NodeClocks::should_probe(model::NodeId node, base::Instant now) {
   if (!is_first && now - at->second < kAskInterval) {
     return false;
   }
-  static_cast<void>(find(node, now));  // what is too old is forgotten before this counts
+  static_cast<void>(find(node, now));  // drops an outdated estimate first
   at->second = now;
   return true;
 }
 
 void NodeClocks::add(model::NodeId node, const protocol::clock::OffsetSample& sample,
                      base::Instant now, std::int64_t allowed_per_mille) {
-  if (requested_at_.contains(node)) {  // an answer that nobody asked for says nothing
+  if (requested_at_.contains(node)) {  // ignore unsolicited replies
     rates_[node].add(sample, now, allowed_per_mille);
   }
 }

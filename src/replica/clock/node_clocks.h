@@ -1,8 +1,7 @@
-// How fast the other nodes' monotonic clocks run, as this node found out: one for all its shards,
-// since a clock belongs to a node. However many shards are awake, each node is asked as often as
-// for one.
+// Estimates of the rates of other nodes' monotonic clocks. All shards of a node share them, so the
+// number of probes does not grow with the number of active shards.
 //
-// Threads: one reactor. Bounds: one estimate for each node that ever answered.
+// Threads: one reactor. Bounds: one estimate for each node that has ever answered.
 #pragma once
 
 #include "base/time.h"
@@ -16,12 +15,12 @@ namespace ostraka::replica {
 
 class NodeClocks {
  public:
-  // Whether it is time to ask this node, which the caller then does.
+  // Whether a probe of `node` is due. If so, the caller must send it.
   [[nodiscard]] bool should_probe(model::NodeId node, base::Instant now);
-  // What the answer tells; `allowed_per_mille` as protocol::clock::RateEstimator::add().
+  // Adds a reply's sample. `allowed_per_mille` is as in protocol::clock::RateEstimator::add().
   void add(model::NodeId node, const protocol::clock::OffsetSample& sample, base::Instant now,
            std::int64_t allowed_per_mille);
-  // Null while it has not answered. Nothing is known of one that was not asked for some seconds.
+  // Null if the node has not answered, or has not been probed for a few seconds.
   [[nodiscard]] const protocol::clock::RateEstimator* find(model::NodeId node, base::Instant now);
 
  private:

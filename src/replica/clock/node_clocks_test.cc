@@ -1,4 +1,4 @@
-// What is known of other nodes' clocks holds only while they are watched.
+// Tests that estimates of other nodes' clocks are valid only while the nodes are probed.
 #include "replica/clock/node_clocks.h"
 
 #include <gtest/gtest.h>
@@ -14,7 +14,7 @@ constexpr std::int64_t kAllowedPerMille = 10;
 
 class NodeClocksTest : public ::testing::Test {
  protected:
-  // Asks, when it is time to, and hears a clock that runs as fast as this one.
+  // Probes whenever a probe is due, and gets replies from a clock with the local rate.
   void watch(Duration length) {
     const base::Instant end = now + length;
     for (; now < end; now = now + Duration::milliseconds(100)) {
@@ -38,8 +38,8 @@ TEST_F(NodeClocksTest, AskOnceForAllShards) {
   EXPECT_TRUE(clocks.should_probe(kPeer, now + Duration::milliseconds(50)));
 }
 
-// A shard that wakes after an hour may be the first to ask again: until it has been answered, the
-// promise of this voter must not extend its lease.
+// A shard that wakes after an hour may be the first to probe again. Until the voter replies, its
+// promise must not extend the lease.
 TEST_F(NodeClocksTest, ForgetWhoWasNotAskedForLong) {
   EXPECT_EQ(clocks.find(kPeer, now), nullptr);
   watch(Duration::seconds(10));

@@ -13,7 +13,7 @@ void PeerClocks::ask() {
   const base::Instant asked = env_.executor.now();
   ReadIndexRequest request;
   request.kind = ReadIndexKind::monotonic_clock;
-  // Comes back with the answer: nothing is kept for questions that get none.
+  // The reply echoes the send time, so unanswered probes leave no state.
   request.ticket = static_cast<std::uint64_t>(asked.as_nanoseconds());
   frame_.clear();
   encode(request, frame_);
@@ -21,7 +21,7 @@ void PeerClocks::ask() {
   for (const std::vector<model::Member>* voters : {&now.voters, &now.voters_outgoing}) {
     for (const model::Member& member : *voters) {
       if (member.id != env_.self && clocks_.should_probe(member.id, asked)) {
-        // Every node has a copy of the home shard, which answers.
+        // Every node has a meta shard replica, which answers.
         static_cast<void>(env_.peers.send_read_index_request(model::kMetaShard, member.id, frame_));
       }
     }

@@ -1,10 +1,10 @@
-// Whether the voters' monotonic clocks run as fast as this node's. The lease measures a voter's
-// promise by both: of one whose clock runs away it must not make use.
+// Checks that the voters' monotonic clocks run at the same rate as this node's. A lease is measured
+// on both clocks, so it must not count the promise of a voter whose clock drifts too much.
 //
-// Every replica that is awake asks the voters now and then, a leader often, unless another shard of
-// this node has just done it (NodeClocks), and compares as NTP does: asked, received and answered
-// in one step, answer received. A program that does not know the question does not answer it; its
-// promises count. Threads: the shard's reactor.
+// Every active replica probes the voters periodically, a leader more often, unless another shard of
+// the node has just done so (NodeClocks). Samples are compared as in NTP. An older release that
+// does not know the probe does not answer it, and its promises count.
+// Threads: the shard's reactor.
 #pragma once
 
 #include "model/ids.h"
@@ -29,18 +29,17 @@ class PeerClocks {
     Peers& peers;
     const protocol::Protocol& protocol;
     const Options& options;
-    NodeClocks* shared;  // of all shards of the node; null: this one's own
+    NodeClocks* shared;  // shared by the node's shards; null: use own_
   };
   explicit PeerClocks(const Environment& environment)
       : env_(environment), clocks_(env_.shared == nullptr ? own_ : *env_.shared) {}
   PeerClocks(const PeerClocks&) = delete;
   PeerClocks& operator=(const PeerClocks&) = delete;
 
-  // Asks all of them, but none more than twenty times a second.
+  // Probes all voters, each at most twenty times a second.
   void ask();
   void on_reply(model::NodeId from, const ReadIndexReply& reply);
-  // False while its clock runs at another rate, or has answered but is not known to run at the
-  // same.
+  // False if the voter's clock rate differs, or if it has answered but its rate is not yet known.
   [[nodiscard]] bool may_rely_on(model::NodeId voter) const;
   [[nodiscard]] std::vector<PeerClock> status() const;
 

@@ -1,9 +1,10 @@
-// The time that a protocol is told: the monotonic clock, of which a sleep counts for the length of
-// a lease at most.
+// The clock that a protocol sees: the monotonic clock, in which each quiesced period counts for at
+// most one lease length.
 //
-// So no time-out of a protocol ends because its replica slept, and every lease does: it is shorter
-// than what a longer sleep counts. A promise that this node gave lasts at least as long as it was
-// given for, since this time never runs ahead of the monotonic clock. Threads: a value; none.
+// Quiescence therefore triggers no protocol timeout, but a long quiesced period ends every lease,
+// because a lease is slightly shorter than the time counted. This clock never runs ahead of the
+// monotonic clock, so a promise that this node gave lasts at least as long as promised.
+// Threads: none; a value.
 #pragma once
 
 #include "base/planted_bug.h"
@@ -17,12 +18,11 @@ class ProtocolClock {
  public:
   explicit ProtocolClock(base::Duration lease) : lease_(lease) {}
 
-  // At this monotonic time; never falls when that does not.
+  // The protocol's time at the monotonic time `now`. Never decreases unless `now` does.
   [[nodiscard]] base::Instant at(base::Instant now) const {
     return std::min(now, stops_at_) - left_out_;
   }
-  // When it will show `time`, unless there is another sleep before. Requires that there is none
-  // now.
+  // The monotonic time at which this clock shows `time`, barring quiescence. Must not be quiesced.
   [[nodiscard]] base::Instant when(base::Instant time) const {
     return time == base::Instant::never() ? time : time + left_out_;
   }
@@ -31,7 +31,7 @@ class ProtocolClock {
     const bool keeps = planted(base::PlantedBug::replica_clock_gap_ignored);
     stops_at_ = now + (keeps ? base::Duration() : lease_);
   }
-  // True when what was promised to this node before it fell asleep is over.
+  // Returns true if all promises made to this node before it quiesced have expired.
   bool wake(base::Instant now) {
     const bool stopped = now >= stops_at_;
     if (stopped) {
@@ -44,7 +44,7 @@ class ProtocolClock {
  private:
   base::Duration lease_;
   base::Duration left_out_;
-  base::Instant stops_at_ = base::Instant::never();  // of the sleep that is under way
+  base::Instant stops_at_ = base::Instant::never();  // set while quiesced
 };
 
 }  // namespace ostraka::replica

@@ -5,7 +5,7 @@ namespace {
 
 // Wall clocks are read in milliseconds.
 constexpr base::Duration kRounding = base::Duration::microseconds(1500);
-// The drift of the two clocks against each other that the lease allows for.
+// The relative drift of the two clocks that the lease allows for.
 constexpr std::int64_t kDriftPerMille = 10;
 
 }  // namespace

@@ -1,9 +1,10 @@
-// Finds out that this node's monotonic clock stood still, as it does while a machine is suspended:
-// the wall clock has then run on by more than a clock's drift explains. A lease that was counted by
-// the monotonic clock alone would outlive the voters' promises.
+// Detects that this node's monotonic clock stalled, as it does while a machine is suspended: the
+// wall clock has then advanced by more than drift explains. A lease measured by the monotonic clock
+// alone would outlive the voters' promises.
 //
-// A wall clock that was set forwards looks the same: reads then wait for the length of a lease.
-// What neither clock shows is not found. Threads: none.
+// A wall clock that was set forward looks the same, and makes reads wait for one lease length. A
+// pause that neither clock shows is not detected.
+// Threads: none.
 #pragma once
 
 #include "base/time.h"
@@ -17,17 +18,16 @@ class SuspendDetector {
  public:
   explicit SuspendDetector(base::Duration lease) : lease_(lease) {}
 
-  // The monotonic clock stood still since an earlier sample, by these readings. Samples may be a
-  // second apart.
+  // Whether the monotonic clock has stalled since an earlier sample. Samples may be a second apart.
   [[nodiscard]] bool shows_gap(const ClockSample& sample) const;
-  // Every sample belongs here, unless it shows a gap: then that.
+  // Pass every sample to note(), or to note_gap() if it shows a gap.
   void note(const ClockSample& sample);
   void note_gap(const ClockSample& sample);
-  // Promises that were asked for before the last gap are over from then on.
+  // From this time on, all promises requested before the last gap have expired.
   [[nodiscard]] base::Instant steady_from() const { return steady_from_; }
 
  private:
-  // How far the wall clock was ahead of the monotonic one, and when.
+  // How far the wall clock was ahead of the monotonic clock, and when.
   struct Distance {
     base::Duration ahead;
     base::Instant at;
@@ -35,8 +35,8 @@ class SuspendDetector {
   [[nodiscard]] static Distance distance(const ClockSample& sample);
 
   base::Duration lease_;
-  // The least of the present window, and of the one before: what a lease rests on was asked for
-  // within them.
+  // The minimum of the current and of the previous window. Every promise that a lease relies on was
+  // requested within these windows.
   std::optional<Distance> least_;
   std::optional<Distance> before_;
   base::Instant window_began_;

@@ -8,7 +8,7 @@
 namespace ostraka::replica {
 namespace {
 
-// A busy engine is asked again after this.
+// Retry interval for a busy engine.
 constexpr base::Duration kBusyRetry = base::Duration::milliseconds(20);
 // A failed engine has this long to be reopened.
 constexpr base::Duration kReopenTimeout = base::Duration::seconds(10);
@@ -66,8 +66,8 @@ void ApplyLoop::run() {
   if (stopped_ || paused() || suspended_ || reading_ || error_.has_value()) {
     return;
   }
-  // A rebuilt state skips entries. If no further entry follows, the protocol would go on believing
-  // that they are unapplied, and might never campaign.
+  // A rebuilt state skips entries. If no further entry follows, the protocol would still consider
+  // them unapplied, and might never campaign.
   if (has_skipped_ && env_.state_machine.applied() <= target_) {
     has_skipped_ = false;
     run_later_.post();
@@ -105,7 +105,7 @@ void ApplyLoop::apply_batch() {
   applying_ = false;
   if (!status.has_value()) {
     on_refused(status.error());
-    // Back-pressure may come behind some of the batch.
+    // Back-pressure may begin after part of the batch was applied.
     const model::LogIndex applied = env_.state_machine.applied();
     if (status.error().code == base::ErrorCode::busy && applied >= first) {
       env_.counters.entries_applied += applied.next() - first;
@@ -115,7 +115,7 @@ void ApplyLoop::apply_batch() {
   }
   OSTRAKA_ASSERT(env_.state_machine.applied() == last, "the whole batch is applied");
   env_.counters.entries_applied += batch_.size();
-  batch_.clear();  // the payloads may go
+  batch_.clear();  // releases the payloads
   if (last < target_) {
     run_later_.post();
   }
@@ -161,11 +161,11 @@ void ApplyLoop::on_read(base::Result<std::vector<port::LogEntry>> entries) {
 void ApplyLoop::on_refused(base::Error error) {
   batch_.clear();
   if (error.code == base::ErrorCode::busy) {
-    // What was applied of the batch counts, the rest is tried again.
+    // The applied part of the batch counts; the rest is retried.
     retry_->arm(env_.executor.now() + kBusyRetry);
   } else if (error.code == base::ErrorCode::disk_full || error.code == base::ErrorCode::io_error) {
-    // The engine reopens itself when it can write again; then the state is loaded again. A full
-    // disk may last; another error that lasts is the end.
+    // The engine reopens itself once it can write again, and the state is then reloaded. A full
+    // disk may last indefinitely; any other lasting error is fatal.
     suspended_ = true;
     if (error.code == base::ErrorCode::io_error) {
       suspended_by_ = error;

@@ -1,9 +1,10 @@
-// Applies committed entries to the state machine, in index order, a bounded amount a turn, in later
-// turns than the one that sends: off the latency path.
+// Applies committed entries to the state machine in index order, a bounded amount per turn. It runs
+// in a later turn than the one that sends messages, to stay off the latency path.
 //
-// Entries come from the log cache, else from the log. A busy engine is asked again, a full one
-// waited for, and a damaged one until it is replaced; any other error of the state machine ends it
-// for good. Threads: the shard's reactor.
+// Entries come from the log cache, or else from the log. The loop retries while the engine is busy,
+// and waits while it is full or until a damaged engine is replaced. Any other error of the state
+// machine stops the loop permanently.
+// Threads: the shard's reactor.
 #pragma once
 
 #include "base/result.h"
@@ -23,20 +24,20 @@
 
 namespace ostraka::replica {
 
-// Told by the apply loop.
+// Receives the apply loop's progress and errors.
 class ApplyObserver {
  public:
   ApplyObserver() = default;
   ApplyObserver(const ApplyObserver&) = delete;
   ApplyObserver& operator=(const ApplyObserver&) = delete;
   virtual ~ApplyObserver() = default;
-  // The state machine is now at `index`. May pause or destroy nothing of the loop.
+  // The state machine is now at `index`. Must not pause or destroy the loop.
   virtual void on_applied(model::LogIndex index) = 0;
   virtual void on_apply_failed(const base::Error& error) = 0;
-  // The engine has no room. Nothing is lost: apply goes on when the engine has been reopened and
-  // the state was loaded again (pause(), resume()).
+  // The engine cannot write. Nothing is lost: apply continues once the engine has reopened and the
+  // state is reloaded (pause(), resume()).
   virtual void on_apply_suspended(const base::Error& error) = 0;
-  // The engine holds damaged data. False: nobody can replace it, so apply has failed.
+  // The engine holds damaged data. Return false if no replica can replace it; apply then fails.
   [[nodiscard]] virtual bool on_apply_damaged(const base::Error& error) = 0;
 };
 
@@ -57,14 +58,14 @@ class ApplyLoop {
 
   // Everything up to `index` is committed and durable here.
   void advance(model::LogIndex index);
-  // For good, also if a run is already scheduled. May be called inside an apply.
+  // Permanent, even if a run is already scheduled. May be called inside an apply.
   void stop() { stopped_ = true; }
-  // No apply between pause() and resume(): the state is being replaced.
+  // Nothing is applied between pause() and resume(), while the state is being replaced.
   void pause();
   void resume();
-  // The state that was loaded is ahead of what was applied here.
+  // The reloaded state is ahead of what this loop has applied.
   void note_skipped() { has_skipped_ = true; }
-  // An engine cannot reopen on a full disk, so its I/O errors are tolerated for as long.
+  // An engine cannot reopen on a full disk, so its I/O errors are tolerated while the disk is full.
   void set_disk_full(bool full);
   // Stops applying for a diverged replica. Unlike pause() it outlasts reloads of the state.
   void hold(bool held);
@@ -86,19 +87,19 @@ class ApplyLoop {
   model::LogIndex target_;
   std::vector<port::LogEntry> batch_;
   bool held_ = false;
-  bool has_skipped_ = false;  // a hold has ended, and the observer does not know the new index yet
+  bool has_skipped_ = false;  // the observer does not know the reloaded state's index yet
   bool paused_ = false;
   bool stopped_ = false;
   bool applying_ = false;
   bool reading_ = false;
   bool suspended_ = false;
   bool disk_full_ = false;
-  std::uint64_t read_epoch_ = 0;  // a read from before a pause is of no use
+  std::uint64_t read_epoch_ = 0;  // invalidates log reads that began before a pause
   std::optional<base::Error> error_;
   Deferred run_later_;
   std::unique_ptr<port::Timer> retry_;
   std::unique_ptr<port::Timer> give_up_;
-  std::optional<base::Error> suspended_by_;  // an error that has to pass soon
+  std::optional<base::Error> suspended_by_;  // becomes fatal unless it clears soon
   AliveToken guard_;
 };
 

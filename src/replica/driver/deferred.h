@@ -1,5 +1,5 @@
-// A function that runs once in a later turn however often it was asked for, and not at all when its
-// owner is gone by then. Asking allocates nothing.
+// A function that runs once in a later turn, however often it was posted, and not at all if its
+// owner is destroyed first. Posting does not allocate.
 #pragma once
 
 #include "port/executor.h"
@@ -47,11 +47,11 @@ class Deferred {
   }
 
   port::Executor& executor_;
-  // shared with what is posted, which may run after the owner's destruction
+  // Shared with the posted closure, which may run after the owner's destruction.
   std::shared_ptr<State> state_;
 };
 
-// Tells callbacks that their owner is gone.
+// Lets callbacks detect that their owner has been destroyed.
 class AliveToken {
  public:
   AliveToken() : alive_(std::make_shared<bool>(true)) {}

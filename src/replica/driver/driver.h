@@ -1,4 +1,4 @@
-// What the parts of a replica ask of the one that feeds the protocol.
+// The interface through which the parts of a replica call the driver that feeds the protocol.
 #pragma once
 
 #include "base/bytes.h"
@@ -17,35 +17,35 @@ class Driver {
   Driver& operator=(const Driver&) = delete;
   virtual ~Driver() = default;
 
-  // Gives the protocol an event: at once, or behind those that are waiting.
+  // Feeds the protocol an event: immediately, or after the events that are already queued.
   virtual void feed(protocol::EventBody body) = 0;
-  // Proposes an entry of client data. Gives its index, or the error: it is not in the log.
+  // Proposes an entry of client data and returns its index. On error the entry is not in the log.
   [[nodiscard]] virtual base::Result<model::LogIndex> propose(const base::Buffer& payload) = 0;
   [[nodiscard]] virtual protocol::RequestId next_request() = 0;
   [[nodiscard]] virtual bool leads() const = 0;
-  // Of the cluster, as applied here.
+  // As applied on this replica.
   [[nodiscard]] virtual model::ClusterVersion cluster_version() const = 0;
   [[nodiscard]] virtual model::NodeId leader() const = 0;
-  // The state machine is whole: not inside an apply, no snapshot is being installed, not broken.
+  // The state machine is consistent: not inside an apply, not installing a snapshot, not failed.
   [[nodiscard]] virtual bool can_read() const = 0;
   // Of the log, whether or not it is committed.
   [[nodiscard]] virtual model::LogIndex last_index() const = 0;
   [[nodiscard]] virtual ClockSample sample_clocks() = 0;
-  // Since when the monotonic clock is known to have gone on without a stop, plus the length of a
-  // lease: before that no promise counts that is measured by it.
+  // The end of the last stall of the monotonic clock, plus one lease length. No promise measured by
+  // that clock counts before this time.
   [[nodiscard]] virtual base::Instant trusted_from(const ClockSample& sample) = 0;
-  // The log takes removals at most.
+  // The log accepts only deletes, if anything.
   [[nodiscard]] virtual bool disk_full() const = 0;
-  // The log time has settled under this leadership: commands are accepted from now on.
+  // The log time is confirmed under this leadership, so commands are accepted from now on.
   virtual void on_clock_ready() = 0;
-  // The state machine read damaged data. What to answer: not_leader when another copy may have it
-  // whole, else the error.
+  // The state machine read damaged data. Returns the error for the client: not_leader if another
+  // replica may have the data intact, or else the error itself.
   [[nodiscard]] virtual base::ErrorCode on_damage(const base::Error& error) = 0;
-  // Gives back memory of log entries that nobody needs any more.
+  // Frees cached log entries that are no longer needed.
   virtual void trim_caches() = 0;
-  // Lets the shard sleep when nobody uses it.
+  // Quiesces the shard if it is idle.
   virtual void maybe_quiesce() = 0;
-  // Ends a sleep. `by`: whose message does it; none when it comes from here.
+  // Ends quiescence. `by` is the sender of the message that causes it; none for a local cause.
   virtual void wake(model::NodeId by) = 0;
 };
 

@@ -1,4 +1,4 @@
-// The driver with a protocol that does what the test says.
+// Tests of the driver with a scripted protocol.
 #include "base/assert.h"
 #include "replica/testing/driver_world_test.h"
 
@@ -126,7 +126,7 @@ TEST(DriverDurability, ALateCompletionEchoesTheWriteItBelongsTo) {
   world.log.complete(2);
   const auto durable = world.protocol->seen<Durable>();
   ASSERT_EQ(durable.size(), 2U);
-  // Same index: only token and term tell the overwritten suffix from the new one.
+  // Same index: only the token and the term distinguish the overwritten suffix from the new one.
   EXPECT_EQ(durable[0].index, durable[1].index);
   EXPECT_EQ(durable[0].term, model::Term(1));
   EXPECT_EQ(durable[0].token, protocol::AppendToken(1));
@@ -270,7 +270,7 @@ TEST(DriverProposals, AGapIsRefusedARepeatIsNot) {
   EXPECT_EQ(gap.error().code, base::ErrorCode::sequence_gap);
   ASSERT_TRUE(world.submit(2, set_command("a", "2")).has_value());
   ASSERT_TRUE(world.submit(1, set_command("a", "1")).has_value());
-  // No gap: the leader before has answered 3, late, and it will not be sent again.
+  // Not a gap: the previous leader answered serial 3 late, and it will not be resent.
   const std::string fourth = set_command("a", "4");
   const base::ByteView commands[] = {fourth};
   EXPECT_TRUE(
@@ -279,7 +279,7 @@ TEST(DriverProposals, AGapIsRefusedARepeatIsNot) {
 
 TEST(DriverProposals, WhatFollowsARefusedEntryIsRefusedToo) {
   Options options;
-  options.entry_bytes_max = 64;  // one command an entry
+  options.entry_bytes_max = 64;  // one command per entry
   DriverWorld world(options);
   world.lead();
   world.register_session();
@@ -304,7 +304,7 @@ TEST(DriverProposals, WhatFollowsARefusedEntryIsRefusedToo) {
   EXPECT_TRUE(world.submit(2, set_command("k", "v")).has_value());
 }
 
-// A command that is sent twice is in the log once already when there is no room for the second.
+// The command is already in the log when its repeat is rejected for lack of room.
 TEST(DriverProposals, ARefusedRepeatTakesNothingBack) {
   DriverWorld world;
   world.lead();
@@ -356,7 +356,7 @@ TEST(DriverProposals, BusyBeyondTheBoundAndFreeAgainWhenApplied) {
   EXPECT_TRUE(world.submit(2, set_command("k", std::string(3000, 'v'))).has_value());
 }
 
-// Before that a member may be of a program that takes no frame with such an entry.
+// Before that version, a member may run a release that accepts no frame this large.
 TEST(DriverProposals, TheLargestEntriesWaitForTheClusterVersionThatBroughtThem) {
   Options options;
   options.request_bytes_first = 1000;
@@ -378,7 +378,7 @@ protocol::PeerStatus voter(model::NodeId id, bool disk_full) {
   return {.id = id, .match = {}, .recently_active = true, .disk_full = disk_full};
 }
 
-// Three voters. The log time has settled before two of them came, who do not answer here.
+// Three voters. The log time was confirmed before the other two joined; they do not answer here.
 void lead_three(DriverWorld& world) {
   world.lead();
   world.register_session();
@@ -465,7 +465,7 @@ TEST(DriverFullDisk, RemovalsAreTakenInsideTheReserveAndNotBeyondIt) {
   EXPECT_EQ(out.error().code, base::ErrorCode::disk_full);
 }
 
-// Its host has closed it, and would crash on a split or merge.
+// The host has closed the replica, and would crash on a split or merge.
 TEST(DriverApply, AStoppedReplicaAppliesNothingThatWasScheduled) {
   DriverWorld world;
   world.lead();
@@ -505,8 +505,7 @@ TEST(DriverApply, BoundedBytesATurn) {
   EXPECT_THAT(batches, ::testing::ElementsAre(2, 2, 2));
 }
 
-// The log time stands still without entries: the leader moves it when a session's time is over, and
-// only then.
+// The log time stands still without entries. The leader advances it only when a session expires.
 TEST(DriverExpiry, AnIdleShardEndsItsSessionsWithOneEntryAndThenWritesNothing) {
   DriverWorld world;
   world.lead();

@@ -11,13 +11,13 @@
 namespace ostraka::replica {
 namespace {
 
-// A replica with nothing to do looks around this seldom.
+// The tick interval of an idle replica.
 constexpr base::Duration kIdleInterval = base::Duration::seconds(1);
 constexpr base::Duration kAskAgain = base::Duration::milliseconds(20);
-// A question is repeated, and answers to it count, for so long: peers may be further away than
-// kAskAgain, and an old answer tells an old time.
+// A probe is repeated, and its replies count, for this long. The round trip may exceed kAskAgain,
+// but an old reply carries an outdated time.
 constexpr base::Duration kClockProbeAge = base::Duration::seconds(1);
-// An answer that is later than this is not waited for.
+// How long to wait for missing replies.
 constexpr base::Duration kLateAnswer = base::Duration::milliseconds(300);
 constexpr base::Duration kGarbageInterval = base::Duration::milliseconds(2);
 
@@ -28,7 +28,7 @@ LeaderMaintenance::LeaderMaintenance(const Environment& environment)
 
 void LeaderMaintenance::start() { arm(kIdleInterval); }
 
-// Only the home shard, of which each node has one, has turns of its own.
+// The ticks of shards that can quiesce are aligned. A node's single meta shard keeps its own times.
 void LeaderMaintenance::arm(base::Duration from_now) {
   const base::Instant now = env_.executor.now();
   const base::Instant due = now + from_now;
@@ -42,7 +42,7 @@ void LeaderMaintenance::resume() {
   if (!env_.driver.leads()) {
     start();
   } else if (wants_clocks()) {
-    on_leadership();  // the log time may have to make a step: first of all, as after an election
+    on_leadership();  // the log time may need to step: confirm it first, as after an election
   } else {
     arm(env_.options.expiry_interval);
   }
@@ -72,7 +72,7 @@ void LeaderMaintenance::tick() {
       count_clocks();
       ask_clocks();
     }
-    report_ready();  // also without answers: an entry that was applied since may have told the time
+    report_ready();  // even without replies: an applied entry may have anchored the time
     remove_expired();
     count_space();
   }
@@ -89,7 +89,7 @@ void LeaderMaintenance::tick() {
 }
 
 void LeaderMaintenance::remove_expired() {
-  // The removal proposed last must be applied first, else the same keys are found again.
+  // The previous removal must be applied first, or the same keys are found again.
   if (!reported_ready_ || !env_.driver.can_read() ||
       env_.state_machine.applied() < expiry_proposed_at_) {
     return;
@@ -97,7 +97,7 @@ void LeaderMaintenance::remove_expired() {
   const base::WallTime log_time = env_.clock.next(env_.driver.sample_clocks());
   const std::string command =
       env_.state_machine.expired_command(log_time, env_.options.expired_keys_max);
-  // Entries of clients move the log time too; without any, idle sessions would stay for ever.
+  // Client entries advance the log time too. Without any, idle sessions would never expire.
   const bool moves_time = command.empty();
   if (moves_time && !env_.state_machine.has_expired_sessions(log_time)) {
     return;
@@ -117,7 +117,7 @@ bool can_store(const protocol::PeerStatus& peer, model::LogIndex above) {
 
 }  // namespace
 
-// A majority of these voters is there and has room.
+// Whether a majority of these voters is reachable and has disk space.
 bool LeaderMaintenance::has_space(const std::vector<model::Member>& voters,
                                   const protocol::ProtocolStatus& status,
                                   model::LogIndex above) const {
@@ -144,7 +144,7 @@ model::NodeId LeaderMaintenance::transferee(model::LogIndex above) const {
   const model::Configuration& now = env_.protocol.commit_quorum();
   model::NodeId best;
   model::LogIndex best_match;
-  // An appointed heir needs no majority: it may go on without this node, or with another one.
+  // A new primary needs no majority: it can continue without this node, or with another backup.
   if (model::descriptor_of(env_.shard).needs_majority && !has_space(now.voters, status, above)) {
     return best;
   }
@@ -159,14 +159,14 @@ model::NodeId LeaderMaintenance::transferee(model::LogIndex above) const {
   return best;
 }
 
-// No other voter would outvote a wrong clock: the members of the cluster do. Those of the home
-// shard are its own.
+// A sole voter has no other voters to outvote a wrong clock, so the clock fence checks it against
+// the cluster's members. The meta shard uses only its own voters.
 bool LeaderMaintenance::relies_on_clock_fence() const {
   return env_.fence != nullptr && env_.shard != model::kMetaShard &&
          env_.protocol.commit_quorum().voters.size() == 1;
 }
 
-// A clock that has drifted out of bounds has taken the anchor along: it shows no step.
+// A clock that drifted out of bounds has dragged the anchor along, so it shows no step.
 bool LeaderMaintenance::wants_clocks() const {
   return env_.clock.wants_quorum(env_.driver.sample_clocks()) ||
          (relies_on_clock_fence() && env_.fence->is_wall_corrected());
@@ -189,7 +189,7 @@ void LeaderMaintenance::ask_clocks() {
        {&configuration.voters, &configuration.voters_outgoing}) {
     for (const model::Member& member : *voters) {
       if (member.id != env_.self) {
-        // Lost questions are asked again by the next tick.
+        // The next tick repeats lost probes.
         static_cast<void>(env_.peers.send_read_index_request(env_.shard, member.id, frame_));
       }
     }
@@ -205,9 +205,9 @@ void LeaderMaintenance::on_clock_reply(model::NodeId from, const ReadIndexReply&
   count_clocks();
 }
 
-// Answers that are missing may say anything. A slow clock that answers first must not stand for the
-// majority: log time would begin behind and then step over deadlines counted from it. So while they
-// could still change much, they are waited for.
+// Waits for missing replies while they could still change the result much. If a slow clock that
+// answers first were taken for the majority, the log time would start behind and then step over the
+// expiry times computed from it.
 void LeaderMaintenance::count_clocks() {
   const model::Configuration& configuration = env_.protocol.commit_quorum();
   const ClockSample sample = env_.driver.sample_clocks();
@@ -234,7 +234,7 @@ void LeaderMaintenance::count_clocks() {
   if (!settled && !waited && !has_all_clocks()) {
     return;
   }
-  // The answers are a little old: the anchor is rather behind than ahead.
+  // The replies are slightly old, so the anchor errs towards the past.
   env_.clock.confirm(*majority, sample.now);
   requested_at_.reset();
   report_ready();
@@ -253,8 +253,8 @@ void LeaderMaintenance::report_ready() {
   }
 }
 
-// The time that a majority of these voters' clocks has reached: `from` if those that have not
-// answered never start, `to` if they are ahead of all others. Nothing without a majority's answers.
+// The time that a majority of these voters' clocks has reached: `from` if the missing replies are
+// behind all others, `to` if they are ahead of all others. Empty until a majority has replied.
 std::optional<WallRange> LeaderMaintenance::majority_of(const std::vector<model::Member>& voters) {
   if (voters.empty()) {
     return std::nullopt;

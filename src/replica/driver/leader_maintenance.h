@@ -1,6 +1,5 @@
-// What a replica does on its own behalf: the leader ends what has expired (keys, idle sessions)
-// through the log and keeps the log time within a quorum's clocks; every replica deletes keys of
-// old generations.
+// A replica's background work. The leader expires keys and idle sessions through the log, and
+// checks the log time against a quorum's clocks. Every replica deletes keys of old generations.
 //
 // Threads: the shard's reactor.
 #pragma once
@@ -48,18 +47,18 @@ class LeaderMaintenance {
 
   void start();
   void stop();
-  // Goes on after a stop of any length.
+  // Continues after a pause of any length.
   void resume();
   // Leadership was gained.
   void on_leadership();
-  // Leads, and the log time has settled.
+  // This replica leads and its log time is confirmed.
   [[nodiscard]] bool is_ready() const { return env_.driver.leads() && reported_ready_; }
-  // No quorum of voters has room for entries, because disks are full; as of the last tick.
+  // As of the last tick, full disks leave no quorum of voters with room for entries.
   [[nodiscard]] bool is_quorum_full() const { return quorum_full_; }
-  // The voter with the longest log among those that are fit to lead; none unless a quorum can store
-  // entries. `above`: only those count whose log holds more than that, durably.
+  // The voter with the longest log among those fit to lead; none unless a quorum can store entries.
+  // Only voters whose durable log extends beyond `above` count.
   [[nodiscard]] model::NodeId transferee(model::LogIndex above) const;
-  // The log time must not go on before the clocks have been asked.
+  // The log time must not advance until the voters' clocks have been probed.
   [[nodiscard]] bool wants_clocks() const;
   void on_clock_reply(model::NodeId from, const ReadIndexReply& reply);
 
@@ -80,10 +79,10 @@ class LeaderMaintenance {
   Environment env_;
   std::map<model::NodeId, base::WallTime> clocks_;  // answers to clock_ticket_
   std::uint64_t clock_ticket_ = 0;
-  std::optional<base::Instant> requested_at_;  // the question that is open
+  std::optional<base::Instant> requested_at_;  // of the outstanding probe
   bool reported_ready_ = false;                // under this leadership
   bool quorum_full_ = false;
-  model::LogIndex expiry_proposed_at_;  // commit index behind which the last removal lies
+  model::LogIndex expiry_proposed_at_;  // must be applied before the next expiry is proposed
   std::vector<base::WallTime> sorted_;
   std::string frame_;
   std::unique_ptr<port::Timer> timer_;

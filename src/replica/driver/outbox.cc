@@ -6,7 +6,7 @@
 namespace ostraka::replica {
 namespace {
 
-// Fits the payload to the entry of the message. False: another entry has taken its place.
+// Attaches the payload for the message's entry. Returns false if the entry has been overwritten.
 bool take_payload(protocol::EntryMeta& meta, const port::LogEntry& entry,
                   std::vector<base::Buffer>& payloads) {
   if (entry.meta.index != meta.index || entry.meta.term != meta.term) {
@@ -53,7 +53,7 @@ void Outbox::hold(const protocol::DelayedMessage& delayed) {
       held_.empty() ? delayed.token : held_[held_.size() - 1].token;
   protocol::DelayedMessage& place = held_.push();
   place = delayed;
-  // Waiting longer than asked is always safe; it keeps one queue.
+  // Holding a message longer than requested is always safe, and keeps the queue sorted.
   place.token = std::max(place.token, behind);
   release(released_);
 }
@@ -117,7 +117,7 @@ void Outbox::pump(model::NodeId peer, Waiting& waiting) {
 void Outbox::read_front(model::NodeId peer, Waiting& waiting) {
   const std::vector<protocol::EntryMeta>& entries = waiting.messages.front().entries;
   const std::size_t have = waiting.payloads.size();
-  // Up to the first entry that is cached, or that does not follow in the log.
+  // Read up to the first entry that is cached or not contiguous.
   std::size_t end = have + 1;
   while (end < entries.size() && entries[end].index == entries[end - 1].index.next() &&
          env_.cache.find(entries[end].index) == nullptr) {

@@ -1,12 +1,12 @@
-// What a replica sends: in the order that durability and each peer's stream demand, with the
-// payloads attached.
+// Sends a replica's messages with their payloads attached, in the order that durability and each
+// peer's stream require.
 //
-// A message that waits for an append is held until release(). A message whose entries are not in
-// the log cache waits for a read of the log; later messages with entries to the same peer wait
-// behind it, and so do those that ask to be (Message::after_entries); other peers and messages
-// without entries (heartbeats, votes, acknowledgements) do not. Loss is allowed: what cannot be
-// sent, or whose entries have been overwritten, is dropped and counted. Threads: the shard's
-// reactor.
+// A message that depends on an append is held until release(). A message whose entries are not in
+// the log cache waits for a log read. Later messages to the same peer queue after it if they carry
+// entries or set Message::after_entries. Other peers, and other messages (heartbeats, votes,
+// acknowledgements), are not delayed. Loss is allowed: a message that cannot be sent, or whose
+// entries were overwritten, is dropped and counted.
+// Threads: the shard's reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -43,13 +43,13 @@ class Outbox {
   void hold(const protocol::DelayedMessage& delayed);
   // Everything up to `token` is durable.
   void release(protocol::AppendToken token);
-  // Drops what waits (stop, snapshot install).
+  // Drops the waiting messages, at a stop or a snapshot installation.
   void drop_waiting();
 
  private:
   struct Waiting {
     RingQueue<protocol::Message> messages;
-    std::vector<base::Buffer> payloads;  // of the front message, as far as read
+    std::vector<base::Buffer> payloads;  // of the front message, as far as they are read
     bool reading = false;
   };
   enum class Attached : std::uint8_t { complete, missing, overwritten };
@@ -61,7 +61,7 @@ class Outbox {
   void on_read(model::NodeId peer, base::Result<std::vector<port::LogEntry>> entries);
 
   Environment env_;
-  RingQueue<protocol::DelayedMessage> held_;  // rising tokens
+  RingQueue<protocol::DelayedMessage> held_;  // in token order
   protocol::AppendToken released_;
   std::map<model::NodeId, Waiting> waiting_;
   std::vector<base::Buffer> payloads_;

@@ -1,5 +1,5 @@
-// Payloads: from the proposal, the message, the log cache, or the log, without one peer blocking
-// another.
+// Tests that payloads come from the proposal, the message, the log cache or the log, without one
+// peer blocking another.
 #include "replica/log/log_cache.h"
 #include "replica/testing/driver_world_test.h"
 
@@ -63,7 +63,7 @@ TEST_F(Sending, APeerThatNeedsTheDiskBlocksNoOther) {
   send(kPeer, 1, 2);
   send(kPeer, 3, 4);
   EXPECT_EQ(world->peers.sent.size(), 0U);
-  // Without entries: not behind the others, also for the same peer.
+  // A message without entries is not queued, even to the same peer.
   world->protocol->on_step = [](const EventBody&, Effects& effects) {
     effects.send_now.add().to = kPeer;
     effects.send_now.add().to = kOther;

@@ -1,5 +1,5 @@
-// The timers that a protocol has asked for. Deadlines are kept in the protocol's own time, so they
-// can be suspended while the shard is quiesced and resumed with the time that was left.
+// The timers that a protocol has requested. Deadlines are kept in the protocol's own time, so they
+// can be suspended while the shard is quiesced and resumed with the remaining time.
 //
 // Threads: the shard's reactor.
 #pragma once

@@ -1,5 +1,4 @@
-// How the protocol's effects are carried out, and what follows when a write is durable or an entry
-// is applied.
+// Executes the protocol's effects, and handles durable writes and applied entries.
 #include "base/assert.h"
 #include "codec/log/configuration.h"
 #include "replica/driver/replica_impl.h"
@@ -27,10 +26,10 @@ bool is_member(const model::Configuration& configuration, model::NodeId node) {
 
 }  // namespace
 
-// The order: what is appended is in the cache before messages look for it; messages leave before
-// anything that may take long; listeners come last.
+// The order matters: appended entries are cached before messages look for them, messages leave
+// before anything slow, and listeners are called last.
 void Replica::Impl::execute(protocol::Effects& effects) {
-  // Going on, it could vote for a leader that lacks what was committed with its acknowledgement.
+  // If it continued, the replica could vote for a leader that lacks entries that it acknowledged.
   if (effects.log_lost.has_value()) {
     const protocol::LogLost& lost = *effects.log_lost;
     fail({base::ErrorCode::log_lost, "it ends at entry " + std::to_string(lost.last.value()) +
@@ -100,8 +99,8 @@ void Replica::Impl::append(protocol::Append& append) {
     entry.payload = payload_for(meta, append);
     entry.meta.payload_bytes = static_cast<std::uint32_t>(entry.payload.size());
   }
-  // After the payloads were found: an entry that is written again under another term takes its
-  // payload from what is replaced.
+  // Truncate only after the payloads were found: an entry that is rewritten under another term
+  // takes its payload from the entry that it replaces.
   if (append.truncate_from.has_value()) {
     cache_.truncate(*append.truncate_from);
   }
@@ -129,7 +128,7 @@ base::Buffer Replica::Impl::payload_for(const protocol::EntryMeta& meta,
       return base::Buffer::take(std::move(encoded));
     }
   }
-  // Written again under another term or ballot: the content is what this node has there.
+  // Rewritten under another term or ballot: the payload is that of the local entry at this index.
   const port::LogEntry* mine = cache_.find(meta.index);
   OSTRAKA_ASSERT(mine != nullptr && mine->meta.kind == meta.kind,
                  "an appended entry has its payload in the proposal, the message or the log cache");
@@ -144,7 +143,8 @@ const base::Buffer* Replica::Impl::received_payload(const protocol::EntryMeta& m
   const auto found = std::lower_bound(
       message->entries.begin(), message->entries.end(), meta.index,
       [](const protocol::EntryMeta& entry, model::LogIndex index) { return entry.index < index; });
-  // The term too: the message may tell of another value for the slot than the one proposed again.
+  // Compare the term too: the message may carry another value for the slot than the re-proposed
+  // one.
   if (found == message->entries.end() || found->index != meta.index || found->term != meta.term) {
     return nullptr;
   }
@@ -186,7 +186,7 @@ void Replica::Impl::change_role(const protocol::RoleChange& change) {
   }
   health_.on_role_change();
   parts_.host.on_role(parts_.shard, change);
-  // A new leader is announced when it takes commands (on_clock_ready).
+  // A new leader is announced only once it accepts commands (on_clock_ready).
   if (housekeeping_.sessions != nullptr && !leads()) {
     housekeeping_.sessions->on_leadership(parts_.shard, false, leader());
   }
@@ -223,8 +223,9 @@ void Replica::Impl::on_state_hash(model::LogIndex index, std::uint64_t hash) {
   parts_.host.on_state_hash(parts_.shard, index, hash);
 }
 
-// The copy here of the other shard may have left its group before that was frozen. Then only a
-// snapshot of this one helps, which a leader gets from nobody: it would answer no read for ever.
+// The local replica of the right shard may have left its group before that shard was frozen. Only a
+// snapshot of this shard can then help, and a leader never receives a snapshot: it would never
+// serve a read again.
 base::Status Replica::Impl::prepare_absorb(model::ShardId right, model::LogIndex frozen_at) {
   base::Status ready = parts_.host.prepare_absorb(parts_.shard, right, frozen_at);
   if (!ready.has_value()) {
@@ -235,7 +236,7 @@ base::Status Replica::Impl::prepare_absorb(model::ShardId right, model::LogIndex
 
 void Replica::Impl::on_applied(model::LogIndex index) {
   proposal_queue_.on_applied(index);
-  // Also while leading: a former leader's last entries may be applied after the change.
+  // Also while leading: a former leader's last entries may be applied after the leader change.
   if (const base::WallTime log_time = parts_.state_machine->log_time();
       clock_.advances_clock(log_time)) {
     clock_.observe(log_time, parts_.executor.now());
@@ -250,8 +251,8 @@ void Replica::Impl::on_applied(model::LogIndex index) {
   const std::shared_ptr<const model::Configuration> now = parts_.state_machine->configuration();
   if (now != housekeeping_.applied_configuration) {
     housekeeping_.applied_configuration = now;
-    parts_.host.on_members(parts_.shard);  // those before it are over
-    // A node that joins applies the memberships of before its admission, too.
+    parts_.host.on_members(parts_.shard);  // earlier configurations are obsolete now
+    // A joining node also applies configurations from before it was added.
     if (now != nullptr && !is_member(*now, parts_.self) && parts_.self < next_node_id(*now)) {
       parts_.host.on_removed(parts_.shard);
     }

@@ -16,7 +16,7 @@
 namespace ostraka::replica {
 namespace {
 
-// Events that wait while the log is reset; beyond, messages are dropped.
+// Limit on queued events while the log is reset. Further messages are dropped.
 constexpr std::size_t kQueueMax = 4096;
 
 }  // namespace
@@ -75,10 +75,10 @@ Replica::Impl::Impl(Parts parts, const Options& options)
                         apply_loop_, proposal_queue_, reads_, stale_reads_, work_, peer_clocks_,
                         parts_.fence, parts_.promises, parts_.leases}) {
   if (parts_.shard == model::kMetaShard) {
-    options_.quiesce_after.reset();  // all nodes look into it all the time
+    options_.quiesce_after.reset();  // every node uses it constantly
   }
   if (!model::descriptor_of(parts_.shard).can_quiesce) {
-    options_.quiesce_after.reset();  // the leases of nodes stand on majorities
+    options_.quiesce_after.reset();  // node leases rely on majority quorums
   }
   apply_upto_ = parts_.state_machine->applied();
   cache_.pin_from(apply_upto_.next());
@@ -96,8 +96,8 @@ void Replica::Impl::start() {
   OSTRAKA_ASSERT(!started_, "started once");
   started_ = true;
   parts_.log.attach(parts_.shard, *this);
-  // The engine may lose what was applied before this start, and the protocol does not report those
-  // entries again. A new shard's first entries are replayed only once its log holds them.
+  // The engine may lose entries applied before this start, and the protocol does not report them
+  // again. A new shard's first entries are replayed only once its log holds them.
   if (!parts_.first_write.has_value()) {
     apply_loop_.advance(apply_upto_);
   }
@@ -112,8 +112,8 @@ void Replica::Impl::start() {
   }
 }
 
-// Nobody waits for these to be durable: what the protocol appends comes behind them, and a restart
-// before that writes the same again.
+// Nothing waits for these writes: the protocol's appends are ordered after them, and a restart
+// before they are durable repeats them.
 void Replica::Impl::write_first() {
   if (parts_.reset_log.has_value()) {
     log_writer_.reset(*parts_.reset_log, LogWriter::Kind::unawaited);
@@ -145,7 +145,7 @@ void Replica::Impl::stop() {
   }
   quiescence_.count_unquiesced(false);
   work_.stop();
-  apply_loop_.stop();  // its host has forgotten it, and could not follow a split or merge
+  apply_loop_.stop();  // the host has dropped the replica and could not handle a split or merge
   quiescence_.stop();
   timers_.clear();
   health_.stop();
@@ -157,8 +157,8 @@ void Replica::Impl::stop() {
   }
 }
 
-// Removals are taken inside the reserve, as long as this disk has one: the followers may be out of
-// it, and then the entry waits. A session is needed for them, too.
+// Deletes, and the sessions that they need, are accepted while this disk has reserve left. If the
+// followers have used up theirs, the entry waits.
 base::Status Replica::Impl::check_writable(std::span<const base::ByteView> commands,
                                            bool into_reserve) {
   base::ErrorCode code{};
@@ -172,7 +172,7 @@ base::Status Replica::Impl::check_writable(std::span<const base::ByteView> comma
   } else if (!leads()) {
     code = leader().is_none() ? base::ErrorCode::no_leader : base::ErrorCode::not_leader;
   } else if (!work_.is_ready() || apply_loop_.held()) {
-    code = base::ErrorCode::no_leader;  // a moment later there is one
+    code = base::ErrorCode::no_leader;  // transient
   } else if ((disk_full() || work_.is_quorum_full()) &&
              !(into_reserve && health_.fits_reserve(commands))) {
     code = base::ErrorCode::disk_full;
@@ -198,7 +198,7 @@ void Replica::Impl::receive(protocol::Message& message, std::span<const base::Bu
   if (!state_.is_running()) {
     return;
   }
-  // An entry would get the payload of another.
+  // Entries would be paired with the wrong payloads.
   if (payloads.size() != message.entries.size()) {
     ++counters_.messages_refused;
     return;
@@ -211,20 +211,20 @@ void Replica::Impl::receive(protocol::Message& message, std::span<const base::Bu
     base::Result<model::Configuration> decoded = codec::decode_configuration(payloads[i].view());
     if (!decoded.has_value()) {
       ++counters_.messages_refused;
-      return;  // nothing of a damaged message is believed
+      return;  // no part of a damaged message is trusted
     }
     message.configurations.push_back(
         {message.entries[i].index,
          std::make_shared<const model::Configuration>(*std::move(decoded))});
   }
   if (leads() && message.stamp != base::Instant() && !peer_clocks_.may_rely_on(message.from)) {
-    // Without the time at which it was asked for, a promise does not count: by a clock that runs
-    // fast it would end early, and two nodes could read by a lease at once.
+    // Clearing the stamp keeps the promise from counting. On a fast clock the promise would expire
+    // early, and two nodes could serve lease reads at once.
     message.stamp = {};
   }
   if (quiesced()) {
     if (quiescence_.awaits_answer_from(
-            message.from)) {  // else the last heartbeat's answer would end each sleep
+            message.from)) {  // or the last heartbeat's reply would always wake the leader
       ++counters_.messages_dropped;
       return;
     }
@@ -238,7 +238,7 @@ void Replica::Impl::receive(protocol::Message& message, std::span<const base::Bu
     drain();
     return;
   }
-  if (queue_.size() >= kQueueMax) {  // else a disk that hangs would fill the memory
+  if (queue_.size() >= kQueueMax) {  // or a hung disk would exhaust memory
     ++counters_.messages_dropped;
     return;
   }
@@ -250,10 +250,10 @@ void Replica::Impl::receive(protocol::Message& message, std::span<const base::Bu
 }
 
 void Replica::Impl::compact_log(model::LogIndex upto) {
-  // What is applied here may be missing at a quorum still, and whoever leads next may need it.
+  // A quorum may still lack entries that are applied here, and the next leader may need them.
   upto = std::min(upto, parts_.protocol->trim_limit());
   const model::Term term = parts_.protocol->term_at(upto);
-  // A log that began without a term, or before a snapshot that is being installed, would not fit
+  // A log that starts without a term, or before a snapshot that is being installed, would not match
   // the state at the next start.
   if (upto.is_none() || term.is_none() || snapshots_.is_resetting_log() ||
       state_.error.has_value()) {
@@ -281,9 +281,9 @@ void Replica::Impl::fail(base::Error reason) {
 }
 
 model::LogIndex Replica::Impl::write_out() {
-  // While the state is being replaced what waits is of the past.
+  // While the state is being replaced, the buffered writes are obsolete.
   if (!apply_loop_.paused()) {
-    // An engine that refuses shows itself at the next apply.
+    // If the engine rejects the write, the next apply reports it.
     std::ignore = parts_.state_machine->write_out();
   }
   return parts_.state_machine->stored();
@@ -291,7 +291,7 @@ model::LogIndex Replica::Impl::write_out() {
 
 bool Replica::Impl::reload_state() {
   if (snapshots_.is_installing() || state_.error.has_value()) {
-    return true;  // an installation loads it at its end
+    return true;  // the installation reloads the state when it ends
   }
   apply_loop_.pause();
   const base::Result<kv::AppliedState> loaded = parts_.state_machine->load();
@@ -347,7 +347,7 @@ Status Replica::Impl::status() const {
                        parts_.protocol->lease_covers(protocol_clock_.at(sample.now));
   status.quiesced = quiesced();
   for (protocol::PeerStatus& peer : status.protocol.peers) {
-    // Of a sleep the protocol knows nothing.
+    // The protocol is unaware of quiescence.
     peer.recently_active = peer.recently_active && !(quiesced() && parts_.host.is_silent(peer.id));
   }
   status.disk_full = disk_full();
@@ -372,7 +372,7 @@ void Replica::Impl::feed(protocol::EventBody body) {
 }
 
 base::Result<model::LogIndex> Replica::Impl::propose(const base::Buffer& payload) {
-  // Queued, it would have no index to answer with: nobody could tell what became of it.
+  // A queued proposal would have no index to return, so the caller could not track its outcome.
   if (must_wait() || !state_.is_running()) {
     return base::fail(base::ErrorCode::not_leader, "the replica does not take proposals now");
   }
@@ -393,8 +393,8 @@ protocol::RequestId Replica::Impl::next_request() {
   return protocol::RequestId(++housekeeping_.last_request);
 }
 
-// Not between the commands of an entry, nor while a snapshot takes the place of the state: a read
-// would see half of either.
+// A read between the commands of an entry, or while a snapshot replaces the state, would see a
+// partial result.
 bool Replica::Impl::can_read() const {
   return !apply_loop_.applying() && !apply_loop_.paused() && !state_.error.has_value();
 }
@@ -423,7 +423,7 @@ base::Instant Replica::Impl::trusted_from(const ClockSample& sample) {
   if (planted(base::PlantedBug::replica_clock_gap_ignored)) {
     return {};
   }
-  // Two clocks cannot be read at once; a thread that waits between them is no gap.
+  // The two clocks are not read atomically. Sample again, so that a preemption is not a gap.
   if (suspend_detector_.shows_gap(sample) && suspend_detector_.shows_gap(sample_clocks())) {
     suspend_detector_.note_gap(sample_clocks());
   } else {
@@ -435,7 +435,7 @@ base::Instant Replica::Impl::trusted_from(const ClockSample& sample) {
 void Replica::Impl::on_clock_ready() {
   if (const model::ClusterVersion due = parts_.host.target_cluster_version(parts_.shard);
       leads() && due > cluster_version()) {
-    // With no room for it now, whoever watches the versions proposes it again.
+    // If there is no room now, the component that tracks versions proposes it again.
     static_cast<void>(proposal_queue_.raise_cluster_version(due));
   }
   if (housekeeping_.sessions != nullptr) {
@@ -457,8 +457,7 @@ void Replica::Impl::trim_caches() {
   parts_.state_machine->trim_to_budget();
 }
 
-// A step inside a step, or while the log is being replaced, would judge by a state that is half the
-// old one and half the new.
+// A step inside another step, or while the log is being replaced, would see a half-updated state.
 bool Replica::Impl::must_wait() const {
   return stepping_ || snapshots_.is_resetting_log() || apply_loop_.applying();
 }
@@ -477,8 +476,7 @@ void Replica::Impl::drain() {
 }
 
 void Replica::Impl::step(const protocol::EventBody& body) {
-  // A replica that cannot apply or has been stopped promises nothing more: no vote, no
-  // acknowledgement.
+  // A failed or stopped replica makes no more promises: no votes, no acknowledgements.
   if (state_.is_running()) {
     quiescence_.before_step(body);
     time_.advance(parts_.executor.now());
@@ -489,22 +487,22 @@ void Replica::Impl::step(const protocol::EventBody& body) {
   received_.reset();
 }
 
-// The log starts behind the snapshot now.
+// The log now starts after the snapshot.
 void Replica::Impl::finish_reset() {
   const protocol::SnapshotMeta meta = snapshots_.finish();
   apply_upto_ = std::max(apply_upto_, meta.index);
   cache_.pin_from(apply_upto_.next());
   clock_.observe(parts_.state_machine->log_time(), parts_.executor.now());
   housekeeping_.applied_configuration = parts_.state_machine->configuration();
-  // Before everything that waited.
+  // Before all queued events.
   stepping_ = true;
   step(protocol::SnapshotInstalled{meta});
   stepping_ = false;
   if (health_.is_engine_full()) {
     health_.set_engine_full(false);
   }
-  // Nothing waits to be written, so this fails only if the engine was reopened during the reset.
-  // reload_state() has skipped this replica then, or will be called again.
+  // No writes are buffered, so this fails only if the engine reopened during the reset. In that
+  // case reload_state() has skipped this replica, or will be called again.
   if (parts_.state_machine->write_out().has_value()) {
     apply_loop_.resume();
   } else {

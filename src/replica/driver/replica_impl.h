@@ -1,8 +1,9 @@
-// The driver itself: feeds the protocol one event at a time and carries out the effects.
+// The driver's core: feeds the protocol one event at a time and executes the effects.
 //
-// Re-entrancy: an event that arrives while a step (or an apply) is under way is queued and stepped
-// behind it, in order. While the log is being reset behind an installed snapshot all events wait,
-// so that nothing is appended to a log that is being replaced. Threads: the shard's reactor.
+// Re-entrancy: an event that arrives during a step or an apply is queued and stepped afterwards, in
+// order. All events wait while the log is reset after a snapshot installation, so that nothing is
+// appended to a log that is being replaced.
+// Threads: the shard's reactor.
 #pragma once
 
 #include "kv/state_machine.h"
@@ -56,8 +57,8 @@ class Replica::Impl final : public Driver,
     housekeeping_.config_authority = &config_authority;
   }
   void stop();
-  // Why a proposal of these commands cannot be accepted now, if so. `into_reserve`: it may go into
-  // the reserve of a full disk when all of them only remove.
+  // Returns the reason why these commands cannot be proposed now, if any. With `into_reserve`,
+  // commands that only delete may use the reserve of a full disk.
   [[nodiscard]] base::Status check_writable(std::span<const base::ByteView> commands,
                                             bool into_reserve);
   void request(protocol::EventBody body, protocol::RequestId id, OnDone on_done);
@@ -139,7 +140,7 @@ class Replica::Impl final : public Driver,
   };
   struct Queued {
     protocol::EventBody body;
-    std::unique_ptr<OwnedMessage> owned;  // what a Received that had to wait points to
+    std::unique_ptr<OwnedMessage> owned;  // backs a queued Received event
   };
   // The proposal that is being stepped.
   struct Proposing {
@@ -197,7 +198,7 @@ class Replica::Impl final : public Driver,
   std::optional<std::pair<const protocol::Message*, std::span<const base::Buffer>>> received_;
   Proposing proposing_;
   model::LogIndex apply_upto_;  // committed, and durable here
-  // What is off the path of a command: who asked for what, the configuration last told.
+  // State that is off the command path: listeners, pending requests, the applied configuration.
   struct Housekeeping {
     SessionListener* sessions = nullptr;
     PrimaryConfigAuthority* config_authority = nullptr;

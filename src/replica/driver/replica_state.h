@@ -1,5 +1,5 @@
-// The few facts about a replica that all of its parts read. They are plain values rather than
-// methods of Driver because every read and every step tests them.
+// The state that all parts of a replica read. These are plain values rather than methods of Driver
+// because every read and every step tests them.
 //
 // Threads: the shard's reactor.
 #pragma once
@@ -29,7 +29,7 @@ struct ReplicaState {
 class StepTime {
  public:
   void start(base::Instant now) { now_ = now; }
-  // Never goes back: a lease would last longer than it was granted for.
+  // Never goes back, or a lease would last longer than it was granted for.
   void advance(base::Instant now) { now_ = std::max(now_, now); }
   [[nodiscard]] base::Instant now() const { return now_; }
 

@@ -1,5 +1,4 @@
-// A first-in first-out queue in a ring that keeps its memory and that of its elements: the steady
-// state allocates nothing.
+// A FIFO ring buffer that reuses its slots and their memory, so the steady state does not allocate.
 //
 // Threads: none. References are valid until the next push.
 #pragma once
@@ -15,7 +14,7 @@ namespace ostraka::replica {
 template <typename T>
 class RingQueue {
  public:
-  // A slot at the back; holds what an earlier element left there: the caller assigns all of it.
+  // Returns a slot at the back. It still holds an earlier element, so assign all of it.
   T& push() {
     if (size_ == slots_.size()) {
       grow();
@@ -28,8 +27,7 @@ class RingQueue {
     OSTRAKA_ASSERT(size_ != 0, "front of an empty queue");
     return slots_[first_];
   }
-  // The element stays in its slot (its memory is used again); owners of resources move it out
-  // first.
+  // The element stays in its slot for reuse. Move it out first if it owns resources.
   void pop() {
     OSTRAKA_ASSERT(size_ != 0, "pop of an empty queue");
     first_ = position(1);
@@ -59,7 +57,7 @@ class RingQueue {
     first_ = 0;
   }
 
-  std::vector<T> slots_;  // a power of two
+  std::vector<T> slots_;  // the size is a power of two
   std::size_t first_ = 0;
   std::size_t size_ = 0;
 };

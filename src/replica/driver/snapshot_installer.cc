@@ -28,7 +28,7 @@ void SnapshotInstaller::on_state_replaced(const protocol::SnapshotMeta& meta) {
   OSTRAKA_ASSERT(env_.state_machine.applied() == meta.index, "the state was reloaded");
   is_resetting_log_ = true;
   snapshot_ = meta;
-  // As the log, or an entry that the snapshot has replaced would be applied from memory.
+  // Mirror the log, or an entry that the snapshot replaced would be applied from the cache.
   if (env_.protocol.keeps_slots()) {
     env_.cache.drop_upto(meta.index);
   } else {

@@ -1,5 +1,5 @@
-// Heartbeats and regular work of many shards are moved to common turns of the reactor: it wakes
-// once for all of them, and what they send to a node leaves in one write.
+// Aligns the heartbeats and periodic work of many shards to common ticks. The reactor then wakes
+// once for all of them, and their messages to a node leave in one write.
 //
 // Threads: none; a pure function.
 #pragma once
@@ -8,8 +8,8 @@
 
 namespace ostraka::replica {
 
-// The last common turn before `deadline`. What is due soon, or so late that it will be put off
-// before, stays where it is.
+// Returns the last common tick before `deadline`. A deadline is left unchanged if it is near, or so
+// distant that it will probably be postponed first.
 [[nodiscard]] inline base::Instant align_deadline(base::Instant now, base::Instant deadline) {
   constexpr base::Duration kTickAlignment = base::Duration::milliseconds(10);
   if (deadline < now + kTickAlignment * 4 || deadline > now + kTickAlignment * 20) {

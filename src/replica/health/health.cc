@@ -10,14 +10,14 @@
 namespace ostraka::replica {
 namespace {
 
-// A slow log is written to, and an heir looked for, this often.
+// How often a slow log is probed and a transfer target is sought.
 constexpr base::Duration kInterval = base::Duration::milliseconds(500);
-// A timer that comes later than this was that of a process which did not run: its log did not hang.
+// A timer that fires this late means that the process was paused, not that its log hung.
 constexpr base::Duration kLateTimer = base::Duration::milliseconds(200);
-// A new leader has heard from the others by then how they are. Before that two unfit nodes would
-// hand leadership to and fro for ever.
+// By then a new leader has heard the others' health. Transferring earlier would let two unfit nodes
+// pass leadership back and forth forever.
 constexpr base::Duration kAcquainted = base::Duration::milliseconds(200);
-// What the log absorbs is mostly there at once, and after a restart as soon as it was replayed.
+// The source shard of a merge is usually ready immediately, or after a restart once it is replayed.
 constexpr base::Duration kLacksShardMin = base::Duration::seconds(1);
 // By then a new leader knows how much of its log each follower has.
 constexpr base::Duration kCatchUpMax = base::Duration::seconds(2);
@@ -27,7 +27,7 @@ bool needs_snapshot(const protocol::ProtocolStatus& status, model::NodeId node) 
   return peer != status.peers.end() && peer->match.next() < status.first_index;
 }
 
-// Where the past is kept, its end copies every key first: on a full disk the shard would stand.
+// With MVCC retention, a flush ends by copying every key, which would stall on a full disk.
 bool begins_flush(base::ByteView command) {
   codec::Operation first;
   return codec::CommandReader(command).next(first).value_or(false) &&
@@ -54,7 +54,7 @@ void Health::on_role_change() {
   }
 }
 
-// The timer runs only while something is being written, or while the node is unfit.
+// The timer runs only while a write is pending or the node is unfit.
 void Health::watch_log() {
   if (!is_watching_ && check_timer_ != nullptr) {
     is_watching_ = true;
@@ -80,7 +80,7 @@ void Health::check() {
   }
   report_fitness();
   if (damage_.has_value() && !env_.state.leads() && !env_.state.leader().is_none()) {
-    // They may wait for what this state machine cannot apply.
+    // The reads may be waiting for entries that this state machine cannot apply.
     env_.reads.fail_all(base::ErrorCode::not_leader);
   }
   is_watching_ = waits || !reported_.fit();
@@ -97,7 +97,7 @@ void Health::check() {
   check_timer_->arm(check_due_);
 }
 
-// A write that ended between two looks.
+// Catches a slow write that ended between two checks.
 void Health::on_write_durable(base::Instant begun) {
   if (!is_slow_) {
     return;
@@ -108,7 +108,7 @@ void Health::on_write_durable(base::Instant begun) {
   }
 }
 
-// Nobody may write anything for long, and a disk shows only by writing whether it is quick again.
+// The shard may see no writes for a long time, and only a write shows that the disk has recovered.
 void Health::probe_log() {
   if (is_slow_ && env_.log_writer.idle() && !env_.snapshots.is_resetting_log() &&
       env_.state.is_running()) {
@@ -146,8 +146,9 @@ bool Health::lacks_shard() const {
          lacked_at_ - lacks_since_ >= kLacksShardMin;
 }
 
-// To a voter that has stored what this log has not: when all disks are slow, nobody has, and
-// leadership stays where it is. Damaged data says nothing about the log here.
+// A slow leader transfers only to a voter that has stored entries which this log has not. If all
+// disks are slow there is no such voter, and leadership stays. That condition does not apply to
+// damaged data, which says nothing about the log.
 void Health::transfer_if_unhealthy() {
   if (!env_.state.leads()) {
     reported_.transferee = {};
@@ -184,7 +185,7 @@ bool Health::has_other_voters() const {
          std::ranges::any_of(now.voters_outgoing, is_other);
 }
 
-// Not at once: whoever asks is in the middle of a read, an apply, or a step.
+// Deferred, because the caller is in the middle of a read, an apply or a step.
 void Health::check_soon() {
   if (check_timer_ != nullptr) {
     is_watching_ = true;
@@ -225,7 +226,7 @@ bool Health::has_reserve() const {
 
 void Health::set_log_full(bool full) {
   log_full_ = full;
-  measured_from_ = env_.executor.now();  // what waited for space was not slow
+  measured_from_ = env_.executor.now();  // time spent waiting for space does not count as slow
   if (!full && !env_.log_writer.idle()) {
     watch_log();
   }
@@ -257,8 +258,8 @@ void Health::report_disk_full() {
   env_.driver.feed(protocol::DiskSpace{.full = full, .unfit = !reported_.fit()});
 }
 
-// A leader that cannot store entries any more gives way to one that can, if a quorum can. Else it
-// stays: nobody could open a term, and here linearizable reads go on.
+// A leader that cannot store entries transfers leadership if a quorum still can. Otherwise it
+// stays: no node could start a term, and linearizable reads still work here.
 void Health::transfer_if_disk_full() {
   if (env_.state.leads()) {
     if (const model::NodeId transferee = env_.work.transferee({}); !transferee.is_none()) {

@@ -80,7 +80,7 @@ class Health {
   [[nodiscard]] bool is_engine_full() const { return engine_full_; }
   // True if any of the three is short of space.
   [[nodiscard]] bool is_disk_full() const { return disk_full_; }
-  // Whether a full disk still accepts these commands: they only remove, and its reserve is left.
+  // Whether a full disk still accepts these commands: they only delete, and reserve is left.
   [[nodiscard]] bool fits_reserve(std::span<const base::ByteView> commands) const;
 
  private:

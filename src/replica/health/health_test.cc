@@ -1,4 +1,4 @@
-// A node that cannot do the work of a leader says so and gives way to one that can.
+// Tests that an unfit leader reports its condition and transfers leadership to a healthy node.
 #include "replica/testing/driver_world_test.h"
 
 #include <gtest/gtest.h>
@@ -73,7 +73,7 @@ TEST(LeaderHealth, IsRegainedByQuickWritesAlsoWhenNobodyWritesAnything) {
   world.run(Duration::milliseconds(900));
   ASSERT_TRUE(world.replica->status().leader_health.slow);
   world.log.complete(1);
-  // The disk is still slow: what the node writes to find out hangs.
+  // The disk is still slow: the probe write hangs.
   world.run(Duration::seconds(15));
   EXPECT_TRUE(world.replica->status().leader_health.slow);
   EXPECT_GT(world.log.queued(), 0U);
@@ -114,7 +114,7 @@ TEST(LeaderHealth, ALeaderWithDamagedDataGivesWayAtOnce) {
   EXPECT_TRUE(world.host.leader_health.back().fit());
 }
 
-// The transfer would wait for ever for a snapshot of the damaged data.
+// The transfer would wait forever for a snapshot of the damaged data.
 TEST(LeaderHealth, ALeaderWithDamagedDataStepsDownWhenItsTransfereeNeedsASnapshot) {
   DriverWorld world;
   write_something(world);

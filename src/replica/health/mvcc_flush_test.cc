@@ -1,4 +1,4 @@
-// FLUSHDB of a shard that keeps its past, on a disk that is full.
+// Tests FLUSHDB on a full disk, in a shard that retains old versions (MVCC).
 #include "codec/txn/transaction.h"
 #include "replica/testing/driver_world_test.h"
 

@@ -9,11 +9,11 @@
 namespace ostraka::replica {
 namespace {
 
-// No engine keeps more entries in flight; a larger span is a broken index.
+// No engine keeps more entries in flight; a larger span means a corrupt index.
 constexpr std::uint64_t kSpanMax = 1U << 26;
-// What an entry costs besides its payload.
+// The overhead of an entry besides its payload.
 constexpr std::size_t kEntryBytes = 128;
-// Above this many slots an empty cache gives its memory back.
+// An empty cache with more slots than this frees its memory.
 constexpr std::size_t kSlotsKept = 256;
 
 }  // namespace

@@ -1,8 +1,9 @@
-// The newest entries of a shard's log, with payloads, in memory.
+// An in-memory cache of the newest entries of a shard's log, with their payloads.
 //
-// Bounded in bytes (payload and a constant per entry), and by what the shards of a node share;
-// entries from the pin on (not durable, or not committed) are kept in any case. Indexes need not be
-// contiguous (slot engines leave gaps). Threads: none.
+// Bounded in bytes (payload plus a constant per entry), per shard and by the node's shared budget.
+// Pinned entries (not yet durable or committed) are always kept. Indexes need not be contiguous,
+// because slot-based engines leave gaps.
+// Threads: none.
 #pragma once
 
 #include "base/budget.h"
@@ -19,21 +20,21 @@ class LogCache {
   explicit LogCache(std::size_t bytes_max, base::Budget* budget = nullptr)
       : bytes_max_(bytes_max), share_(budget) {}
 
-  // Replaces what was at this index; then evicts from the front while over the bound.
+  // Replaces any entry at this index, then evicts from the front while over the limit.
   void put(port::LogEntry entry);
   // Drops everything from `from` on.
   void truncate(model::LogIndex from);
   void clear();
-  // The same, and gives all memory back.
+  // Like clear(), and frees all memory.
   void release();
-  // Forgets the entries up to `index`.
+  // Drops the entries up to `index`.
   void drop_upto(model::LogIndex index);
-  // Entries at or behind `index` are not evicted. Only the put() after it, or trim(), evicts.
+  // Entries from `index` on are not evicted. Eviction happens only in a later put() or trim().
   void pin_from(model::LogIndex index) { pinned_from_ = index; }
-  // Evicts from the front what is before `before` until at most bytes_max are left, and no more
-  // than other shards leave.
+  // Evicts entries before `before`, oldest first, until the cache fits both `bytes_max` and its
+  // share of the node's budget.
   void trim(model::LogIndex before, std::size_t bytes_max);
-  // Null when it is not kept. Valid until the next change.
+  // Null if the entry is not cached. Valid until the next change.
   [[nodiscard]] const port::LogEntry* find(model::LogIndex index) const;
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   [[nodiscard]] std::size_t entries() const { return entries_; }
@@ -54,8 +55,8 @@ class LogCache {
   void pop_front();
 
   std::size_t bytes_max_;
-  base::BudgetShare share_;  // of bytes_
-  std::vector<Slot> slots_;  // a power of two; index modulo size
+  base::BudgetShare share_;  // accounts for bytes_
+  std::vector<Slot> slots_;  // ring indexed by log index; the size is a power of two
   model::LogIndex first_;    // [first_, end_) is covered by slots_
   model::LogIndex end_;
   model::LogIndex pinned_from_;

@@ -29,9 +29,9 @@ void LogWriter::probe() {
   append_unawaited(std::move(write));
 }
 
-// The log starts behind `start`. Of a slot engine what lies behind it stays: the node has accepted
-// it, and a leader may have counted that. Dropped, a chosen value could be missing in the quorum
-// that the next leader asks.
+// A slot-based engine keeps the entries after `start`: this node has accepted them, and a leader
+// may have counted that. Dropping them could leave a chosen value missing from the next leader's
+// quorum.
 void LogWriter::reset(const LogPosition& start, Kind kind) {
   const std::uint64_t cookie = begin_write(kind).cookie;
   if (env_.protocol.keeps_slots() && !planted(base::PlantedBug::replica_install_resets_slots)) {

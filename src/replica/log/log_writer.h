@@ -48,7 +48,7 @@ class LogWriter {
   // `write` holds the entries of `append` with their payloads.
   void append(const protocol::Append& append, port::LogWrite&& write);
   void append_unawaited(port::LogWrite&& write);
-  // Writes the hard state again, which changes nothing, to measure the disk.
+  // Rewrites the unchanged hard state to measure the disk's latency.
   void probe();
   // Makes the log start after `start`.
   void reset(const LogPosition& start, Kind kind);

@@ -1,9 +1,10 @@
-// Whether a proposal should wait for a command that is known to be on its way.
+// Decides whether a proposal should wait for a command that is known to be on its way.
 //
-// A push calls a waiter on another node, whose command to take the element arrives one round trip
-// later. Where disks are slower than the network it would then wait for the push's write and need a
-// second one; if the push waits for it instead, one write does for both. Where they are faster the
-// push would only be late. So both times are measured. Threads: the shard's reactor.
+// A push wakes a blocked client on another node, whose pop arrives one round trip later. If the
+// disk is slower than the network, the pop would wait for the push's write and then need a second
+// write; if the push waits instead, one write serves both. If the disk is faster, waiting only
+// delays the push. Both latencies are therefore measured.
+// Threads: the shard's reactor.
 #pragma once
 
 #include "base/time.h"
@@ -16,24 +17,24 @@ namespace ostraka::replica {
 
 class ExpectedCommand {
  public:
-  // Somebody was asked for a command.
+  // Another node was asked to send a command.
   void expect(base::Instant now) { expected_since_ = now; }
   [[nodiscard]] bool is_expected() const { return expected_since_.has_value(); }
-  // Any command ends the wait: where others come sooner, commits are shared anyway. One that comes
-  // very late, or never and another one after it, counts little.
+  // Any command ends the wait: if others arrive sooner, commits are shared anyway. The sample is
+  // capped, because the expected command may arrive very late or never.
   void on_arrival(base::Instant now) {
     learn(arrival_, std::min(now - *expected_since_, commit_ * 2));
     expected_since_.reset();
     is_timing_ = true;
   }
 
-  // Until when what is open should wait; none: it should not.
+  // The time until which the open entries should wait, if waiting is worthwhile.
   [[nodiscard]] std::optional<base::Instant> wait_until() const {
     const bool is_worthwhile = is_expected() && arrival_ * 2 < commit_;
     return is_worthwhile ? std::optional(*expected_since_ + commit_) : std::nullopt;
   }
 
-  // Commits are timed only around an expected command: others need not read the clock for it.
+  // Commits are timed only around an expected command, so other commits need not read the clock.
   [[nodiscard]] bool wants_timing() const {
     return (is_expected() || is_timing_) && timed_.is_none();
   }
@@ -46,7 +47,7 @@ class ExpectedCommand {
     return !timed_.is_none() && timed_ <= applied;
   }
   void on_applied(base::Instant now) {
-    // A disk that has stalled once is no slow disk.
+    // Capped, so that a single stall does not make the disk look slow.
     learn(commit_, std::min(now - proposed_at_, commit_ * 2 + kStep));
     timed_ = {};
   }

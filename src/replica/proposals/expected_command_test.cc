@@ -1,4 +1,4 @@
-// A push, and the command of the waiter that it calls: in one entry, or in two.
+// Tests whether a push and the command of the blocked client that it wakes share a log entry.
 #include "replica/testing/driver_world_test.h"
 
 #include <gtest/gtest.h>
@@ -20,7 +20,7 @@ class HandOver : public ::testing::Test {
   [[nodiscard]] std::uint64_t proposed() const {
     return world_.replica->counters().entries_proposed;
   }
-  // The entries of the last of many.
+  // The number of entries in the last of many rounds.
   std::uint64_t entries_with(std::int64_t round_trip_us, std::int64_t disk_us) {
     std::uint64_t entries = 0;
     for (int i = 0; i < 60; ++i) {

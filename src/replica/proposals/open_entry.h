@@ -1,4 +1,4 @@
-// An entry that is being gathered.
+// A log entry to which commands are still being added.
 #pragma once
 
 #include "codec/log/entry.h"
@@ -12,7 +12,7 @@ struct OpenEntry {
   codec::EntryHeader header;
   std::string bytes;
   codec::EntryBuilder builder{bytes};
-  std::uint32_t scripts = 0;  // commands that have to be run first
+  std::uint32_t scripts = 0;  // commands that are scripts, and must run first
 
   void add(base::ByteView command) {
     builder.add_command(command);

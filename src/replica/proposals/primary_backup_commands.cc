@@ -8,7 +8,7 @@
 namespace ostraka::replica {
 namespace {
 
-// `follows` only keeps a connection's order.
+// `follows` only preserves a connection's order.
 bool is_of_transactions(codec::OpCode code) {
   return (codec::is_txn_step(code) && code != codec::OpCode::follows) ||
          codec::is_shard_operation(code) || code == codec::OpCode::as_of;

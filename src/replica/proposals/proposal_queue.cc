@@ -11,14 +11,14 @@
 namespace ostraka::replica {
 namespace {
 
-// Header, length of a command: never more.
+// Upper bounds on an entry's header and on a command's length prefix.
 constexpr std::size_t kHeaderBytes = 64;
 constexpr std::size_t kCommandBytes = 10;
 constexpr std::size_t kFreeKept = 8;
-// For a client that has just been answered to send its next command, which would else find the log
-// busy with a release. Longer: a read of the keys that are released waits longer.
+// Time for a client that was just answered to send its next command, which would otherwise find the
+// log busy resolving intents. Longer: reads of the keys being resolved wait longer.
 constexpr base::Duration kDeferrableWait = base::Duration::microseconds(300);
-// From here on every member takes what Options::request_bytes_max allows.
+// From this version on, every member accepts what Options::request_bytes_max allows.
 constexpr model::ClusterVersion kVersionOfLargeEntries{2};
 
 std::size_t encoded_size(std::span<const base::ByteView> commands) {
@@ -58,7 +58,7 @@ base::Status ProposalQueue::add_commands(model::SessionId session, model::Serial
   }
   const auto known = taken_.find(session);
   if (known != taken_.end() && first_serial > known->second.accepted.next()) {
-    // What lies between may have been answered by an earlier leader: it will not be sent again.
+    // An earlier leader may have answered the serials in between; those will not be resent.
     if (first_serial > acknowledged.next()) {
       return base::fail(base::ErrorCode::sequence_gap, "an earlier command was not proposed");
     }
@@ -103,7 +103,7 @@ bool ProposalQueue::has_room(std::size_t size) const {
   return bytes() + size <= std::min(env_.options.proposal_bytes_max, share_.allowance());
 }
 
-// An entry that no frame can carry to a member would keep it from going on for ever.
+// An entry that fits in no frame to a member would block that member forever.
 bool ProposalQueue::is_too_large(std::size_t size) const {
   const Options& options = env_.options;
   return size > std::min(options.request_bytes_max, options.proposal_bytes_max) ||
@@ -210,7 +210,7 @@ ProposalQueue::Open* ProposalQueue::find_open(const Entries& entries, model::Ses
 
 void ProposalQueue::flush_when_due() {
   if (is_holding()) [[unlikely]] {
-    if (round_ == nullptr) {  // else it has its own turns
+    if (round_ == nullptr) {  // a running round schedules its own turns
       resume_scripts();
     }
     return;
@@ -249,8 +249,8 @@ void ProposalQueue::flush() {
   std::swap(open_, flushing_);
   end_batch_delay();
   for (const std::unique_ptr<Open>& open : flushing_) {
-    // Not when it was opened, which behind a script is seconds ago: a command that came since would
-    // have a time before it was sent, and its key would expire that much too early.
+    // Stamp the entry now. It may have been opened seconds ago, before a script ran. A command
+    // added since would get a time before it was sent, and its key would expire too early.
     open->builder.set_log_time(env_.clock.next(env_.driver.sample_clocks()));
     propose(*open);
   }
@@ -274,7 +274,7 @@ std::optional<model::LogIndex> ProposalQueue::propose(Open& open) {
       return std::nullopt;
     }
     if (open.header.first_serial > known->second.accepted.next()) {
-      refuse(open, base::ErrorCode::sequence_gap);  // one before it was refused in this flush
+      refuse(open, base::ErrorCode::sequence_gap);  // an earlier entry was rejected in this flush
       return std::nullopt;
     }
   }
@@ -308,10 +308,10 @@ std::optional<model::LogIndex> ProposalQueue::propose(Open& open) {
 void ProposalQueue::refuse(const Open& open, base::ErrorCode code) {
   ++env_.counters.refused;
   if (open.header.session.is_none()) {
-    return;  // background work tries again
+    return;  // background work retries by itself
   }
   if (open.header.type == codec::EntryType::commands) {
-    // What is in the log stays: a command that is sent twice may be refused the second time.
+    // Serials in the log stay accepted: the rejected command may be a repeat of a proposed one.
     const auto known = taken_.find(open.header.session);
     if (known != taken_.end()) {
       model::Serial& accepted = known->second.accepted;

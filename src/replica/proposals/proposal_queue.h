@@ -1,15 +1,17 @@
-// Commands on their way into the log: what was gathered becomes one entry a session.
+// Batches commands on their way into the log, into one entry per session.
 //
-// Group commit: a proposal leaves at the end of the turn when at least as many commands wait as are
-// in the log and not yet applied. So a first command leaves at once, and under load two groups
-// alternate: one is being synced while the other is gathered. A clock bounds the wait, for links on
-// which a commit takes long (Options::batch_delay_max).
-// A script needs to know what its entry will find. So from the first one on, commands wait here
-// until everything in front of them is applied, and go into the log when the scripts among them
-// have run (intake_scripts.cc).
-// Refuses gaps: under one leadership the serials of a session are proposed without gaps (repeats
-// are allowed: the state machine recognises them). Bounds the bytes that are accepted and not
-// applied, here and in all shards of the node. Threads: the shard's reactor.
+// Group commit: a batch is proposed at the end of the turn if at least as many commands are waiting
+// as are in the log and not yet applied. The first command therefore leaves immediately, and under
+// load two batches alternate: one is synced while the other fills. Options::batch_delay_max bounds
+// the wait on links with slow commits.
+//
+// A script must run on the state in which its entry will be applied. From the first script on,
+// commands are held until all earlier entries are applied, and are proposed once the scripts among
+// them have run (proposal_queue_scripts.cc).
+//
+// Under one leadership, a session's serials are proposed without gaps. Repeats are allowed, because
+// the state machine deduplicates them. Accepted but unapplied bytes are bounded per shard and node.
+// Threads: the shard's reactor.
 #pragma once
 
 #include "base/budget.h"
@@ -51,11 +53,11 @@ class ProposalQueue {
     Driver& driver;
     LogClock& clock;
     kv::StateMachine& state_machine;
-    port::ScriptRunner* scripts;  // null: they are refused
-    bool keeps_prefixes;          // an entry is never in the log without those proposed before it
+    port::ScriptRunner* scripts;  // null: scripts are rejected
+    bool keeps_prefixes;          // an entry is never in the log without its predecessors
     Counters& counters;
     const Options& options;
-    base::Budget* budget = nullptr;  // for bytes(); null: Options::proposal_bytes_max alone
+    base::Budget* budget = nullptr;  // the node's limit on bytes(); may be null
   };
   explicit ProposalQueue(const Environment& environment);
 
@@ -64,13 +66,13 @@ class ProposalQueue {
   [[nodiscard]] base::Status add_commands(model::SessionId session, model::Serial first_serial,
                                           model::Serial acknowledged,
                                           std::span<const base::ByteView> commands);
-  // An entry of its own: registration, time, state hash, expiry (session none). An empty `command`
-  // = no command.
+  // Adds a separate entry: a registration, time advance, state hash or expiry (no session).
+  // `command` may be empty.
   [[nodiscard]] base::Status add_entry(codec::EntryType type, model::SessionId session,
                                        base::ByteView command);
-  // The entry from which on the cluster is at `version`. What comes behind it may need it.
+  // Adds the entry that raises the cluster to `version`. Later entries may depend on that version.
   [[nodiscard]] base::Status raise_cluster_version(model::ClusterVersion version);
-  // What waits is refused with `code`; the record of this leadership is forgotten.
+  // Rejects the waiting commands with `code` and clears the state of this leadership.
   void end_leadership(base::ErrorCode code);
   // Entries up to `index` are applied.
   void on_applied(model::LogIndex index);
@@ -78,7 +80,7 @@ class ProposalQueue {
   void expect_command() { expected_.expect(env_.executor.now()); }
   // As Replica::kill_script().
   bool kill_script() { return round_ != nullptr && round_->kill(); }
-  // The same for another node, which is answered (codec/command/script_stop.h).
+  // Like kill_script(), for a request from another node (codec/command/script_stop.h).
   void stop_script(Read& read);
   [[nodiscard]] std::size_t bytes() const { return open_bytes_ + held_bytes_ + logged_bytes_; }
 
@@ -105,7 +107,7 @@ class ProposalQueue {
   Open& open_entry(Entries& entries, const codec::EntryHeader& header);
   [[nodiscard]] Open* find_open(const Entries& entries, model::SessionId session,
                                 model::Serial next_serial, std::size_t more_bytes);
-  // Of the cluster when what is proposed now is applied.
+  // The cluster version in effect when an entry proposed now is applied.
   [[nodiscard]] model::ClusterVersion version_ahead() const {
     return std::max(raised_to_, env_.driver.cluster_version());
   }
@@ -115,12 +117,12 @@ class ProposalQueue {
   void delay_batch_until(base::Instant end);
   void end_batch_delay();
   void flush();
-  // Gives its index, or nothing: it was refused.
+  // Returns the entry's index, or nothing if it was rejected.
   std::optional<model::LogIndex> propose(Open& open);
   void refuse(const Open& open, base::ErrorCode code);
   void report_rejections();
 
-  // intake_scripts.cc
+  // proposal_queue_scripts.cc
   [[nodiscard]] bool is_holding() const { return !held_.empty() || round_ != nullptr; }
   [[nodiscard]] base::Status hold_back(model::SessionId session, model::Serial first_serial,
                                        model::Serial acknowledged,
@@ -138,12 +140,12 @@ class ProposalQueue {
   Entries open_;
   Entries flushing_;
   Entries free_;
-  Entries held_;   // scripts, and what came behind the first of them
-  Entries later_;  // of this replica itself, meanwhile: goes behind what is held
+  Entries held_;   // scripts, and the commands after the first script
+  Entries later_;  // the replica's own entries; proposed after held_
   std::unique_ptr<ScriptRound> round_;
-  model::LogIndex round_base_;  // the last entry in the log when it began
+  model::LogIndex round_base_;  // the last log index when the round began
   std::size_t held_bytes_ = 0;
-  std::uint64_t leaderships_ = 0;            // that have ended
+  std::uint64_t leaderships_ = 0;            // number of ended leaderships
   model::ClusterVersion raised_to_;          // by an entry of this leadership
   std::map<model::SessionId, Taken> taken_;  // under this leadership
   RingQueue<Logged> logged_;
@@ -151,15 +153,15 @@ class ProposalQueue {
   std::size_t logged_bytes_ = 0;
   std::uint64_t open_commands_ = 0;
   std::uint64_t logged_commands_ = 0;
-  bool hurry_ = false;          // what is open includes more than commands of clients
-  bool is_deferrable_ = false;  // all that is open can wait for company
+  bool hurry_ = false;          // open_ holds more than client commands
+  bool is_deferrable_ = false;  // every open entry can wait for a larger batch
   bool gathering_ = false;      // batch_timer_ is armed
   std::size_t size_hint_ = 0;   // of the next entry
   ExpectedCommand expected_;
   std::vector<Rejection> refusals_;
   Deferred flush_later_;
   std::unique_ptr<port::Timer> batch_timer_;
-  std::unique_ptr<port::Timer> resume_later_;  // to begin a round, or to go on with it
+  std::unique_ptr<port::Timer> resume_later_;  // starts or continues a script round
 };
 
 }  // namespace ostraka::replica

@@ -1,9 +1,9 @@
-// Scripts on their way into the log.
+// Runs scripts before their entries are proposed.
 //
-// The entry of a script says what it did, so it may only stand where the state is that the script
-// has seen. One entry at a time is always right: everything in front of it is applied, and no
-// engine moves an entry. Several of one round stand on each other, which needs an engine that never
-// has a later one without the earlier ones.
+// A script's entry records its effects, so it is valid only at a log position whose state the
+// script has seen. Proposing one entry at a time is always safe: all earlier entries are applied,
+// and no engine moves an entry. The entries of one round depend on each other, so proposing several
+// needs an engine that never keeps a later entry without the earlier ones.
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "codec/command/operation.h"
@@ -18,14 +18,14 @@
 namespace ostraka::replica {
 namespace {
 
-// While the engine refuses a batch, or the state is being replaced.
+// Retry interval while the engine rejects a batch or the state is being replaced.
 constexpr base::Duration kTryAgain = base::Duration::microseconds(500);
 
 bool is_script(base::ByteView command) {
   return codec::is_only(command, codec::OpCode::run_script);
 }
 
-// An entry that can be added to, with what there is behind the first `reached` commands.
+// Returns an open entry with the commands after the first `reached`.
 std::unique_ptr<OpenEntry> rest_of(const OpenEntry& asked, std::uint32_t reached) {
   auto rest = std::make_unique<OpenEntry>();
   rest->header = asked.header;
@@ -44,8 +44,8 @@ std::unique_ptr<OpenEntry> rest_of(const OpenEntry& asked, std::uint32_t reached
   return rest;
 }
 
-// One that the round has not come to is still open, and is not copied: a long pipeline would be
-// once for each round.
+// An entry that the round did not reach is still open and is moved, not copied. Otherwise a long
+// pipeline would be copied once per round.
 std::unique_ptr<OpenEntry> take_rest(ScriptRound::Ran& ran, std::uint32_t reached) {
   return ran.entry == nullptr ? std::move(ran.asked) : rest_of(*ran.asked, reached);
 }
@@ -62,7 +62,7 @@ base::Status ProposalQueue::hold_back(model::SessionId session, model::Serial fi
   Taken& taken = taken_[session];
   model::Serial serial = first_serial;
   for (const base::ByteView command : commands) {
-    // What is sent again because its answer takes long is here already.
+    // Skip a command that was resent because its reply is slow, and is already held.
     if (serial <= taken.proposed || serial > taken.accepted) {
       Open* open = find_open(held_, session, serial, command.size());
       if (open == nullptr) {
@@ -117,11 +117,11 @@ void ProposalQueue::resume_scripts() {
   } else if (*over) {
     end_round();
   } else {
-    resume_later_->arm(env_.executor.now());  // in the next turn: what is ready comes in between
+    resume_later_->arm(env_.executor.now());  // in the next turn, so that other work can run
   }
 }
 
-// Else on_applied() comes back to it, or the timer.
+// If this returns false, on_applied() or the timer retries.
 bool ProposalQueue::begin_round() {
   round_base_ = env_.state_machine.applied();
   const bool settled = logged_.empty() && env_.driver.last_index() == round_base_;
@@ -141,7 +141,7 @@ bool ProposalQueue::begin_round() {
   round_ = std::make_unique<ScriptRound>(
       ScriptRound::Environment{env_.executor, *env_.scripts, env_.counters, env_.options},
       *std::move(dry_run), log_time);
-  // Behind the last script nothing has to be tried.
+  // Entries after the last script need no dry run.
   const auto last = std::find_if(held_.rbegin(), held_.rend(),
                                  [](const auto& entry) { return entry->scripts > 0; });
   auto end = last.base();
@@ -165,7 +165,7 @@ void ProposalQueue::end_round() {
   bool refused = false;
   Entries rest;
   for (ScriptRound::Ran& each : ran) {
-    // Something else may have come into the log since the round began. Then it runs again.
+    // If another entry has entered the log since the round began, the script runs again.
     follows =
         follows && each.entry != nullptr &&
         (env_.driver.last_index() == last || planted(base::PlantedBug::replica_script_unsettled));
@@ -191,17 +191,17 @@ void ProposalQueue::end_round() {
   release();
   report_rejections();
   if (is_holding()) {
-    resume_later_->arm(env_.executor.now());  // nothing may be under way that would come back to it
+    resume_later_->arm(env_.executor.now());  // no pending event may be left to resume the scripts
   }
 }
 
-// In front of what came later.
+// Puts the entries before those that arrived later.
 void ProposalQueue::hold_again(Entries entries) {
   held_.insert(held_.begin(), std::make_move_iterator(entries.begin()),
                std::make_move_iterator(entries.end()));
 }
 
-// What waits for no script goes into the log now.
+// Proposes the entries that wait for no script.
 void ProposalQueue::release() {
   const auto script =
       std::ranges::find_if(held_, [](const auto& entry) { return entry->scripts > 0; });

@@ -1,6 +1,6 @@
-// How many replicas of a node are awake, home shard aside. Each of them has its heartbeats, so the
-// more there are, the sooner one that nobody uses sleeps: however many shards a node has, those
-// that are in use get its time.
+// Counts a node's active (not quiesced) replicas, except the meta shard. Each costs heartbeats, so
+// the more there are, the sooner an idle shard quiesces. This leaves the node's CPU to the shards
+// in use, however many shards it has.
 //
 // Threads: one reactor.
 #pragma once
@@ -16,10 +16,10 @@ class ActiveShards {
  public:
   void add() { ++count_; }
   void remove() { --count_; }
-  // How long one stays awake that nobody uses: `most`, while there are few.
+  // How long an idle shard stays active: `most`, while few shards are active.
   [[nodiscard]] base::Duration wait_timeout(base::Duration most) const {
-    // A hundred cost some tenths of a percent of a core. What is shorter than the least costs more
-    // messages to sleep and to wake than heartbeats meanwhile.
+    // A hundred active shards cost a few tenths of a percent of a core. Below kLeast, quiescing and
+    // waking cost more messages than the heartbeats that they save.
     constexpr std::int64_t kFew = 100;
     constexpr base::Duration kLeast = base::Duration::milliseconds(100);
     return std::min(most, std::max(kLeast, most * kFew / std::max(kFew, count_)));

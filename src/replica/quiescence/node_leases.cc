@@ -11,7 +11,7 @@
 namespace ostraka::replica {
 namespace {
 
-// Longer: nodes that nobody uses go on asking; shorter: more of the rare reads wake their shard.
+// Longer: idle nodes keep renewing. Shorter: more of the rare reads wake their shard.
 constexpr base::Duration kLeaseKeptFor = base::Duration::seconds(10);
 
 }  // namespace
@@ -46,7 +46,7 @@ bool NodeLeases::holds(model::NodeId node, std::uint64_t generation) {
 void NodeLeases::on_promise(model::NodeId from, std::uint64_t ticket, std::uint64_t generation) {
   const auto found = leases_.find(from);
   const auto asked = base::Instant::from_nanoseconds(static_cast<std::int64_t>(ticket));
-  // Any other answer is not to a question whose clock was watched.
+  // Accept only replies to requests that were sent while the clock was watched for stalls.
   if (found != leases_.end() && asked >= found->second.first_asked_at && asked <= executor_.now() &&
       asked + length_ > found->second.until) {
     found->second.generation = generation;
@@ -59,11 +59,11 @@ void NodeLeases::stop() {
   timer_->disarm();
 }
 
-// A machine that was suspended must not go on with the lease that it had before.
+// A machine that was suspended must not keep using its earlier lease.
 base::Instant NodeLeases::watch_clock() {
   const auto sample = [this] { return ClockSample{executor_.now(), executor_.wall_now()}; };
   const ClockSample first = sample();
-  // Two clocks cannot be read at once; a thread that waits between them is no gap.
+  // The two clocks are not read atomically. Sample again, so that a preemption is not a gap.
   if (watch_->shows_gap(first) && watch_->shows_gap(sample())) {
     watch_->note_gap(sample());
   } else {
@@ -72,7 +72,7 @@ base::Instant NodeLeases::watch_clock() {
   return first.now;
 }
 
-// Every node has a copy of the home shard, which answers. A lost question is followed by the next.
+// Every node has a meta shard replica, which answers. The next request covers for a lost one.
 void NodeLeases::ask(model::NodeId node, base::Instant now) {
   const auto send = [&](ReadIndexKind kind) {
     ReadIndexRequest request;
@@ -82,7 +82,7 @@ void NodeLeases::ask(model::NodeId node, base::Instant now) {
     encode(request, frame);
     static_cast<void>(peers_.send_read_index_request(model::kMetaShard, node, frame));
   };
-  // A promise counts only while that node's clock is known to run as fast as this one.
+  // A promise counts only while that node's clock is known to run at the local rate.
   if (clocks_.should_probe(node, now)) {
     send(ReadIndexKind::monotonic_clock);
   }

@@ -1,8 +1,8 @@
-// The promises that other nodes have given this one (node_promises.h): by them the leader of a
-// shard that sleeps answers reads without waking anybody. One question to a node serves all shards,
-// and a node is asked only while there are such reads.
+// Node leases: the promises that other nodes have given this node (node_promises.h). They let the
+// leader of a quiesced shard serve reads without waking any replica. One request to a node covers
+// all shards, and requests are sent only while such reads occur.
 //
-// Threads: one reactor. Bounds: a promise for each node that was needed lately.
+// Threads: one reactor. Bounds: one promise for each recently needed node.
 #pragma once
 
 #include "base/time.h"
@@ -28,10 +28,10 @@ class NodeLeases {
   NodeLeases(const NodeLeases&) = delete;
   NodeLeases& operator=(const NodeLeases&) = delete;
 
-  // Whether the replicas of that generation on `node` are silent now, by a clock that is sampled
-  // here. Either way the node is asked for its promise from now on, for some seconds.
+  // Whether `node` currently promises that its replicas of this generation stay silent, by a fresh
+  // clock sample. In either case the promise is renewed for the next few seconds.
   [[nodiscard]] bool holds(model::NodeId node, std::uint64_t generation);
-  // `ticket`: of the question.
+  // `ticket` is that of the request.
   void on_promise(model::NodeId from, std::uint64_t ticket, std::uint64_t generation);
   void stop();
 

@@ -10,10 +10,10 @@
 namespace ostraka::replica {
 namespace {
 
-// Of one shard: an election has a few. Beyond, they are lost, as on any network.
+// Per shard; an election needs a few. Further messages are dropped, as any network may do.
 constexpr std::size_t kHeldMessagesMax = 32;
 
-// Never 0, and far from the end of the numbers.
+// Never 0, and far from overflow.
 std::uint64_t draw_generation(port::Executor& executor, std::uint64_t seed) {
   const auto began = static_cast<std::uint64_t>(executor.wall_now().as_milliseconds());
   return (base::hash64("generation", seed ^ began) >> 1U) + 1;
@@ -32,8 +32,8 @@ NodePromises::NodePromises(port::Executor& executor, Peers& link, base::Duration
 std::uint64_t NodePromises::bind(model::ShardId shard, model::NodeId leader, model::Term term,
                                  std::uint64_t offer) {
   if (Binding* const before = binding_of(shard); before != nullptr) {
-    // An offer that comes late would be released by a word that comes late, too, while the leader
-    // relies on the newer one.
+    // Ignore a delayed offer. Its equally delayed release would free the replica while the leader
+    // relies on the newer offer.
     const bool stays = before->leader == leader
                            ? std::tie(term, offer) < std::tie(before->term, before->offer)
                            : !end(shard, *before);
@@ -75,7 +75,7 @@ std::uint64_t NodePromises::promise(model::NodeId leader) {
 bool NodePromises::send(model::ShardId shard, const protocol::Message& message,
                         std::span<const base::Buffer> payloads) {
   Binding* const binding = shard == model::kMetaShard ? nullptr : binding_of(shard);
-  // Whatever the leader hears wakes it.
+  // Messages to the leader are safe, because any message wakes it.
   if (binding == nullptr || message.to == binding->leader || end(shard, *binding)) {
     return link_.send(shard, message, payloads);
   }
@@ -102,7 +102,7 @@ bool NodePromises::end(model::ShardId shard, Binding& binding) {
     ++given.generation;
     given.prior_promise_until = given.until;
   }
-  // Generations that end later must not keep it waiting.
+  // Generations that end later must not extend the wait.
   const base::Instant free_at = binding.free_at.value_or(given.prior_promise_until);
   binding.free_at = free_at;
   if (executor_.now() >= free_at || planted(base::PlantedBug::replica_sleeper_speaks)) {

@@ -1,14 +1,14 @@
-// What this node promises another for all shards that sleep under that one's leadership: for the
-// length of a lease none of their replicas here says anything to a third node. So no other leader
-// is elected with their help, whichever engine replicates them. node_leases.h is the other side.
+// The promise that this node gives another node, covering all quiesced shards that the other node
+// leads: for one lease length, none of their local replicas sends anything to a third node. They
+// therefore cannot help elect another leader, under any engine. node_leases.h is the other side.
 //
-// A replica is *bound* from its agreement to sleep until its leader, awake again, sets it free. One
-// that wants to speak before that ends the *generation* of all that are bound to this leader: later
-// promises name the next one, and its messages wait here until the earlier ones are over. To the
-// protocol that is a slow network. A node that starts has a generation that it never had, and its
-// engines wait for a lease by themselves.
+// A replica is *bound* from its agreement to quiesce until its leader wakes and releases it. If a
+// bound replica needs to send earlier, it ends the *generation* of all replicas bound to that
+// leader. Later promises name the next generation, and the replica's messages are held until the
+// earlier promises expire. To the protocol this looks like a slow network. A restarted node uses a
+// new generation, and its engines wait out one lease by themselves.
 //
-// Threads: one reactor. Bounds: a bond for each shard, some messages for each bond.
+// Threads: one reactor. Bounds: one binding per shard, a few held messages per binding.
 #pragma once
 
 #include "base/time.h"
@@ -29,17 +29,17 @@ namespace ostraka::replica {
 
 class NodePromises final : public Peers {
  public:
-  // All that replicas send goes through this one, and on to `link`. `seed`: drawn at each start.
+  // All messages of replicas pass through this object to `link`. `seed` is drawn at each start.
   NodePromises(port::Executor& executor, Peers& link, base::Duration lease, std::uint64_t seed);
 
-  // The replica has agreed to this offer of sleep. Its generation; 0: no promise will speak of it.
+  // The replica has agreed to this quiescence offer. Returns its generation; 0 if none covers it.
   [[nodiscard]] std::uint64_t bind(model::ShardId shard, model::NodeId leader, model::Term term,
                                    std::uint64_t offer);
-  // The leader has woken from that sleep.
+  // The leader has woken from the quiescence that began with `offer`.
   void release(model::ShardId shard, model::NodeId leader, std::uint64_t offer);
-  // The replica stops here.
+  // The local replica is stopping.
   void leave(model::ShardId shard);
-  // Promises it from now on; of which generation.
+  // Gives `leader` a promise that starts now, and returns its generation.
   [[nodiscard]] std::uint64_t promise(model::NodeId leader);
 
   bool send(model::ShardId shard, const protocol::Message& message,
@@ -56,7 +56,7 @@ class NodePromises final : public Peers {
   struct Given {
     std::uint64_t generation = 0;
     base::Instant until;
-    base::Instant prior_promise_until;  // of the generations before
+    base::Instant prior_promise_until;  // of earlier generations
   };
   struct Held {
     protocol::Message message;
@@ -67,13 +67,14 @@ class NodePromises final : public Peers {
     model::Term term;
     std::uint64_t offer = 0;
     std::uint64_t generation = 0;
-    std::optional<base::Instant> free_at;  // once it is ending
+    std::optional<base::Instant> free_at;  // set once the binding is ending
     std::vector<Held> held;
   };
 
   [[nodiscard]] Given& given_to(model::NodeId leader);
   [[nodiscard]] Binding* binding_of(model::ShardId shard);
-  // No promise speaks of it from now on. True: those that did are over, and the bond is gone.
+  // Excludes the binding from future promises. Returns true if past promises have expired and the
+  // binding is gone.
   bool end(model::ShardId shard, Binding& binding);
   void unbind(model::ShardId shard, Binding& binding);
   void look();
@@ -83,7 +84,7 @@ class NodePromises final : public Peers {
   base::Duration lease_;
   std::uint64_t first_generation_;
   std::map<model::NodeId, Given> given_;
-  std::unordered_map<std::uint64_t, Binding> bindings_;  // by shard; each message looks for one
+  std::unordered_map<std::uint64_t, Binding> bindings_;  // by shard; looked up for every message
   std::set<model::ShardId> ending_;
   base::Instant next_check_ = base::Instant::never();
   std::unique_ptr<port::Timer> timer_;

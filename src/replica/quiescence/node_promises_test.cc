@@ -1,5 +1,5 @@
-// Promises between nodes for the shards that sleep: who gives one keeps it, who has one counts on
-// no more than it says.
+// Tests of node promises for quiesced shards: the giver keeps a promise, and the receiver relies on
+// no more than was promised.
 #include "replica/quiescence/node_promises.h"
 
 #include "replica/quiescence/node_leases.h"
@@ -19,7 +19,7 @@ constexpr model::Term kTerm{3};
 class PromisesBetweenNodes : public ::testing::Test {
  protected:
   void pass(std::int64_t ms) { scheduler.run_until(scheduler.now() + Duration::milliseconds(ms)); }
-  // Whether it left at once.
+  // Whether the message was sent immediately.
   bool speaks(model::ShardId shard, model::NodeId to) {
     const std::size_t before = link.sent.size();
     protocol::Message message;
@@ -63,7 +63,7 @@ TEST_F(PromisesBetweenNodes, NoLaterPromiseCoversWhoHasSpokenOrIsGone) {
   EXPECT_EQ(promises.promise(kPeer), second);
   promises.leave(kOtherQuiescedShard);
   EXPECT_NE(promises.promise(kPeer), second);
-  EXPECT_FALSE(speaks(kOtherQuiescedShard, kOther));  // as a copy that was opened again
+  EXPECT_FALSE(speaks(kOtherQuiescedShard, kOther));  // like a reopened replica
   NodePromises restarted(executor, link, protocol::Settings().lease, 2);
   EXPECT_NE(restarted.promise(kPeer), first);
 }
@@ -107,9 +107,9 @@ TEST_F(PromisesBetweenNodes, ALeaseCountsFromTheQuestionAndForOneGeneration) {
   leases.on_promise(kPeer, ticket, 5);
   EXPECT_TRUE(leases.holds(kPeer, 5));
   EXPECT_FALSE(leases.holds(kPeer, 4));
-  pass(46);  // sooner than the promise, by the drift of both clocks
+  pass(46);  // expires before the promise, by the drift of both clocks
   EXPECT_FALSE(leases.holds(kPeer, 5));
-  leases.on_promise(kPeer, last_ticket() + 1'000'000'000, 5);  // never asked
+  leases.on_promise(kPeer, last_ticket() + 1'000'000'000, 5);  // never requested
   EXPECT_FALSE(leases.holds(kPeer, 5));
 }
 

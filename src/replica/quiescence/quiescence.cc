@@ -11,39 +11,39 @@
 namespace ostraka::replica {
 namespace {
 
-// An acknowledgement that comes back from before a restart is for another offer: they are numbered
-// by the clock.
+// Offers are numbered by the clock, so that a reply from before a restart matches no new offer.
 std::uint64_t quiesce_request_number(base::Instant now) {
   return static_cast<std::uint64_t>(now.as_nanoseconds());
 }
 
 std::size_t majority(std::size_t voters) { return voters / 2 + 1; }
 
-// Somebody did not agree, or was not heard: asked again after this, then after twice as long.
+// Initial backoff after a refused or unanswered offer. It doubles each time.
 constexpr base::Duration kQuiesceRetry = base::Duration::milliseconds(200);
 
-// In a second. Each of them goes to the engine; more cost more than heartbeats and a cache.
+// Per second. Each such read goes to the engine; more would cost more than heartbeats and a cache.
 constexpr std::uint32_t kQuiescedReadsMax = 64;
 
 }  // namespace
 
-// Everything is applied, and nobody waits for anything here.
+// Everything is applied and nothing is pending.
 bool Quiescence::is_idle(const protocol::ProtocolStatus& now) const {
   const bool applied = now.commit == now.last_index && now.durable_index == now.last_index &&
                        env_.state_machine.applied() == now.last_index;
   return applied && env_.owner.is_idle();
 }
 
-// Asked by a leader's regular work: commands and reads know nothing of it. What nobody has used
-// since it woke, or since it has this leader, sleeps as soon as everybody has everything: thousands
-// that are new, or that the loss or return of a node woke, would keep the nodes busy for nothing.
+// Runs in the leader's periodic work, so commands and reads pay nothing for it. A shard that has
+// not been used since it woke or got this leader quiesces as soon as all members have caught up.
+// Otherwise thousands of new shards, or shards woken by a node's failure or return, would keep the
+// nodes busy.
 void Quiescence::offer_if_idle() {
   if (!env_.options.quiesce_after || !env_.state.leads() || is_quiesced_) {
     return;
   }
   const base::Instant now = env_.executor.now();
-  // Who was refused comes again: asleep by then, a leader that has to ask for the time on waking
-  // would refuse for ever.
+  // Rejected requests count as use, because the client retries. A leader that must probe the clocks
+  // on waking would otherwise be quiesced again by then, and reject the client forever.
   const std::uint64_t asked = env_.counters.commands + env_.counters.refused +
                               env_.counters.lease_reads + env_.counters.barrier_reads +
                               read_index_requests_;
@@ -65,7 +65,7 @@ void Quiescence::offer_if_idle() {
   }
 }
 
-// Until a key or a session ends by the log time, when that is less than `limit`.
+// The log time left until the next key or session expires, if less than `limit`.
 std::optional<base::Duration> Quiescence::time_to_expiry(base::Duration limit) {
   const std::int64_t left = env_.state_machine.idle_until().as_milliseconds() -
                             env_.clock.estimate(env_.driver.sample_clocks()).as_milliseconds();
@@ -74,8 +74,8 @@ std::optional<base::Duration> Quiescence::time_to_expiry(base::Duration limit) {
              : std::nullopt;
 }
 
-// Who has to agree: everybody, but for members on nodes that nothing is heard of. Their entries
-// wait until they are back, and without them there has to be a quorum still.
+// All members must agree, except those on silent nodes, which catch up when they return. The
+// remaining members must still form a quorum.
 bool Quiescence::choose_participants(const protocol::ProtocolStatus& now) {
   const model::Configuration& members = env_.protocol.configuration();
   if (members.is_joint()) {
@@ -102,8 +102,8 @@ bool Quiescence::choose_participants(const protocol::ProtocolStatus& now) {
   return voters >= majority(members.voters.size());
 }
 
-// From here on this replica sends no heartbeat: one that comes behind the offer would wake who has
-// just fallen asleep.
+// The leader sends no heartbeat from here on, because a heartbeat after the offer would wake the
+// members that have just quiesced.
 void Quiescence::send_offer(const protocol::ProtocolStatus& status, base::Instant now) {
   offer_ = quiesce_request_number(now);
   in_use_ = false;
@@ -117,7 +117,7 @@ void Quiescence::send_offer(const protocol::ProtocolStatus& status, base::Instan
     on_agreed();
     return;
   }
-  // Silence is a refusal. Who has not heard of the offer waits for a heartbeat meanwhile.
+  // A timeout counts as a refusal: a member that missed the offer is waiting for a heartbeat.
   timer_->arm(now + env_.options.lease);
   ReadIndexRequest request;
   request.kind = ReadIndexKind::quiesce;
@@ -131,9 +131,9 @@ void Quiescence::send_offer(const protocol::ProtocolStatus& status, base::Instan
   }
 }
 
-// What a member sent before it heard of the offer: an acknowledgement of the last heartbeat, which
-// may as well be lost. If it were to wake this leader, few would ever sleep on a busy node. Whoever
-// wants something refuses the offer.
+// A message that a member sent before it saw the offer is an acknowledgement of the last heartbeat,
+// and can be dropped. If it woke the leader, few shards on a busy node would ever quiesce. A member
+// that needs something refuses the offer.
 bool Quiescence::awaits_answer_from(model::NodeId from) const {
   return std::ranges::find(unanswered_, from) != unanswered_.end();
 }
@@ -150,7 +150,7 @@ void Quiescence::on_offer(model::NodeId from, const ReadIndexRequest& offer) {
   if (!agrees) {
     wake(from);
   } else if (!is_quiesced_) {
-    unanswered_.clear();  // of its own offers, when it led: it would never hear those again
+    unanswered_.clear();  // left from its time as leader; it would ignore those members forever
     quiesce(env_.executor.now());
     on_agreed();
   }
@@ -180,8 +180,8 @@ void Quiescence::send_reply(model::NodeId to, std::uint64_t ticket, bool agrees,
   static_cast<void>(env_.peers.send_read_index_reply(env_.shard, to, frame));
 }
 
-// A node that starts has thousands of copies that nobody may want, and heard of no leader yet. The
-// store wakes them, some at a time.
+// A starting node may have thousands of unused replicas that know no leader yet. The store wakes
+// them a few at a time.
 void Quiescence::begin_quiesced() {
   if (env_.options.quiesce_after && !env_.state.leads()) {
     quiesce(env_.executor.now());
@@ -204,8 +204,8 @@ void Quiescence::quiesce(base::Instant now) {
   env_.work.stop();
 }
 
-// Everybody has agreed. What can be had again is given back, and only the next deadline of a key or
-// a session ends the sleep by itself.
+// All members have agreed. Frees the caches; the only timer left is for the next expiry of a key or
+// a session.
 void Quiescence::on_agreed() {
   backoff_ = {};
   env_.owner.release_memory();
@@ -231,7 +231,7 @@ void Quiescence::wake(model::NodeId by) {
   env_.state_machine.use_memory();
   agreed_.clear();
   if (env_.protocol_clock.wake(now)) {
-    // No promise of before counts any more, so the clock is watched anew.
+    // No earlier promise counts any more, so stall detection starts afresh.
     env_.clock_watch = SuspendDetector(env_.options.lease);
     env_.clock_watch.note(env_.driver.sample_clocks());
   }
@@ -245,14 +245,14 @@ void Quiescence::wake(model::NodeId by) {
   env_.work.resume();
   if (!env_.state.leads() && (by.is_none() || env_.state.leader() != by)) {
     wake_leader(by);
-  }  // else a leader's heartbeat is due by now
+  }  // a leader needs no such message: its heartbeat is due now
 }
 
-// Else nobody would hear of it until an election.
+// Otherwise the leader would not learn that this follower woke until an election.
 void Quiescence::wake_leader(model::NodeId woken_by) {
   if (env_.state.leader().is_none()) {
     if (woken_by.is_none()) {
-      wake_others();  // asleep since its start: whoever leads does not know that it is there
+      wake_others();  // quiesced since its start: the leader does not know that it is back
     }
   } else if (env_.host.is_silent(env_.state.leader())) {
     env_.driver.feed(protocol::PeerUnreachable{env_.state.leader()});
@@ -261,14 +261,14 @@ void Quiescence::wake_leader(model::NodeId woken_by) {
   }
 }
 
-// What changes nothing for the others does not wake.
+// Events that do not affect the other replicas do not wake this replica.
 void Quiescence::wake_for(const protocol::EventBody& body) {
   if (!std::holds_alternative<protocol::LogCompacted>(body)) {
     wake({});
   }
 }
 
-// Those who sleep under this leader would wait for it for ever.
+// Followers that quiesced under this leader would otherwise wait for it forever.
 void Quiescence::wake_others() {
   for (const model::Member& voter : env_.protocol.configuration().voters) {
     if (voter.id != env_.self) {
@@ -287,14 +287,15 @@ bool Quiescence::is_woken_by(model::NodeId node) const {
   if (!env_.host.is_silent(node)) {
     return std::ranges::find(missing_, node) != missing_.end();
   }
-  // Without a quorum there is no leader, and whoever asks should hear so.
+  // A leader without a quorum must wake and step down, so that clients learn of it.
   const std::vector<model::Member>& voters = env_.protocol.configuration().voters;
   const auto there = std::ranges::count_if(
       voters, [this](const model::Member& voter) { return !env_.host.is_silent(voter.id); });
   return static_cast<std::size_t>(there) < majority(voters.size());
 }
 
-// A follower asks its leader as ever, and has all that is committed unless that one is awake.
+// A follower still asks its leader for the read index. It has all committed entries unless the
+// leader is active.
 bool Quiescence::admit_quiesced_read() {
   if (env_.leases == nullptr || env_.state.leader().is_none() ||
       env_.host.is_silent(env_.state.leader())) {
@@ -308,7 +309,7 @@ bool Quiescence::admit_quiesced_read() {
   if (++quiesced_reads_ > kQuiescedReadsMax) {
     return false;
   }
-  // Deadlines are judged by the log time, which follows a step of the clock only with a quorum.
+  // Expiry depends on the log time, which follows a clock step only after a quorum confirms it.
   return !env_.state.leads() || (!env_.work.wants_clocks() && has_node_leases());
 }
 
@@ -326,9 +327,9 @@ bool Quiescence::has_node_leases() {
   return promised > voters.size() / 2;
 }
 
-// Members stay bound while this leader is awake, which costs nothing until one of them has to vote
-// or leaves: it would end the promises for all shards of the two nodes, and wait for a lease. That
-// is all that the loss of this word costs, too.
+// Members stay bound while this leader is active. That costs nothing until a member must vote or
+// leaves, which would end the promises for all shards of the two nodes and wait out a lease. Losing
+// the release message costs no more than that.
 void Quiescence::release_members_for(const protocol::EventBody& body) {
   if (is_quiesced_ || (!std::holds_alternative<protocol::TransferLeadership>(body) &&
                        !std::holds_alternative<protocol::ChangeMembership>(body) &&

@@ -3,13 +3,14 @@
 //
 // To its peers a quiesced replica is only a slow replica, and the protocol's time stops for it
 // (ProtocolClock), so the safety of writes does not depend on the agreement. The agreement ensures
-// that no replica stays awake without a leader or quiesces without an entry. Silence or a refusal
-// wakes the leader, which offers again later.
+// that no replica stays active without a leader or quiesces while it lacks an entry. A timeout or a
+// refusal wakes the leader, which offers again later. If the leader's node fails, the store wakes
+// the followers (store/quiescence/silent_nodes.h).
 //
 // Reads without waking do depend on the agreement. A member that agreed was in the leader's term,
 // and sends nothing to a third node while its node's promises name the generation of that
 // agreement. With such promises from a quorum, no later leader can have been elected, and this
-// leader has applied every committed entry. See docs/design/0011-quiet-shards.md.
+// leader has applied every committed entry. See docs/design/0011.
 //
 // Threads: the shard's reactor.
 #pragma once
@@ -41,7 +42,7 @@
 
 namespace ostraka::replica {
 
-// What quiescence needs to know about, and do to, the other parts of the replica.
+// The operations that quiescence needs from the other parts of the replica.
 class QuiescenceOwner {
  public:
   QuiescenceOwner() = default;
@@ -84,7 +85,7 @@ class Quiescence {
 
   // Also true while a leader waits for the answers to its offer.
   [[nodiscard]] bool is_quiesced() const { return is_quiesced_; }
-  // Adds this replica to the node's count of awake replicas, or removes it. Idempotent.
+  // Adds this replica to the node's count of active replicas, or removes it. Idempotent.
   void count_unquiesced(bool unquiesced);
   // Quiesces a replica that has just started, without an agreement.
   void begin_quiesced();
@@ -133,7 +134,7 @@ class Quiescence {
   Environment env_;
   bool is_quiesced_ = false;
   bool binds_members_ = false;  // by its last offer
-  bool is_counted_ = false;     // among the node's awake replicas
+  bool is_counted_ = false;     // in ActiveShards
 
   // Activity, as of the last offer_if_idle().
   std::uint64_t uses_ = 0;      // requests and applied entries

@@ -1,4 +1,4 @@
-// Reads of the driver, with a protocol that does what the test says.
+// Tests of the driver's reads with a scripted protocol.
 #include "replica/testing/driver_world_test.h"
 
 #include <gtest/gtest.h>
@@ -18,7 +18,7 @@ TEST(DriverReads, LeaseReadWaitsForTheCommitIndexOfItsMoment) {
   world.protocol->lease = true;
   ASSERT_TRUE(world.submit(1, set_command("k", "new")).has_value());
   world.run();
-  // A quorum of others has it: committed, although it is not durable here yet.
+  // A quorum of other replicas has the entry: it is committed, but not yet durable here.
   world.protocol->status_now.commit = world.last;
   TestRead read;
   read.command = base::Buffer::take(get_command("k"));

@@ -1,5 +1,4 @@
-// When a key is gone, as clients see it: to the millisecond of the leader's log clock, and for
-// good.
+// Tests of expiry as clients see it: exact to the millisecond of the log clock, and permanent.
 #include "base/prng.h"
 #include "codec/command/result_value.h"
 #include "replica/testing/driver_world_test.h"
@@ -31,7 +30,7 @@ struct Value {
   std::string bytes;
 };
 
-// All of them, in pre-order.
+// All values, in pre-order.
 std::vector<Value> values_of(const std::string& results) {
   std::vector<Value> values;
   codec::ResultReader reader(results);
@@ -51,12 +50,12 @@ class ExpiryTest : public ::testing::Test {
     world.protocol->lease = true;
     world.log.set_manual(false);
   }
-  // The answer of a write.
+  // Returns the write's result.
   Value write(const codec::Operation& operation) {
     world.sessions.told.clear();
     EXPECT_TRUE(world.submit(++serial, command(operation)).has_value());
     for (int i = 0; i < 1000; ++i) {
-      // The leader's own removals are told too.
+      // The leader's own removals are reported too.
       for (const TestSessionListener::Told& told : world.sessions.told) {
         if (told.serial.value() == serial) {
           return values_of(*told.results).at(0);
@@ -75,7 +74,7 @@ class ExpiryTest : public ::testing::Test {
                   .key = key,
                   .value = "v"});
   }
-  // Asked now; answered when the time has come.
+  // Issues a read, which may complete later.
   TestRead& ask(const codec::Operation& operation) {
     TestRead& read = reads.emplace_back();
     read.command = base::Buffer::take(command(operation));
@@ -154,7 +153,7 @@ TEST_F(ExpiryTest, ACancelledReadIsForgotten) {
   wait_ms(5);
 }
 
-// Reads go on with a full disk; the key leaves with the removal that the reserve takes.
+// Reads continue on a full disk; the key disappears once its removal is written to the reserve.
 TEST_F(ExpiryTest, AFullDiskKeepsNoReadWaiting) {
   set("a", 20);
   world.replica->set_space(Space::out);
@@ -162,7 +161,7 @@ TEST_F(ExpiryTest, AFullDiskKeepsNoReadWaiting) {
   EXPECT_TRUE(get("a").done);
 }
 
-// A replica that does not lead shows a state as old as the read allows, and sends the rest on.
+// A follower serves a state as old as the read allows, and redirects other reads.
 TEST_F(ExpiryTest, ReadsOfBoundedStalenessFollowTheirBound) {
   set("a", 20);
   world.replica->step_down();
@@ -184,11 +183,11 @@ TEST_F(ExpiryTest, TheTimeThatIsLeftGoesDownWithoutAnyWrite) {
   EXPECT_NEAR(static_cast<double>(deadline - time), 50'000, 10);
 }
 
-// Against a model: a key is there exactly until its deadline, whatever is asked, and no key comes
-// back. The wall clock is put back now and then.
+// Checks against a model that a key exists exactly until its expiry, for every kind of read, and
+// never comes back. The wall clock is occasionally set back.
 class ExpiryModelTest : public ExpiryTest, public ::testing::WithParamInterface<int> {
  protected:
-  // Every kind of read of one key says the same about it.
+  // All kinds of read must agree about the key.
   void check(const std::string& key) {
     const std::int64_t deadline = deadlines[key];
     const bool there = now() < deadline;

@@ -33,7 +33,7 @@ void ReadDispatcher::read(Read& read) const {
       return;
     }
   }
-  // A copy with damage in it is not read while others have whole ones.
+  // A damaged replica serves no reads while other replicas have intact data.
   if (env_.health.is_damaged() && read.kind != ReadKind::linearizable && !env_.state.leads() &&
       !env_.state.leader().is_none()) {
     read.complete(base::fail(base::ErrorCode::not_leader));

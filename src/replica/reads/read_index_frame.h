@@ -1,6 +1,5 @@
-// The bodies of the frames read_index_request and read_index_reply. Format:
-// docs/formats/read_index.md. Decoding never reads beyond the view; errors: malformed,
-// format_unknown.
+// The bodies of the read_index_request and read_index_reply frames (docs/formats/read_index.md).
+// Decoding never reads beyond the view. Errors: malformed, format_unknown.
 #pragma once
 
 #include "base/bytes.h"
@@ -14,18 +13,18 @@
 namespace ostraka::replica {
 
 enum class ReadIndexKind : std::uint8_t {
-  commit_index = 1,  // the leader's commit index, its leadership confirmed after receipt
-  clock = 2,         // the wall clock of the receiver
+  commit_index = 1,  // the leader's commit index, with leadership confirmed after receipt
+  clock = 2,         // the receiver's wall clock
   monotonic_clock = 3,
-  quiesce = 4,  // the leader asks a member to sleep until somebody needs the shard
-  promise = 5,  // of a node, for all that sleeps there under the one that asks (node_promises.h)
-  woken = 6,    // the leader, from the sleep with this ticket; has no answer
+  quiesce = 4,  // the leader asks a member to quiesce
+  promise = 5,  // a node's promise for all quiesced shards that the sender leads
+  woken = 6,    // the leader has woken from the quiescence with this ticket; no reply
 };
 
 struct ReadIndexRequest {
   ReadIndexKind kind = ReadIndexKind::commit_index;
   std::uint64_t ticket = 0;  // echoed
-  // sleep only: where everybody has to stand
+  // quiesce only: the log position that every member must have reached
   model::Term term;
   model::LogIndex last;
 };
@@ -33,12 +32,12 @@ struct ReadIndexRequest {
 struct ReadIndexReply {
   ReadIndexKind kind = ReadIndexKind::commit_index;
   std::uint64_t ticket = 0;
-  // false: not the leader, or leadership could not be confirmed; sleep: somebody has to wake
+  // false: not the leader, or leadership was not confirmed; for quiesce: a refusal or a wake-up
   bool ok = false;
   model::LogIndex index;
   base::WallTime wall;
-  base::Instant clock;           // monotonic_clock only; in the place of `index`
-  std::uint64_t generation = 0;  // sleep and promise only; likewise
+  base::Instant clock;           // monotonic_clock only; encoded in place of `index`
+  std::uint64_t generation = 0;  // quiesce and promise only; encoded in place of `index`
 };
 
 void encode(const ReadIndexRequest& request, std::string& out);

@@ -9,9 +9,9 @@
 namespace ostraka::replica {
 namespace {
 
-// An entry that moves the log time and is not applied by then was refused, or is slow.
+// An entry that advances the log time and is not applied by then was rejected, or is slow.
 constexpr base::Duration kAdvanceTimeRetry = base::Duration::milliseconds(200);
-// Room for an answer is kept for the next one up to this.
+// The result buffer is reused up to this size.
 constexpr std::size_t kResultBytesKept = std::size_t{1} << 20;
 
 }  // namespace
@@ -67,8 +67,8 @@ void Reads::remote_by_node_leases(model::NodeId from, std::uint64_t ticket) {
   answer({from, ticket}, true, env_.protocol.commit_index());
 }
 
-// The clock is sampled here, after the request arrived: a cached sample could lie before the moment
-// at which another leader was elected.
+// Samples the clock after the request arrived. A cached sample could predate the election of
+// another leader.
 bool Reads::is_leased() {
   const ClockSample sample = env_.driver.sample_clocks();
   base::Instant now = sample.now;
@@ -79,7 +79,7 @@ bool Reads::is_leased() {
          env_.protocol.lease_covers(env_.protocol_clock.at(now));
 }
 
-// The only voter's lease has no end.
+// A sole voter's lease never expires.
 bool Reads::is_sole_voter() const {
   return env_.protocol.status().lease_until == base::Instant::never();
 }
@@ -119,7 +119,7 @@ void Reads::on_barrier_ready(protocol::RequestId id, model::LogIndex index) {
   const auto found = std::find_if(barriers_.begin(), barriers_.end(),
                                   [id](const Barrier& barrier) { return barrier.id == id; });
   if (found == barriers_.end()) {
-    return;  // every read of it was cancelled
+    return;  // all of its reads were cancelled
   }
   const Barrier barrier = std::move(*found);
   barriers_.erase(found);
@@ -162,8 +162,8 @@ bool Reads::on_barrier_failed(protocol::RequestId id, base::ErrorCode code) {
 }
 
 void Reads::on_progress() {
-  // complete() may start, cancel or destroy reads: after each one the search begins anew. Almost
-  // always the first one is ready.
+  // complete() may start, cancel or destroy reads, so the search restarts after each read. The
+  // first read is almost always ready.
   while (env_.driver.can_read()) {
     const model::LogIndex applied = env_.state_machine.applied();
     const auto ready = std::find_if(waiting_.begin(), waiting_.end(), [applied](const Read* read) {
@@ -205,7 +205,7 @@ void Reads::fail_all(base::ErrorCode code) {
   }
 }
 
-// The last one may go beyond the bound: a view is as large as the writes that it tries.
+// The last read may exceed the limit, because a view is as large as the writes that it dry-runs.
 bool Reads::admit(Read& read) {
   if (waiting_bytes_ >= env_.options.read_bytes_max) {
     ++env_.counters.refused;
@@ -227,7 +227,7 @@ void Reads::wait_or_serve(Read& read, model::LogIndex index) {
 }
 
 void Reads::serve(Read& read) {
-  // Not a member while it is in use: complete() may lead to another read.
+  // Moved out of the member while in use, because complete() may start another read.
   std::string result = std::exchange(result_, {});
   result.clear();
   serving_ = &read;
@@ -254,8 +254,8 @@ void Reads::serve(Read& read) {
   }
 }
 
-// Whatever is applied is good enough for some reads. And a log without room moves no time: keys
-// then go when the reserve of the disk has taken their removal.
+// Stale reads accept the applied log time. A full log cannot advance the time either; keys then
+// disappear once their removal has been written to the disk reserve.
 bool Reads::follows_clock(const Read& read) const {
   return read.kind != ReadKind::stale && !env_.driver.disk_full() &&
          !planted(base::PlantedBug::replica_late_expiry);
@@ -270,7 +270,7 @@ base::WallTime Reads::log_time() {
   if (env_.driver.leads()) {
     time = env_.clock.for_read(sample);
   } else {
-    // Behind by as much as the read allows.
+    // May lag by as much as the read allows.
     time = base::WallTime::from_milliseconds(env_.clock.estimate(sample).as_milliseconds() -
                                              serving_->max_staleness.as_milliseconds());
   }
@@ -283,8 +283,8 @@ void Reads::wait_for_expiry(Read& read) {
   advance_log_time();
 }
 
-// One entry at a time, whatever the number of reads: who comes meanwhile waits for the next. It may
-// be refused: another follows.
+// One entry at a time, however many reads wait; later reads wait for the next entry. If the entry
+// is rejected, another follows.
 void Reads::advance_log_time() {
   if (overdue_.empty() || moving_to_ > env_.state_machine.log_time()) {
     return;
@@ -331,7 +331,7 @@ void Reads::answer(const Remote& remote, bool ok, model::LogIndex index) {
   reply.index = index;
   frame_.clear();
   encode(reply, frame_);
-  // A lost answer is asked for again.
+  // The follower repeats its request if the reply is lost.
   static_cast<void>(env_.peers.send_read_index_reply(env_.shard, remote.from, frame_));
 }
 
@@ -339,7 +339,7 @@ void Reads::issue_barrier() {
   if (gathering_.empty()) {
     return;
   }
-  // The protocol would answer by the very lease that is in doubt: it has to be renewed first.
+  // The protocol would answer from the very lease that is in doubt, so wait until it is renewed.
   const ClockSample sample = env_.driver.sample_clocks();
   if (const base::Instant from = env_.driver.trusted_from(sample);
       from > sample.now && !is_sole_voter() &&

@@ -1,13 +1,14 @@
-// Reads of a leader, and reads of whatever is applied.
+// Linearizable reads on the leader, and local reads of the applied state.
 //
-// Linearizable: when the lease covers a clock sample taken after the request was received, the read
-// waits until the commit index of that moment is applied; else it waits for a read barrier (one for
-// all reads of a turn; Raft thesis section 6.4). Also answers the followers that ask for the commit
-// index.
+// If the lease covers a clock sample taken after a linearizable read arrived, the read waits until
+// the commit index at that time is applied. Otherwise it waits for a read barrier, shared by all
+// reads of a turn (ReadIndex, Raft thesis section 6.4). If the barrier fails, its reads fail with
+// it. This class also answers the followers' read-index requests.
 //
-// A key whose time is over by the leader's log clock is gone for its clients, but only the log may
-// say so, else another leader could show it again: a read that meets such a key puts an entry into
-// the log that moves the log time (one at a time, for all such reads) and is served behind it.
+// A key that has expired by the leader's log clock must be invisible to clients, but only the log
+// may declare that, or another leader could show the key again. A read that meets such a key
+// proposes an entry that advances the log time (one at a time, shared by all such reads) and is
+// served after that entry is applied.
 // Threads: the shard's reactor.
 #pragma once
 
@@ -52,26 +53,25 @@ class Reads final : private kv::ReadClock {
   explicit Reads(const Environment& environment);
 
   void linearizable(Read& read);
-  // For a leader that holds the promises of nodes now, and has applied all of its log.
+  // For a leader that holds node leases and has applied its whole log.
   void by_node_leases(Read& read);
   void remote_by_node_leases(model::NodeId from, std::uint64_t ticket);
-  // Serves from what is applied (waits while the state machine is not whole).
+  // Serves the read from the applied state, waiting until Driver::can_read().
   void local(Read& read);
   // A follower asks for the commit index.
   void remote(model::NodeId from, std::uint64_t ticket);
-  // True when it waited here.
+  // Returns true if the read was waiting here.
   bool cancel(Read& read);
 
   void on_barrier_ready(protocol::RequestId id, model::LogIndex index);
-  // False: not a barrier of ours.
+  // Returns false if `id` is not one of these barriers.
   bool on_barrier_failed(protocol::RequestId id, base::ErrorCode code);
-  // Something was applied, or the state machine is whole again.
+  // An entry was applied, or the state machine is readable again.
   void on_progress();
-  // This replica leads no more: what waits for an entry of its own asks the next leader.
+  // Fails the reads that wait for an entry of this leader, so that they retry on the next leader.
   void end_leadership();
-  // Completes everything that waits with `code`.
+  // Fails all waiting reads with `code`.
   void fail_all(base::ErrorCode code);
-  // Nothing waits.
   [[nodiscard]] bool idle() const {
     return waiting_.empty() && overdue_.empty() && gathering_.empty() && barriers_.empty();
   }
@@ -88,7 +88,7 @@ class Reads final : private kv::ReadClock {
     [[nodiscard]] bool empty() const { return reads.empty() && remotes.empty(); }
   };
 
-  // Of those that do not lead, only the tail of a chain answers.
+  // Among non-leaders, only the tail of a chain serves linearizable reads.
   void at_tail(Read& read);
   [[nodiscard]] bool is_leased();
   [[nodiscard]] bool is_sole_voter() const;
@@ -107,15 +107,15 @@ class Reads final : private kv::ReadClock {
 
   Environment env_;
   Barrier gathering_;              // joins the next barrier
-  std::vector<Barrier> barriers_;  // given to the protocol
+  std::vector<Barrier> barriers_;  // issued to the protocol
   std::vector<Read*> waiting_;     // for an applied index, in order of arrival
-  std::vector<Read*> overdue_;     // wait until the log time has reached theirs
-  base::WallTime moving_to_;       // by an entry on its way; none: there is none
+  std::vector<Read*> overdue_;     // wait for the log time to reach theirs
+  base::WallTime moving_to_;       // log time of the entry in flight, if any
   Read* serving_ = nullptr;
   std::size_t waiting_bytes_ = 0;
   std::string result_;
   std::string frame_;
-  base::Instant cached_clock_;  // of the planted bug
+  base::Instant cached_clock_;  // used only by a planted bug
   Deferred issue_later_;
   std::unique_ptr<port::Timer> issue_trusted_;
   std::unique_ptr<port::Timer> advance_time_retry_;

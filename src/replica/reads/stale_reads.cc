@@ -6,9 +6,9 @@
 namespace ostraka::replica {
 namespace {
 
-// A question that was not answered is asked again after this.
+// Retry interval for an unanswered request.
 constexpr base::Duration kReadIndexRetry = base::Duration::milliseconds(50);
-// Covers more than the time-out of a read. Beyond it the oldest request or answer is forgotten.
+// Enough to cover more than a read's timeout. Beyond it the oldest request or reply is dropped.
 constexpr std::size_t kReadIndexesMax = 64;
 
 template <typename Item>
@@ -56,9 +56,9 @@ void StaleReads::on_reply(const ReadIndexReply& reply) {
     append_bounded(confirmed_, Confirmed{stamp, reply.index});
     on_progress();
   }
-  // Who came after the stamp and wants more than this answer gives needs another question; a
-  // refusal waits for the timer. So does a read while other requests are in flight: one more
-  // request per answer would multiply them.
+  // A read that arrived after the stamp and needs a fresher state needs another request. It waits
+  // for the timer after a refusal, and also while other requests are in flight, because one new
+  // request per reply would multiply them.
   const bool later = std::any_of(waiting_.begin(), waiting_.end(),
                                  [stamp](const Read* read) { return read->link.received > stamp; });
   if (reply.ok && later && asked_.empty()) {
@@ -86,7 +86,7 @@ void StaleReads::on_progress() {
 
 void StaleReads::on_leader() {
   asked_.clear();
-  confirmed_.clear();  // after a takeover the log may never reach such an index
+  confirmed_.clear();  // after a failover the log may never reach these indexes
   if (!waiting_.empty()) {
     ask();
   }
@@ -104,7 +104,7 @@ bool StaleReads::is_fresh_for(const Read& read, base::Instant now) const {
   if (!fresh_as_of_.has_value()) {
     return false;
   }
-  // A state that has everything committed when the read arrived is fresh whatever the bound.
+  // A state that includes everything committed when the read arrived satisfies any bound.
   return *fresh_as_of_ >= read.link.received || now - *fresh_as_of_ <= read.max_staleness;
 }
 
@@ -113,7 +113,7 @@ void StaleReads::ask() {
   if (leader.is_none()) {
     return;  // the timer tries again
   }
-  // The stamp is taken before the request leaves: what the leader confirms is newer.
+  // The stamp is taken before the request leaves, so the leader's confirmation is newer.
   append_bounded(asked_, Asked{next_ticket_++, env_.executor.now()});
   ReadIndexRequest request;
   request.ticket = asked_.back().ticket;
@@ -126,7 +126,7 @@ void StaleReads::ask() {
 
 void StaleReads::on_timer() {
   if (!waiting_.empty()) {
-    env_.driver.wake({});  // in its sleep it would not find out that its leader leads no more
+    env_.driver.wake({});  // a quiesced replica would not notice that its leader was deposed
   }
   const base::Instant now = env_.executor.now();
   while (true) {

@@ -1,10 +1,11 @@
-// Reads of bounded staleness on any replica.
+// Bounded-staleness reads on any replica.
 //
-// This replica stamps a request with its own monotonic time and asks the leader for its commit
-// index, confirmed after receipt. Once that index is applied here, the state is not staler than
-// now - stamp (both ends measured by this node's clock alone). One request serves all reads that
-// wait; it is repeated while they wait, and the answer to any repetition counts, because a round
-// trip may be longer than the interval. Never silently older: too_stale after a time-out.
+// The replica stamps a request with its own monotonic time and asks the leader for its commit
+// index, confirmed after receipt. Once that index is applied here, the state is no staler than now
+// - stamp, with both times from the local clock. One request serves all waiting reads. It is
+// repeated while they wait, and the reply to any repetition counts, because a round trip may be
+// longer than the retry interval. A read never silently gets older data: it times out with
+// too_stale.
 // Threads: the shard's reactor.
 #pragma once
 
@@ -41,9 +42,9 @@ class StaleReads {
 
   void read(Read& read);
   void on_reply(const ReadIndexReply& reply);
-  // Something was applied.
+  // An entry was applied.
   void on_progress();
-  // The leader changed: asks again at once.
+  // The leader changed; repeats the request immediately.
   void on_leader();
   bool cancel(Read& read) { return std::erase(waiting_, &read) != 0; }
   void fail_all(base::ErrorCode code);
@@ -65,9 +66,9 @@ class StaleReads {
 
   Environment env_;
   std::vector<Read*> waiting_;
-  std::vector<Asked> asked_;                  // without an answer, oldest first
-  std::vector<Confirmed> confirmed_;          // wait to be applied, oldest first
-  std::optional<base::Instant> fresh_as_of_;  // the applied state has everything committed by then
+  std::vector<Asked> asked_;                  // unanswered, oldest first
+  std::vector<Confirmed> confirmed_;          // not yet applied, oldest first
+  std::optional<base::Instant> fresh_as_of_;  // everything committed by then is applied
   std::uint64_t next_ticket_ = 1;
   std::string frame_;
   std::unique_ptr<port::Timer> timer_;

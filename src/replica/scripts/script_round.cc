@@ -12,7 +12,7 @@ namespace ostraka::replica {
 namespace {
 
 constexpr base::Duration kTurn = base::Duration::milliseconds(1);
-// Answers of a round come together: nobody waits much longer than this for other people's scripts.
+// A round's replies leave together, so this bounds the wait for other clients' scripts.
 constexpr base::Duration kRound = base::Duration::milliseconds(10);
 
 }  // namespace
@@ -45,7 +45,7 @@ base::Result<bool> ScriptRound::advance() {
   return false;
 }
 
-// False: the round is over.
+// Returns false when the round is over.
 base::Result<bool> ScriptRound::proceed() {
   if (run_ != nullptr) {
     OSTRAKA_TRY(run_script());
@@ -94,7 +94,7 @@ base::Result<bool> ScriptRound::next_command() {
     if (executes) {
       OSTRAKA_TRY(begin_script(command));
     } else {
-      put({.code = codec::OpCode::touch});  // its stored answer is given again
+      put({.code = codec::OpCode::touch});  // the stored result is returned again
     }
     return true;
   }
@@ -136,7 +136,7 @@ base::Status ScriptRound::begin_script(base::ByteView command) {
 }
 
 base::Result<bool> ScriptRound::admit(const codec::Operation& script) {
-  // The keys may have gone to another shard: a read in the log answers as that of any command.
+  // The keys may have moved to another shard. A read in the log then fails as any command would.
   const codec::Operation asks{
       .code = codec::OpCode::exists, .keyspace = script.keyspace, .key = script.key};
   results_.clear();
@@ -149,7 +149,7 @@ base::Result<bool> ScriptRound::admit(const codec::Operation& script) {
     put({.code = codec::OpCode::script_done,
          .flags = codec::kScriptLockConflict,
          .key = script.key});
-    over_ = true;  // the trial has counted its refusal in another way than the entry will
+    over_ = true;  // the dry run recorded the rejection differently than the entry will
     return false;
   }
   if ((script.flags & codec::kScriptFollows) == 0) {
@@ -163,13 +163,13 @@ base::Result<bool> ScriptRound::admit(const codec::Operation& script) {
   OSTRAKA_TRY(dry_run_->execute(codec::command_of({&follows, 1}), results_));
   if (codec::is_sole_failure(results_, codec::Failure::locked)) {
     put({.code = codec::OpCode::script_done, .flags = codec::kScriptFollows});
-    has_unknown_effects_ = true;  // the entry turns more away than the trial knows
+    has_unknown_effects_ = true;  // the entry rejects more than the dry run knows of
     return false;
   }
   return true;
 }
 
-// Its router has it run again, here or over shards.
+// The router runs the script again, on this shard or as a cross-shard transaction.
 void ScriptRound::reject_script() {
   const std::optional<std::string> locked = view_->locked();
   run_.reset();
@@ -177,7 +177,7 @@ void ScriptRound::reject_script() {
   put({.code = codec::OpCode::script_done,
        .flags = locked.has_value() ? codec::kScriptLockConflict : codec::kScriptCrossShard,
        .key = locked.has_value() ? base::ByteView(*locked) : base::ByteView()});
-  over_ = true;  // the trial has what it wrote until then
+  over_ = true;  // the dry run holds the script's partial writes
 }
 
 base::Status ScriptRound::run_script() {
@@ -190,7 +190,7 @@ base::Status ScriptRound::run_script() {
   if (view_->error().has_value() && view_->error()->code == base::ErrorCode::conflict) {
     reject_script();
   } else if (!view_->barred().empty()) {
-    put(view_->barred());  // in the log the gate answers it as the whole script
+    put(view_->barred());  // on apply, the migration fence rejects it for the whole script
     run_.reset();
     view_.reset();
     over_ = true;
@@ -202,7 +202,7 @@ base::Status ScriptRound::run_script() {
   return {};
 }
 
-// A slice is a millisecond or so: in the simulator no time passes while a script runs.
+// Also counts slices of about a millisecond, because simulated time stands still in a script.
 bool ScriptRound::is_late() const {
   const base::Duration ran = std::max(env_.executor.now() - run_began_, kTurn * slices_);
   return ran >= (view_->has_written() ? env_.options.script_written_time_max

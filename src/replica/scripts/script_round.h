@@ -1,8 +1,9 @@
-// Runs the scripts of some entries, one after the other, on what the state machine will be when
-// these entries are applied. What comes out are the same entries with what the scripts did.
+// Runs the scripts of a series of entries in order, on a dry run of the state in which those
+// entries will be applied. The result is the same entries with each script replaced by its effects.
 //
-// Commands between scripts are tried as well, so that scripts see them. A script that ends before
-// its time cannot be taken back alone: the round ends behind it. Threads: the shard's reactor.
+// Commands between the scripts are dry-run too, so that the scripts see them. An aborted script
+// cannot be rolled back on its own, so the round ends after it.
+// Threads: the shard's reactor.
 #pragma once
 
 #include "base/result.h"
@@ -34,21 +35,21 @@ class ScriptRound {
     Counters& counters;
     const Options& options;
   };
-  // What was asked for, and what goes into the log for it: an entry with as many of its first
-  // commands as were reached; null: none of them.
+  // A submitted entry, and the entry to propose for it. The latter covers the commands that the
+  // round reached, and is null if it reached none.
   struct Ran {
     std::unique_ptr<OpenEntry> asked;
     std::unique_ptr<OpenEntry> entry;
   };
 
-  // `log_time` is that of all entries.
+  // All entries of the round get `log_time`.
   ScriptRound(const Environment& environment, std::unique_ptr<kv::DryRun> dry_run,
               base::WallTime log_time);
 
-  // Before advance(): `asked` is finished.
+  // Call before advance(). `asked` must be finished.
   void add(std::unique_ptr<OpenEntry> asked);
-  // Goes on for about a millisecond. True when the round is over. Errors: of kv::Trial; nothing of
-  // the round is of use.
+  // Runs for about a millisecond. Returns true when the round is over. Errors come from kv::DryRun
+  // and invalidate the whole round.
   [[nodiscard]] base::Result<bool> advance();
   // False when no script is running.
   bool kill();
@@ -56,11 +57,11 @@ class ScriptRound {
 
  private:
   [[nodiscard]] base::Result<bool> proceed();
-  // False: there is no more.
+  // Returns false if no command is left.
   [[nodiscard]] base::Result<bool> next_command();
   [[nodiscard]] bool next_entry();
   [[nodiscard]] base::Status begin_script(base::ByteView command);
-  // False: it was turned away, and the entry has its answer.
+  // Returns false if the script was rejected; the entry then already holds its answer.
   [[nodiscard]] base::Result<bool> admit(const codec::Operation& script);
   [[nodiscard]] base::Status run_script();
   void reject_script();
@@ -75,21 +76,21 @@ class ScriptRound {
   base::WallTime log_time_;
   base::Instant began_;
   std::vector<Ran> entries_;
-  std::size_t at_ = 0;  // of the entry after the present one
+  std::size_t at_ = 0;  // index of the entry after the current entry
   std::uint32_t scripts_left_ = 0;
-  std::optional<codec::EntryReader> reader_;  // of the present one
+  std::optional<codec::EntryReader> reader_;  // of the current entry
   model::Serial serial_;                      // of the next command
-  std::optional<model::Serial> done_upto_;    // none: the entry will do nothing
+  std::optional<model::Serial> done_upto_;    // unset: the entry will have no effect
   std::string results_;
   bool over_ = false;
-  // A step of a transaction over shards has gone by, which cannot be tried: what it leaves is known
-  // to the next round only.
+  // The round has passed a step of a cross-shard transaction, which cannot be dry-run. Only the
+  // next round sees its effects.
   bool has_unknown_effects_ = false;
 
-  // The script that is running. The view goes last.
+  // The running script. The view is destroyed last.
   std::unique_ptr<ScriptView> view_;
   std::unique_ptr<port::ScriptRun> run_;
-  std::int64_t writer_ = 0;  // who has sent the script, for copies in clients
+  std::int64_t writer_ = 0;  // the script's sender, for client-side caching
   base::Instant run_began_;
   std::int64_t slices_ = 0;
   bool killed_ = false;

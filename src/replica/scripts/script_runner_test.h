@@ -1,6 +1,6 @@
-// Scripts for tests, in C++: "add KEY N" reads a number, adds to it and answers the sum; "touch
-// KEY" writes and then goes on for ever, "spin" without having written; "fill KEY" writes for ever;
-// "look KEY" answers a value and writes nothing.
+// Test scripts written in C++. "add KEY N" adds to a number and returns the sum. "touch KEY" writes
+// and then loops forever. "spin" loops without writing. "fill KEY" writes forever. "look KEY"
+// returns a value and writes nothing.
 #pragma once
 
 #include "codec/command/operation.h"

@@ -1,4 +1,4 @@
-// Scripts: run once, on the state in which their entry is applied.
+// Tests that scripts run once, on the state in which their entry is applied.
 #include "base/planted_bug.h"
 #include "codec/txn/transaction.h"
 #include "replica/scripts/script_runner_test.h"
@@ -28,7 +28,7 @@ class Scripts : public ::testing::Test {
     ASSERT_TRUE(world->submit(++serial, command).has_value());
   }
   void script(const std::string& text) { submit(script_command(text)); }
-  // Lets all that is in the log become durable, and what follows from it.
+  // Makes the whole log durable and runs the resulting work.
   void settle() {
     for (int i = 0; i < 5; ++i) {
       world->run();
@@ -36,7 +36,7 @@ class Scripts : public ::testing::Test {
       world->run();
     }
   }
-  // Answers as they came: texts, else names of failures.
+  // The results in arrival order: texts, or the names of errors.
   std::vector<std::string> answers() {
     std::vector<std::string> texts;
     for (const TestSessionListener::Told& told : world->sessions.told) {
@@ -86,7 +86,7 @@ TEST_F(Scripts, SeeWhatWasProposedBeforeThemAndEachOther) {
   EXPECT_EQ(value_of("n"), "42");
 }
 
-// A step cannot be tried: the script behind it has the next round.
+// A transaction step cannot be dry-run, so the script after it runs in the next round.
 TEST_F(Scripts, SeeWhatATransactionHasCommittedBetweenThem) {
   begin();
   const model::KeyspaceId keyspace(1);
@@ -114,7 +114,7 @@ TEST_F(Scripts, ShareOneEntryAndDoNotWaitWhenNothingIsUnderWay) {
   EXPECT_THAT(answers(), ::testing::ElementsAre("1", "1"));
 }
 
-// Counted from the arrival of another command, a lock would end before its holder expects it.
+// If the TTL counted from an earlier command's arrival, a lock would expire too early.
 TEST_F(Scripts, ATimeToLiveBehindThemBeginsNoEarlierThanItsCommand) {
   begin();
   script("spin");
@@ -127,8 +127,7 @@ TEST_F(Scripts, ATimeToLiveBehindThemBeginsNoEarlierThanItsCommand) {
                               .expiry_ms = 150,
                               .key = "lock",
                               .value = "mine"};
-  world->clock().jump_wall(
-      base::Duration::milliseconds(200));  // no simulated time passes in a script
+  world->clock().jump_wall(base::Duration::milliseconds(200));  // a script takes no simulated time
   submit(codec::command_of({&lock, 1}));
   settle();
   submit(set_command("late", "1"));
@@ -222,7 +221,7 @@ TEST_F(Scripts, RunAgainWhenSomethingElseCameIntoTheLog) {
   world->turn();
   world->turn();
   EXPECT_EQ(runner.begun, 1);
-  world->append_noop();  // as the engine does for a change of members
+  world->append_noop();  // as the engine does for a membership change
   EXPECT_TRUE(world->replica->kill_script());
   world->log.complete(1);
   for (int i = 0; i < 20; ++i) {

@@ -32,7 +32,7 @@ base::Result<Kind> kind_of(base::ByteView command) {
   }
 }
 
-// Every operation of the command failed, or a guard stopped it: nothing has changed.
+// Every operation of the command failed, or a read-set check stopped it, so nothing changed.
 bool is_refused(base::ByteView results) {
   codec::ResultReader reader(results);
   codec::ResultValue value;
@@ -51,7 +51,7 @@ base::Status ScriptView::execute(base::ByteView command, std::string& results) {
     return std::unexpected(*error_);
   }
   OSTRAKA_ASSIGN(const Kind kind, kind_of(command));
-  if (kind.is_script) {  // the log has no room for one in another one
+  if (kind.is_script) {  // the log format cannot nest scripts
     codec::ResultWriter(results).failure(codec::Failure::bad_arguments);
     return {};
   }

@@ -1,4 +1,4 @@
-// What a script sees of the shard, and the record of what it does.
+// A script's view of the shard, and the record of its effects.
 //
 // Threads: the shard's reactor.
 #pragma once
@@ -16,8 +16,8 @@ namespace ostraka::replica {
 
 class ScriptView final : public port::ScriptState {
  public:
-  // `bytes_max`: of the commands that it may give. A key of another shard is no error
-  // of a command, but the end of the run here.
+  // `bytes_max` limits the commands that the script may issue. A key of another shard does not fail
+  // the command; it ends the run on this shard.
   ScriptView(kv::DryRun& dry_run, base::WallTime log_time, std::size_t bytes_max)
       : dry_run_(dry_run), log_time_(log_time), bytes_max_(bytes_max) {}
 
@@ -25,13 +25,14 @@ class ScriptView final : public port::ScriptState {
   [[nodiscard]] base::WallTime log_time() const override { return log_time_; }
   [[nodiscard]] bool has_written() const override { return !effects_.empty(); }
 
-  // The writes that had an effect, or may have: a codec list.
+  // The writes that had, or may have had, an effect, as a codec list.
   [[nodiscard]] const std::string& effects() const { return effects_; }
-  // What execute() gave last, if it was an error: the script's answer does not count.
+  // Set if the last execute() failed. The script's result is then discarded.
   [[nodiscard]] const std::optional<base::Error>& error() const { return error_; }
-  // With the error `conflict`: the key that a transaction has; none: it needs other shards.
+  // With the error `conflict`: the key that a transaction has locked; unset if other shards are
+  // needed.
   [[nodiscard]] const std::optional<std::string>& locked() const { return locked_; }
-  // With the error `database_moves`: the command that a gate has turned away.
+  // With the error `database_moves`: the command that a migration fence rejected.
   [[nodiscard]] const std::string& barred() const { return barred_; }
 
  private:

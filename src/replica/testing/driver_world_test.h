@@ -1,4 +1,4 @@
-// A replica around a protocol that does what the test says: every driver test stands on this.
+// The fixture of all driver tests: a replica around a scripted protocol.
 #pragma once
 
 #include "base/budget.h"
@@ -190,7 +190,7 @@ class DriverWorld {
 
   void run(base::Duration duration) { scheduler_.run_until(scheduler_.now() + duration); }
   void run() { run(base::Duration::milliseconds(5)); }
-  // What is due now, and not what follows from it.
+  // Runs the work that is due now, but not the work that it causes.
   void turn() { scheduler_.step(); }
   [[nodiscard]] port::Executor& executor() { return executor_; }
   [[nodiscard]] sim_ports::SimClock& clock() { return clock_; }
@@ -228,7 +228,7 @@ class DriverWorld {
     effects.append.index = last;
     effects.append.entries.push_back({last, model::Term(1), kind, bytes});
   }
-  // An entry that nobody proposed.
+  // Appends an entry that was not proposed.
   void append_noop() { replica->on_peer_unreachable(kPeer); }
   void raise_version(std::uint16_t version) {
     OSTRAKA_ASSERT(replica->raise_cluster_version(model::ClusterVersion(version)).has_value(),
@@ -258,7 +258,7 @@ class DriverWorld {
   TestLog::Disk log_disk_;
 
  public:
-  base::Budget proposals{std::size_t{1} << 40U};  // shared with whom a test brings
+  base::Budget proposals{std::size_t{1} << 40U};  // shared with a test's other users
   TestLog log{executor_, log_disk_};
   TestPeers peers;
   TestHost host;

@@ -1,5 +1,5 @@
-// A log store for tests: what is durable survives in a Disk; writes become durable in order, when
-// the executor has run a job, or when the test says so.
+// An in-memory log store for tests. Durable data survives in a Disk. Writes become durable in
+// order, when the executor has run a job or when the test completes them.
 #pragma once
 
 #include "base/assert.h"
@@ -32,7 +32,7 @@ class TestLog final : public port::LogStore {
   // Writes stay queued until complete().
   void set_manual(bool manual) { manual_ = manual; }
   [[nodiscard]] std::size_t queued() const { return queue_.size(); }
-  // Makes the `count` oldest writes durable and tells the listeners.
+  // Makes the `count` oldest writes durable and notifies the listeners.
   void complete(std::size_t count) {
     for (std::size_t i = 0; i < count && !queue_.empty(); ++i) {
       const Write write = take_first();
@@ -40,7 +40,7 @@ class TestLog final : public port::LogStore {
     }
   }
   void set_space(model::ShardId shard, bool full) { listeners_.at(shard)->on_space(full); }
-  // A read of a shard waits until this is false again.
+  // Log reads wait while `hold` is true.
   void hold_reads(bool hold) {
     hold_reads_ = hold;
     while (!hold_reads_ && !held_reads_.empty()) {

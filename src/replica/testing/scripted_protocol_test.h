@@ -1,4 +1,4 @@
-// A protocol that does what the test says.
+// A protocol whose behaviour the test scripts.
 #pragma once
 
 #include "base/assert.h"
@@ -13,7 +13,7 @@
 
 namespace ostraka::replica::testing {
 
-// Records events; answers by a function.
+// Records events and answers them with a function.
 class ScriptedProtocol final : public protocol::Protocol {
  public:
   using OnStep = std::function<void(const protocol::EventBody&, protocol::Effects&)>;
@@ -36,7 +36,7 @@ class ScriptedProtocol final : public protocol::Protocol {
   const model::Configuration& configuration() const override { return configuration_now; }
   std::vector<model::Member> possible_members() const override { return configuration_now.voters; }
   model::Term term_at(model::LogIndex) const override { return model::Term(1); }
-  // It has an end, as with more than one voter.
+  // The lease is finite, as with more than one voter.
   bool lease_covers(base::Instant now) const override {
     return lease && now < base::Instant::never() - base::Duration::seconds(1);
   }

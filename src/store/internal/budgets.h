@@ -1,4 +1,4 @@
-// What the shards of a node share: SharedBytes as budgets. Outlives whoever has a part of one.
+// The budgets that a node's shards share, built from SharedBytes. Must outlive every share.
 #pragma once
 
 #include "base/budget.h"

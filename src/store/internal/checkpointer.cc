@@ -10,20 +10,21 @@
 namespace ostraka::store {
 namespace {
 
-// While a snapshot is sent the log may pin so many times Options::log_keep_bytes.
+// While a snapshot is being sent, the log may pin this multiple of Options::log_keep_bytes.
 constexpr std::uint64_t kSnapshotKeepFactor = 4;
-// Free space below so many times what must stay free is looked at often.
+// Free space below this multiple of the required reserve is checked more often.
 constexpr std::uint64_t kNearFactor = 4;
-// How often: free space that is short, and an engine for which writes are held back.
+// The check interval while space is short or the engine is stalled.
 constexpr base::Duration kNearInterval = base::Duration::milliseconds(20);
-// Of a checkpoint, while there is little free space.
+// The checkpoint interval while space is short.
 constexpr base::Duration kShortAge = base::Duration::seconds(1);
-// Marks of a history: it is exact to so large a part of it.
+// The number of marks per history, which is also its precision.
 constexpr std::uint64_t kHistoryMarks = 8;
-// Of what was applied and goes to the engine.
+// The estimated rate of writing applied state to the engine.
 constexpr std::size_t kBytesPerMicrosecond = 128;
-// Members get the same entries, so they would flush at the same time, and no quorum could do
-// without a busy one. Their first intervals differ by the golden ratio: evenly, however many.
+// Members receive the same entries, so they would all flush at once and every quorum would include
+// a busy node. Offsetting their first intervals by the golden ratio spreads any number of them
+// evenly.
 constexpr std::uint64_t kStaggerPerMille = 618;
 constexpr WorkMicroseconds kCheckInterval{1};
 constexpr WorkMicroseconds kCompaction{10};
@@ -141,7 +142,7 @@ void Checkpointer::on_state_stored(model::ShardId shard, model::LogIndex index) 
 }
 
 void Checkpointer::reload() {
-  // No engine has epoch 0, so the next tick tries again.
+  // No engine has epoch 0, so the next tick retries.
   engine_epoch_ = on_reopened_() ? context_.environment().engine.epoch() : 0;
 }
 
@@ -158,7 +159,7 @@ void Checkpointer::tick() {
   } else if (!flushing_ && space_.flush_due) {
     begin_flush();
   }
-  // Of an engine that was opened anew the replicas have to load their state first.
+  // After the engine reopens, the replicas must reload their state first.
   hold_back(stats.write_stalled || stats.epoch != engine_epoch_);
   timer_->arm(space_.near || stalled_ ? std::min(now + kNearInterval, work_at_) : work_at_);
 }
@@ -174,7 +175,7 @@ void Checkpointer::work(base::Instant now, const port::EngineStats& stats) {
   }
 }
 
-// Followers catch up between checkpoints; of who sleeps nothing has changed since the last one.
+// Followers catch up between checkpoints, but nothing changes in a quiesced shard.
 void Checkpointer::compact_unquiesced() {
   if (!compacting_.is_in_progress()) {
     unquiesced_only_ = true;
@@ -201,10 +202,10 @@ void Checkpointer::watch_file_system(const port::EngineStats& stats) {
   }
   disk_use_ = {stats.disk_bytes + context_.environment().log.stats().live_bytes, *free};
   const std::uint64_t needed = space_.reserve + stats.memory_bytes;
-  // A little more than was missing must have come back.
+  // Hysteresis: somewhat more than the missing space must become free.
   const bool low =
       *free < needed + (space_.left != replica::Space::enough ? space_.reserve / 4 : 0);
-  // Removals may use half of the reserve.
+  // Deletes may use half of the reserve.
   const bool out = *free < needed - space_.reserve / 2;
   const replica::Space left = out   ? replica::Space::out
                               : low ? replica::Space::low
@@ -237,7 +238,7 @@ bool Checkpointer::is_due(base::Instant now) {
   if (written - log_bytes_at_flush_ >= options.checkpoint_log_bytes / 1000 * interval_per_mille_) {
     return true;
   }
-  // What is removed from a full disk gives its room back behind a checkpoint only.
+  // Deleted data frees its space only after a checkpoint.
   const base::Duration age =
       options.checkpoint_age / 1000 * static_cast<std::int64_t>(interval_per_mille_);
   if (now - flushed_at_ < (is_out_of_space() ? kShortAge : age)) {
@@ -265,8 +266,8 @@ void Checkpointer::begin_flush() {
 }
 
 WorkMicroseconds Checkpointer::write_out(model::ShardId id, Shard& shard) {
-  // A replica that has not loaded its state again since the engine was reopened has applied what
-  // this flush will not hold.
+  // If the replica has not reloaded since the engine reopened, this flush will not contain what it
+  // has applied.
   replica::Replica* replica = is_loaded() ? context_.find(id) : nullptr;
   if (replica == nullptr) {
     shard.flushing = shard.flushed;
@@ -280,7 +281,7 @@ WorkMicroseconds Checkpointer::write_out(model::ShardId id, Shard& shard) {
 void Checkpointer::on_written_out() {
   port::Engine& engine = context_.environment().engine;
   if (std::exchange(flush_epoch_, engine.epoch()) != engine.epoch()) {
-    writing_out_.begin();  // it was reopened meanwhile: what it got before that is gone
+    writing_out_.begin();  // reopened meanwhile, so the earlier writes are lost
     return;
   }
   engine.flush([this, alive = alive_](base::Status status) {
@@ -301,14 +302,14 @@ void Checkpointer::on_flushed(base::Status status) {
     unquiesced_only_ = false;
     compacting_.begin();
   } else if (!context_.is_damaged()) {
-    on_failed_(status.error());  // else a repair is under way, and people know
+    on_failed_(status.error());  // otherwise a repair is running and was reported
   }
   std::vector<OnDone> done;
   std::swap(done, running_);
   for (OnDone& on_done : done) {
     on_done(status);
   }
-  // Not at the next tick: under a load of large values the engine's memory would be full by then.
+  // Do not wait for the next tick: large values would fill the engine's memory by then.
   const bool due = status.has_value() && is_due(context_.environment().executor.now());
   if ((!waiting_.empty() || (due && !stopped_)) && !flushing_) {
     begin_flush();
@@ -336,9 +337,8 @@ model::LogIndex Checkpointer::history_end(Shard& shard) const {
   return far ? shard.marks.front().index : model::LogIndex(0);
 }
 
-// Keeps what the checkpoint does not cover, a margin and some history behind it, and what a live
-// follower or the receiver of a snapshot needs next, within a bound of log bytes for the shard and
-// one for all of them.
+// Retains the entries after the checkpoint, a margin and some history before it, and whatever a
+// live follower or a snapshot receiver needs next, within the shard's and the node's byte limits.
 WorkMicroseconds Checkpointer::compact(model::ShardId id, Shard& shard) {
   replica::Replica* replica = context_.find(id);
   if (replica == nullptr || stopped_ || (unquiesced_only_ && replica->quiesced())) {
@@ -354,7 +354,7 @@ WorkMicroseconds Checkpointer::compact(model::ShardId id, Shard& shard) {
     // A thousand large entries would be a gigabyte.
     upto = std::max(upto, history_end(shard));
   }
-  // A replica whose engine was reopened may have no state at the moment.
+  // A replica whose engine was reopened may temporarily have no state.
   upto = std::min({upto, replica->protocol().trim_limit(), replica->applied()});
   if (upto <= shard.compacted) {
     return kCheckInterval;
@@ -363,7 +363,7 @@ WorkMicroseconds Checkpointer::compact(model::ShardId id, Shard& shard) {
       std::min<std::uint64_t>(options.log_keep_bytes, shard.kept.allowance());
   if (context_.is_damaged() &&
       (pinned <= kSnapshotKeepFactor * pinned_max || context_.engine_replacement().is_running())) {
-    return kCheckInterval;  // the snapshot that replaces the state may be older than it
+    return kCheckInterval;  // the replacement snapshot may predate the checkpoint
   }
   if (keeps && pinned <= pinned_max) {
     upto = std::min(upto, history_end(shard));
@@ -376,7 +376,7 @@ WorkMicroseconds Checkpointer::compact(model::ShardId id, Shard& shard) {
       }
     }
   }
-  // Else the receiver would need another snapshot as soon as it has this one.
+  // Otherwise the receiver would need another snapshot right after this one.
   const std::optional<model::LogIndex> sending = sender_.lowest(id);
   if (sending.has_value() && pinned <= kSnapshotKeepFactor * pinned_max) {
     upto = std::min(upto, *sending);

@@ -11,9 +11,9 @@
 namespace ostraka::store {
 namespace {
 
-// Above every cookie of a replica. The next copy counts from 1 again.
+// Higher than any cookie of a replica. A later replica of the shard counts from 1 again.
 constexpr std::uint64_t kLastCookie = std::numeric_limits<std::uint64_t>::max();
-// An engine that takes no writes is asked again after this.
+// Retry interval while the engine rejects writes.
 constexpr base::Duration kDeleteRetry = base::Duration::seconds(1);
 
 }  // namespace
@@ -34,7 +34,7 @@ void Deletions::begin(model::ShardId shard, bool leaves_tombstone) {
   running->closed = context_.close(shard);
   context_.environment().log.attach(shard, *running);
   running_.emplace(shard, std::move(running));
-  // In a turn of its own: the replica may be in the middle of something.
+  // In a separate turn, because the replica may be on the call stack.
   timer_->arm(context_.environment().executor.now());
 }
 
@@ -53,7 +53,7 @@ void Deletions::erase_state(Running& running) {
   options.learns_bounds = true;
   options.cache_bytes = 0;
   kv::StateMachine state(running.shard, environment.engine, context_.options().sessions, options);
-  // A snapshot that is on its way into the engine would come behind the removal.
+  // A snapshot that is being ingested would land after the erase.
   const bool ready = !context_.is_installing(running.shard) && is_known(state) &&
                      state.erase(running.leaves_tombstone).has_value();
   if (!ready) {
@@ -69,7 +69,8 @@ void Deletions::erase_state(Running& running) {
       });
 }
 
-// That the keys are another shard's by now may wait for the engine with the rest of that one.
+// The record that another shard has taken over the keys may still be in that shard's buffered
+// writes.
 bool Deletions::is_known(kv::StateMachine& state) {
   if (!state.load().has_value()) {
     return false;
@@ -83,7 +84,8 @@ bool Deletions::is_known(kv::StateMachine& state) {
       (left != nullptr && (left->write_out() != left->applied() || !state.load().has_value()))) {
     return false;
   }
-  // Or it was lost, with an engine that was replaced: no key goes that another copy holds.
+  // That record may also have been lost with a replaced engine. Never erase keys that another
+  // replica holds.
   if (std::ranges::any_of(context_.shards(), [&](model::ShardId other) {
         const std::optional<model::ShardBounds>& held =
             context_.find(other)->state_machine().bounds();
@@ -100,7 +102,7 @@ void Deletions::on_erased(model::ShardId shard, const base::Status& flushed) {
     context_.environment().log.reset(shard, kLastCookie, {}, {}, {});
     return;
   }
-  // The engine may have been opened anew, without the removal.
+  // The engine may have reopened and lost the erase.
   running_.at(shard)->erasing = false;
   timer_->arm(context_.environment().executor.now() + kDeleteRetry);
 }
@@ -116,11 +118,11 @@ void Deletions::end(model::ShardId shard) {
   if (kv::has_replica_tombstone(engine, shard).value_or(false)) {
     const auto batch = engine.new_batch();
     kv::remove_replica_tombstone(*batch, shard);
-    // A mark that stays behind does no harm: identifiers are never used again.
+    // A leftover tombstone is harmless, because shard ids are never reused.
     static_cast<void>(engine.write(*batch));
   }
   context_.environment().log.remove_listener(shard);
-  // Not from within its own call.
+  // Deferred, because this runs in a callback of the object being erased.
   context_.environment().executor.post([this, shard, alive = alive_] {
     if (*alive) {
       running_.erase(shard);

@@ -1,11 +1,13 @@
-// Copies of pieces that leave this node: closed, then deleted, durably.
+// Deletes the replicas of keyspace shards that leave this node: closes them, then erases them
+// durably.
 //
-// The order is what makes a crash harmless. First the engine forgets the state, durably; then the
-// log. In between the log stands alone: one that is whole begins the copy anew, and one that starts
-// behind its state is known by that (Store::stored_keyspace_shards() names both, and they are
-// deleted again). The other way round a copy would come back that had forgotten its votes.
+// The order makes a crash harmless: first the state is durably erased from the engine, then the
+// log. After a crash in between, only the log exists. A complete log rebuilds the replica, and a
+// log that starts after the missing state is recognised by that gap.
+// Store::stored_keyspace_shards() lists both cases, and they are deleted again. In the opposite
+// order, a replica could return without its votes.
 //
-// Threads: one reactor. Ownership: the store owns it; environment and checkpointer outlive it.
+// Threads: one reactor. Ownership: owned by the store; environment and checkpointer outlive it.
 #pragma once
 
 #include "kv/state_machine.h"
@@ -27,14 +29,14 @@ class Deletions {
   Deletions(const Deletions&) = delete;
   Deletions& operator=(const Deletions&) = delete;
 
-  // Also of a shard that is not open but on the disk.
-  // `leaves_tombstone`: as of kv::StateMachine::erase().
+  // Also accepts a shard that is on disk but not open. `leaves_tombstone` is as in
+  // kv::StateMachine::erase().
   void begin(model::ShardId shard, bool leaves_tombstone = false);
   [[nodiscard]] bool is_deleting(model::ShardId shard) const { return running_.contains(shard); }
   [[nodiscard]] bool any() const { return !running_.empty(); }
 
  private:
-  // Told when the log is empty, in place of the replica that is gone.
+  // Takes the closed replica's place as the log's listener, to learn when the log is empty.
   struct Running final : port::DurableListener {
     Running(Deletions& owner_given, model::ShardId shard_given)
         : owner(owner_given), shard(shard_given) {}
@@ -45,12 +47,12 @@ class Deletions {
     model::ShardId shard;
     std::unique_ptr<replica::Replica> closed;
     bool leaves_tombstone = false;
-    bool erasing = false;  // a flush is under way that makes it durable
+    bool erasing = false;  // the flush that makes the erase durable is running
   };
 
   void work();
   void erase_state(Running& running);
-  // Loads it, as all shards here have applied it.
+  // Loads `state`, consistent with what all local shards have applied.
   [[nodiscard]] bool is_known(kv::StateMachine& state);
   void on_erased(model::ShardId shard, const base::Status& flushed);
   void end(model::ShardId shard);

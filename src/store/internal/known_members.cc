@@ -5,7 +5,7 @@
 namespace ostraka::store {
 namespace {
 
-// Members that entered while this node was away, at a time.
+// Limit on members that joined while this node was down and are not yet in its log.
 constexpr std::size_t kIntroducedMax = 64;
 
 bool is_same_incarnation(const model::Member& a, const model::Member& b) {
@@ -21,13 +21,13 @@ void KnownMembers::set_known(std::vector<model::Member> possible, model::NodeId 
     possible_.insert_or_assign(id, std::move(member));
   }
   next_ = next;
-  // Whoever is not a member by now was removed again.
+  // A node whose id is assigned and that is not a member by now was removed again.
   std::erase_if(introduced_, [next](const auto& each) { return each.first < next; });
 }
 
 MemberStanding KnownMembers::introduce(const model::Member& node) {
   if (possible_.empty()) {
-    return MemberStanding::member;  // this node knows nobody yet, and cannot judge
+    return MemberStanding::member;  // this node knows no members yet, and cannot judge
   }
   const auto known = possible_.find(node.id);
   if (known != possible_.end() && is_same_incarnation(known->second, node)) {

@@ -1,12 +1,12 @@
-// Whom a node takes for a member of its cluster: its own log is not the last word.
+// The nodes that this node accepts as cluster members. Its own log is not sufficient for that.
 //
-// An entry that changes the membership may never be agreed on, and a node that was away has not
-// heard of those who came meanwhile. So two kinds of members are told to the transport: those of
-// every configuration that may be in force (Protocol::possible_members), and those that have
-// introduced themselves under an identifier that no agreed configuration has given away yet.
-// Identifiers are never given twice, so a member that was removed cannot come back that way.
+// A membership change may never commit, and a node that was down does not know who joined
+// meanwhile. The transport is therefore given two kinds of members: those of every configuration
+// that may be in force (Protocol::possible_members), and nodes that introduced themselves with an
+// id that no committed configuration has assigned yet. Ids are never reused, so a removed member
+// cannot return that way.
 //
-// Values; no threads.
+// Threads: none; values only.
 #pragma once
 
 #include "model/ids.h"
@@ -20,7 +20,7 @@ namespace ostraka::store {
 
 class KnownMembers {
  public:
-  // `possible`: of all shards. `next`: identifiers from here on are free by what was applied.
+  // `possible` covers all shards. `next` is the first id that the applied state has not assigned.
   void set_known(std::vector<model::Member> possible, model::NodeId next);
   [[nodiscard]] MemberStanding introduce(const model::Member& node);
   // Sorted by id.

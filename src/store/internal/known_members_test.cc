@@ -1,4 +1,4 @@
-// Who is taken for a member, and who is sent away for good.
+// Tests of which nodes are accepted as members, and which are rejected permanently.
 #include "store/internal/known_members.h"
 
 #include <gtest/gtest.h>
@@ -25,7 +25,7 @@ TEST(KnownMembers, WhoEnteredMeanwhileIsTakenAtItsWord) {
   EXPECT_EQ(known.introduce(node(3)), MemberStanding::removed);
   EXPECT_EQ(known.introduce(node(5)), MemberStanding::member);
   EXPECT_EQ(known.all(), (std::vector{node(1), node(2), node(5)}));
-  // What was agreed on since tells who stayed.
+  // A later committed configuration shows which nodes stayed.
   known.set_known({node(1), node(2)}, model::NodeId(6));
   EXPECT_EQ(known.all(), (std::vector{node(1), node(2)}));
   EXPECT_EQ(known.introduce(node(5)), MemberStanding::removed);

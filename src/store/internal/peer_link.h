@@ -1,4 +1,4 @@
-// replica::Peers on the transport between nodes.
+// Implements replica::Peers on peer::Transport.
 #pragma once
 
 #include "peer/transport.h"

@@ -1,7 +1,8 @@
-// A job for every shard of a node, in steps: with thousands of shards one turn of the reactor would
-// be a pause for every client.
+// Runs a job for every shard of a node, in steps. With thousands of shards, doing it in one reactor
+// turn would pause every client.
 //
-// Few shards, or little to do, are done at once, from within begin(). Threads: one reactor.
+// A small amount of work completes within begin().
+// Threads: one reactor.
 #pragma once
 
 #include "model/ids.h"
@@ -15,8 +16,8 @@
 
 namespace ostraka::store {
 
-// About as long as it took, or as it will. Work of that kind has the same length every time, and a
-// clock would make each run of the simulator another one.
+// The estimated duration of a visit. The work takes about the same time on every run, and measuring
+// it with a clock would make the simulator nondeterministic.
 enum class WorkMicroseconds : std::size_t {};
 
 template <typename Shard>
@@ -26,7 +27,7 @@ class ShardScan {
   using Visit = std::move_only_function<WorkMicroseconds(model::ShardId, Shard&)>;
   using OnEnd = std::move_only_function<void()>;
 
-  // `visit` removes no shard. One that is added meanwhile may be left out.
+  // `visit` must not remove shards. A shard that is added during the scan may be skipped.
   ShardScan(port::Executor& executor, Shards& shards, Visit visit, OnEnd on_end)
       : executor_(executor),
         shards_(shards),
@@ -34,13 +35,13 @@ class ShardScan {
         on_end_(std::move(on_end)),
         go_on_(executor.make_timer([this] { step(); })) {}
 
-  // From the first shard on, also when it is under way.
+  // Starts from the first shard, even if a scan is in progress.
   void begin() {
     next_ = {};
     step();
   }
   [[nodiscard]] bool is_in_progress() const { return !next_.is_none(); }
-  // The rest of it is not done, and its end not told.
+  // Abandons the scan without calling `on_end`.
   void stop() {
     next_ = {};
     go_on_->disarm();
@@ -54,7 +55,7 @@ class ShardScan {
     for (auto at = shards_.lower_bound(next_); at != shards_.end(); ++at) {
       if (spent >= kTurn) {
         next_ = at->first;
-        go_on_->arm(executor_.now());  // what is ready comes in between
+        go_on_->arm(executor_.now());  // lets other work run in between
         return;
       }
       spent += static_cast<std::size_t>(visit_(at->first, at->second));

@@ -14,10 +14,10 @@ namespace ostraka::store {
 namespace {
 
 constexpr base::Duration kOpenChildRetry = base::Duration::milliseconds(20);
-// A neighbour that is to be absorbed has so long to catch up.
+// How long the right shard of a merge has to catch up.
 constexpr base::Duration kNeighbourTimeout = base::Duration::seconds(10);
 constexpr base::Duration kSnapshotRequestInterval = base::Duration::seconds(2);
-// Several merges are one checkpoint.
+// Merges within this period share one checkpoint.
 constexpr base::Duration kMergesTogether = base::Duration::seconds(1);
 
 }  // namespace
@@ -88,7 +88,7 @@ base::Result<bool> Store::Impl::has_shard(model::ShardId shard) {
   return has_state(shard);
 }
 
-// One that was split off just before a crash has a state and no log yet.
+// A shard that was split off just before a crash has a state but no log yet.
 std::vector<model::ShardId> Store::Impl::stored_keyspace_shards() {
   std::set<model::ShardId> found;
   for (const model::ShardId shard : environment_.log.shards()) {
@@ -112,32 +112,32 @@ void Store::Impl::on_split(model::ShardId shard, model::ShardId child) {
 
 void Store::Impl::expect_child(model::ShardId shard, model::ShardId child) {
   new_shards_.emplace_back(shard, child);
-  // In a turn of its own: the parent is in the middle of applying.
+  // In a separate turn, because the parent is in the middle of an apply.
   new_shards_timer_->arm(environment_.executor.now());
   if (!is_kept(shard)) {
     merged_timer_->arm(environment_.executor.now());  // clients wait for the child
   }
 }
 
-// Its state need not be durable before its log begins: a checkpoint that holds anything of it holds
-// its beginning, too, since both went to the engine in this order. After a crash before the first
-// one the log of the child stands alone; the parent's log still has the split, its replay makes the
-// same state again, and only then the child is opened.
+// The child's state need not be durable before its log begins: the initial state is written to the
+// engine first, so any checkpoint with later data contains it too. After a crash before the first
+// checkpoint, only the child's log exists. The parent's log still has the split, its replay
+// recreates the same state, and only then is the child opened.
 void Store::Impl::open_new_shards() {
   for (const auto& [shard, child] : std::exchange(new_shards_, {})) {
     const bool waits = !planted(base::PlantedBug::store_child_before_state);
     replica::Replica* const parent = find(shard);
     const bool is_written =
         waits && (parent == nullptr || parent->write_out() == parent->applied());
-    // Deleted, or discarded with what its parent had not written. Awaited on, it could never be
-    // begun as a newcomer.
+    // The child was deleted, or discarded with its parent's unwritten state. If it stayed in the
+    // list, it could never be created as a new replica.
     if (find(child) != nullptr || (is_written && !has_state(child).value_or(true))) {
       continue;
     }
     const bool is_there = !waits || (is_kept(shard) && has_state(child).value_or(false));
-    // One that does not open is left to whoever follows the directory, and says why.
+    // If the child fails to open, the component that follows the directory retries and reports why.
     if (!is_there) {
-      new_shards_.emplace_back(shard, child);  // the engine takes no writes now
+      new_shards_.emplace_back(shard, child);  // the engine rejects writes for now
     } else if (open_shard(child, nullptr, {}, keyspace_shard_options_).has_value() &&
                listener_ != nullptr) {
       listener_->on_split(shard, child);
@@ -148,10 +148,10 @@ void Store::Impl::open_new_shards() {
   }
 }
 
-// A node that has given a shard away comes back to it as a learner, and has forgotten what its old
-// replica acknowledged. A candidate that asks the empty replica for a vote counts by the members of
-// the old one. A heartbeat that names an acknowledgement would look like a lost log. Other empty
-// replicas may be voters, and needed: those that have missed a split.
+// A node that gave up a shard returns to it as a learner, and has forgotten what its old replica
+// acknowledged. A candidate that asks the empty replica for a vote is counting it as the old voter.
+// A heartbeat that names an old acknowledgement would look like a lost log. Other empty replicas,
+// those that missed a split, may be voters and may be needed.
 bool Store::Impl::is_meant_for_predecessor(const replica::Replica& copy,
                                            const peer::ReceivedMessage& received) {
   const protocol::Message& message = received.message;
@@ -179,8 +179,8 @@ bool Store::Impl::has_frozen(model::ShardId right, model::LogIndex frozen_at) {
          copy->state_machine().freeze().has_value();
 }
 
-// The right shard's copy may lag, or may just be replaying its log after a restart. When its group
-// is gone before it was done, only a whole copy of the left one helps.
+// The right shard's replica may lag, or be replaying its log after a restart. If its group
+// disappears before it catches up, only a snapshot of the left shard helps.
 base::Status Store::Impl::prepare_absorb(model::ShardId shard, model::ShardId right,
                                          model::LogIndex frozen_at) {
   if (!receiver_.is_installing(shard) && has_frozen(right, frozen_at)) {
@@ -211,7 +211,7 @@ void Store::Impl::on_absorbed(model::ShardId shard, model::ShardId right) {
   }
 }
 
-// A replay of the merge needs the group of the other shard, which does not stay for long.
+// Replaying a merge needs the right shard's group, which is removed soon after the merge.
 void Store::Impl::checkpoint_merges() {
   checkpointer_.flush([this](const base::Status&) {
     std::erase_if(uncheckpointed_merges_, [this](const auto& each) { return is_kept(each.first); });
@@ -221,9 +221,9 @@ void Store::Impl::checkpoint_merges() {
   });
 }
 
-// A child whose log is here has to be made again from this shard's log alone (apply_splits), before
-// the other one, which a merge needs, is open. So no child is opened behind a merge that has to be
-// replayed.
+// A child whose log is here must be recreated from this shard's log alone (apply_splits), before
+// the right shard that a merge needs is open. No child is therefore opened after a merge that might
+// have to be replayed.
 bool Store::Impl::is_kept(model::ShardId shard) const {
   const auto merge = uncheckpointed_merges_.find(shard);
   return merge == uncheckpointed_merges_.end() || checkpointer_.flushed(shard) >= merge->second;
@@ -248,7 +248,7 @@ std::unique_ptr<protocol::Protocol> Store::Impl::make_protocol(model::ShardId sh
   parts.seed = base::hash64({reinterpret_cast<const char*>(&id), sizeof id}, options_.seed);
   parts.now = environment_.executor.now();
   if (is_new) {
-    parts.now = parts.now - options_.protocol.lease;  // such promises would be over
+    parts.now = parts.now - options_.protocol.lease;  // no earlier promise to wait out
   }
   parts.recovered = recovered;
   return options_.protocol_factory(std::move(parts));
@@ -306,7 +306,7 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
   if (state_options.learns_bounds && applied.index.is_none()) {
     OSTRAKA_TRY(check_replay_from_start(log, environment_.engine, options_.sessions));
   }
-  // Without a term nobody was ever promised anything. After a crash a child has one in its log.
+  // Without a term, no promise was ever made. After a crash, a child has a term in its log.
   const bool was_here = log.hard_state != protocol::HardState{};
   const bool is_new = state_options.learns_bounds && !was_here;
   const bool keeps_slots = model::descriptor_of(shard).uses_consensus_engine &&
@@ -370,7 +370,7 @@ std::unique_ptr<replica::Replica> Store::Impl::close(model::ShardId shard) {
   receiver_.forget(shard);
   quarantine_.on_closed(shard);
   closed->stop();
-  environment_.log.remove_listener(shard);  // it would tell the destroyed replica of a full disk
+  environment_.log.remove_listener(shard);  // or a full disk would call the destroyed replica
   if (listener_ != nullptr) {
     listener_->on_closed(*closed);
   }
@@ -496,7 +496,7 @@ void Store::Impl::on_replaced(model::ShardId shard, model::LogIndex index) {
 base::Status Store::Impl::quarantine(model::ShardId shard, model::LogIndex checked_at,
                                      const std::string& reason) {
   OSTRAKA_TRY(quarantine_.begin(shard, checked_at, reason));
-  sender_.forget(shard);  // snapshots on their way out hold the diverged state
+  sender_.forget(shard);  // outgoing snapshots hold the diverged state
   return {};
 }
 
@@ -524,7 +524,7 @@ void Store::Impl::on_role(model::ShardId shard, const protocol::RoleChange& chan
   }
 }
 
-// Pieces name members by identifier only.
+// Keyspace shards name their members by id only.
 void Store::Impl::on_members(model::ShardId shard) {
   if (!pieces_.contains(shard)) {
     report_members();
@@ -568,7 +568,7 @@ MemberStanding Store::Impl::introduce(const model::Member& node) {
   return standing;
 }
 
-// Those the transport may talk to.
+// Reports the nodes that the transport may talk to.
 void Store::Impl::report_members() {
   std::vector<model::Member> possible;
   model::NodeId next;
@@ -586,7 +586,7 @@ void Store::Impl::report_members() {
   }
   known_members_.set_known(std::move(possible), next);
   std::vector<model::Member> members = known_members_.all();
-  // A joining node knows nobody yet: whom it may talk to was told by the node.
+  // A joining node knows no members yet; the node has configured the transport directly.
   if (members.empty() || members == members_) {
     return;
   }

@@ -1,4 +1,4 @@
-// The store behind its public face: the host of the replicas.
+// The implementation of Store, and the host of its replicas.
 #pragma once
 
 #include "replica/listener.h"
@@ -143,10 +143,10 @@ class Store::Impl final : public Context, public replica::Host {
   }
 
  private:
-  // `is_new`: this node never promised anything to the shard.
+  // `is_new`: this node has never made a promise for the shard.
   [[nodiscard]] std::unique_ptr<protocol::Protocol> make_protocol(
       model::ShardId shard, const protocol::Recovered& recovered, bool is_new);
-  // Takes the entries out of `recovery`.
+  // Moves the entries out of `recovery`.
   [[nodiscard]] replica::Parts parts_of(model::ShardId shard,
                                         std::unique_ptr<protocol::Protocol> protocol,
                                         std::unique_ptr<kv::StateMachine> state,
@@ -183,19 +183,19 @@ class Store::Impl final : public Context, public replica::Host {
   replica::SessionListener* sessions_ = nullptr;
   KnownMembers known_members_;
   std::map<model::ShardId, std::unique_ptr<replica::Replica>> replicas_;
-  std::unordered_map<std::uint64_t, replica::Replica*> by_id_;  // each message looks for one
-  std::set<model::ShardId> pieces_;  // of them; their configurations hold identifiers only
-  // Split off from the first of each, and not open yet.
+  std::unordered_map<std::uint64_t, replica::Replica*> by_id_;  // looked up for every message
+  std::set<model::ShardId> pieces_;  // keyspace shards; their configurations hold only ids
+  // (parent, child) pairs whose child is not open yet.
   std::vector<std::pair<model::ShardId, model::ShardId>> new_shards_;
   std::unique_ptr<port::Timer> new_shards_timer_;
-  // Shards whose apply waits for the copy of a neighbour.
+  // Shards whose merge waits for the neighbour's local replica.
   struct Waiting {
     base::Instant since;
-    base::Instant requested_at = {};  // the leader, for a snapshot
+    base::Instant requested_at = {};  // when a snapshot was requested from the leader
   };
   std::map<model::ShardId, Waiting> waiting_;
-  std::unique_ptr<port::Timer> merged_timer_;  // to a checkpoint behind a merge
-  // Those whose last merge no checkpoint may have yet, and where their logs have it.
+  std::unique_ptr<port::Timer> merged_timer_;  // schedules the checkpoint after a merge
+  // Shards whose last merge may not be in a checkpoint yet, with the merge's log index.
   std::map<model::ShardId, model::LogIndex> uncheckpointed_merges_;
   bool stopped_ = false;
   kv::StateMachineOptions keyspace_shard_options_;

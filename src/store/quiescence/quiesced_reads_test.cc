@@ -1,4 +1,4 @@
-// A shard that is read now and then sleeps on, by the leases of nodes: under every engine.
+// Tests, under every engine, that node leases keep an occasionally read shard quiesced.
 #include "base/plant_bug.h"
 #include "protocol/engines/engines.h"
 #include "store/testing/cluster_world_test.h"
@@ -14,7 +14,7 @@ namespace {
 using base::Duration;
 using replica::ReadKind;
 
-// Three nodes with a shard that sleeps, whose leader's node has the promises of the others.
+// Three nodes with a quiesced shard, whose leader's node holds the other nodes' promises.
 class QuiescedReplica {
  public:
   explicit QuiescedReplica(const protocol::Engine& engine, std::uint64_t seed = 1)
@@ -23,7 +23,7 @@ class QuiescedReplica {
     leader = cluster.leader(kSecondShard);
     follower = model::NodeId(leader.value() % 3 + 1);
     cluster.run(Duration::seconds(3));
-    EXPECT_EQ(read(leader), "1");  // the first one wakes it
+    EXPECT_EQ(read(leader), "1");  // the first read wakes the shard
     cluster.run(Duration::seconds(3));
     EXPECT_TRUE(replica(leader).quiesced());
   }
@@ -32,7 +32,7 @@ class QuiescedReplica {
   std::optional<std::string> read(model::NodeId node, ReadKind kind = ReadKind::linearizable) {
     return cluster.get(node, "k", kind, {}, kSecondShard);
   }
-  // What the leader reads that does not know that the others gave it up, at once.
+  // The result of an immediate read on a leader that does not know that it was deposed.
   std::optional<std::string> read_when_deposed() {
     cluster.isolate(leader);
     cluster.tell_silence(leader);
@@ -85,7 +85,7 @@ TEST_P(QuiescedReads, OfAFollowerCostAQuestionAndSeeTheNextWrite) {
 
 TEST_P(QuiescedReads, OfAFollowerFindOutThatItsLeaderIsGone) {
   QuiescedReplica shard(GetParam());
-  shard.cluster.crash_power(shard.leader);  // nothing says so
+  shard.cluster.crash_power(shard.leader);  // without any notification
   static_cast<void>(shard.read(shard.follower, ReadKind::bounded_staleness));
   EXPECT_TRUE(shard.cluster.elect(kSecondShard));
 }

@@ -1,4 +1,4 @@
-// Shards that nobody uses sleep, and wake right: under every replication engine.
+// Tests, under every replication engine, that idle shards quiesce and wake correctly.
 #include "base/plant_bug.h"
 #include "protocol/engines/engines.h"
 #include "replica/membership_target.h"
@@ -14,7 +14,7 @@ namespace {
 using base::Duration;
 using replica::ReadKind;
 
-// Not the home shard, which never sleeps.
+// Not the meta shard, which never quiesces.
 constexpr model::ShardId kQuiet = kSecondShard;
 
 ClusterOptions options_of(const protocol::Engine& engine, std::uint64_t seed = 1) {
@@ -32,7 +32,7 @@ class QuiescenceTest : public ::testing::TestWithParam<protocol::Engine> {
   explicit QuiescenceTest(ClusterOptions options = options_of(GetParam()))
       : cluster_(std::move(options)) {}
 
-  // Under a leader: a node that starts has heard of none.
+  // Requires a known leader; a node that has just started knows none.
   bool all_quiesced() {
     for (std::uint32_t i = 1; i <= cluster_.options().nodes; ++i) {
       const replica::Replica* replica = cluster_.replica(model::NodeId(i), kQuiet);
@@ -128,14 +128,14 @@ TEST_P(QuiescenceTest, ALeaderThatDiesIsReplaced) {
   cluster_.crash(old);
   EXPECT_TRUE(elects_within(Duration::seconds(1))) << cluster_.describe(kQuiet);
   ASSERT_TRUE(cluster_.put("k", "2", kQuiet));
-  // The two that are left sleep without it, and wake for it.
+  // The remaining two quiesce without it, and wake when it returns.
   ASSERT_TRUE(enter_quiescence()) << cluster_.describe(kQuiet);
   cluster_.restart(old);
   ASSERT_TRUE(enter_quiescence());
   EXPECT_EQ(read(old, ReadKind::stale), "2");
 }
 
-// Its machine lost power: no connection says so.
+// The leader's machine lost power, so no connection is closed.
 TEST_P(QuiescenceTest, ALeaderThatFallsSilentIsReplacedOnceSomebodyNotices) {
   ASSERT_TRUE(begin());
   const model::NodeId old = cluster_.leader(kQuiet);
@@ -175,13 +175,13 @@ TEST_P(QuiescenceTest, APartitionedNodeCatchesUpAfterwards) {
   EXPECT_TRUE(cluster_.converged(kQuiet));
 }
 
-// As the leader it nearly went to sleep, with those whose acknowledgements would not have woken it.
+// As leader it began to quiesce, and was ignoring the acknowledgements of those members.
 TEST_P(QuiescenceTest, WhoHasLedHearsTheNextLeader) {
   ASSERT_TRUE(begin());
   const model::NodeId old = cluster_.leader(kQuiet);
   const model::NodeId next = follower();
   const model::NodeId third(1 + 2 + 3 - old.value() - next.value());
-  cluster_.crash_power(third);  // nothing says that it is not there
+  cluster_.crash_power(third);  // without any notification
   ASSERT_TRUE(cluster_.put("k", "2", kQuiet));
   cluster_.run(Duration::seconds(10));
   ASSERT_EQ(cluster_.leader(kQuiet), old);
@@ -196,7 +196,7 @@ TEST_P(QuiescenceTest, WhoHasLedHearsTheNextLeader) {
       << cluster_.describe(kQuiet);
 }
 
-// Only one of the followers that are left can lead: whoever wakes first is not the one.
+// Only one of the remaining followers can lead, and it is not the first to wake.
 TEST_P(QuiescenceTest, TheMemberWithTheWholeLogTakesOver) {
   ASSERT_TRUE(begin());
   const model::NodeId old = cluster_.leader(kQuiet);
@@ -251,7 +251,7 @@ TEST_P(QuiescenceTest, AKeyIsGoneWhenItsTimeIsOver) {
   EXPECT_TRUE(enter_quiescence());
 }
 
-// Under the planted bug the leader that was cut off in its sleep reads the old value.
+// With the planted bug, a leader that was partitioned while quiesced reads the old value.
 std::optional<std::string> read_of_a_deposed_leader(const protocol::Engine& engine) {
   ClusterOptions options = options_of(engine);
   Cluster cluster(std::move(options));
@@ -260,7 +260,7 @@ std::optional<std::string> read_of_a_deposed_leader(const protocol::Engine& engi
   EXPECT_TRUE(cluster.run_until([&] { return cluster.replica(old, kQuiet)->quiesced(); }));
   cluster.run(Duration::seconds(1));
   cluster.isolate(old);
-  for (std::uint32_t i = 1; i <= 3; ++i) {  // it does not know
+  for (std::uint32_t i = 1; i <= 3; ++i) {  // the old leader is not notified
     cluster.machine(old).process->store->on_connected(model::NodeId(i));
   }
   EXPECT_TRUE(cluster.run_until([&] { return cluster.leader(kQuiet) != old; }));
@@ -275,14 +275,14 @@ TEST_P(QuiescenceTest, NoLeaseOutlivesIt) {
   EXPECT_EQ(read_of_a_deposed_leader(GetParam()), "1");
 }
 
-// Clocks of different rates, short sleeps, nodes that are cut off with and without anybody knowing:
-// two leaders never hold a lease at once, and every read sees the last write.
+// With different clock rates, short quiesced periods, and detected and undetected partitions, two
+// leaders never hold a lease at once and every read sees the last write.
 class Schedule {
  public:
   Schedule(const protocol::Engine& engine, std::uint64_t seed)
       : prng_(seed * 7919), cluster_(options(engine, seed)) {}
 
-  // What was broken; empty when nothing was.
+  // Returns the violated property, or an empty string.
   std::string run(int steps) {
     if (!cluster_.elect(kQuiet)) {
       return "no leader";
@@ -321,7 +321,7 @@ class Schedule {
         cluster_.heal();
         cluster_.isolate(node);
         break;
-      case 2:  // and it does not know
+      case 2:  // and the node is not notified
         cluster_.heal();
         pass(Duration::milliseconds(prng_.between(0, 1500)));
         cluster_.isolate(node);
@@ -338,7 +338,7 @@ class Schedule {
         pass(Duration::milliseconds(prng_.between(0, 1500)));
         cluster_.restart(node);
         break;
-      case 5:  // given up at once, while the promises of nodes to it last
+      case 5:  // declared silent immediately, while promises to it still hold
         cluster_.heal();
         pass(Duration::milliseconds(prng_.between(0, 1500)));
         read();
@@ -367,7 +367,7 @@ class Schedule {
     }
   }
 
-  // Whoever says that it leads: it may have slept through its successor's election.
+  // Reads from every self-declared leader, which may have missed an election while quiesced.
   void read() {
     for (std::uint32_t i = 1; i <= 3; ++i) {
       const replica::Replica* replica = cluster_.replica(model::NodeId(i), kQuiet);

@@ -14,7 +14,7 @@ void SilentNodes::stop() {
   timer_->disarm();
 }
 
-// An awake follower would wait for its leader as long.
+// Waits as long as an active follower would wait for its leader.
 void SilentNodes::on_disconnected(model::NodeId node, bool refused) {
   if (refused) {
     on_silent(node);

@@ -1,7 +1,8 @@
-// Nodes that nothing is heard of, and the sleeping replicas that have to wake for it.
+// Tracks unresponsive (silent) nodes, and wakes the quiesced replicas that they affect.
 //
-// A replica that sleeps has no timer to miss its leader by: that belongs to pairs of nodes. When
-// one is lost, or is back, the replicas that it matters to are told to wake. Threads: one reactor.
+// A quiesced replica has no election timer, so failure detection is per pair of nodes. When a node
+// goes silent or returns, the affected replicas are queued for waking.
+// Threads: one reactor.
 #pragma once
 
 #include "base/time.h"
@@ -20,7 +21,8 @@ class SilentNodes {
  public:
   SilentNodes(Context& context, WakeQueue& wake_queue);
 
-  // The connection broke. `refused`: nobody is there; else it may be back before anybody misses it.
+  // The connection broke. With `refused`, the process is gone; otherwise the node gets time to
+  // reconnect.
   void on_disconnected(model::NodeId node, bool refused);
   void on_silent(model::NodeId node);
   void on_heard(model::NodeId node);
@@ -35,7 +37,7 @@ class SilentNodes {
   Context& context_;
   WakeQueue& wake_queue_;
   std::set<model::NodeId> silent_;
-  std::map<model::NodeId, base::Instant> broken_;  // silent from then on
+  std::map<model::NodeId, base::Instant> broken_;  // when each counts as silent
   std::unique_ptr<port::Timer> timer_;
 };
 

@@ -6,12 +6,12 @@
 namespace ostraka::store {
 namespace {
 
-// Under way at a time. More: the last one has its leader sooner, as long as the processor has time;
-// then elections begin to fail, and clients wait.
+// Higher: the last shard has a leader sooner, until the CPU saturates; then elections begin to fail
+// and clients wait.
 constexpr std::size_t kConcurrentWakeupsMax = 256;
-// One that does not come to rest, because it is used or a member is missing, counts for so long.
+// A replica that stays active, because it is used or a member is missing, counts for this long.
 constexpr base::Duration kTimeout = base::Duration::seconds(1);
-// Woken in one turn, so that others have theirs.
+// Replicas woken per turn, so that other work can run.
 constexpr std::size_t kAtOnce = 32;
 constexpr base::Duration kInterval = base::Duration::milliseconds(10);
 
@@ -79,7 +79,7 @@ bool WakeQueue::wake(const Waiting& next) {
   if (replica == nullptr || !replica->quiesced()) {
     return false;
   }
-  // A leader that was lost may be back by now, but as another process, which leads nothing.
+  // The lost leader's node may be back by now, but as a new process that leads nothing.
   const bool lost_its_leader =
       !next.node.is_none() && !replica->leads() && replica->leader() == next.node;
   if (!lost_its_leader && !replica->is_woken_by(next.node)) {

@@ -1,9 +1,10 @@
-// Sleeping replicas that have to wake though nobody uses them: the node has just started, or
-// another one was lost or is back.
+// Wakes quiesced replicas that must wake although they are unused: this node has just started, or
+// another node failed or returned.
 //
-// A bounded number of them is under way at a time. Each takes an election, or a few messages to
-// find its leader, and sleeps again; all at once they would take the nodes' whole time, and none
-// would come to its end. Those that a client waits for come first. Threads: one reactor.
+// Only a bounded number wake concurrently. Each needs an election, or a few messages to find its
+// leader, and then quiesces again. All at once they would saturate the nodes, and no election would
+// finish. Replicas that a client waits for go first.
+// Threads: one reactor.
 #pragma once
 
 #include "base/time.h"
@@ -21,10 +22,10 @@ class WakeQueue {
  public:
   explicit WakeQueue(Context& context);
 
-  // `node` is the reason, as in Replica::is_woken_by(). When its turn comes, the replica wakes if
-  // it still has to.
+  // `node` is the cause, as in Replica::is_woken_by(). When its turn comes, the replica wakes only
+  // if it still has to.
   void add(model::ShardId shard, model::NodeId node);
-  // Somebody waits for it: next turn, whatever is under way.
+  // A client is waiting: wakes the replica in the next turn, regardless of the limit.
   void add_wanted(model::ShardId shard);
   void stop();
 
@@ -40,13 +41,13 @@ class WakeQueue {
   void arm(base::Instant at);
   void look();
   [[nodiscard]] bool is_in_progress(const Woken& woken, base::Instant now);
-  // False: there is no need any more.
+  // Returns false if the replica no longer needs to wake.
   [[nodiscard]] bool wake(const Waiting& next);
 
   Context& context_;
   std::vector<model::ShardId> wanted_;
   std::deque<Waiting> waiting_;
-  std::vector<Woken> woken_;  // and not known to be at rest
+  std::vector<Woken> woken_;  // not yet known to have quiesced again
   std::unique_ptr<port::Timer> timer_;
   base::Instant looks_at_ = base::Instant::never();
 };

@@ -1,4 +1,4 @@
-// A node with many quiet shards is started again, or lost: what that costs, and who comes first.
+// Tests the cost and the order of waking when a node with many quiesced shards restarts or fails.
 #include "store/testing/cluster_world_test.h"
 
 #include <gtest/gtest.h>
@@ -30,7 +30,7 @@ class Wake : public ::testing::Test {
     options.store.replica.quiesce_after = Duration::seconds(10);
     return options;
   }
-  // Looked at now and then: there are many.
+  // Checks the condition only periodically, because there are many shards.
   bool run_until(const std::function<bool()>& condition, Duration limit) {
     const base::Instant end = cluster_.scheduler().now() + limit;
     while (!condition() && cluster_.scheduler().now() < end) {
@@ -38,7 +38,7 @@ class Wake : public ::testing::Test {
     }
     return condition();
   }
-  // Replicas, of all shards but the home one.
+  // Counts the replicas of all shards except the meta shard.
   std::uint32_t unquiesced() {
     return count([](const replica::Replica& replica) { return !replica.quiesced(); });
   }
@@ -84,7 +84,7 @@ TEST_F(Wake, AfterARestartEachShardHasAFewMessagesAndQuiescesAgain) {
   EXPECT_LT(messages() - before, std::uint64_t{60} * kShards);
 }
 
-// So quickly that nobody missed it: the shards that it led have no leader, and nobody knows.
+// The node restarts before its failure is detected, leaving the shards that it led leaderless.
 TEST_F(Wake, ALeaderThatIsBackAtOnceIsReplaced) {
   const model::ShardId shard = [this] {
     for (std::uint32_t i = 2;; ++i) {

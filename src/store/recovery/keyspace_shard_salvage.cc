@@ -158,7 +158,7 @@ void KeyspaceShardSalvage::carry_out(OnDone on_done) {
   if (status.has_value()) {
     status = mark_replicas();
   }
-  // `busy`: the engine's memory is full, and the work goes on after a flush.
+  // `busy` means that the memtables are full; the work continues after a flush.
   if (!status.has_value() && status.error().code != base::ErrorCode::busy) {
     on_done(std::move(status));
     return;

@@ -3,7 +3,7 @@
 //
 // Each log is applied to its end, splits and merges included. Then each replica gets an empty
 // configuration, which marks it as salvaged: it belongs to no group and serves nothing until the
-// new cluster adopts it (docs/design/0029-last-replica.md). An interrupted run can be repeated.
+// new cluster adopts it (docs/design/0029). An interrupted run can be repeated.
 //
 // Threads: one reactor. Ownership: the engine and this object outlive carry_out().
 #pragma once

@@ -16,7 +16,7 @@ port::LogEntry nothing(model::LogIndex index, model::Term term) {
 base::Status LogTailReplay::apply(kv::StateMachine& state,
                                   const std::vector<port::LogEntry>& rest) {
   for (const port::LogEntry& entry : rest) {
-    // A slot that never came here is taken for nothing.
+    // A slot that this replica never received becomes a no-op.
     while (state.applied().next() < entry.meta.index) {
       const port::LogEntry missing = nothing(state.applied().next(), state.applied_term());
       OSTRAKA_TRY(state.apply({&missing, 1}, *this));

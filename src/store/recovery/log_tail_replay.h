@@ -1,5 +1,5 @@
-// What the log of a copy has behind its state, applied as if all of it had been agreed on: the copy
-// is the only one that is left.
+// Applies the entries after a replica's applied state as if all were committed. Used when the
+// replica is the last one left.
 //
 // Threads: one reactor.
 #pragma once
@@ -18,7 +18,7 @@ namespace ostraka::store {
 
 class LogTailReplay final : public kv::ApplyListener {
  public:
-  // How the copy here of a shard stands that is to be absorbed.
+  // The state of the local replica of a merge's right shard.
   enum class NeighbourState : std::uint8_t { frozen, coming, never };
   using NeighbourLookup =
       std::function<NeighbourState(model::ShardId right, model::LogIndex frozen_at)>;
@@ -29,11 +29,11 @@ class LogTailReplay final : public kv::ApplyListener {
   LogTailReplay(NeighbourLookup look, OnAbsorbed on_absorbed)
       : look_(std::move(look)), on_absorbed_(std::move(on_absorbed)) {}
 
-  // May be called again after an error. Errors: busy (another shard's copy is coming, or the engine
-  // takes no writes), those of StateMachine::apply().
+  // May be called again after an error. Errors: busy (the right shard is still catching up, or the
+  // engine rejects writes), and those of StateMachine::apply().
   [[nodiscard]] base::Status apply(kv::StateMachine& state,
                                    const std::vector<port::LogEntry>& rest);
-  // What was split off by it.
+  // The shards that the replay split off.
   [[nodiscard]] std::vector<model::ShardId>& children() { return children_; }
 
  private:
@@ -48,7 +48,7 @@ class LogTailReplay final : public kv::ApplyListener {
   NeighbourLookup look_;
   OnAbsorbed on_absorbed_;
   std::vector<model::ShardId> children_;
-  bool is_void_ = false;  // the entry wants a shard that nobody can absorb any more
+  bool is_void_ = false;  // the entry merges a shard that can no longer be absorbed
 };
 
 }  // namespace ostraka::store

@@ -16,8 +16,8 @@ bool is_new(const kv::AppliedState& applied, const port::RecoveredLog& log) {
          log.hard_state == protocol::HardState{};
 }
 
-// The log holds the very entry that the state was applied up to, and of slots all those before it:
-// one that was accepted behind a gap may stand where an installed snapshot ends.
+// Whether the log holds the exact entry that the state was applied up to and, with slots, all
+// entries before it. An entry accepted after a gap may sit at the index where a snapshot ends.
 bool matches(const kv::AppliedState& applied, const port::RecoveredLog& log) {
   if (applied.index == log.start) {
     return applied.term == log.start_term || applied.index.is_none();
@@ -40,8 +40,8 @@ port::LogEntry first_entry(std::uint64_t index, protocol::EntryKind kind, std::s
   return entry;
 }
 
-// The first entry of every shard is its initial configuration, the second one what it holds, the
-// same on every member; the term before the first election is 1.
+// Entry 1 of every shard is its initial configuration and entry 2 its key range, identical on every
+// member. The term before the first election is 1.
 port::LogWrite bootstrap(const model::Configuration& initial,
                          const std::optional<model::ShardBounds>& bounds) {
   std::string members;
@@ -65,7 +65,7 @@ port::LogWrite bootstrap(const model::Configuration& initial,
 class NullApplyListener final : public kv::ApplyListener {
  public:
   std::vector<model::ShardId> children;
-  bool waits = false;  // for the copy of another shard, which is opened later
+  bool waits = false;  // for another shard's replica, which is opened later
 
  private:
   void on_result(model::SessionId /*session*/, model::Serial /*serial*/,
@@ -117,18 +117,17 @@ base::Result<Recovery> recover(const kv::AppliedState& applied, port::RecoveredL
     return base::fail(base::ErrorCode::corruption, "the log starts behind the checkpoint");
   }
   if (!matches(applied, log)) {
-    // A snapshot was installed and the process ended before the log was reset behind it: the state
-    // is committed, what the log has in its place is not.
+    // A snapshot was installed, and the process ended before the log was reset. The state is
+    // committed; the conflicting log entries are not.
     if (keeps_slots) {
-      // What was accepted behind it is promised to be remembered.
+      // An acceptor has promised to remember the slots that it accepted after the snapshot.
       std::erase_if(log.entries, [&applied](const port::LogEntry& entry) {
         return entry.meta.index <= applied.index;
       });
     } else {
       log.entries.clear();
     }
-    // Also when the log is gone (store/recovery/salvage.h): no new leader is older than what is
-    // applied.
+    // Even if the log is gone (salvage.h), a new leader's term must not be below the applied term.
     log.hard_state.term = std::max(log.hard_state.term, applied.term);
     log.start = applied.index;
     log.start_term = applied.term;
@@ -169,7 +168,7 @@ base::Result<std::vector<model::ShardId>> apply_splits(kv::StateMachine& state, 
   auto rest = unapplied.begin();
   for (auto entry = unapplied.begin(); entry != unapplied.end() && !nobody.waits; ++entry) {
     const std::optional<model::ShardId> child = split_off_by(*entry);
-    // An order that was repeated stands in the log again, and need not be committed there.
+    // A repeated split request appears in the log again, and need not be committed at that index.
     if (!child.has_value() || std::ranges::find(nobody.children, *child) != nobody.children.end() ||
         !is_wanted(*child)) {
       continue;

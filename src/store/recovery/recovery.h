@@ -1,5 +1,6 @@
-// What a shard starts from: the engine's checkpoint, the log found on disk, and for a new shard the
-// initial configuration. A pure function, so that every crash point can be tested as values.
+// Computes a shard's starting state from the engine's checkpoint, the log on disk and, for a new
+// shard, the initial configuration. recover() is pure, so every crash point can be tested as
+// values.
 #pragma once
 
 #include "base/result.h"
@@ -25,10 +26,9 @@ struct Recovery {
   std::optional<port::LogWrite> first_write;
 };
 
-// `keeps_slots`: of the engine (protocol::Protocol). `bounds`: what a new shard holds; none of the
-// home shard.
-// Errors: corruption (the log starts behind the checkpoint; a damaged configuration entry),
-// format_unknown.
+// `keeps_slots` is as in protocol::Protocol. `bounds` is a new shard's key range; unset for the
+// meta shard. Errors: corruption (the log starts after the checkpoint, or a configuration entry is
+// damaged), format_unknown.
 [[nodiscard]] base::Result<Recovery> recover(
     const kv::AppliedState& applied, port::RecoveredLog log,
     const std::shared_ptr<const model::Configuration>& initial, bool keeps_slots = false,
@@ -44,17 +44,18 @@ struct Recovery {
 
 using replica::kBootstrapIndex;
 
-// Applies these two at once, and lets the protocol begin behind them: who has nothing then gets a
-// snapshot from every leader, never the log from its first entry. Commands from before a split
-// would overwrite what the other part has on the same node since.
+// Applies the two bootstrap entries immediately and starts the protocol's log after them. An empty
+// replica then always gets a snapshot, never the log from its first entry. Commands from before a
+// split would overwrite the newer data of the other half on the same node.
 [[nodiscard]] base::Status bootstrap_shard(kv::StateMachine& state, Recovery& recovery);
 
-// What was split off and has a log here, but no state (`is_wanted`), was split off by an entry that
-// is committed, or there would be no such log: everything up to there is applied at once. Waiting
-// for the leader to say so could be in vain: it may have a snapshot only, and the beginning of the
-// other shard, which nothing but this entry makes, would be lost here together with its votes. Keys
-// that are to be taken from another shard end it: that one is open later only, and nothing was
-// split off behind them before a checkpoint had them. Returns the shards.
+// Replays splits at start-up, and returns the children. If a child has a log here but no state
+// (`is_wanted`), its split entry must be committed, so everything up to that entry is applied
+// immediately. Waiting for the leader could fail: it may have only a snapshot, and the child's
+// initial state, which only this entry creates, would be lost together with its votes.
+//
+// The replay stops at a merge. The right shard opens only later, and no child after a merge is
+// opened until a checkpoint covers the merge.
 using IsWanted = std::function<bool(model::ShardId)>;
 [[nodiscard]] base::Result<std::vector<model::ShardId>> apply_splits(kv::StateMachine& state,
                                                                      Recovery& recovery,

@@ -50,7 +50,7 @@ void Rollback::note_change(const Change& change) {
   changes_.insert(change);
 }
 
-// The right shard of a merge that was undone has its keys again. If it still counted as absorbed,
+// After an undone merge the right shard owns its keys again. If it still counted as absorbed,
 // another shard's snapshot could take them over, and the replayed merge would overwrite that shard.
 void Rollback::on_apply_undone(model::ShardId shard) {
   for (const Change& change : std::set(changes_)) {
@@ -126,9 +126,9 @@ bool Rollback::wants_snapshot(model::ShardId shard) const {
   return found != stateless_.end() && found->second.has_value();
 }
 
-// A change that is applied may still be undone, and the snapshot would then overlap another shard.
-// One that awaits its replay must not be skipped by a snapshot of the same shard: nothing would
-// recreate the child. That is accepted only when the replay cannot proceed.
+// An applied change may still be undone, and the snapshot would then overlap another shard. A
+// change that awaits replay must not be skipped by a snapshot of the same shard, because nothing
+// would recreate the child. That is accepted only when the replay cannot proceed.
 bool Rollback::blocks_snapshot(model::ShardId shard) {
   drop_durable_changes();
   const bool can_replay = !context_.wants_snapshot(shard) && !context_.is_damaged();
@@ -193,7 +193,7 @@ bool Rollback::restore(model::ShardId shard, std::optional<base::Instant>& reque
   const base::Instant now = context_.environment().executor.now();
   if (!has_parent && (!requested_at.has_value() || now - *requested_at >= kSnapshotRequestRetry)) {
     requested_at = now;
-    child.set_damaged(true);  // a leader hands over, since only a follower can get a snapshot
+    child.set_damaged(true);  // a leader transfers leadership: only followers get snapshots
     if (!child.leads() && !child.leader().is_none()) {
       ask_for_snapshot(context_, shard, child.protocol().status().first_index.prev());
     }

@@ -35,14 +35,15 @@ class Rollback {
   ~Rollback();
   void stop() { timer_.reset(); }
 
-  // `index`: the entry in the log of the first shard.
+  // `index` is the entry's index in the first shard's log.
   void note_split(model::ShardId parent, model::ShardId child, model::LogIndex index);
   void note_merge(model::ShardId left, model::ShardId right, model::LogIndex index);
   // A failed apply has taken the replica back to its state in the engine.
   void on_apply_undone(model::ShardId shard);
   void on_closed(model::ShardId shard);
 
-  // Every replica loads its state again and replays its log. False: try again later.
+  // Makes every replica reload its state and replay its log. Returns false to be called again
+  // later.
   [[nodiscard]] bool reload(const std::set<model::ShardId>& pieces);
   // The shard has lost its state, and no replay will recreate it.
   [[nodiscard]] bool wants_snapshot(model::ShardId shard) const;
@@ -77,7 +78,7 @@ class Rollback {
 
   Context& context_;
   Delete delete_now_;
-  std::set<Change> changes_;  // that no checkpoint covers yet
+  std::set<Change> changes_;  // not yet covered by a checkpoint
   // Children without state, and when their leaders were last asked for a snapshot.
   std::map<model::ShardId, std::optional<base::Instant>> stateless_;
   std::map<model::ShardId, bool> deferred_;  // deletions, with `leaves_tombstone`

@@ -15,7 +15,7 @@
 namespace ostraka::store {
 namespace {
 
-// What a slot that never came here is taken for.
+// The no-op that replaces a slot which this member never received.
 port::LogEntry nothing(model::LogIndex index, model::Term term) {
   port::LogEntry entry;
   entry.meta.index = index;
@@ -161,7 +161,7 @@ void Salvage::proceed() {
   if (done.has_value()) {
     flush([this] { std::exchange(on_done_, {})({}); });
   } else if (done.error().code == base::ErrorCode::busy) {
-    flush([this] { proceed(); });  // the engine's memory is full
+    flush([this] { proceed(); });  // the memtables are full
   } else {
     std::exchange(on_done_, {})(done);
   }

@@ -1,11 +1,12 @@
-// A shard taken over by the only member that is left: what its log holds counts as agreed on.
+// Unsafe recovery of a shard on a stopped node that is its only surviving member (`ostraka
+// recover`).
 //
-// Whatever this member acknowledged is in its engine or its log, so all of the log is applied, also
-// what may never have been committed; then comes a configuration with this member alone. One flush
-// makes it durable, and the log is not needed any more. Interrupted at any point and begun again it
-// gives the same.
+// Everything that this member acknowledged is in its engine or its log. The whole log is therefore
+// applied, including entries that may never have been committed, followed by a configuration with
+// only this member. One flush makes the result durable, and the log is then no longer needed. An
+// interrupted run can be repeated and gives the same result.
 //
-// Threads: one reactor. Ownership: engine, log and the object outlive carry_out().
+// Threads: one reactor. Ownership: the engine, the log and this object outlive carry_out().
 #pragma once
 
 #include "base/result.h"
@@ -26,12 +27,12 @@
 namespace ostraka::store {
 
 struct SalvageReport {
-  std::vector<model::Member> members;  // whoever may have voted or learned, this node included
-  model::NodeId next_id;               // identifiers from here on were given to nobody
+  std::vector<model::Member> members;  // all possible voters and learners, including this node
+  model::NodeId next_id;               // the first unassigned id
   std::vector<model::Member> voters;   // of the newest configuration
-  model::LogIndex committed;           // known to be: the engine's checkpoint
+  model::LogIndex committed;           // known to be committed: the engine's checkpoint
   model::LogIndex last;                // in the log
-  std::uint64_t missing = 0;           // places before `last` that this member never received
+  std::uint64_t missing = 0;           // slots before `last` that this member never received
   base::WallTime written;              // log time of the newest write; 0 = none
 };
 
@@ -45,9 +46,9 @@ class Salvage {
   Salvage(const Salvage&) = delete;
   Salvage& operator=(const Salvage&) = delete;
 
-  // The member that the engine holds alone already, if it is the one of this disk history.
+  // If the stored configuration already has only the member with this incarnation, returns it.
   [[nodiscard]] base::Result<std::optional<model::Member>> done_for(model::Incarnation survivor);
-  // Blocking; changes nothing. Errors: not_found (nothing of the shard is here), corruption,
+  // Blocking; changes nothing. Errors: not_found (no data of the shard), corruption,
   // format_unknown.
   [[nodiscard]] base::Result<SalvageReport> examine(port::LogStore& log, bool keeps_slots);
   // After examine(): the state of the checkpoint, and the log entries that follow it.
@@ -71,7 +72,7 @@ class Salvage {
   SalvageReport report_;
   std::vector<port::LogEntry> entries_;  // to be applied
   std::size_t next_ = 0;
-  std::optional<model::Member> survivor_;  // until its configuration is among the entries
+  std::optional<model::Member> survivor_;  // until its configuration entry is added
   LastCommand last_command_;
   OnDone on_done_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

@@ -1,4 +1,4 @@
-// Log entries as the salvage of a stopped node reads and creates them. Pure functions.
+// Helpers that read and create log entries for the salvage of a stopped node. Pure functions.
 #pragma once
 
 #include "base/result.h"

@@ -1,4 +1,4 @@
-// What one member holds, taken for the whole truth.
+// Tests of recovering a shard from the data of a single member.
 #include "store/recovery/salvage.h"
 
 #include "codec/command/operation.h"
@@ -132,7 +132,7 @@ TEST_F(SalvageTest, TheWholeLogIsAppliedAndOneMemberIsLeft) {
 }
 
 TEST_F(SalvageTest, WhatStandsBehindAMissingSlotIsKept) {
-  // The registration of the session and its first commands never came here.
+  // This member never received the session's registration or its first commands.
   add_increment(5, 3);
   add_increment(7, 5);
   add_increment(8, 5);  // sent again

@@ -15,7 +15,7 @@ namespace ostraka::store {
 namespace {
 
 constexpr std::size_t kReadBytes = std::size_t{4} << 20;
-// An engine that takes no writes is asked again after this.
+// Retry interval while the engine rejects writes.
 constexpr base::Duration kAskAgain = base::Duration::milliseconds(500);
 
 base::WallTime written_at(const port::LogEntry& entry) {
@@ -100,7 +100,7 @@ void UnsafeRecoveries::begin(model::ShardId shard, model::ShardId successor,
   running->on_done = std::move(on_done);
 }
 
-// Null when the engine takes no writes now.
+// Returns null if the engine rejects writes for now.
 UnsafeRecoveries::Running* UnsafeRecoveries::take(replica::Replica& replica, model::ShardId shard) {
   const model::LogIndex stored = replica.write_out();
   if (stored < replica.applied() || context_.is_installing(shard) || context_.is_damaged()) {
@@ -112,7 +112,7 @@ UnsafeRecoveries::Running* UnsafeRecoveries::take(replica::Replica& replica, mod
   running->last = replica.protocol().status().last_index;
   running->closed = context_.close(shard);
   context_.environment().log.attach(shard, *running);
-  arm({});  // in a turn of its own: the replica may be in the middle of something
+  arm({});  // in a separate turn: the replica may be on the call stack
   return running_.emplace(shard, std::move(running)).first->second.get();
 }
 
@@ -150,7 +150,7 @@ void UnsafeRecoveries::on_read(model::ShardId shard,
                                base::Result<std::vector<port::LogEntry>> found) {
   Running& running = *running_.at(shard);
   if (!found.has_value() || found->empty()) {
-    // Places that nothing was ever written to, or damage: what lies behind it cannot be had.
+    // Unwritten slots, or damage: the entries after this point are unavailable.
     running.next = running.last.next();
   } else {
     running.next = found->back().meta.index.next();
@@ -169,8 +169,8 @@ kv::StateMachine UnsafeRecoveries::state_of(model::ShardId shard) {
                           options);
 }
 
-// Of a shard that the log of another one here absorbs. When its group is lost as well, nobody will
-// ever say that its freeze was agreed on; that the other log has the order says it.
+// The state of a shard that another local log merges. If its group is lost too, no leader will ever
+// commit its freeze; the merge entry in the other log proves that it was committed.
 LogTailReplay::NeighbourState UnsafeRecoveries::neighbour_state(model::ShardId right,
                                                                 model::LogIndex frozen_at) {
   if (const auto own = running_.find(right); own != running_.end()) {
@@ -184,18 +184,18 @@ LogTailReplay::NeighbourState UnsafeRecoveries::neighbour_state(model::ShardId r
   }
   replica::Replica* copy = context_.find(right);
   if (copy == nullptr) {
-    return LogTailReplay::NeighbourState::never;  // it went on as another shard
+    return LogTailReplay::NeighbourState::never;  // it was recovered as another shard
   }
   if (context_.has_frozen(right, frozen_at)) {
     return LogTailReplay::NeighbourState::frozen;
   }
   if (copy->leader().is_none()) {
-    static_cast<void>(take(*copy, right));  // else the next time
+    static_cast<void>(take(*copy, right));  // retried on the next call if this fails
   }
   return LogTailReplay::NeighbourState::coming;
 }
 
-// A copy that was to be absorbed goes on by itself only when that will not happen any more.
+// A frozen replica is recovered on its own only once its merge can no longer happen.
 bool UnsafeRecoveries::awaits_left(const kv::StateMachine& state) {
   if (!state.freeze().has_value() || state.freeze()->absorbed) {
     return false;
@@ -209,7 +209,7 @@ base::Status UnsafeRecoveries::apply_and_recover(Running& running) {
   kv::StateMachine state = state_of(running.shard);
   OSTRAKA_ASSIGN(const kv::AppliedState loaded, state.load());
   if (loaded.index.is_none()) {
-    return {};  // only the flush failed before
+    return {};  // the previous attempt failed only at the flush
   }
   LogTailReplay rest(
       [this](model::ShardId right, model::LogIndex frozen_at) {
@@ -250,8 +250,7 @@ void UnsafeRecoveries::hand_over(Running& running) {
       });
 }
 
-// An engine that takes no writes does so again; a copy that cannot be read never does, and stays
-// closed.
+// Engine errors are transient and are retried. A replica that cannot be read stays closed.
 void UnsafeRecoveries::finish_or_retry(Running& running, const base::Error& error) {
   if (base::is_retryable(error.code) || error.code == base::ErrorCode::io_error) {
     arm(kAskAgain);
@@ -264,7 +263,7 @@ void UnsafeRecoveries::finish_or_retry(Running& running, const base::Error& erro
 void UnsafeRecoveries::on_flushed(model::ShardId shard, const base::Status& flushed) {
   Running& running = *running_.at(shard);
   if (!flushed.has_value()) {
-    // The engine may have been opened anew, with the copy as it was.
+    // The engine may have reopened with the old replica.
     running.flushing = false;
     arm(kAskAgain);
     return;
@@ -272,7 +271,7 @@ void UnsafeRecoveries::on_flushed(model::ShardId shard, const base::Status& flus
   for (const model::ShardId child : running.new_shards) {
     on_child_created_(shard, child);
   }
-  on_finished_(shard);  // whoever deletes the log listens to it from now on
+  on_finished_(shard);  // the deletion takes over as the log's listener
   const bool is_merged = running.successor.is_none();
   OnDone done = std::move(running.on_done);
   running_.erase(shard);

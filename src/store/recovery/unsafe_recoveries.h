@@ -1,15 +1,16 @@
-// A copy whose group lost its majority for good goes on alone, under the name of another shard.
+// Unsafe recovery on a running node: a replica whose group has permanently lost its quorum
+// continues alone, under a new shard id.
 //
-// What its log holds counts as agreed on: whatever this copy acknowledged is in it. The rest of the
-// log and the change of the name are one write of the engine, so that a crash leaves the copy as it
-// was or the new shard, and never a state with entries that nobody agreed on. The new shard opens
-// when the engine has it durably; then the old one's log is deleted. The old group cannot talk to
-// it: the names differ.
+// Its whole log is treated as committed, which includes everything that this replica acknowledged.
+// The log tail and the id change are one engine write, so a crash leaves either the old replica or
+// the new shard, never the old shard with uncommitted entries applied. The new shard opens once it
+// is durable, and the old log is then deleted. The old group cannot reach it, because the ids
+// differ. Engine errors are retried; a replica that cannot be read stays closed.
 //
-// Where the log absorbs a neighbour (docs/design/0009), that one's copy here has to be as it was
-// frozen: its log is applied first, and a copy that was frozen waits for its left neighbour.
+// If the log merges a neighbour (docs/design/0009), the neighbour's local replica must be at its
+// freeze. Its log is applied first, and a frozen replica waits for its left neighbour.
 //
-// Threads: one reactor. Ownership: the store owns it; environment and checkpointer outlive it.
+// Threads: one reactor. Ownership: owned by the store; environment and checkpointer outlive it.
 #pragma once
 
 #include "base/result.h"
@@ -32,9 +33,9 @@ class UnsafeRecoveries {
  public:
   using OnDone = std::move_only_function<void(base::Status)>;
   using OnExamined = std::move_only_function<void(base::Result<ReplicaProgress>)>;
-  // `child` has its first state in the engine, durably.
+  // The initial state of `child` is durable in the engine.
   using OnChildCreated = std::move_only_function<void(model::ShardId shard, model::ShardId child)>;
-  // The engine has nothing of `shard` any more; its log can go.
+  // The engine holds nothing of `shard` any more, so its log can be deleted.
   using OnFinished = std::move_only_function<void(model::ShardId shard)>;
 
   UnsafeRecoveries(Context& context, OnChildCreated on_child_created, OnFinished on_finished);
@@ -54,16 +55,16 @@ class UnsafeRecoveries {
     void on_space(bool /*full*/) override {}
 
     model::ShardId shard;
-    model::ShardId successor;  // none: only its neighbour needs what its log has
+    model::ShardId successor;  // none: the log is applied only for a neighbour's merge
     std::shared_ptr<const model::Configuration> alone;
     std::unique_ptr<replica::Replica> closed;
-    model::LogIndex next;  // to be read
+    model::LogIndex next;  // the next entry to read
     model::LogIndex last;
-    std::vector<port::LogEntry> rest;  // of the log, behind what the engine has
-    bool is_read = false;              // all of it
-    bool is_applied = false;           // and in the engine, under the old name
-    bool flushing = false;             // the new name is in the engine, and is being made durable
-    std::vector<model::ShardId> new_shards;  // the successor, and what was split off in the rest
+    std::vector<port::LogEntry> rest;  // the log after the engine's state
+    bool is_read = false;              // `rest` is complete
+    bool is_applied = false;           // `rest` is in the engine, under the old id
+    bool flushing = false;             // the new id is in the engine, and is being made durable
+    std::vector<model::ShardId> new_shards;  // the successor, and children of splits in `rest`
     OnDone on_done = [](const base::Status&) {};
   };
 

@@ -15,8 +15,9 @@ namespace ostraka::store {
 
 class AbsorberSearch {
  public:
-  // Called once in each round of requests. A neighbour is requested until its snapshot arrives:
-  // the receiver takes few snapshots at once, and would refuse the same ones in every search.
+  // Called once in each round of requests. A neighbour is requested until its snapshot arrives,
+  // because the receiver accepts few snapshots at once and would reject the same ones in every
+  // search.
   [[nodiscard]] const std::set<model::ShardId>& next_round(std::set<model::ShardId> neighbours) {
     if (++rounds_waited_ < interval_) {
       std::erase_if(pending_, [&](model::ShardId shard) { return !neighbours.contains(shard); });
@@ -31,7 +32,7 @@ class AbsorberSearch {
 
  private:
   static constexpr std::uint32_t kIntervalMin = 2;
-  // If a shard is lost for good, its neighbours are still not fetched over and over.
+  // Backoff limit, so that the neighbours of a permanently lost shard are not fetched constantly.
   static constexpr std::uint32_t kIntervalMax = 300;
 
   std::set<model::ShardId> pending_;

@@ -1,3 +1,4 @@
+// Tests of the search for the neighbour that absorbed a shard whose snapshot is missing.
 #include "store/repair/absorber_search.h"
 
 #include <gtest/gtest.h>

@@ -32,7 +32,7 @@ std::optional<model::KeyspaceId> keyspace_of(Context& context, model::ShardId sh
 
 }  // namespace
 
-// What the new engine takes over from the old one. Shared with the blocking job.
+// The data that the new engine takes over from the old engine. Shared with the blocking job.
 struct EngineReplacement::Export {
   struct Shard {
     model::LogIndex index;
@@ -109,8 +109,8 @@ void EngineReplacement::add(model::ShardId shard, Snapshot snapshot) {
   attempt();
 }
 
-// While a snapshot waits, the replica's log may be compacted, or it may apply a split or merge.
-// Going back behind that would leave keys with two shards, or with none.
+// While a snapshot waits, the replica may compact its log or apply a split or merge. Going back to
+// before that would leave keys with two shards, or with none.
 bool EngineReplacement::is_usable(model::ShardId shard, const Snapshot& snapshot) const {
   replica::Replica* replica = context_.find(shard);
   if (replica == nullptr || snapshot.finish_install) {
@@ -145,8 +145,8 @@ void EngineReplacement::drop(model::ShardId shard) {
   }
 }
 
-// An absorbed shard has no keys any more, and no leader to send a snapshot. A child whose split was
-// rolled back has none either, and its snapshot is refused while its parent's state covers it.
+// An absorbed shard has no keys and no leader to send a snapshot. A child whose split was rolled
+// back has no keys either, and its snapshot is rejected while its parent's state covers it.
 std::vector<model::ShardId> EngineReplacement::missing() const {
   std::vector<model::ShardId> shards;
   std::ranges::copy_if(unreadable_, std::back_inserter(shards), [this](model::ShardId shard) {
@@ -253,8 +253,8 @@ base::Result<std::shared_ptr<EngineReplacement::Export>> EngineReplacement::plan
       work->shards.emplace(shard, Export::Shard{index, replica.state_machine().ranges()});
     }
   }
-  // Without them the node would vote as if it had never had a replica of those shards.
-  // A node with the home shard alone does not let that stop its repair.
+  // Without these tombstones the node would vote as if it had never had a replica of those shards.
+  // A node with only the meta shard continues its repair without them.
   const auto marks = kv::marks_of_deleted_replicas(environment.engine, open);
   if (!marks.has_value() && open.size() > 1) {
     return std::unexpected(marks.error());

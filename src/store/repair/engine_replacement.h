@@ -1,9 +1,10 @@
-// Replaces a damaged engine with a new one, which is built from snapshots of the unreadable shards
-// and from what the old engine holds of all others.
+// Replaces a damaged engine with a new engine, built from snapshots of the unreadable shards and
+// from the old engine's data of all other shards.
 //
 // One damaged file usually has keys of several shards, so snapshots are collected on disk until
-// every unreadable shard has one. The replicas keep running meanwhile. What they write is lost with
-// the old engine and replayed from the log. Threads: one reactor.
+// every unreadable shard has a snapshot. The replicas keep running meanwhile. Their writes are lost
+// with the old engine and replayed from the log.
+// Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -45,7 +46,7 @@ class EngineReplacement {
   void add(model::ShardId shard, Snapshot snapshot);
   // Builds the new engine, unless a shard that is known to be unreadable has no snapshot.
   void attempt();
-  // Whose snapshots are needed for the next attempt. Called once in each round of requests.
+  // The shards whose snapshots the next attempt needs. Called once in each round of requests.
   [[nodiscard]] std::vector<model::ShardId> shards_to_fetch();
   [[nodiscard]] bool is_running() const { return is_running_; }
 

@@ -83,7 +83,7 @@ struct Quarantine::Export {
     }
     base::Status written = write_tables(into);
     if (!written.has_value()) {
-      static_cast<void>(files.remove_tree(into));  // or the next attempt does
+      static_cast<void>(files.remove_tree(into));  // or the next attempt removes it
     }
     return written;
   }

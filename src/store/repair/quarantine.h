@@ -65,7 +65,7 @@ class Quarantine {
 
   Context& context_;
   std::map<model::ShardId, Case> cases_;
-  // Where a snapshot last replaced each open shard: a check before that is about other data.
+  // The index at which a snapshot last replaced each open shard. Earlier checks concern other data.
   std::map<model::ShardId, model::LogIndex> replaced_at_;
   std::uint64_t folders_ = 0;
   std::uint64_t rebuilt_ = 0;

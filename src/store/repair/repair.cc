@@ -8,7 +8,7 @@
 namespace ostraka::store {
 namespace {
 
-// The leader is asked so often, until a snapshot comes.
+// The interval between snapshot requests to the leader.
 constexpr base::Duration kRepairRequestRetry = base::Duration::seconds(2);
 
 }  // namespace
@@ -62,9 +62,9 @@ void Repair::tick() {
   replacement_.attempt();
   for (const model::ShardId shard : replacement_.shards_to_fetch()) {
     const replica::Replica& replica = *context_.find(shard);
-    // A leader hands over first, if there is anybody.
+    // A leader first transfers leadership, if it can.
     if (!replica.leads() && !replica.leader().is_none()) {
-      // What the log here begins behind: an older snapshot would leave a gap.
+      // The index before the local log's start. An older snapshot would leave a gap.
       ask_for_snapshot(context_, shard, replica.protocol().status().first_index.prev());
     }
   }

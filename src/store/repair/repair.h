@@ -17,18 +17,18 @@
 
 namespace ostraka::store {
 
-// The leader is asked for the state from `at_least` on; what comes is staged, and the protocol has
-// no use for it (SnapshotReceiver::discard). Lost questions have to be asked again.
+// Asks the leader for a snapshot at index `at_least` or later. The snapshot is staged, but the
+// protocol does not need it (SnapshotReceiver::discard). The caller must repeat lost requests.
 void ask_for_snapshot(Context& context, model::ShardId shard, model::LogIndex at_least);
 
 class Repair {
  public:
-  // For people: what is damaged; nothing when all of it has been replaced.
+  // For operators: the damage, or nothing once all data has been replaced.
   using OnChange = std::move_only_function<void(const std::optional<base::Error>&)>;
 
   Repair(Context& context, OnChange on_change);
 
-  // Stored data was found damaged; the first word counts. May be called from within anything.
+  // Reports damaged data; only the first report counts. May be called from any context.
   void begin(const base::Error& damage);
   void stop();
   [[nodiscard]] bool active() const { return damage_.has_value(); }
@@ -45,7 +45,7 @@ class Repair {
   OnChange on_change_;
   EngineReplacement replacement_;
   std::optional<base::Error> damage_;
-  bool told_ = false;  // the replicas, and people
+  bool told_ = false;  // the replicas and the operator were notified
   std::uint64_t completed_ = 0;
   std::unique_ptr<port::Timer> timer_;
 };

@@ -1,5 +1,4 @@
-// A node whose stored data is damaged gets all of it from the leader, and forgets nothing
-// meanwhile.
+// Tests that a node with damaged data refetches it from the leader, and loses nothing meanwhile.
 #include "store/testing/cluster_world_test.h"
 
 #include <gtest/gtest.h>
@@ -71,7 +70,7 @@ TEST_F(Repairs, AFollowerGetsAWholeCopyWhileItGoesOnStoring) {
   write("more", 30);
   expect_repaired(damaged);
   EXPECT_EQ(cluster_.get(damaged, "more29", ReadKind::stale), std::string(500, 'v'));
-  // All of it is on the disk: checkpoint and log fit together.
+  // Everything is on disk: checkpoint and log are consistent.
   cluster_.crash_power(damaged);
   cluster_.restart(damaged);
   converge();
@@ -133,7 +132,7 @@ TEST_F(Repairs, ReadingEverythingFindsDamageBeforeAClient) {
   EXPECT_EQ(status(damaged).scrub.damages, 1U);
 }
 
-// The scrubber followed the end of the log for as long as there were writes.
+// The scrubber must not follow the end of the log for as long as writes arrive.
 TEST_F(Repairs, AScrubPassEndsWhileTheLogGrows) {
   const model::NodeId node = other_than(cluster_.leader());
   const std::uint64_t passes = status(node).scrub.passes;
@@ -197,7 +196,7 @@ TEST_P(RepairsOfSeveralShards, AllHaveTheirDataAfterwards) {
     EXPECT_EQ(cluster.get(damaged, key, ReadKind::stale), std::string(500, 'v'));
     EXPECT_EQ(cluster.get(damaged, key, ReadKind::stale, {}, kSecondShard), std::string(500, 'w'));
   }
-  // Checkpoint and log of both fit together.
+  // Checkpoint and log are consistent for both shards.
   cluster.crash_power(damaged);
   cluster.restart(damaged);
   ASSERT_TRUE(cluster.run_until(converged));

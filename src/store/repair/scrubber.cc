@@ -7,7 +7,7 @@ namespace ostraka::store {
 namespace {
 
 constexpr base::Duration kStep = base::Duration::seconds(1);
-// The log takes more than this between two steps: the disk has better things to do.
+// The disk counts as busy if the log grows by more than this between two steps.
 constexpr std::uint64_t kBusyLogBytes = std::uint64_t{1} << 20;
 
 }  // namespace
@@ -98,7 +98,7 @@ void Scrubber::on_log_read(const base::Result<std::vector<port::LogEntry>>& read
       ++status_.damages;
       context_.on_log_damage(read.error());
     }
-    logs_.pop_back();  // dropped from the log meanwhile, or soon
+    logs_.pop_back();  // compacted meanwhile, or about to be
     next_entry_ = {};
   }
   timer_->arm(context_.environment().executor.now() + kStep);
@@ -135,11 +135,11 @@ void Scrubber::on_engine_read(const base::Result<port::VerifyProgress>& read) {
   } else if (read.error().code == base::ErrorCode::corruption) {
     ++status_.damages;
     context_.on_damage(read.error());
-    pass_began_ = {};  // all of it will be new: once more from the beginning
+    pass_began_ = {};  // all data will be replaced, so start again
     end_pass();
     return;
   }
-  // Another error is that of an engine being opened anew: from the same place again.
+  // Any other error means that the engine is reopening: retry from the same position.
   timer_->arm(context_.environment().executor.now() + kStep);
 }
 

@@ -1,9 +1,9 @@
-// Reads all that the log and the engine hold, slowly, so that damage is found before a client or a
-// restart meets it.
+// The scrubber slowly reads everything in the log and the engine, to find damage before a client or
+// a restart does.
 //
-// A step a second reads as much as Options::scrub_bytes_per_second says; steps are left out while
-// the engine holds writes back or the log takes much, for the same disk serves those. Threads: one
-// reactor; reading is a blocking job of a lane of its own, and of the log's.
+// One step per second reads Options::scrub_bytes_per_second. Steps are skipped while the engine is
+// stalled or the log is busy, because they share the disk.
+// Threads: one reactor; reads run as blocking jobs on the scrub lane and on the log's read lane.
 #pragma once
 
 #include "port/engine.h"
@@ -30,7 +30,7 @@ class Scrubber {
   void tick();
   [[nodiscard]] bool is_busy();
   void end_pass();
-  // False: nothing of the log is left to read.
+  // Returns false if no log is left to read.
   [[nodiscard]] bool read_log();
   void on_log_read(const base::Result<std::vector<port::LogEntry>>& read);
   void read_engine();
@@ -39,15 +39,15 @@ class Scrubber {
 
   Context& context_;
   ScrubStatus status_;
-  // Of this pass: the logs that are not read to their end, and where the last of them goes on.
+  // The logs that this pass has not finished, and the next entry to read from the last of them.
   std::vector<model::ShardId> logs_;
   model::LogIndex next_entry_;
-  // Its end when the reading began. Following a log that grows would never reach the engine.
+  // That log's end when its scan began. Following a growing log would never reach the engine.
   model::LogIndex last_entry_;
   port::EnginePosition next_key_;
   bool in_pass_ = false;
   base::Instant pass_began_;
-  std::uint64_t log_bytes_ = 0;  // written at the last look
+  std::uint64_t log_bytes_ = 0;  // log bytes written, as of the last step
   std::unique_ptr<port::Timer> timer_;
   std::shared_ptr<bool> alive_;
 };

@@ -31,7 +31,7 @@ std::vector<model::ShardBounds> newer_owners(Context& context, const model::Shar
 }
 
 // Keys that were split off while the replica was away are cleared with it. No other replica should
-// hold them yet (ReplicaManager and Rollback see to that); if one does, its keys are left alone.
+// hold them yet (ReplicaManager and Rollback ensure that); if one does, its keys are left alone.
 void add_split_off(Context& context, model::ShardId shard, model::ShardBounds held,
                    const std::string& upper, std::vector<port::FamilyRange>& ranges) {
   if (upper.empty() || !held.holds(upper)) {
@@ -74,15 +74,15 @@ ReplacedRanges replaced_by(Context& context, model::ShardId shard,
   return replaced;
 }
 
-// What a shard has lost or gained raises its epoch, and that of whoever has the keys now. A shard
-// keeps its lower bound as long as it exists, so one that begins inside a later state was merged,
-// wherever its copy here believes that it ends.
+// A change of bounds raises the epoch of both the shard and the keys' new owner. A shard keeps its
+// lower bound for life, so a shard that begins inside a newer shard's range was merged, whatever
+// upper bound its local replica has.
 bool may_replace(Context& context, model::ShardId shard, const model::ShardBounds& incoming) {
   const auto is_outdated = [&](model::ShardId other) {
     const model::ShardBounds& theirs = *context.find(other)->state_machine().bounds();
     return theirs.epoch < incoming.epoch && theirs.lower >= incoming.lower;
   };
-  // A child that is not open is not among those. A damaged engine needs its snapshot first.
+  // The check below misses a child that is not open yet. A damaged engine needs its snapshot first.
   if (context.awaits_child() && !context.is_damaged()) {
     return false;
   }

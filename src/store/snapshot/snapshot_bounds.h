@@ -1,7 +1,7 @@
-// What an incoming snapshot of a piece replaces: the shard may have been split and merged since the
-// copies here saw it last.
+// Determines which local data an incoming snapshot of a keyspace shard replaces. The shard may have
+// been split and merged since the local replicas were last up to date.
 //
-// Threads: one reactor. The shard is open here.
+// Threads: one reactor. The shard must be open on this node.
 #pragma once
 
 #include "model/ids.h"
@@ -15,17 +15,18 @@ namespace ostraka::store {
 
 struct ReplacedRanges {
   std::vector<port::FamilyRange> ranges;
-  // Other copies whose keys the snapshot brings: of shards that were merged meanwhile.
+  // Other local replicas whose keys the snapshot contains, because their shards were merged.
   std::vector<model::ShardId> merged;
 };
 
 [[nodiscard]] ReplacedRanges replaced_by(Context& context, model::ShardId shard,
                                          const model::ShardBounds& incoming);
-// False when anything of that is newer than the snapshot, or of a shard that still exists.
+// False if any replaced data is newer than the snapshot, or belongs to a shard that still exists.
 [[nodiscard]] bool may_replace(Context& context, model::ShardId shard,
                                const model::ShardBounds& incoming);
-// That a copy was absorbed is written by the one that took its keys, and is lost with all else that
-// this one has not given to the engine yet. Its deletion would then take the keys along.
+// The absorbing shard writes the record that a replica was absorbed, and the installation would
+// discard it with that shard's other buffered writes. Deleting the absorbed replica would then
+// erase the keys too. This adds the record to `batch`.
 void keep_absorbed(Context& context, model::ShardId shard, const model::ShardBounds& incoming,
                    port::WriteBatch& batch);
 

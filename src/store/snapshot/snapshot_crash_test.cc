@@ -1,5 +1,5 @@
-// Power fails at every disk event of a follower that installs a snapshot: each
-// restart is sound, and the follower ends up with the state of the others.
+// Cuts the power at every disk event of a follower that installs a snapshot. Each restart must
+// succeed, and the follower must converge with the others.
 #include "codec/log/configuration.h"
 #include "store/recovery/recovery.h"
 #include "store/testing/cluster_world_test.h"
@@ -33,14 +33,14 @@ void put_many(Cluster& cluster, const std::string& prefix, int count, std::size_
   }
 }
 
-// Node 3 is behind what the others' logs hold; with a suffix of its own that conflicts, if wanted.
+// One node lags behind the start of the others' logs, optionally with a conflicting suffix.
 std::unique_ptr<Cluster> follower_behind(bool conflicting, model::NodeId& behind) {
   auto cluster = std::make_unique<Cluster>(small_log());
   EXPECT_TRUE(cluster->elect());
   put_many(*cluster, "old", 5, 100);
   behind = cluster->leader();
   if (conflicting) {
-    // The leader alone appends what never commits.
+    // The isolated leader appends entries that never commit.
     cluster->isolate(behind);
     const std::string command = replica::testing::set_command("lost", "lost");
     const base::ByteView commands[] = {command};
@@ -120,7 +120,7 @@ TEST(SnapshotCrash, EveryDiskEventOfAnInstall) { enumerate(false); }
 
 TEST(SnapshotCrash, EveryDiskEventOfAnInstallOverAConflictingSuffix) { enumerate(true); }
 
-// Whether a follower goes on whose engine refuses its snapshot for so long.
+// Whether a follower survives when its engine rejects the snapshot for this long.
 bool outlives(base::ErrorCode refusal, base::Duration time) {
   model::NodeId node;
   const std::unique_ptr<Cluster> cluster = follower_behind(false, node);
@@ -148,7 +148,7 @@ TEST(SnapshotRefused, AnEngineHasSomeSecondsToBeReopened) {
   EXPECT_FALSE(outlives(base::ErrorCode::io_error, base::Duration::seconds(15)));
 }
 
-// The pure part: what a start makes of checkpoint and log.
+// The pure part: the starting state computed from a checkpoint and a log.
 
 port::LogEntry entry(std::uint64_t index, std::uint64_t term) {
   port::LogEntry made;
@@ -213,7 +213,7 @@ TEST(Recovery, OfASlotEngineKeepsWhatWasAcceptedBehindTheSnapshot) {
   EXPECT_EQ(recovery.unapplied.size(), 4U);
 }
 
-// The very slot that the snapshot ends with was accepted behind a gap, which the snapshot closes.
+// The snapshot's last slot was accepted after a gap, which the snapshot closes.
 TEST(Recovery, OfASlotEngineTheLogStartsAnewBehindAGap) {
   port::RecoveredLog log = log_of(0, 0, 9, 2);
   std::erase_if(log.entries, [](const port::LogEntry& each) {
@@ -257,7 +257,7 @@ TEST(Recovery, ANewShardBeginsWithItsConfiguration) {
   EXPECT_EQ(*codec::decode_configuration(recovery.unapplied[0].payload.view()), initial);
   ASSERT_EQ(recovery.recovered.configurations.size(), 1U);
   EXPECT_EQ(recovery.recovered.hard_state.term, model::Term(1));
-  // Never twice: a log with anything in it is no new shard.
+  // Bootstrap happens once: a shard whose log is not empty is not new.
   EXPECT_FALSE(recover({}, log_of(0, 0, 1, 1), shared)->first_write.has_value());
 }
 

@@ -1,6 +1,6 @@
-// The bodies of the frames snapshot_chunk and snapshot_reply. Format: docs/formats/snapshot.md.
-// Decoding never reads beyond the view; views of a decoded chunk point into the body. Errors:
-// malformed, format_unknown, corruption (the checksum of a piece).
+// The bodies of the snapshot_chunk and snapshot_reply frames (docs/formats/snapshot.md). Decoding
+// never reads beyond the view, and the views in a decoded chunk point into the body. Errors:
+// malformed, format_unknown, corruption (a chunk's checksum).
 #pragma once
 
 #include "base/bytes.h"
@@ -18,8 +18,8 @@ enum class ChunkKind : std::uint8_t { begin = 1, piece = 2, end = 3 };
 
 struct SnapshotChunk {
   ChunkKind kind = ChunkKind::begin;
-  std::uint64_t transfer = 0;  // chosen by the sender, unique for its process life
-  std::uint64_t sequence = 0;  // 0 = begin, then rising by one
+  std::uint64_t transfer = 0;  // chosen by the sender; unique within its process
+  std::uint64_t sequence = 0;  // 0 for begin, then consecutive
 
   // begin
   model::Term leader_term;
@@ -31,7 +31,7 @@ struct SnapshotChunk {
     std::uint64_t bytes = 0;
   };
   std::vector<File> files;
-  base::ByteView bounds;  // encoded; empty of the home shard
+  base::ByteView bounds;  // encoded; empty for the meta shard
 
   // piece: bytes of the file `file` at `offset`
   std::uint32_t file = 0;
@@ -46,15 +46,15 @@ enum class ReplyKind : std::uint8_t {
   progress = 1,
   installed = 2,
   failed = 3,
-  wanted = 4,  // to a leader: a snapshot, for damaged data; of no transfer
+  wanted = 4,  // asks a leader for a snapshot to repair damaged data; belongs to no transfer
 };
 
 struct SnapshotReply {
   ReplyKind kind = ReplyKind::progress;
   std::uint64_t transfer = 0;
-  // progress: everything up to here is written; wanted: the lowest index that is of use
+  // progress: all chunks up to this one are written; wanted: the lowest useful index
   std::uint64_t sequence = 0;
-  std::uint16_t error = 0;  // a number of the error table (failed)
+  std::uint16_t error = 0;  // failed: a number from the error table
 };
 
 void encode(const SnapshotChunk& chunk, std::string& out);

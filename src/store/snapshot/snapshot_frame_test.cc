@@ -1,3 +1,4 @@
+// Tests of the encoding and decoding of snapshot frames.
 #include "store/snapshot/snapshot_frame.h"
 
 #include "base/hash.h"
@@ -9,7 +10,7 @@ namespace {
 
 constexpr std::uint64_t kTransfer = 7;
 
-// A piece "bytes" of file number `file`, at offset 5.
+// A chunk with the content "bytes", of file number `file`, at offset 5.
 std::string encoded_piece(std::uint64_t file) {
   std::string body;
   base::Writer writer(body);

@@ -19,7 +19,7 @@ namespace ostraka::store {
 namespace {
 
 constexpr base::Duration kInstallRetry = base::Duration::milliseconds(500);
-// An engine that failed has ten seconds to be reopened, as for apply.
+// As for apply, a failed engine has ten seconds to reopen.
 constexpr int kFailedInstallsMax = 20;
 
 }  // namespace
@@ -39,9 +39,9 @@ struct SnapshotReceiver::Incoming {
   std::uint64_t offset = 0;
   std::uint64_t checksum = 0;
   Purpose purpose = Purpose::install;
-  bool waits = false;              // the installation failed, and is tried again
-  int failures = 0;                // in a row, other than by a full disk
-  bool has_met_damage = false;     // the damaged engine does not take it
+  bool waits = false;              // the installation failed and will be retried
+  int failures = 0;                // consecutive, not counting a full disk
+  bool has_met_damage = false;     // the damaged engine rejected the ingest
   bool awaits_new_engine = false;  // EngineReplacement installs it
 };
 
@@ -60,7 +60,7 @@ void SnapshotReceiver::on_chunk(model::NodeId from, model::ShardId shard,
   }
   Incoming* incoming = find(shard, chunk.transfer);
   if (incoming == nullptr || incoming->from != from) {
-    // From before a restart, or refused already: the sender may stop.
+    // The transfer predates a restart or was already rejected, so the sender can stop.
     SnapshotReply refusal;
     refusal.kind = ReplyKind::failed;
     refusal.transfer = chunk.transfer;
@@ -119,7 +119,7 @@ bool SnapshotReceiver::absorbs(model::ShardId shard) const {
   });
 }
 
-// The keys of an installation that waits for room are spoken for: it would overwrite a newer copy.
+// An installation that waits for space reserves its keys, or it would overwrite a newer replica.
 bool SnapshotReceiver::may_install(const Incoming& incoming) const {
   const auto is_in_the_way = [&incoming](const auto& each) {
     const Incoming& other = *each.second;
@@ -137,12 +137,12 @@ bool SnapshotReceiver::may_install(const Incoming& incoming) const {
                                           std::ranges::none_of(incoming_, is_in_the_way));
 }
 
-// Settles what is replaced, once for all attempts.
+// Determines the replaced ranges, once for all attempts.
 void SnapshotReceiver::prepare(Incoming& incoming) {
   incoming.state = Incoming::State::installing;
   kv::StateMachine& state = context_.find(incoming.shard)->state_machine();
   state.wait_for_write();
-  // Of a piece the snapshot says what it holds: the copy here may not know it yet.
+  // For a keyspace shard, use the snapshot's bounds: the local replica's may be outdated.
   ReplacedRanges replaced = incoming.bounds.has_value()
                                 ? replaced_by(context_, incoming.shard, *incoming.bounds)
                                 : ReplacedRanges{.ranges = state.ranges(), .merged = {}};
@@ -163,13 +163,13 @@ void SnapshotReceiver::install(model::ShardId shard, const protocol::SnapshotMet
   try_to_install(incoming);
 }
 
-// A damaged engine is tried too, because the replica stands still until it has the snapshot, and
-// the new engine may have to wait for it to apply a merge. A snapshot that replaces merged replicas
-// has no other way, because their state must be removed in the same step.
+// The ingest is tried even on a damaged engine, because the replica is blocked until it has the
+// snapshot, and the new engine may have to wait for it to apply a merge. A snapshot that replaces
+// merged replicas has no alternative, because their state must be removed in the same step.
 void SnapshotReceiver::try_to_install(Incoming& incoming) {
   EngineReplacement& replacement = context_.engine_replacement();
   if (replacement.is_running()) {
-    // The new engine would lack what goes into the old one now.
+    // The new engine would miss anything written to the old engine now.
     incoming.work->note(base::fail(base::ErrorCode::busy, "damaged data is being replaced"));
     retry_later(incoming);
   } else if (context_.is_damaged() && incoming.has_met_damage && incoming.work->merged.empty()) {
@@ -186,10 +186,10 @@ void SnapshotReceiver::try_to_install(Incoming& incoming) {
 
 void SnapshotReceiver::ingest(Incoming& incoming) {
   const std::shared_ptr<StagedSnapshot> work = incoming.work;
-  // The meta record lies in the shard's own ranges: the tables carry it.
+  // The meta record is within the shard's own ranges, so the tables carry it.
   work->extra = context_.environment().engine.new_batch();
   for (const model::ShardId merged : work->merged) {
-    // Its group goes on without this copy, if it needs to go on at all.
+    // Its group, if still needed, continues without this replica.
     context_.close(merged).reset();
     kv::put_replica_tombstone(*work->extra, merged);
   }
@@ -222,7 +222,7 @@ void SnapshotReceiver::discard(model::ShardId shard) {
     repair_with(incoming);
     return;
   }
-  // The peer has that state already: as good as delivered.
+  // This replica already has that state, so the transfer counts as delivered.
   acknowledge(incoming);
   drop(shard);
 }
@@ -237,7 +237,7 @@ void SnapshotReceiver::repair_with(Incoming& incoming) {
   prepare(incoming);
   if (!context_.is_damaged() ||
       (incoming.bounds.has_value() && skips_merge(context_, shard, *incoming.bounds))) {
-    // What the replica wrote behind the ingest would mix its old state with the new one.
+    // Writes of the replica after the ingest would mix its old state with the new state.
     context_.find(shard)->write_out();
     context_.find(shard)->pause_apply();
     ingest(incoming);
@@ -254,7 +254,7 @@ void SnapshotReceiver::on_replaced(model::ShardId shard) {
   if (found == incoming_.end()) {
     return;
   }
-  if (context_.find(shard) == nullptr) {  // closed meanwhile: its deletion waits for this
+  if (context_.find(shard) == nullptr) {  // closed meanwhile; its deletion waits for this
     drop(shard);
     return;
   }
@@ -262,7 +262,7 @@ void SnapshotReceiver::on_replaced(model::ShardId shard) {
   if (!incoming.work->status.has_value()) {
     const base::Error reason = incoming.work->status.error();
     if (incoming.work->merged.empty()) {
-      refuse(shard, reason.code);  // another one will be asked for
+      refuse(shard, reason.code);  // another snapshot will be requested
       context_.checkpoints().reload();
     } else if (!is_retried(incoming, reason)) {
       // The merged replicas are closed. A later snapshot would leave their state in the engine.
@@ -306,7 +306,7 @@ void SnapshotReceiver::begin(model::NodeId from, model::ShardId shard, const Sna
       drop(shard);
     }
   }
-  // Those that wait for a new engine also wait for further snapshots.
+  // Snapshots that wait for a new engine do not count, because they wait for further snapshots.
   const auto active = std::ranges::count_if(
       incoming_, [](const auto& each) { return !each.second->awaits_new_engine; });
   if (incoming_.contains(shard) || active >= context_.options().snapshots_incoming_max) {
@@ -425,7 +425,7 @@ void SnapshotReceiver::on_staged(model::ShardId shard, std::uint64_t transfer) {
     return;
   }
   incoming->state = Incoming::State::staged;
-  // Answered by install() or discard(), possibly from within.
+  // Answered by install() or discard(), possibly from within the call.
   const protocol::SnapshotMeta meta = incoming->meta;
   replica->snapshot_received(incoming->from, incoming->leader_term, meta);
 }
@@ -436,7 +436,7 @@ void SnapshotReceiver::on_ingested(model::ShardId shard) {
   if (found == incoming_.end()) {
     return;
   }
-  if (replica == nullptr) {  // closed meanwhile: what was installed is deleted with the rest
+  if (replica == nullptr) {  // closed meanwhile; its deletion removes the installed data too
     drop(shard);
     return;
   }
@@ -464,12 +464,12 @@ void SnapshotReceiver::on_ingested(model::ShardId shard) {
   replica->snapshot_installed(meta);
 }
 
-// The protocol has decided for the snapshot and cannot take that back. A full disk may last, and
-// must not end the node with all its other shards.
+// The protocol has decided to install the snapshot and cannot revoke that. A full disk may last,
+// and must not stop the node with all its other shards.
 bool SnapshotReceiver::is_retried(Incoming& incoming, const base::Error& error) {
   const bool is_transient =
       error.code == base::ErrorCode::disk_full || error.code == base::ErrorCode::busy;
-  // An engine that cannot be reopened for want of room says no more than that it is closed.
+  // An engine that cannot reopen for lack of space reports only that it is closed.
   incoming.failures =
       is_transient || context_.checkpoints().is_out_of_space() ? 0 : incoming.failures + 1;
   if (!is_transient &&
@@ -544,7 +544,7 @@ void SnapshotReceiver::drop(model::ShardId shard) {
 void SnapshotReceiver::reply(model::NodeId to, model::ShardId shard, const SnapshotReply& reply) {
   std::string frame;
   encode(reply, frame);
-  // A lost answer: the sender's time-out ends the transfer there.
+  // If the reply is lost, the sender times out.
   static_cast<void>(context_.environment().transport.send_frame(
       to, peer::Channel::control, peer::FrameType::snapshot_reply, shard, frame));
 }

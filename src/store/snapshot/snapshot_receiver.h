@@ -1,10 +1,19 @@
-// Incoming snapshots: staged durably in a folder, offered to the protocol, installed by one atomic
-// ingest or dropped.
+// The receiving side of a snapshot transfer.
 //
-// Pieces are written by blocking jobs of one lane, in order; the folder is complete and synced
-// before the protocol hears of it. One transfer per shard, a bounded number in all; a transfer of a
-// later leader replaces one that is still streaming. Half snapshots of an earlier process life are
-// removed by Store::start. Threads: one reactor.
+// Chunks are written to a staging folder, in order, by blocking jobs on one lane. Once the folder
+// is complete and synced, the snapshot is offered to the protocol, and is then installed by one
+// atomic ingest or discarded. The ingest is durable before the replica resets its log, so the log
+// never starts after the stored state (docs/design/0002, docs/design/0003).
+//
+// Failures:
+// - A bad checksum or a broken connection ends the transfer. Nothing is resumed; the leader sends a
+//   new snapshot. A transfer from a later leader replaces a transfer that is still streaming.
+// - After a crash before the ingest, Store::start removes the staged files. After a crash between
+//   the ingest and the log reset, recover() resets the log.
+// - The protocol cannot revoke its decision to install, so a failed ingest is retried: as long as
+//   the disk is full, and for ten seconds after an I/O error. Then the replica fails.
+//
+// Bounds: one transfer per shard, and a limited number in total. Threads: one reactor.
 #pragma once
 
 #include "model/ids.h"
@@ -28,15 +37,15 @@ class SnapshotReceiver {
 
   void on_chunk(model::NodeId from, model::ShardId shard, const SnapshotChunk& chunk);
   void on_disconnected(model::NodeId peer);
-  // The shard is closed here. What is on its way into the engine gets there.
+  // The shard was closed. An ingest that has already begun still completes.
   void forget(model::ShardId shard);
   [[nodiscard]] bool is_installing(model::ShardId shard) const;
-  // Whether any snapshot is being installed into the present engine.
+  // Whether any snapshot is being installed into the current engine.
   [[nodiscard]] bool is_ingesting() const;
   // A snapshot that is being installed brings the keys of this shard, whose replica is closed.
   [[nodiscard]] bool absorbs(model::ShardId shard) const;
   [[nodiscard]] bool is_receiving(model::ShardId shard) const { return incoming_.contains(shard); }
-  // What the protocol decided about the staged snapshot.
+  // The protocol's decision about the staged snapshot.
   void install(model::ShardId shard, const protocol::SnapshotMeta& meta);
   void discard(model::ShardId shard);
   [[nodiscard]] std::uint32_t active() const {
@@ -53,7 +62,7 @@ class SnapshotReceiver {
   void on_written(model::ShardId shard, std::uint64_t transfer, std::uint64_t sequence);
   void on_sealed(model::ShardId shard, std::uint64_t transfer);
   void on_staged(model::ShardId shard, std::uint64_t transfer);
-  // Through the protocol, or beneath it (repair).
+  // Installed through the protocol, or without its knowledge (repair).
   enum class Purpose : std::uint8_t { install, repair };
   void prepare(Incoming& incoming);
   void try_to_install(Incoming& incoming);

@@ -17,9 +17,9 @@ namespace {
 constexpr base::Duration kTimerInterval = base::Duration::milliseconds(20);
 constexpr std::uint64_t kBytesPerTimeout = std::uint64_t{128} << 20;
 
-// A piece may have been split before this node entered its group: the state must be from after
-// that, or it covers keys that the node holds for another shard. A leader that has just been
-// restarted is behind its own log.
+// A shard may have been split before this node joined its group. The snapshot must be from after
+// the join, or it would cover keys that the node holds for another shard. The state of a leader
+// that has just restarted may lag its own log.
 bool has(const model::Configuration& configuration, model::NodeId node) {
   return std::ranges::any_of(
       std::array{&configuration.voters, &configuration.voters_outgoing, &configuration.learners},
@@ -28,7 +28,7 @@ bool has(const model::Configuration& configuration, model::NodeId node) {
       });
 }
 
-// The receiver syncs, checks and installs whole tables, and says nothing meanwhile.
+// The receiver sends nothing while it syncs, verifies and installs whole tables.
 base::Duration timeout_for(const std::vector<port::TableFile>& tables, const Options& options) {
   std::uint64_t bytes = 0;
   for (const port::TableFile& table : tables) {
@@ -39,8 +39,8 @@ base::Duration timeout_for(const std::vector<port::TableFile>& tables, const Opt
 
 }  // namespace
 
-// What blocking jobs touch. Shared with them: they may outlive the transfer. At most one job at a
-// time uses it, and the reactor does not while one runs.
+// The state shared with blocking jobs, which may outlive the transfer. At most one job uses it at a
+// time, and the reactor does not use it while a job runs.
 struct SnapshotSender::Work {
   port::Engine& engine;
   port::FileSystem& files;
@@ -96,11 +96,11 @@ struct SnapshotSender::Transfer {
   std::shared_ptr<base::RateLimit> export_rate_limit;
   bool job_running = false;
   bool exported = false;
-  bool chunk_ready = false;  // in work->piece
+  bool chunk_ready = false;  // the next chunk has been read
   bool end_sent = false;
   bool repairs = false;
   bool is_rate_limited = false;
-  std::optional<base::Instant> turn;  // of its next piece
+  std::optional<base::Instant> turn;  // when its next chunk may be sent
   std::uint64_t next_sequence = 0;
   std::uint64_t acknowledged = 0;
   std::uint64_t checksum = 0;
@@ -126,7 +126,7 @@ void SnapshotSender::request(model::ShardId shard, const protocol::SendSnapshot&
 
 void SnapshotSender::on_wanted(model::NodeId from, model::ShardId shard, model::LogIndex at_least) {
   const replica::Replica* replica = context_.find(shard);
-  // Who asks another one will ask again when it knows the leader.
+  // A follower that asked the wrong node asks again once it knows the leader.
   if (replica != nullptr && replica->leads() && !context_.is_damaged()) {
     want({shard, {from, at_least}, replica->protocol().status().term, true});
   }
@@ -135,7 +135,7 @@ void SnapshotSender::on_wanted(model::NodeId from, model::ShardId shard, model::
 void SnapshotSender::want(const Wanted& wanted) {
   for (const auto& [id, transfer] : active_) {
     if (transfer->shard == wanted.shard && transfer->to == wanted.request.to) {
-      // The protocol hears of its end, too.
+      // If the protocol also requested it, the protocol is notified of the result.
       transfer->repairs = transfer->repairs && wanted.repairs;
       return;
     }
@@ -147,7 +147,7 @@ void SnapshotSender::want(const Wanted& wanted) {
     }
   }
   wanted_.push_back(wanted);
-  // Not from within the step that asks.
+  // Deferred, because this is called from within a protocol step.
   context_.environment().executor.post([this, alive = alive_] {
     if (*alive) {
       start_next();
@@ -220,18 +220,18 @@ void SnapshotSender::start(const Wanted& wanted) {
   }
   kv::StateMachine& state = replica->state_machine();
   const model::Term term = replica->protocol().status().term;
-  // The log of a shard that is appointed has no configurations.
+  // The log of a primary-backup shard contains no configurations.
   const model::Configuration* const members =
       model::descriptor_of(wanted.shard).has_external_configuration
           ? &replica->protocol().configuration()
           : state.configuration().get();
-  // Whoever asked may not lead yet: an engine can bring its followers up before it serves. The
-  // engine of the store must hold what is announced; after a reopening it may not, whatever the
-  // replica remembers.
+  // The requester may not lead yet, because a replication engine can catch up its followers before
+  // it serves. The storage engine must hold the announced state; after a reopening it may not,
+  // whatever the replica remembers.
   if (term != wanted.term || replica->write_out() != state.applied() ||
       context_.is_diverged(wanted.shard) || state.applied() < wanted.request.at_least ||
       state.configuration() == nullptr ||
-      (state.freeze().has_value() && state.freeze()->absorbed) ||  // its keys are another shard's
+      (state.freeze().has_value() && state.freeze()->absorbed) ||  // merged away
       (state.bounds().has_value() && !has(*members, wanted.request.to)) ||
       !engine_holds(context_, wanted.shard, state).value_or(false)) {
     if (!wanted.repairs) {
@@ -245,7 +245,7 @@ void SnapshotSender::start(const Wanted& wanted) {
   transfer->shard = wanted.shard;
   transfer->to = wanted.request.to;
   transfer->repairs = wanted.repairs;
-  // All of one moment: between two applies.
+  // All of this is captured between two applies, so it is consistent.
   transfer->meta = {state.applied(), state.applied_term(), state.configuration()};
   transfer->bounds = state.bounds();
   const std::vector<model::Member>& learners = members->learners;
@@ -271,8 +271,8 @@ void SnapshotSender::start(const Wanted& wanted) {
   timer_->arm(environment.executor.now() + kTimerInterval);
 }
 
-// A slow one has a lane of its own: it must hold up neither the pieces of the copy before it nor a
-// snapshot that a quorum waits for.
+// A rate-limited export has its own lane, so that it delays neither the chunks of the previous
+// transfer nor a snapshot that a quorum waits for.
 void SnapshotSender::begin_export(Transfer& transfer) {
   const Options& options = context_.options();
   transfer.job_running = true;
@@ -306,7 +306,7 @@ void SnapshotSender::on_exported(std::uint64_t id) {
   pump(transfer);
 }
 
-// Sends what is ready, reads what is next while the window has room.
+// Sends the chunk that is ready, and reads the next while the window has room.
 void SnapshotSender::pump(Transfer& transfer) {
   if (transfer.job_running || !transfer.exported) {
     return;
@@ -328,8 +328,8 @@ void SnapshotSender::pump(Transfer& transfer) {
   }
 }
 
-// Each piece books the time that it takes, so transfers share the rate evenly. What was not used
-// while the timer slept may be made up for, and no more.
+// Each chunk reserves its share of time, so transfers share the rate evenly. Only the time lost
+// while waiting for the timer may be made up.
 bool SnapshotSender::has_turn(Transfer& transfer) {
   const base::Instant now = context_.environment().executor.now();
   if (!transfer.turn.has_value()) {
@@ -377,8 +377,8 @@ void SnapshotSender::on_chunk_read(std::uint64_t id) {
   pump(transfer);
 }
 
-// The begin, the piece that was read, or the end: whichever is due. When the peer's queue is full
-// the timer tries again.
+// Sends the begin frame, the chunk that was read, or the end frame. If the peer's queue is full,
+// the timer retries.
 void SnapshotSender::send_pending(Transfer& transfer) {
   Work& work = *transfer.work;
   SnapshotChunk chunk;
@@ -436,8 +436,8 @@ void SnapshotSender::on_timer() {
   std::vector<std::uint64_t> ids;
   for (const auto& [id, transfer] : active_) {
     ids.push_back(id);
-    // The export of a large shard takes minutes, and holds up the reads of other transfers. Given
-    // up for that, each attempt would end the same way.
+    // Exporting a large shard takes minutes and delays the reads of other transfers. If that
+    // counted as a timeout, every attempt would fail the same way.
     if (transfer->job_running) {
       transfer->progress = now;
     } else if (now - transfer->progress > timeout_for(transfer->work->tables, context_.options())) {
@@ -462,7 +462,7 @@ void SnapshotSender::remove_files(const std::shared_ptr<Work>& work) {
       context_.options().blocking_lane,
       [work] {
         work->open_file.reset();
-        // Left-overs are removed at the next start in any case.
+        // Leftovers are removed at the next start anyway.
         static_cast<void>(work->files.remove_tree(work->folder));
       },
       [] {});
@@ -476,7 +476,7 @@ void SnapshotSender::finish(std::uint64_t id, bool ok) {
   if (transfer->exported) {
     remove_files(transfer->work);
   } else {
-    transfer->export_rate_limit->hurry();  // its end removes them
+    transfer->export_rate_limit->hurry();  // the files are removed when the job ends
   }
   if (replica::Replica* replica = context_.find(transfer->shard);
       replica != nullptr && !transfer->repairs) {

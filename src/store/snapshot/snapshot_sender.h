@@ -1,9 +1,13 @@
-// Outgoing snapshots: a shard's ranges as of one engine snapshot, exported into tables, streamed in
-// pieces over the bulk channel.
+// The sending side of a snapshot transfer: exports a shard's ranges from one engine snapshot into
+// tables, and streams them in chunks over the bulk channel.
 //
-// A window of pieces is in flight; a piece is read from disk by a blocking job when there is room.
-// One transfer per shard and peer, a bounded number in all; the others wait. A broken connection,
-// a refusal or no progress ends a transfer; the protocol asks again. Threads: one reactor.
+// A snapshot is sent only if the engine itself holds the announced index and bounds. A window of
+// chunks is in flight, and a blocking job reads the next chunk when the window has room. A broken
+// connection, a rejection or a timeout ends the transfer, and the protocol requests a new snapshot.
+// snapshot_receiver.h describes the other side.
+//
+// Bounds: one transfer per shard and peer, and a limited number in total; the others wait.
+// Threads: one reactor.
 #pragma once
 
 #include "base/time.h"
@@ -30,13 +34,12 @@ class SnapshotSender {
 
   void request(model::ShardId shard, const protocol::SendSnapshot& request);
   void on_reply(model::NodeId from, const SnapshotReply& reply);
-  // A follower's stored data is damaged: it wants a snapshot of at least that index.
+  // A follower with damaged data requests a snapshot at index `at_least` or later.
   void on_wanted(model::NodeId from, model::ShardId shard, model::LogIndex at_least);
   void on_disconnected(model::NodeId peer);
-  // The shard is closed here.
+  // The shard was closed.
   void forget(model::ShardId shard);
-  // The lowest index of a snapshot of this shard that is under way: the entries behind it are
-  // needed next.
+  // The lowest index among this shard's snapshots in flight. The entries after it are needed next.
   [[nodiscard]] std::optional<model::LogIndex> lowest(model::ShardId shard) const;
   [[nodiscard]] std::uint32_t active() const { return static_cast<std::uint32_t>(active_.size()); }
   [[nodiscard]] std::uint64_t sent() const { return sent_; }
@@ -47,8 +50,8 @@ class SnapshotSender {
   struct Wanted {
     model::ShardId shard;
     protocol::SendSnapshot request;
-    model::Term term;      // in which the protocol asked
-    bool repairs = false;  // the peer asked; the protocol knows nothing of it
+    model::Term term;      // of the request
+    bool repairs = false;  // requested by the peer; the protocol is not involved
   };
 
   void want(const Wanted& wanted);
@@ -70,7 +73,7 @@ class SnapshotSender {
   std::deque<Wanted> wanted_;
   std::uint64_t last_id_;
   std::uint64_t sent_ = 0;
-  base::Instant booked_until_;  // by the pieces of paced transfers
+  base::Instant booked_until_;  // reserved by the chunks of rate-limited transfers
   std::unique_ptr<port::Timer> timer_;
   std::shared_ptr<bool> alive_;
 };

@@ -30,7 +30,8 @@ base::Status StagedSnapshot::try_write(std::size_t file, std::uint64_t offset,
   }
   const base::ByteView pieces[] = {bytes};
   OSTRAKA_TRY(open_file->write_at(offset, pieces));
-  // Not all of a table at its end: the log's next write would wait behind hundreds of megabytes.
+  // Sync incrementally. One sync per table would put hundreds of megabytes ahead of the next log
+  // write.
   constexpr std::uint64_t kSyncEveryBytes = std::uint64_t{1} << 20;
   const std::uint64_t end = offset + bytes.size();
   if (end == tables[file].bytes || end / kSyncEveryBytes != offset / kSyncEveryBytes) {
@@ -55,7 +56,7 @@ void remove_files(Context& context, std::shared_ptr<StagedSnapshot> snapshot) {
       context.options().blocking_lane,
       [work = std::move(snapshot)] {
         work->open_file.reset();
-        // Left-overs are removed at the next start in any case.
+        // Leftovers are removed at the next start anyway.
         static_cast<void>(work->files.remove_tree(work->folder));
       },
       [] {});

@@ -1,7 +1,7 @@
-// The files of an incoming snapshot, and all else that blocking jobs touch to install it.
+// The files of an incoming snapshot, and all other state that blocking jobs use to install it.
 //
-// Ownership: shared with the jobs, which may outlive the transfer. Threads: jobs of one lane, one
-// after the other. Errors: the first one stays in `status`.
+// Ownership: shared with the jobs, which may outlive the transfer.
+// Threads: jobs of one lane, one at a time. Errors: `status` keeps the first error.
 #pragma once
 
 #include "base/result.h"
@@ -33,14 +33,14 @@ struct StagedSnapshot {
   std::unique_ptr<port::WriteBatch> extra;
   std::unique_ptr<port::File> open_file;
   base::Status status;
-  std::vector<model::ShardId> merged;  // closed, and to be deleted behind the installation
+  std::vector<model::ShardId> merged;  // closed; deleted after the installation
 
  private:
   [[nodiscard]] base::Status try_write(std::size_t file, std::uint64_t offset,
                                        base::ByteView bytes);
 };
 
-// In the background, behind the jobs that still use the files.
+// Runs in the background, after the jobs that still use the files.
 void remove_files(Context& context, std::shared_ptr<StagedSnapshot> snapshot);
 
 }  // namespace ostraka::store

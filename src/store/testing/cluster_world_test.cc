@@ -1,3 +1,4 @@
+// The implementation of the test cluster in cluster_world_test.h.
 #include "store/testing/cluster_world_test.h"
 
 #include "base/assert.h"
@@ -15,7 +16,7 @@ constexpr base::Duration kSlice = base::Duration::milliseconds(1);
 }  // namespace
 
 Process::~Process() {
-  // The owner of each comes behind what it owns.
+  // Each object is destroyed before the objects that it depends on.
   store.reset();
   transport.reset();
   log.reset();
@@ -183,7 +184,7 @@ bool Cluster::elect(model::ShardId shard) {
     if (id.is_none()) {
       return false;
     }
-    // What opens its leadership is applied; not every engine writes an entry for that.
+    // The entries that open its term are applied; not every engine writes such an entry.
     const replica::Status status = replica(id, shard)->status();
     return status.applied == status.protocol.last_index;
   });

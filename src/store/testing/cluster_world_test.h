@@ -1,5 +1,5 @@
-// Whole nodes (real store, replica, protocol, state machine, memory engine) on virtual time, over a
-// network of messages with delays, loss and partitions.
+// A test cluster of complete nodes (real store, replica, protocol, state machine, memory engine) on
+// virtual time, over a message network with delays, loss and partitions.
 #pragma once
 
 #include "base/prng.h"
@@ -43,7 +43,7 @@ struct ClusterOptions {
 
 class Cluster;
 
-// One node's way into the network of the test.
+// One node's transport on the test network.
 class TestTransport final : public peer::Transport {
  public:
   TestTransport(Cluster& cluster, model::NodeId self) : cluster_(cluster), self_(self) {}
@@ -68,7 +68,7 @@ class TestTransport final : public peer::Transport {
   model::NodeId self_;
 };
 
-// One process life.
+// One run of a node's process.
 struct Process {
   std::unique_ptr<sim_ports::SimExecutor> executor;
   std::unique_ptr<port::FileSystem> files;
@@ -86,7 +86,7 @@ struct Machine {
   sim_ports::SimDisk disk;
   std::unique_ptr<Process> process;  // null while it is down
   bool joining = false;
-  bool log_failed = false;  // the log said that it cannot go on: the server would end here
+  bool log_failed = false;  // the log reported a fatal error; the server would exit
 };
 
 class Cluster {
@@ -107,26 +107,26 @@ class Cluster {
   void cut(model::NodeId a, model::NodeId b);
   void isolate(model::NodeId node);
   void heal();
-  // Every other node finds out that nothing comes from this one.
+  // Notifies all other nodes that `node` is silent.
   void tell_silence(model::NodeId node);
 
   [[nodiscard]] Machine& machine(model::NodeId node) { return *machines_.at(node); }
   [[nodiscard]] replica::Replica* replica(model::NodeId node, model::ShardId shard = kShard);
-  // The replica that leads and whose followers know it; none yet: node id 0.
+  // The leader that its followers also recognise; node id 0 if there is none yet.
   [[nodiscard]] model::NodeId leader(model::ShardId shard = kShard);
   [[nodiscard]] bool elect(model::ShardId shard = kShard);
   [[nodiscard]] model::Member member(model::NodeId node) const;
   [[nodiscard]] std::shared_ptr<const model::Configuration> initial() const;
 
-  // Sets through whoever leads, with retries, until applied there; false after the limit.
-  // The key goes after `lifetime`, when there is one.
+  // Writes through the current leader, with retries, until it is applied there. Returns false on
+  // timeout. A nonzero `lifetime` is the key's TTL.
   [[nodiscard]] bool put(const std::string& key, const std::string& value,
                          model::ShardId shard = kShard, base::Duration lifetime = {});
   [[nodiscard]] std::optional<std::string> get(model::NodeId node, const std::string& key,
                                                replica::ReadKind kind,
                                                base::Duration max_staleness = {},
                                                model::ShardId shard = kShard);
-  // Every running replica of the shard has applied the same and has the same state.
+  // All running replicas of the shard have the same applied index and state.
   [[nodiscard]] bool converged(model::ShardId shard = kShard);
   // For the messages of failing tests.
   [[nodiscard]] std::string describe(model::ShardId shard = kShard);
@@ -141,7 +141,7 @@ class Cluster {
   [[nodiscard]] const ClusterOptions& options() const { return options_; }
   [[nodiscard]] std::uint64_t frames(peer::FrameType type) const;
   void count_frame(peer::FrameType type) { ++frames_[type]; }
-  // Messages and frames of a shard that left some node.
+  // The number of messages and frames sent for a shard.
   [[nodiscard]] std::uint64_t sent(model::ShardId shard) { return sent_[shard]; }
   void count_sent(model::ShardId shard) { ++sent_[shard]; }
 
@@ -151,7 +151,7 @@ class Cluster {
     model::Serial next{1};
   };
   Machine& create(model::NodeId id);
-  // A disk that dies on the way leaves the machine down.
+  // If the disk fails during start-up, the machine stays down.
   void boot(Machine& machine);
   void open_shards(Machine& machine);
   [[nodiscard]] bool ensure_session(model::ShardId shard);

@@ -1,6 +1,6 @@
-// Another engine, whose writes beside the reactor end as late as they can: when somebody needs
-// their end, or when they are dropped, as of a thread that was just at them. Its flushes can be
-// held, and what it stores can be damaged.
+// An engine wrapper for tests. Its background writes complete as late as possible: when their
+// result is needed, or when they are dropped, as if a thread had just started them. Its flushes can
+// be held, and its data can be damaged.
 #pragma once
 
 #include "base/result.h"
@@ -21,19 +21,19 @@ namespace ostraka::store::testing {
 class SlowEngine final : public port::Engine {
  public:
   explicit SlowEngine(std::unique_ptr<port::Engine> engine) : engine_(std::move(engine)) {}
-  // Begun, and not in yet.
+  // Begun, but not yet in the engine.
   [[nodiscard]] int writes_under_way() const { return *under_way_; }
-  // From now on a flush begins when release_flush() says so.
+  // From now on, a flush waits for release_flush().
   void hold_flushes() { holds_ = true; }
   [[nodiscard]] std::size_t flushes_held() const { return held_.size(); }
   void stall(bool stalls) { stalls_ = stalls; }
-  // Snapshots do not go in; none: they do again.
+  // Makes ingests fail with `error`; an empty value ends that.
   void refuse_tables(std::optional<base::ErrorCode> error) { refusal_ = error; }
-  // As after an error: what was not flushed counts as lost.
+  // As after an error: unflushed data counts as lost.
   void reopen() { ++reopened_; }
-  // No value can be read any more, until everything is replaced. Whoever reads finds it out.
+  // Makes every value unreadable until the engine is replaced. The next read detects it.
   void spoil() { damage_->there = true; }
-  // Only what one shard has.
+  // Damages only these ranges.
   void spoil(std::vector<port::FamilyRange> ranges) {
     damage_->there = true;
     damage_->ranges = std::move(ranges);

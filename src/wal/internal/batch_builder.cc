@@ -53,7 +53,7 @@ std::uint64_t BatchBuilder::finish(const StreamFormat& format, codec::BatchHeade
   bytes_.append(meta_);
   bytes_.append(static_cast<std::size_t>(total - content), '\0');
   codec::put_batch_header(header, seed, bytes_);
-  // Only now does bytes_ stand still.
+  // bytes_ no longer moves, so views into it are stable.
   std::size_t from = 0;
   for (const Large& large : large_) {
     if (large.after > from) {

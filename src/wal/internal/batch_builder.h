@@ -1,7 +1,7 @@
-// Puts records and payloads together to one batch: the pieces of one vectored write.
+// Assembles records and payloads into one batch, as the buffers of one vectored write.
 //
-// Small payloads are copied next to each other, large ones are written from where they are. All
-// buffers are used again. Threads: the reactor builds; the job only reads pieces().
+// Small payloads are copied together; large payloads are written in place. All buffers are reused.
+// Threads: the reactor builds the batch; the job only reads pieces().
 #pragma once
 
 #include "base/bytes.h"
@@ -19,26 +19,26 @@ namespace ostraka::wal {
 class BatchBuilder {
  public:
   void start();
-  // `record.entries` get metas and checksums of `entries`, in order; payloads are appended.
+  // Fills `record.entries` with the metadata and checksums of `entries`, and appends the payloads.
   void add(const StreamFormat& format, codec::LogRecord& record,
            std::span<const port::LogEntry> entries);
   void add(const codec::LogRecord& record);
-  // Where the payload of the next entry will be, counted from the start of the batch.
+  // The offset of the next entry's payload from the start of the batch.
   [[nodiscard]] std::uint64_t payload_offset() const {
     return codec::kBatchHeaderBytes + payload_bytes_;
   }
-  // An upper bound of the batch so far, padding included.
+  // An upper bound on the batch's size so far, including padding.
   [[nodiscard]] std::uint64_t bytes() const;
   [[nodiscard]] bool has_records() const { return !meta_.empty(); }
   // Completes sizes and checksums of `header`; returns the length of the batch.
   std::uint64_t finish(const StreamFormat& format, codec::BatchHeader& header);
   [[nodiscard]] std::span<const base::ByteView> pieces() const { return pieces_; }
-  // Lets the payloads go.
+  // Releases the payloads.
   void release() { large_.clear(); }
 
  private:
   struct Large {
-    std::size_t after;  // bytes of `bytes_` in front of it
+    std::size_t after;  // offset in `bytes_` at which it is inserted
     base::Buffer payload;
   };
   std::string bytes_;  // header, small payloads, meta block, padding

@@ -11,12 +11,12 @@ namespace ostraka::wal {
 namespace {
 
 constexpr std::uint64_t kRunBytesMax = 1U << 20;
-// A gap smaller than this is read over rather than read around.
+// A smaller gap is read through instead of starting another read.
 constexpr std::uint64_t kGapBytesMax = 4096;
 
 std::uint64_t end_of(const IndexedEntry& entry) { return entry.offset + entry.meta.payload_bytes; }
 
-// How many of `wanted` from `first` on lie close together behind each other.
+// The number of entries in `wanted`, from `first` on, that are close together on disk.
 std::size_t run_length(const std::vector<EntryToRead>& wanted, std::size_t first) {
   const std::uint64_t begin = wanted[first].entry.offset;
   std::size_t next = first + 1;

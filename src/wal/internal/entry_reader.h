@@ -1,6 +1,6 @@
-// Reads the payloads of indexed entries back from their segments, verified one by one.
+// Reads the payloads of indexed entries from their segments and verifies each checksum.
 //
-// Neighbours on disk are read in one call. Runs in a blocking job; touches only
+// Entries that are adjacent on disk are read in one call. Runs in a blocking job, and uses only
 // SegmentFile::reader.
 #pragma once
 

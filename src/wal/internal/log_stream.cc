@@ -16,8 +16,8 @@ constexpr std::uint64_t kShareOfDisk = 16;
 constexpr std::uint64_t kSpareShareOfDisk = 64;
 constexpr unsigned kBackgroundLane = 0;
 
-// The wanted size, or what a small disk can bear; whole sectors, and the same again after a restart
-// with a little less space.
+// The requested size, or less on a small disk. Rounded to whole sectors, and so that a restart with
+// slightly less free space gives the same size.
 base::Result<std::uint64_t> fitting_segment_bytes(port::FileSystem& files, std::uint64_t wanted) {
   OSTRAKA_ASSIGN(const std::uint64_t free, files.free_bytes());
   const std::uint64_t bearable = std::bit_floor(free / kShareOfDisk);
@@ -25,7 +25,7 @@ base::Result<std::uint64_t> fitting_segment_bytes(port::FileSystem& files, std::
   return (bytes + codec::kLogSectorBytes - 1) / codec::kLogSectorBytes * codec::kLogSectorBytes;
 }
 
-// How many spares a load may have.
+// The maximum number of spares under load.
 base::Result<std::uint32_t> spares_max(port::FileSystem& files, const Options& options,
                                        std::uint64_t segment_bytes) {
   OSTRAKA_ASSIGN(const std::uint64_t free, files.free_bytes());
@@ -85,10 +85,10 @@ base::Result<std::unique_ptr<LogStream>> LogStream::open(Setup setup) {
   return stream;
 }
 
-// A process may have died between a write and its sync, or of a sync that failed: what was read is
-// made durable before anyone builds on it, and before files that it declares free are touched. That
-// is the last batch only. A sync alone does nothing where one has failed before: the pages pass for
-// clean.
+// Rewrites the last batch. The previous process may have died between a write and its sync, or from
+// a failed sync. What recovery read must be durable before anything builds on it, and before files
+// that it declares free are reused. A sync alone is not enough: after a failed sync the kernel
+// marks the pages clean.
 base::Status LogStream::write_again(const Segment& segment, std::uint64_t offset) {
   std::string bytes(segment.end - offset, '\0');
   OSTRAKA_ASSIGN(const std::size_t count, segment.file->reader->read_at(offset, bytes));
@@ -166,8 +166,8 @@ StreamShard& LogStream::state_of(model::ShardId shard) {
 void LogStream::attach(model::ShardId shard, port::DurableListener& listener) {
   StreamShard& state = state_of(shard);
   state.listener = &listener;
-  // Whoever had the log before may have used the same cookies: a copy that is deleted twice, with
-  // no write in between, would wait for its end for ever.
+  // The previous listener may have used the same cookies. A replica that is deleted twice with no
+  // write in between would otherwise wait forever.
   state.formed_cookie = 0;
   state.notified_cookie = 0;
   if (flags_.is_full_reported) {
@@ -295,7 +295,7 @@ void LogStream::release_segments(std::uint64_t floor) {
   }
 }
 
-// Writes a batch for the sake of its floor when that frees a segment.
+// Writes a batch only to record its floor, if that frees a segment.
 void LogStream::want_floor() {
   if (segments_.empty()) {
     return;
@@ -350,8 +350,7 @@ void LogStream::read_copies(const std::vector<EntryToRead>& wanted,
                    [this, wanted, owners](base::Result<std::vector<port::LogEntry>> entries) {
                      flags_.reading_copies = false;
                      if (!entries.has_value()) {
-                       // It stays where it is and keeps its segment; whoever reads it gets the
-                       // error.
+                       // The entry stays in place and pins its segment; readers get the error.
                        flags_.collection_stuck = true;
                        return;
                      }
@@ -409,7 +408,7 @@ void LogStream::arm_seal() {
 void LogStream::on_seal_timer() {
   flags_.seal_armed = false;
   if (flags_.sealed || flags_.failed || in_flight_.active || has_work()) {
-    return;  // the batch to come arms it again
+    return;  // the next batch arms the timer again
   }
   const base::Instant due = timers_.last_write + options_.seal_after;
   if (executor_.now() < due) {

@@ -1,11 +1,10 @@
-// One stream of the write-ahead log: the queue of appends, the batch in flight, the chain of
-// segments.
+// One stream of the write-ahead log: its append queue, batch in flight and chain of segments.
 //
-// Life of an append: queued (append) -> put into a batch, and with that into the index (form_batch)
-// -> durable (complete_batch). The index therefore always shows the log as of the last batch
-// formed; what a batch says about floors and states is true when that batch is durable, and void
-// with it otherwise. At most one batch is in flight. Threads: the reactor; jobs see only the Io
-// object and SegmentFile.
+// An append is queued (append), put into a batch and with that into the index (form_batch), and
+// becomes durable (complete_batch). The index therefore always shows the log as of the last batch
+// formed. The shard states and the floor (the oldest generation still needed) in a batch take
+// effect only if that batch becomes durable. At most one batch is in flight.
+// Threads: the reactor; jobs see only the Io object and SegmentFile.
 #pragma once
 
 #include "base/result.h"
@@ -80,7 +79,7 @@ class LogStream {
     std::uint64_t bytes = 0;            // upper bound in a batch
   };
 
-  // What the writing of a batch needs; outlives the stream if it must.
+  // The state needed to write a batch. May outlive the stream.
   struct Io {
     std::shared_ptr<SegmentFile> file;
     BatchBuilder batch;
@@ -90,12 +89,12 @@ class LogStream {
   struct Queues {
     std::deque<Pending> urgent;  // hard states alone: small, may overtake other shards' entries
     std::deque<Pending> bulk;
-    std::uint64_t bytes = 0;      // in both and in flight
-    std::uint64_t in_flight = 0;  // of them in the batch
+    std::uint64_t bytes = 0;      // in both queues and in flight
+    std::uint64_t in_flight = 0;  // the part that is in the batch
     std::uint32_t copies = 0;     // queued or in flight
   };
 
-  // The batch in flight, and what follows from it.
+  // The batch in flight, and what its completion affects.
   struct InFlightBatch {
     bool active = false;
     std::uint64_t floor = 0;
@@ -104,10 +103,10 @@ class LogStream {
   };
 
   struct Flags {
-    bool writable = false;  // the last segment was opened in this life
+    bool writable = false;  // the last segment was opened by this process
     bool form_scheduled = false;
     bool want_batch = false;  // a batch must be written although nothing is queued
-    bool sealed = true;       // the last batch holds nothing
+    bool sealed = true;       // the last batch is empty
     bool failed = false;
     bool is_full_reported = false;
     bool seal_armed = false;
@@ -130,7 +129,7 @@ class LogStream {
   [[nodiscard]] bool open_segment(std::uint64_t bytes);
   void add_states();
   void add_compactions();
-  // Moves what fits below `limit` into the batch; `taken` counts.
+  // Moves the changes that fit within `limit` into the batch, and adds their number to `taken`.
   void take_from(std::deque<Pending>& queue, std::uint64_t limit, std::size_t& taken);
   void put_in_batch(Pending& pending);
   static void drop_moved(Pending& pending, const ShardLog& log);
@@ -141,7 +140,7 @@ class LogStream {
   void notify_durable();
   void fail(const base::Error& error);
 
-  // Space: floors, collection, full disks, seals.
+  // Space: floors, garbage collection, full disks, sealing.
   void release_segments(std::uint64_t floor);
   void want_floor();
   void maybe_collect();
@@ -166,11 +165,11 @@ class LogStream {
   std::deque<Segment> segments_;  // oldest first; the last is written when flags_.writable
   std::uint64_t next_generation_ = 1;
   Queues queues_;
-  std::set<model::ShardId> moved_starts_;  // compactions that no batch says yet
+  std::set<model::ShardId> moved_starts_;  // compactions not yet recorded in a batch
   InFlightBatch in_flight_;
   Flags flags_;
   std::shared_ptr<Io> io_ = std::make_shared<Io>();
-  codec::LogRecord record_;  // used again and again
+  codec::LogRecord record_;  // reused
   StreamReader reader_{files_, executor_, options_, segments_};
   struct Timers {
     std::unique_ptr<port::Timer> seal;

@@ -1,4 +1,4 @@
-// Forming, writing and completing batches.
+// The part of LogStream that forms, writes and completes batches.
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "wal/internal/log_stream.h"
@@ -35,7 +35,7 @@ void LogStream::form_batch() {
       flags_.writable && overhead_bytes() + next + segments_.back().reserve() <= room();
   const bool normal = fits || open_segment(next);
   if (!normal && (!flags_.writable || overhead_bytes() > room())) {
-    return;  // the pool says when there is a segment
+    return;  // the pool calls back when a segment is ready
   }
   const std::uint64_t limit = normal ? room() - segments_.back().reserve() : room();
   io_->batch.start();
@@ -79,7 +79,7 @@ bool LogStream::open_segment(std::uint64_t bytes) {
   return true;
 }
 
-// The first batch of a segment says everything that would otherwise pin older ones.
+// A segment's first batch repeats all shard states, which would otherwise pin older segments.
 void LogStream::add_states() {
   for (const auto& [shard, state] : shards_) {
     if (state.log.is_blank()) {
@@ -164,7 +164,7 @@ void LogStream::put_in_batch(Pending& pending) {
   apply_record(record_, segments_.back().generation, offset, shard.log);
 }
 
-// Of what was read to be copied, keeps what is still where it was read.
+// Of the entries read for copying, keeps those that have not been replaced or dropped since.
 void LogStream::drop_moved(Pending& pending, const ShardLog& log) {
   std::vector<port::LogEntry>& entries = pending.write.entries;
   std::size_t kept = 0;
@@ -208,7 +208,7 @@ void LogStream::submit() {
   io_->write.pieces = io_->batch.pieces();
   segment.end += bytes;
   if (segment.end > segment.file->bytes / 4) {
-    pool_.hurry();  // under a load of large values the rest lasts no longer than its zeroes take
+    pool_.hurry();  // with large values, the rest fills as fast as a spare is zeroed
   }
   ++segment.batches;
   counters_.bytes_written += bytes;
@@ -236,8 +236,8 @@ void LogStream::finish_io() {
     complete_batch();
     return;
   }
-  // Nothing of a batch that could not be written has been promised: the same bytes go to the same
-  // place once there is space. Any other failure leaves nothing to be sure of.
+  // Nothing in an unwritten batch was acknowledged, so on a full disk the same bytes are written to
+  // the same place later. After any other failure the file's content is unknown.
   if (status.error().code == base::ErrorCode::disk_full) {
     notify_space(true);
     timers_.retry->arm(executor_.now() + timers_.backoff);

@@ -33,7 +33,7 @@ std::optional<std::uint64_t> number_of(std::string_view name) {
   return number;
 }
 
-// A file with what its first batch says.
+// A file and the header of its first batch.
 struct Candidate {
   std::shared_ptr<SegmentFile> file;
   codec::BatchHeader first;
@@ -45,7 +45,7 @@ struct Candidate {
 struct ScanEnd {
   std::uint32_t batches = 0;
   std::uint64_t offset = 0;
-  std::uint64_t last_batch = 0;  // where the last one begins
+  std::uint64_t last_batch = 0;  // offset of the last batch
   std::uint64_t floor = 0;
   bool last_empty = true;
   BatchState reason = BatchState::none;
@@ -61,7 +61,8 @@ class Recovery {
     OSTRAKA_TRY(find_last());
     if (last_ != candidates_.end()) {
       OSTRAKA_TRY(read_last());
-      // Before the links: damage may hide the floor that ends them, and must be told by its place.
+      // Check before following the links: damage may hide the floor that ends them, and must be
+      // reported at its own position.
       OSTRAKA_TRY(judge());
       OSTRAKA_TRY(follow_links());
     }
@@ -104,7 +105,7 @@ class Recovery {
     return {};
   }
 
-  // By the header at offset 0 alone: a segment, or a file whose headers are only evidence.
+  // Decides from the header at offset 0 whether the file is a segment or only a source of evidence.
   Status classify(std::shared_ptr<SegmentFile> file) {
     Candidate candidate{std::move(file), {}};
     std::string bytes(codec::kBatchHeaderBytes, '\0');
@@ -138,7 +139,7 @@ class Recovery {
     return {};
   }
 
-  // No usable batch 0: the file does not belong to the chain, its headers may still testify.
+  // Without a usable batch 0 the file is not in the chain, but its headers still count as evidence.
   Status set_aside(const Candidate& candidate) {
     Evidence own;
     OSTRAKA_TRY(scan_evidence(candidate.source(), format_, 0, own));
@@ -149,7 +150,7 @@ class Recovery {
     return {};
   }
 
-  // The highest generation whose batch 0 is whole.
+  // Finds the highest generation whose batch 0 is intact.
   Status find_last() {
     while (!candidates_.empty()) {
       last_ = std::prev(candidates_.end());
@@ -165,7 +166,7 @@ class Recovery {
     return {};
   }
 
-  // Reads batches from the start of a segment until `limit` or one that is not valid.
+  // Reads batches from the start of a segment, up to `limit` or the first invalid batch.
   Result<ScanEnd> walk(const Candidate& candidate, std::uint32_t limit) {
     ScanEnd end;
     while (end.batches < limit) {
@@ -174,7 +175,7 @@ class Recovery {
       end.reason = state;
       if (state != BatchState::valid || !is_expected(candidate, end)) {
         if (state == BatchState::valid) {
-          end.reason = BatchState::none;  // of a former life
+          end.reason = BatchState::none;  // left from an earlier use of the file
         }
         break;
       }
@@ -217,7 +218,7 @@ class Recovery {
     return {};
   }
 
-  // From the last segment down to the floor; the chain becomes oldest first.
+  // Follows the links from the last segment down to the floor. The chain ends up oldest first.
   Status follow_links() {
     std::uint64_t generation = last_->second.first.previous_generation;
     std::uint32_t batches = last_->second.first.previous_batches;
@@ -255,7 +256,7 @@ class Recovery {
         fmt::format("{}: the segment of generation {} is missing", folder_, generation));
   }
 
-  // Does anything testify to more than was read?
+  // Checks whether any header proves that more was durable than could be read.
   Status judge() {
     out_.next_generation = evidence_.generation_max + 1;
     out_.sealed = last_end_.last_empty;

@@ -1,8 +1,8 @@
-// Start-up: what a stream's files hold, or why they cannot be trusted. docs/formats/wal.md,
-// "Recovery".
+// Recovery of one stream at start-up: what its files hold, or why they cannot be trusted. See
+// docs/formats/wal.md, "Recovery".
 //
-// Reads only, but for files that were never finished, which it removes; the caller syncs and
-// prepares for writing. Blocking. Threads: one.
+// Read-only, except that it removes unfinished files; the caller syncs and prepares for writing.
+// Blocking. Threads: one.
 #pragma once
 
 #include "base/result.h"
@@ -27,16 +27,16 @@ struct FreeFile {
 
 struct RecoveredStream {
   std::vector<Segment> chain;  // oldest first; files have a reader and no writer
-  std::vector<FreeFile> free;  // hold nothing that counts
+  std::vector<FreeFile> free;  // hold no live data
   std::map<model::ShardId, ShardLog> shards;
   std::unique_ptr<LiveTable> live = std::make_unique<LiveTable>();  // shards point into it
   std::uint64_t last_batch = 0;  // offset of the last batch in the last segment
   std::uint64_t next_generation = 1;
   std::uint64_t next_file_number = 1;
-  bool sealed = true;  // the last batch holds nothing
+  bool sealed = true;  // the last batch is empty
 };
 
-// Behind the name of a segment file until it has its full size, durably.
+// The suffix of a segment file until it durably has its full size.
 inline constexpr std::string_view kUnfinishedSuffix = ".new";
 
 // Name of a segment file in its folder.
@@ -48,8 +48,8 @@ inline constexpr std::string_view kUnfinishedSuffix = ".new";
                                                            const std::string& folder,
                                                            const StreamFormat& format);
 
-// Applies one record to the index. Payloads lie from `payload_offset` on in segment `generation`;
-// it moves past those of this record.
+// Applies one record to the index. Its payloads start at `payload_offset` in segment `generation`;
+// `payload_offset` is advanced past them.
 void apply_record(const codec::LogRecord& record, std::uint64_t generation,
                   std::uint64_t& payload_offset, ShardLog& shard);
 

@@ -1,4 +1,4 @@
-// Files of segments, as shared between the reactor and its jobs.
+// Segment files, which the reactor shares with its jobs.
 #pragma once
 
 #include "base/planted_bug.h"
@@ -29,16 +29,16 @@ struct StreamFormat {
   }
 };
 
-// One file. Shared: jobs in flight hold it while the stream may already have let it go.
+// One file. Shared, because jobs in flight may hold it after the stream has released it.
 struct SegmentFile {
   std::string path;
   std::uint64_t bytes = 0;
-  std::unique_ptr<port::File> writer;  // the stream's writes only; null when only read
-  std::unique_ptr<port::File> reader;  // used on the reading lane only; opened when first needed
-  std::uint32_t readers = 0;           // reading jobs in flight; the reactor's
+  std::unique_ptr<port::File> writer;  // for the stream's writes; null if read-only
+  std::unique_ptr<port::File> reader;  // used only on the read lane; opened on first use
+  std::uint32_t readers = 0;           // read jobs in flight; accessed by the reactor only
 };
 
-// A segment of the chain. The last one is written to.
+// A segment of the chain. Writes go to the last segment.
 struct Segment {
   std::shared_ptr<SegmentFile> file;
   std::uint64_t generation = 0;
@@ -47,7 +47,7 @@ struct Segment {
   std::uint32_t batches = 0;
   std::uint64_t end = 0;  // where the next batch goes
 
-  // Kept for hard states, floors and compaction when no other segment can be had.
+  // Space kept for hard states, floors and compactions when no new segment is available.
   [[nodiscard]] std::uint64_t reserve() const {
     constexpr std::uint64_t kReserveMax = 64U << 10;
     return std::min(kReserveMax, file->bytes / 16);

@@ -8,8 +8,8 @@
 namespace ostraka::wal {
 namespace {
 
-// Of the zeroes of a spare that nobody needs yet. All members make theirs at the same time, so no
-// quorum hides what that costs the writes of the log.
+// The rate of zero-filling a spare that is not needed yet. All members do this at the same time, so
+// a quorum cannot hide its effect on log writes.
 constexpr std::uint64_t kSpareBytesPerSecond = std::uint64_t{32} << 20;
 
 std::uint64_t round_up(std::uint64_t bytes) {
@@ -30,7 +30,7 @@ base::Status fill(port::FileSystem& files, const std::string& folder, const Stre
   const base::ByteView piece = bytes;
   OSTRAKA_TRY(file.writer->write_at(0, {&piece, 1}));
   OSTRAKA_TRY(file.writer->sync());
-  // A segment has its name when it has its size: a shorter one is damaged, not unfinished.
+  // A segment gets its name only at full size, so a shorter file is damaged, not unfinished.
   OSTRAKA_TRY(files.rename(unfinished, file.path));
   return files.sync_directory(folder);
 }
@@ -41,7 +41,7 @@ struct SpareOrder {
   base::RateLimit pace;
 };
 
-// Makes a zero-filled file that says it is a spare, durably.
+// Durably creates a zero-filled file that is marked as a spare.
 base::Result<std::shared_ptr<SegmentFile>> make_file(port::FileSystem& files,
                                                      const std::string& folder,
                                                      const StreamFormat& format,
@@ -52,7 +52,7 @@ base::Result<std::shared_ptr<SegmentFile>> make_file(port::FileSystem& files,
   const base::Status made = fill(files, folder, format, *file, order.pace);
   if (!made.has_value()) {
     file->writer.reset();
-    // Gives the space back; recovery would, too.
+    // Frees the space now instead of at the next recovery.
     static_cast<void>(files.remove(file->path + std::string(kUnfinishedSuffix)));
     static_cast<void>(files.remove(file->path));
     return std::unexpected(made.error());
@@ -169,11 +169,11 @@ void SegmentPool::on_idle_period() {
 }
 
 void SegmentPool::remove(std::shared_ptr<SegmentFile> file) {
-  hurry();  // a full disk may wait for this, which waits for the lane
+  hurry();  // a full disk may be waiting for this removal, which waits for the lane
   executor_.run_blocking(
       settings_.lane,
       [&files = files_, file = std::move(file)] {
-        // Should it fail, the next start removes it.
+        // If this fails, the next start removes the file.
         static_cast<void>(files.remove(file->path));
       },
       [this, alive = alive_] {
@@ -190,7 +190,7 @@ void SegmentPool::top_up() {
   if (wanted_bytes_ > 0) {
     start_job(wanted_bytes_);
   } else if (spares_.size() < (settings_.spares + 1) / 2) {
-    // Room is left for files that come back: zero-filling is the dearest way to a spare.
+    // Leave room for recycled files, because zero-filling is the most expensive way to get a spare.
     start_job(settings_.segment_bytes);
   }
 }

@@ -1,9 +1,8 @@
-// Files held ready for the next segments: created and zero-filled ahead of need, on a lane of their
-// own, or recycled.
+// Spare files for the next segments: recycled, or created and zero-filled in advance.
 //
-// Threads: the reactor; jobs run on the background lane. A full disk is a state, not an error: the
-// pool tries again with back-off and says when it has something. Any other failure goes to
-// Hooks::on_error.
+// A full disk is a state, not an error: the pool retries with backoff and calls back when it has a
+// file. Any other failure goes to Hooks::on_error.
+// Threads: the reactor; jobs run on the background lane.
 #pragma once
 
 #include "base/result.h"
@@ -26,15 +25,15 @@ class SegmentPool {
     StreamFormat format;
     std::uint64_t segment_bytes = 0;
     std::uint32_t spares = 0;
-    std::uint32_t spares_max = 0;  // of recycled ones, if as many were taken within `rest`
+    std::uint32_t spares_max = 0;  // of recycled files, if that many were taken within `rest`
     base::Duration rest;
     unsigned lane = 0;
-    bool has_lane_alone = false;  // else no job takes its time: another pool may wait behind it
+    bool has_lane_alone = false;  // if not, jobs are not throttled: another pool may be waiting
     base::Duration retry_min;
     base::Duration retry_max;
   };
   struct Hooks {
-    std::function<void()> on_change;  // a file came, or is_full() changed
+    std::function<void()> on_change;  // a file became ready, or is_full() changed
     std::function<void(const base::Error&)> on_error;
   };
 
@@ -46,17 +45,16 @@ class SegmentPool {
   void set_next_number(std::uint64_t number) { next_number_ = number; }
   // Blocking, at start-up: keeps the file as a spare if it fits, else removes it.
   [[nodiscard]] base::Status adopt(const std::string& path, std::uint64_t bytes);
-  // Blocking, at start-up: makes one file at once. A full disk is fine.
+  // Blocking, at start-up: creates one file immediately. A full disk is not an error.
   [[nodiscard]] base::Status prepare_now(std::uint64_t bytes);
 
-  // A file of at least so many bytes, or null; then one is prepared and on_change follows.
+  // Returns a file of at least `bytes`. If null, a file is prepared and on_change follows.
   [[nodiscard]] std::shared_ptr<SegmentFile> take(std::uint64_t bytes);
-  // The next file may be needed soon. Until this is said, one that is made after take() takes its
-  // time.
+  // The next file may be needed soon. Until this call, zero-filling after take() is throttled.
   void hurry();
-  // A file that is no longer part of the log.
+  // Returns a file that is no longer part of the log.
   void give_back(std::shared_ptr<SegmentFile> file);
-  // Starts preparing when there are too few.
+  // Starts preparing a file if there are too few spares.
   void top_up();
   // take() found nothing because the disk is full.
   [[nodiscard]] bool is_full() const { return full_ && wanted_bytes_ > 0; }
@@ -67,10 +65,10 @@ class SegmentPool {
   struct Job;
   void start_job(std::uint64_t bytes);
   void finish_job(Job& job);
-  // As many as the load has taken of late, within the bounds.
+  // As many as were recently taken, within the limits.
   [[nodiscard]] std::uint32_t wanted_spares() const;
   void remove(std::shared_ptr<SegmentFile> file);
-  // Ends a period: what a load that is over has left is removed.
+  // Ends a period, and removes the spares left over from an earlier load.
   void on_idle_period();
 
   port::FileSystem& files_;
@@ -85,7 +83,7 @@ class SegmentPool {
   std::uint64_t next_number_ = 1;
   std::uint64_t wanted_bytes_ = 0;  // take() asked for this and is waiting
   std::uint32_t taken_ = 0;         // in this period
-  std::uint32_t taken_before_ = 0;  // in the one before
+  std::uint32_t taken_before_ = 0;  // in the previous period
   std::shared_ptr<Job> job_;
   bool is_early_ = false;  // the segment that was taken last has much room left
   bool full_ = false;

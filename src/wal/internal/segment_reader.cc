@@ -17,7 +17,7 @@ std::string place(const SegmentSource& source, std::uint64_t offset) {
   return fmt::format("{} at offset {}", source.path, offset);
 }
 
-// Reads exactly out.size() bytes; false when the file ends before.
+// Reads exactly out.size() bytes; returns false if the file ends first.
 base::Result<bool> read_all(const SegmentSource& source, std::uint64_t offset,
                             std::span<char> out) {
   OSTRAKA_ASSIGN(const std::size_t count, source.file.read_at(offset, out));

@@ -1,7 +1,7 @@
-// Reads batches out of segment files that may hold anything.
+// Reads batches from segment files with arbitrary content.
 //
-// Nothing here trusts a length before it is checked against the file; nothing is taken for valid
-// without its checksum. Threads: one at a time per file.
+// Every length is checked against the file, and nothing is valid without its checksum.
+// Threads: one at a time per file.
 #pragma once
 
 #include "base/bytes.h"
@@ -18,12 +18,12 @@ namespace ostraka::wal {
 
 enum class BatchState : std::uint8_t {
   valid,
-  none,    // no header of this stream at this place
-  torn,    // a valid header, its content is not
+  none,    // no header of this stream at this offset
+  torn,    // a valid header with invalid content
   beyond,  // a valid header, but the file ends before its content
 };
 
-// A batch in memory; used again for the next.
+// A batch in memory; reused for the next batch.
 struct LoadedBatch {
   codec::BatchHeader header;
   std::string bytes;                      // the whole batch
@@ -42,7 +42,7 @@ struct SegmentSource {
                                                   const StreamFormat& format, std::uint64_t offset,
                                                   LoadedBatch& batch);
 
-// What intact headers claim, wherever they stand.
+// What intact headers claim, wherever they are in the file.
 struct Evidence {
   codec::BatchPosition durable_upto;
   std::uint64_t generation_max = 0;
@@ -50,7 +50,7 @@ struct Evidence {
   void take(const codec::BatchHeader& header);
 };
 
-// Looks at every sector from `offset` to the end of the file.
+// Examines every sector from `offset` to the end of the file.
 [[nodiscard]] base::Status scan_evidence(const SegmentSource& source, const StreamFormat& format,
                                          std::uint64_t offset, Evidence& evidence);
 

@@ -1,7 +1,8 @@
-// What a shard's log holds and where on disk: the in-memory index of the write-ahead log.
+// The write-ahead log's in-memory index: each shard's entries and their positions on disk.
 //
-// The same operations serve recovery (records replayed in order) and life (records as they are put
-// into batches), so that memory and disk cannot mean different things. Threads: one.
+// Recovery (replaying records) and normal operation (putting records into batches) use the same
+// operations, so memory and disk cannot disagree.
+// Threads: one.
 #pragma once
 
 #include "model/ids.h"
@@ -25,16 +26,16 @@ struct IndexedEntry {
     return generation == other.generation && offset == other.offset &&
            meta.index == other.meta.index;
   }
-  // What the entry takes on disk, near enough for space decisions.
+  // The entry's approximate size on disk, for space decisions.
   [[nodiscard]] std::uint64_t disk_bytes() const { return meta.payload_bytes + 32ULL; }
 };
 
-// Which segments hold live entries. Segments below the lowest one are free.
+// Tracks which segments hold live entries. All segments before the first such segment are free.
 class LiveTable {
  public:
   struct Use {
     std::uint64_t bytes = 0;
-    std::map<model::ShardId, std::uint64_t> entries;  // only shards that have some
+    std::map<model::ShardId, std::uint64_t> entries;  // only shards with live entries
   };
   void add(model::ShardId shard, const IndexedEntry& entry);
   void drop(model::ShardId shard, const IndexedEntry& entry);
@@ -58,7 +59,7 @@ class ShardLog {
   void put(const IndexedEntry& entry);
   // Drops entries up to `index`. Never moves back.
   void compact(model::LogIndex index, model::Term term);
-  // Drops everything; the log starts behind `index`.
+  // Drops everything; the log then starts after `index`.
   void reset(model::LogIndex index, model::Term term);
   void set_hard_state(const protocol::HardState& state) { hard_state_ = state; }
 
@@ -67,7 +68,7 @@ class ShardLog {
   [[nodiscard]] model::Term start_term() const { return start_term_; }
   [[nodiscard]] const IndexedEntry* find(model::LogIndex index) const;
   // Entries with first <= index < end, in order.
-  template <typename Visit>  // bool(const IndexedEntry&): false ends the walk
+  template <typename Visit>  // bool(const IndexedEntry&); false stops the iteration
   void walk(model::LogIndex first, model::LogIndex end, Visit visit) const {
     for (auto it = lower_bound(first); it != entries_.end() && it->meta.index < end; ++it) {
       if (!visit(*it)) {
@@ -91,7 +92,7 @@ class ShardLog {
   protocol::HardState hard_state_;
   model::LogIndex start_;
   model::Term start_term_;
-  Entries entries_;  // rising; gaps are possible for slot engines
+  Entries entries_;  // in index order; slot-based engines may leave gaps
   std::uint64_t bytes_ = 0;
 };
 

@@ -1,4 +1,4 @@
-// What a log stream knows about one shard: its index, and how far its changes have come.
+// A log stream's state for one shard: its index, and the progress of its changes.
 //
 // Threads: the reactor.
 #pragma once
@@ -17,14 +17,14 @@ struct StreamShard {
   ShardLog log;
   port::DurableListener* listener = nullptr;
   std::uint64_t enqueued = 0;   // changes ever queued
-  std::uint64_t formed = 0;     // of them in batches
-  std::uint64_t completed = 0;  // of them durable
+  std::uint64_t formed = 0;     // of those, put into batches
+  std::uint64_t completed = 0;  // of those, durable
   std::uint64_t bulk_waiting = 0;
   std::uint64_t formed_cookie = 0;
   std::uint64_t notified_cookie = 0;
-  // lowest index that a change not yet durable touches; valid while enqueued > completed
+  // The lowest index affected by a change that is not durable; valid while enqueued > completed.
   model::LogIndex unsettled_from;
-  bool in_flight = false;  // named in in_flight_shards_
+  bool in_flight = false;  // listed in InFlightBatch::shards
 };
 
 }  // namespace ostraka::wal
