@@ -35,12 +35,12 @@ std::int64_t days_before_month(std::int64_t year, std::int64_t month) {
   return kBefore.at(static_cast<std::size_t>(month - 1)) + (month > 2 ? leap_day : 0);
 }
 
-// Goes through a date from left to right; after the first mistake nothing counts.
+// Reads a date from left to right. After the first error, all results are meaningless.
 class DateReader {
  public:
   explicit DateReader(std::string_view text) : rest_(text) {}
 
-  // Within the bounds in any case.
+  // The result is within the bounds even after an error.
   std::int64_t number(std::size_t digits, std::int64_t least, std::int64_t most) {
     std::int64_t value = 0;
     for (; digits > 0 && has_digit(); --digits) {
@@ -57,7 +57,7 @@ class DateReader {
     }
     return value;
   }
-  // Whether one of these came.
+  // Consumes the next character if it is one of these, and returns whether it was.
   bool skip(std::string_view any_of) {
     const bool came = !rest_.empty() && any_of.contains(rest_.front());
     rest_.remove_prefix(came ? 1 : 0);
@@ -80,7 +80,7 @@ class DateReader {
   bool is_right_ = true;
 };
 
-// "Z", "+01:00", "-0330", "+01": how far it is ahead of UTC.
+// Reads "Z", "+01:00", "-0330" or "+01", and returns the offset from UTC.
 std::int64_t read_zone_ms(DateReader& in) {
   if (in.skip("Zz")) {
     return 0;

@@ -1,4 +1,4 @@
-// Times and spans of time as people write them.
+// Parses and formats human-readable times and durations.
 //
 // Threads: pure functions.
 #pragma once
@@ -11,20 +11,20 @@
 
 namespace ostraka::codec {
 
-// What parse_time() takes, for errors and help.
+// The forms that parse_time() accepts, for error messages and help.
 inline constexpr std::string_view kTimeForms =
     "milliseconds since 1970, milliseconds before now as -5000, or a time with its zone as "
     "2026-03-01T14:30:00Z or 2026-03-01T15:30:00.250+01:00";
 
-// None when it is something else, or not of the years 1970 to 9999. Digits of a second behind the
-// third do not count.
+// nullopt for other text, and outside the years 1970 to 9999. Fractions of a millisecond are
+// ignored.
 [[nodiscard]] std::optional<base::WallTime> parse_time(std::string_view text, base::WallTime now);
-// "2026-03-01T14:30:00.250Z"; of what is outside those years, their first or last millisecond.
+// Formats as "2026-03-01T14:30:00.250Z". Times outside those years are clamped.
 [[nodiscard]] std::string time_text(base::WallTime time);
 
-// A whole number and one of ms, s, m, h, d. None also beyond a hundred years.
+// An integer followed by ms, s, m, h or d. nullopt for other text, and above a hundred years.
 [[nodiscard]] std::optional<base::Duration> parse_span(std::string_view text);
-// In the largest of these units that it is a multiple of.
+// Uses the largest of these units that divides the duration.
 [[nodiscard]] std::string span_text(base::Duration span);
 
 }  // namespace ostraka::codec

@@ -1,4 +1,4 @@
-// Times and spans from arbitrary bytes: what is accepted, written and read again, is the same.
+// Fuzzes the parsing of times and durations: accepted input must survive a round trip.
 #include "base/assert.h"
 #include "codec/time_text.h"
 

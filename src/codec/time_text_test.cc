@@ -1,3 +1,4 @@
+// Tests the parsing and formatting of times and durations.
 #include "codec/time_text.h"
 
 #include <gtest/gtest.h>
@@ -8,13 +9,13 @@
 namespace ostraka::codec {
 namespace {
 
-// −1: it is refused.
+// Returns -1 if the text is refused.
 std::int64_t ms_of_time(std::string_view text) {
   const auto time = parse_time(text, base::WallTime::from_milliseconds(10'000));
   return time.has_value() ? time->as_milliseconds() : -1;
 }
 
-// The numbers are those of `date -u +%s%3N`.
+// The expected values come from `date -u +%s%3N`.
 TEST(TimeText, EachFormIsRead) {
   EXPECT_EQ(ms_of_time("1772375400250"), 1'772'375'400'250);
   EXPECT_EQ(ms_of_time("-2500"), 7500);

@@ -1,5 +1,4 @@
-// Everything that is stored or sent, on arbitrary bytes: what is accepted, encoded and decoded
-// again, is the same.
+// Fuzzes all stored and wire formats of the module: accepted input must survive a round trip.
 #include "base/assert.h"
 #include "base/testing/one_of_test.h"
 #include "codec/leaderless/siblings.h"

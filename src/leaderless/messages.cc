@@ -5,7 +5,7 @@
 namespace ostraka::leaderless {
 namespace {
 
-constexpr unsigned kUnhurriedBit = 0x80;  // of the kind
+constexpr unsigned kUnhurriedBit = 0x80;  // in the kind byte
 
 }  // namespace
 

@@ -11,10 +11,10 @@ namespace ostraka::leaderless {
 namespace {
 
 constexpr std::uint8_t kRecordFormat = 1;
-// Of an encoded record without its values, usually.
+// The typical size of an encoded record without its values.
 constexpr std::size_t kRecordBytesUsual = 96;
 
-// What one side has and the other has heard of, but not kept, was replaced there.
+// A version that the other side has seen but no longer holds was overwritten there.
 void merge_versions(Record& into, Record& other) {
   const auto is_in = [](const Record& record, Dot dot) {
     return std::ranges::binary_search(record.versions, dot, {}, &Version::dot);
@@ -42,7 +42,7 @@ void merge_tallies(std::vector<Tally>& into, const std::vector<Tally>& other) {
   }
 }
 
-// The last write may have been a removal, which leaves a dot and no version.
+// The last write may have been a delete, which leaves a dot but no version.
 std::size_t keep_last_write(Record& record) {
   const Dot last = record.seen.latest.empty() ? Dot() : std::ranges::max(record.seen.latest);
   return std::erase_if(record.versions, [last](const Version& each) { return each.dot != last; });

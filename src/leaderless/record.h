@@ -1,9 +1,9 @@
-// What a copy knows of one key, and how two copies become one.
+// A replica's record of one key, and the merge of two records (a state-based CRDT).
 //
-// merge() is commutative, associative and idempotent, so copies that have heard of the same writes
-// are equal, byte for byte, in whatever order and however often they heard of them. Values are kept
-// apart by dotted version vectors (Preguiça et al. 2010). Format: docs/formats/leaderless.md.
-// Threads: values and pure functions.
+// merge() is commutative, associative and idempotent, so replicas that have received the same
+// writes are equal byte for byte, regardless of order and duplicates. Concurrent values are tracked
+// with dotted version vectors (Preguiça et al. 2010). Format: docs/formats/leaderless.md. Threads:
+// value types and pure functions.
 #pragma once
 
 #include "base/bytes.h"
@@ -20,24 +20,24 @@
 
 namespace ostraka::leaderless {
 
-// Who writes. It has all its earlier writes to a key before it when it writes again: whoever may
-// have lost one goes on as another actor.
+// The identity of a writer. An actor must see all its earlier writes to a key when it writes again,
+// so a node that may have lost any of them continues as a new actor.
 using Actor = base::StrongId<struct ActorTag>;
-// A hybrid clock: microseconds since 1970, or one more than anything that the writer has seen.
+// A hybrid logical clock: microseconds since 1970, or one more than the highest timestamp seen.
 using HlcTimestamp = std::uint64_t;
 inline constexpr HlcTimestamp kTimestampsPerMs = 1'000;
 
-// The name of one write.
+// Identifies one write.
 struct Dot {
   HlcTimestamp timestamp = 0;
   Actor actor = {};
   friend auto operator<=>(const Dot&, const Dot&) = default;
 };
 
-// The writes that a record has heard of, whether their values are still in it or not.
+// The version vector: all writes that a record has seen, including overwritten ones.
 struct Seen {
-  HlcTimestamp floor = 0;        // all up to this one, whoever wrote them
-  std::vector<Dot> latest = {};  // of each actor, by actor; above the floor
+  HlcTimestamp floor = 0;        // covers all writes up to this timestamp, of any actor
+  std::vector<Dot> latest = {};  // one per actor, sorted by actor; above the floor
   friend bool operator==(const Seen&, const Seen&) = default;
 
   [[nodiscard]] bool covers(Dot dot) const;
@@ -51,29 +51,29 @@ struct Version {
   friend auto operator<=>(const Version&, const Version&) = default;
 };
 
-// All that an actor had added by then, modulo 2^64.
+// The total that an actor had added by this timestamp, modulo 2^64.
 struct Sum {
   HlcTimestamp timestamp = 0;
   std::uint64_t total = 0;
   friend auto operator<=>(const Sum&, const Sum&) = default;
 };
 
-// The share of one actor in a counter. What it adds while somebody else resets the counter stays,
-// and no more than that.
+// One actor's share of a counter. If the counter is reset concurrently, only the increments that
+// the reset has not seen survive.
 struct Tally {
   Dot first;
   Sum counted;
-  Sum cleared = {};  // by a write that had seen so much
+  Sum cleared = {};  // the part that a reset has seen
   friend bool operator==(const Tally&, const Tally&) = default;
 };
 
-// Of the key as a whole; the later one counts.
+// The expiry of the whole key. The later timestamp wins.
 struct Lifetime {
-  // A deadline that every clock has passed. It replaces any other of the same stamp.
+  // An expiry time that every clock has passed. It wins over any other with the same timestamp.
   static constexpr std::int64_t kExpired = 1;
 
   HlcTimestamp timestamp = 0;
-  std::int64_t expiry_ms = 0;  // 0: none
+  std::int64_t expiry_ms = 0;  // 0: no TTL
   friend bool operator==(const Lifetime&, const Lifetime&) = default;
   friend std::strong_ordering operator<=>(const Lifetime& a, const Lifetime& b) {
     return std::tuple(a.timestamp, a.expiry_ms == kExpired, a.expiry_ms) <=>
@@ -83,34 +83,34 @@ struct Lifetime {
 
 struct Record {
   Seen seen;
-  std::vector<Version> versions;  // by dot; none has seen another, `seen` covers all
-  std::vector<Tally> tallies;     // by first dot
+  std::vector<Version> versions;  // concurrent values, sorted by dot; `seen` covers all
+  std::vector<Tally> tallies;     // sorted by first dot
   Lifetime lifetime;
   friend bool operator==(const Record&, const Record&) = default;
 
   [[nodiscard]] bool has_counted() const;
-  // Else it is a tombstone, or nothing at all.
+  // False for a tombstone and for an empty record.
   [[nodiscard]] bool has_content() const { return !versions.empty() || has_counted(); }
   [[nodiscard]] bool is_alive(std::int64_t now_ms) const {
     return has_content() && (lifetime.expiry_ms == 0 || now_ms <= lifetime.expiry_ms);
   }
   [[nodiscard]] HlcTimestamp highest_timestamp() const;
-  // Becomes the tombstone of all that it has.
+  // Turns the record into a tombstone that covers all of its content.
   void clear();
 };
 
-// Returns how many values have given way to a write that had not seen them: none with siblings.
+// Returns how many values lost to a concurrent write; always 0 with the siblings rule.
 std::size_t merge(Record& into, Record other, model::ConflictRule rule);
 
-// Whether decode_record() would take it; not of Record{}.
+// Whether decode_record() would accept the record. Not for Record{}.
 [[nodiscard]] bool is_well_formed(const Record& record);
-// Equal records give equal bytes, and Record{} gives none.
+// Equal records encode to equal bytes, and Record{} to an empty string.
 [[nodiscard]] std::string encode(const Record& record);
 // Errors: malformed, format_unknown.
 [[nodiscard]] base::Result<Record> decode_record(base::ByteView bytes);
-// Of an encoded record; 0 of none.
+// The hash of an encoded record; 0 for an empty one.
 [[nodiscard]] std::uint64_t hash_of(base::ByteView key, base::ByteView encoded);
-// From when on an encoded record shows nothing, in ms since 1970; 0: it stays.
+// When an encoded record stops showing a value, in ms since 1970. 0: never.
 [[nodiscard]] std::uint64_t due_of(base::ByteView encoded);
 inline constexpr std::uint64_t kDueOfTombstones = 1;
 

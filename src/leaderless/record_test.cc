@@ -1,4 +1,4 @@
-// Records that came about by any writes and merges: the laws of merging, and what must survive it.
+// Property tests on records from random writes and merges: the merge laws, and what must survive.
 #include "leaderless/record.h"
 
 #include "base/prng.h"
@@ -33,7 +33,7 @@ struct Copy {
   std::int64_t now_ms = kNow;
   HlcTimestamp clock = 1;
 
-  // All values of the result; a failure as "-" and its detail or number.
+  // All values of the result. A failure appears as "-" followed by its detail or number.
   Texts run(codec::Operation operation) {
     operation.key = operation.key.empty() ? "k" : operation.key;
     std::string encoded;
@@ -74,7 +74,7 @@ std::vector<Copy> three_replicas(ConflictRule rule) {
   return {{Actor(1), rule}, {Actor(2), rule}, {Actor(3), rule}};
 }
 
-// Every state that a copy has had.
+// Every state that any replica has had.
 std::vector<Record> any_history(base::Prng& prng, ConflictRule rule) {
   std::vector<Copy> replicas = three_replicas(rule);
   std::vector<Record> states(1);
@@ -125,7 +125,7 @@ RC_GTEST_PROP(LeaderlessRecord, MergeIsCommutativeAssociativeAndIdempotent,
   RC_ASSERT(decode_record(encode(all)).value_or(Record()) == all);
 }
 
-// The values that stay are exactly those that no write was made in knowledge of.
+// Exactly those values survive that no later write has seen.
 RC_GTEST_PROP(LeaderlessRecord, SiblingsAreTheTrulyConcurrentWrites, (std::uint64_t seed)) {
   base::Prng prng(seed);
   std::vector<Copy> replicas = three_replicas(ConflictRule::siblings);

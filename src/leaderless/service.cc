@@ -22,7 +22,7 @@ namespace ostraka::leaderless {
 namespace {
 
 constexpr base::Duration kServiceTickInterval = base::Duration::milliseconds(50);
-// Of a frame: their records are fetched from memory side by side.
+// This many messages of a frame have their records prefetched together.
 constexpr std::size_t kMessagesAtOnce = 16;
 
 }  // namespace
@@ -45,7 +45,7 @@ class Service::Impl {
   Context context;
   BackupScanner backup_scanner{context};
   Coordinator coordinator{context, backup_scanner};
-  // The directory's word, until the shelf can take it and ever after.
+  // The definitions in the directory, kept even after the local store has accepted them.
   std::map<model::KeyspaceId, Definition> listed;
   Gossip gossip{context};
 
@@ -63,8 +63,8 @@ class Service::Impl {
   AntiEntropy anti_entropy_{context};
   HintedHandoff hand_off_{context};
   TombstoneCollector tombstone_collector_{context};
-  model::KeyspaceId next_keyspace_;  // of the directory
-  // Of what the shelf had at the start and of `listed`, everything is in `context`.
+  model::KeyspaceId next_keyspace_;  // from the directory
+  // `context` has all definitions from the local store at start-up and from `listed`.
   bool has_definitions_ = false;
   bool has_restored_ = false;
   bool must_define_again_ = false;
@@ -79,7 +79,7 @@ void Service::Impl::follow(const model::Directory& directory) {
   next_keyspace_ = directory.next_keyspace;
   for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
     if (keyspace.replication.kind == model::ReplicationKind::leaderless) {
-      // One that cannot be read is not served, and not taken for dropped.
+      // A keyspace with an unreadable definition is not served, but does not count as dropped.
       listed[keyspace.id] = parse_definition(keyspace).value_or(Definition());
     }
   }
@@ -120,7 +120,7 @@ void Service::Impl::take_definitions() {
   }
 }
 
-// Every epoch was agreed on in the home shard, whoever tells of it.
+// A definition from any node is trusted, because the meta shard has committed every epoch.
 void Service::Impl::adopt(Definition definition) {
   const model::KeyspaceId id = definition.id;
   Keyspace* const known = context.find(id);
@@ -167,7 +167,7 @@ void Service::Impl::on_message(model::NodeId from, const Message& message) {
     }
   } else if (Keyspace* const keyspace = context.find(message.keyspace);
              keyspace == nullptr || keyspace->epoch() != message.epoch) {
-    // The fence: who takes over from this node is sure to find all that it has accepted before.
+    // Epoch fencing: a new owner is sure to find everything that this node has accepted.
     context.refuse(from, message.id, {base::ErrorCode::stale_epoch, {}});
   } else if (message.kind == Kind::forward) {
     coordinator.on_forward(from, message);
@@ -350,7 +350,7 @@ Status Service::status() const {
     for (const protocol::swim::State state : {alive, suspect, dead}) {
       status.members[name_of(state)] = swim->view().members_in(state).size();
     }
-    ++status.members[name_of(alive)];  // this one
+    ++status.members[name_of(alive)];  // this node
     status.probe_slowdown = swim->slowdown();
   }
   for (const auto& [id, keyspace] : context.keyspaces) {

@@ -1,8 +1,8 @@
-// Leaderless keyspaces on one node: its clients' requests, its copies, and their repair.
+// The leaderless service of one node: its clients' requests, its replicas, and their repair.
 //
-// It needs the directory only to hear of keyspaces and their rings, and serves without it. A node
-// that has none has no timer and writes nothing. docs/design/0022-leaderless.md has the reasons.
-// Threads: one reactor. Destruction alone (a simulated crash) calls nobody.
+// It uses the directory only to learn of keyspaces and their rings, and keeps serving without it. A
+// node without leaderless keyspaces runs no timer and writes nothing. Design: docs/design/0022.
+// Threads: one reactor. Destruction without stop() (a simulated crash) runs no callbacks.
 #pragma once
 
 #include "base/bytes.h"
@@ -24,15 +24,15 @@
 
 namespace ostraka::leaderless {
 
-// Each costs every node a tree of up to 2 MiB, and a message with each ack.
+// Each keyspace costs every node a Merkle tree of up to 2 MiB, and a message with each ack.
 inline constexpr std::size_t kKeyspacesMax = 64;
 
-// What gossip says of a node and a keyspace.
+// What gossip reports about a node for one keyspace.
 struct NodeState {
   std::uint64_t epoch = 0;
   bool has_hints = false;
-  bool is_listed = false;  // its clients can choose the keyspace
-  // No gossip: asked within the last second, it had none, and the same epoch as this node.
+  bool is_listed = false;  // its clients can select the keyspace
+  // First-hand: within the last second, the node reported no hints and this node's epoch.
   bool denies_hints = false;
 };
 
@@ -41,7 +41,7 @@ struct KeyspaceStatus {
   std::uint64_t epoch = 0;
   bool is_changing = false;
   std::size_t partitions_with_hints = 0;
-  // This node has all that other owners had so long ago.
+  // This node has everything that the other owners had this long ago.
   base::Duration unrepaired;
   std::optional<LossWindow> loss_window = {};
 };
@@ -49,8 +49,8 @@ struct KeyspaceStatus {
 struct Status {
   Counters counters;
   std::vector<KeyspaceStatus> keyspaces;
-  std::map<std::string_view, std::size_t> members = {};  // by what gossip_of() says
-  unsigned probe_slowdown = 0;  // above 0: this node misses answers of several others
+  std::map<std::string_view, std::size_t> members = {};  // counted by gossip_of()
+  unsigned probe_slowdown = 0;  // above 0: this node misses replies from several members
 };
 
 class Service final : public router::KeyspaceServer {
@@ -58,11 +58,11 @@ class Service final : public router::KeyspaceServer {
   Service(const Environment& environment, const Options& options);
   ~Service() override;
 
-  // Blocks (start-up). Errors: corruption, format_unknown, io_error, of the log.
+  // Blocks; for start-up. Errors: corruption, format_unknown, io_error, and those of the log.
   [[nodiscard]] base::Status open();
-  // As this node's copy of the directory has it; it may be behind what other nodes have told.
+  // Applies this node's directory, which may be older than what other nodes have reported.
   void follow(const model::Directory& directory);
-  // Ends what is in flight.
+  // Ends the requests in flight.
   void stop();
 
   [[nodiscard]] bool serves(model::KeyspaceId keyspace) const override;
@@ -72,20 +72,20 @@ class Service final : public router::KeyspaceServer {
   void on_frame(model::NodeId from, base::ByteView body);
   void on_connection(model::NodeId node, bool is_up);
 
-  // It answers this node.
+  // Whether the node answers this node's requests.
   [[nodiscard]] bool is_live(model::NodeId node) const;
-  // "alive", "suspect" or "dead", by what all members have found; else "unknown".
+  // The member's state in gossip: "alive", "suspect", "dead" or "unknown".
   [[nodiscard]] std::string_view gossip_of(model::NodeId node) const;
-  // None when it is not live, or has not said anything of the keyspace.
+  // nullopt if the node is not live or has not reported on the keyspace.
   [[nodiscard]] std::optional<NodeState> state_of(model::KeyspaceId keyspace,
                                                   model::NodeId node) const;
-  // Whether every node has said that it has what it is to own when this change is over.
+  // Whether every node has reported that it has the data that it will own after this change.
   [[nodiscard]] bool may_finish_change(model::KeyspaceId keyspace, std::uint64_t epoch) const;
   [[nodiscard]] Status status() const;
-  // Of a keyspace with last-writer-wins; else none.
+  // nullopt unless the keyspace uses last-writer-wins.
   [[nodiscard]] std::optional<LossWindow> loss_window(model::KeyspaceId keyspace) const;
-  // For tests and the simulator: the hash of all that this node has of each partition, and whether
-  // it is an owner. Empty when it does not know the keyspace.
+  // For tests and the simulator: the hash of this node's records in each partition, and whether the
+  // node is an owner. Empty if the keyspace is unknown.
   struct PartitionState {
     std::uint64_t hash = 0;
     bool is_owner = false;
@@ -97,7 +97,7 @@ class Service final : public router::KeyspaceServer {
   std::unique_ptr<Impl> impl_;
 };
 
-// What the log has goes into the engine, for who is about to throw the log away. Blocks.
+// Replays the journal into the engine, before the caller discards the log. Blocks.
 [[nodiscard]] base::Status salvage(port::LogStore& log, port::Engine& engine);
 
 }  // namespace ostraka::leaderless

@@ -1,7 +1,8 @@
-// Commands of one who is no gateway, and wants a closure called instead of keeping a Call.
+// Submits single commands for components other than gateways, and reports each result to a closure,
+// so that the caller needs no Call object.
 //
-// None waits for another one, and they keep no order. Threads: one reactor. Ownership: the router
-// outlives it; destruction calls nobody.
+// The commands are independent and unordered. Threads: one reactor. The router must outlive this
+// object; the destructor runs no callbacks.
 #pragma once
 
 #include "base/result.h"
@@ -27,7 +28,7 @@ class CallbackClient {
   CallbackClient(const CallbackClient&) = delete;
   CallbackClient& operator=(const CallbackClient&) = delete;
 
-  // `on_results` is called once, in a turn of its own.
+  // `on_results` is called once, in a separate reactor turn.
   void ask(codec::CommandBuilder command, base::Instant deadline, OnResults on_results);
 
  private:

@@ -38,7 +38,7 @@ class ClusterRouter::Impl {
         .context = context, .meta_shard = meta_shard, .shards = access, .async_calls = async_calls};
   }
 
-  // The router of the shard if there is one. Most of what comes is for the home shard.
+  // The shard's router, or null. Most traffic is for the meta shard.
   [[nodiscard]] NodeRouter* find(model::ShardId shard) {
     return shard == meta_shard_state ? &meta_shard : others.find(shard);
   }
@@ -60,10 +60,11 @@ class ClusterRouter::Impl {
   bool map_is_trusted = false;
 };
 
-// Only a shard that is led here gets a router for others' sake: a stray frame must not.
+// A forwarded request creates a router only for a shard that this node leads, so that a misdirected
+// frame allocates nothing.
 bool ClusterRouter::Impl::on_request(model::NodeId from, model::ShardId shard,
                                      base::ByteView body) {
-  // So does one whose copy here may be read by others, or be the tail of a chain.
+  // The exception is a shard whose local replica serves follower reads or may be a chain's tail.
   const bool is_for_replica = !body.empty() &&
                               (body.front() == static_cast<char>(RequestKind::bounded_reads) ||
                                model::descriptor_of(shard).routes_to_followers) &&
@@ -72,7 +73,7 @@ bool ClusterRouter::Impl::on_request(model::NodeId from, model::ShardId shard,
       led_here.contains(shard) || is_for_replica ? &others.at(shard) : others.find(shard);
   if (router == nullptr) {
     if (others.is_known(shard)) {
-      access.at(shard).seek_leader();  // it may have led before it was started again
+      access.at(shard).seek_leader();  // this node may have led before its restart
     }
     refuse(from, shard, body);
     return true;
@@ -80,7 +81,7 @@ bool ClusterRouter::Impl::on_request(model::NodeId from, model::ShardId shard,
   return router->on_frame(from, peer::FrameType::forward_request, shard, body);
 }
 
-// Nothing is remembered: when this is lost, the asker's deadline covers it.
+// Stateless: if the refusal is lost, the sender's deadline ends the call.
 void ClusterRouter::Impl::refuse(model::NodeId from, model::ShardId shard, base::ByteView body) {
   if (is_wait_request(body)) {
     std::string reply;

@@ -1,13 +1,18 @@
-// The router of a node for all shards: one NodeRouter for each shard that clients of this node use,
-// and what lies between a command and the shards that have its keys.
+// A node's router for all shards: maps each command to the shards that have its keys, and keeps one
+// NodeRouter for each shard that the node's clients use.
 //
-// Commands on keyspaces of the home shard pass straight through to its NodeRouter. Others are taken
-// apart: one whose keys are in one shard goes there, any other becomes a transaction over its
-// shards. What a shard answers with wrong_shard was not done, and goes to the right one as soon
-// as the map says which that is, until the deadline. README.md has the order that is kept.
+// Commands on keyspaces of the meta shard go straight to its NodeRouter. Other commands are looked
+// up in the shard map: a single-shard command goes to that shard, and a cross-shard command becomes
+// a transaction. A command refused with wrong_shard was not executed, and is routed again when the
+// map has changed, until its deadline. sharded/sharded_session.h describes the ordering.
 //
-// Threads: one reactor. Ownership: everything passed in outlives the router. stop() before
-// destruction completes what is in flight; destruction alone (a simulated crash) calls nobody.
+// Calls to a shard that has left the map have one second to be answered. After that, those that
+// were certainly not executed are routed again, and the others end with unknown_outcome. Calls on a
+// dropped keyspace end with not_found, and calls refused by a migration fence (docs/design/0020)
+// with database_moves.
+//
+// Threads: one reactor. Everything passed in must outlive the router. stop() completes the calls in
+// flight; destruction without stop() (a simulated crash) runs no callbacks.
 #pragma once
 
 #include "base/result.h"
@@ -28,15 +33,15 @@
 
 namespace ostraka::router {
 
-// The node's access to each shard, whether it has a copy or not.
+// The node's access to each shard, with or without a local replica.
 class ShardAccess {
  public:
   ShardAccess() = default;
   ShardAccess(const ShardAccess&) = delete;
   ShardAccess& operator=(const ShardAccess&) = delete;
   virtual ~ShardAccess() = default;
-  // Lives as long as the access. Of a shard without a copy here leads() is false, leader() is what
-  // was last heard, and whatever is submitted or read is refused as not_leader.
+  // Valid as long as this object. Without a local replica, leads() is false, leader() is the last
+  // known leader, and writes and reads are refused with not_leader.
   [[nodiscard]] virtual Shard& at(model::ShardId shard) = 0;
 };
 
@@ -47,19 +52,19 @@ using MakeTransactionLayer = std::unique_ptr<TransactionLayer> (*)(const Transac
 
 class ClusterRouter final : public Router, public replica::SessionListener {
  public:
-  // `options.shard` is the home shard.
+  // `options.shard` is the meta shard.
   ClusterRouter(port::Executor& executor, ShardAccess& shards, peer::Transport& transport,
                 RouterOptions options, MakeTransactionLayer make_transactions);
   ~ClusterRouter() override;
 
-  // What the directory says now. Routers of shards that are gone end; their calls are routed anew.
+  // Installs the current directory. Routers of removed shards stop, and their calls are rerouted.
   void set_map(std::shared_ptr<const ShardMap> map);
   [[nodiscard]] const ShardMap& map() const;
-  // Whether a database that the map does not have is known not to exist.
+  // Whether a database that is missing from the map is known not to exist.
   void trust_map(bool is_trusted);
-  // For sessions from now on.
+  // Applies to sessions that are opened afterwards.
   void set_leaderless(KeyspaceServer& server);
-  // The router of databases 0 to 15.
+  // The router of the meta shard, which holds the unsharded databases 0 to 15.
   [[nodiscard]] NodeRouter& meta_shard();
 
   // --- Router ---
@@ -86,7 +91,7 @@ class ClusterRouter final : public Router, public replica::SessionListener {
                   std::uint32_t count, base::ErrorCode code) override;
   void on_leadership(model::ShardId shard, bool leads_here, model::NodeId leader) override;
   void on_awaited(model::ShardId shard, const std::vector<std::uint64_t>& keys) override;
-  // The leader of a shard without a copy here may have changed.
+  // The leader of a shard without a local replica may have changed.
   void on_leader_heard(model::ShardId shard);
 
   // --- Plug into the node's peer::TransportHandler ---
@@ -95,10 +100,10 @@ class ClusterRouter final : public Router, public replica::SessionListener {
   void on_connected(model::NodeId peer);
   void on_disconnected(model::NodeId peer);
 
-  // Ends the scripts over shards that run here and take long. False: there are none.
+  // Kills the long-running cross-shard scripts on this node. Returns false if there are none.
   bool kill_scripts();
   void stop();
-  // Of all shards together.
+  // Summed over all shards.
   [[nodiscard]] RouterStatus status() const;
 
  private:

@@ -1,4 +1,4 @@
-// Which shard gets a command, and what happens when the map was wrong.
+// Tests which shard gets a command, and what happens when the shard map is stale.
 #include "base/plant_bug.h"
 #include "router/cluster_world_test.h"
 #include "router/forward/frames.h"
@@ -85,7 +85,7 @@ TEST_F(ClusterRouterTest, WithoutAnotherMapTheShardIsAskedAgainUntilTheDeadline)
   EXPECT_EQ(base::certainty_of(write.code), base::Certainty::definite);
 }
 
-// The first write of a key comes back from the wrong shard; the second must not be done before it.
+// The wrong shard returns the first write to a key; the second write must not overtake it.
 TEST_F(ClusterRouterTest, WhatHasToGoElsewhereIsNotOvertaken) {
   for (const bool is_planted : {false, true}) {
     make_router({});
@@ -118,8 +118,7 @@ TEST_F(ClusterRouterTest, CommandsOnOtherKeysDoNotWait) {
   EXPECT_EQ(given(2), Commands{set("a")});
 }
 
-// The shard was behind the map and got the keys between two commands.
-// A script may use keys of its shard that it does not name.
+// A script may use keys of its shard that it does not declare.
 TEST_F(ClusterRouterTest, AScriptGoesWhereItsKeyIsAndNothingOvertakesIt) {
   const auto script = [](base::ByteView key) {
     return command_of({{.code = codec::OpCode::run_script, .keyspace = kRange, .key = key}});
@@ -168,7 +167,7 @@ TEST_F(ClusterRouterTest, CallsOfADroppedKeyspaceEnd) {
   EXPECT_FALSE(router_->database(16).has_value());
 }
 
-// Its replicas are deleted, so nobody answers: what was sent may have been done.
+// The shard's replicas are deleted, so no reply comes, and the calls may have been executed.
 TEST_F(ClusterRouterTest, AShardThatIsGoneKeepsItsCallsForAShortWhile) {
   shards_[3].leader_id = {};
   TestCall& not_sent = submit(open(), set("x"));
@@ -193,7 +192,7 @@ TEST_F(ClusterRouterTest, AShardThatIsInTheMapAgainKeepsItsCalls) {
   EXPECT_EQ(write.text, "done");
 }
 
-// The copy here was told of its keys later than the map, and nobody knows how much later.
+// The local replica learns of its keys later than the map does, by an unknown delay.
 TEST_F(ClusterRouterTest, AReadThatAStaleReplicaReturnsGoesToTheLeader) {
   shards_[3].answer_reads = false;
   TestCall call;
@@ -270,8 +269,8 @@ TEST_F(ClusterRouterTest, AReadOfSeveralShardsIsCompleteWhenAllHaveAnswered) {
   EXPECT_EQ(router_->status().bytes_in_flight, 0U);
 }
 
-// One shard returned its part and got the keys then; the other has not answered. A later read of
-// the same keys that is done meanwhile must not show less than the first one.
+// One shard returned its part and then received the keys; the other has not answered. A later read
+// of the same keys that completes meanwhile must not show an older state than the first.
 TEST_F(ClusterRouterTest, AReadThatOvertookAReturnedPartIsRepeatedBehindIt) {
   for (const std::uint64_t shard : {2U, 3U}) {
     shards_[shard].answer_reads = false;
@@ -295,7 +294,7 @@ TEST_F(ClusterRouterTest, AReadThatOvertookAReturnedPartIsRepeatedBehindIt) {
   EXPECT_EQ(second.text, text("Z"));
 }
 
-// The write came back; the read behind it was answered without it, as far as that shard goes.
+// The write was returned, and that shard answered the later read without it.
 TEST_F(ClusterRouterTest, AReadThatOvertookAReturnedWriteIsRepeatedBehindIt) {
   for (const std::uint64_t shard : {2U, 3U}) {
     shards_[shard].answer_reads = false;
@@ -348,7 +347,7 @@ TEST_F(ClusterRouterTest, AWriteOverSeveralShardsIsRefusedBeforeAnythingIsDone) 
   EXPECT_TRUE(shards_[2].registered.empty());
 }
 
-// Some keys are gone: "not done" would be wrong.
+// Some keys are already deleted, so a definite error would be wrong.
 TEST_F(ClusterRouterTest, AFlushThatReachedSomeShardsOnlyIsUnknown) {
   TestCall& flush =
       submit(open(), command_of({{.code = codec::OpCode::flush_keyspace, .keyspace = kRange}}));

@@ -1,4 +1,4 @@
-// A ClusterRouter over scripted shards: what its tests stand on.
+// Test fixture: a ClusterRouter over scripted shards.
 #pragma once
 
 #include "base/assert.h"
@@ -33,7 +33,7 @@ class ScriptedShards final : public ShardAccess {
 };
 
 // The router's tests run below the cluster version that has transactions. A command that starts a
-// transaction all the same stops the test.
+// transaction anyway aborts the test.
 class NoTransactions final : public TransactionLayer {
  public:
   static std::unique_ptr<TransactionLayer> make(const TransactionHost& /*host*/) {
@@ -138,7 +138,7 @@ class ClusterRouterTest : public ::testing::Test {
     scheduler_.run_until(scheduler_.now() + duration);
   }
 
-  // Answers a registration, when one was asked for.
+  // Answers a pending session registration, if there is one.
   void register_at(std::uint64_t shard) {
     run();
     ASSERT_FALSE(shards_[shard].registered.empty()) << shard;
@@ -149,7 +149,7 @@ class ClusterRouterTest : public ::testing::Test {
     router_->on_result(model::ShardId(shard), shards_[shard].registered.back(),
                        model::Serial(serial), base::ByteView(text));
   }
-  // All that the shard was given, in order.
+  // All commands that the shard has received, in order.
   std::vector<std::string> given(std::uint64_t shard) {
     std::vector<std::string> commands;
     for (const ScriptedShard::Batch& batch : shards_[shard].batches) {

@@ -1,4 +1,5 @@
-// Keyspaces without shards: the router only passes their commands on.
+// The interface to keyspaces without shards (leaderless keyspaces). The router only passes their
+// commands on.
 //
 // Threads: one reactor.
 #pragma once
@@ -18,7 +19,7 @@ class KeyspaceServer {
   virtual ~KeyspaceServer() = default;
 
   [[nodiscard]] virtual bool serves(model::KeyspaceId keyspace) const = 0;
-  // For commands on such keyspaces alone. It keeps the order of each key, and does nothing twice.
+  // A session for these keyspaces only. It keeps per-key order and never applies a write twice.
   [[nodiscard]] virtual std::unique_ptr<Session> open_session() = 0;
 };
 

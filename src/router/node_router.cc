@@ -67,11 +67,11 @@ class NodeRouter::Impl final : public Context, public SessionOwner {
   ReadsInLog reads_in_log_;
   std::vector<ClientSession*> all_;
   ClientSession* starting_ = nullptr;
-  std::size_t uncounted_writes_ = 0;  // beyond queue_calls_of_session, of all sessions
+  std::size_t uncounted_writes_ = 0;  // writes above queue_calls_of_session, over all sessions
   bool flush_requested_ = false;
   bool stopped_ = false;
   std::unique_ptr<port::Timer> timer_;
-  // Outlived by closures in the executor's queue.
+  // Closures in the executor's queue can outlive this object, and check this pointer.
   std::shared_ptr<Impl*> alive_;
 
  public:
@@ -106,7 +106,7 @@ base::Status NodeRouter::Impl::submit_commands(model::SessionId session, model::
   if (!waits.has_blocked_clients()) [[likely]] {
     return shard.submit_commands(session, first_serial, acknowledged, commands);
   }
-  request_flush();  // ahead of the shard's: what a waiter takes may share the commit
+  request_flush();  // before the shard's flush, so a woken client's pop can share the commit
   OSTRAKA_TRY(shard.submit_commands(session, first_serial, acknowledged, commands));
   for (const base::ByteView command : commands) {
     waits.anticipate_write(command);
@@ -147,7 +147,7 @@ void NodeRouter::Impl::submit(ClientSession& session, Call& call) {
     if (!call.read_only) {
       ++session.waiting_writes;
       if (session.reads == 0) {
-        start_later(session);  // reads in front of it may have waited for a write
+        start_later(session);  // earlier waiting reads may now go through the log
       }
     }
     return;
@@ -155,7 +155,7 @@ void NodeRouter::Impl::submit(ClientSession& session, Call& call) {
   start(session, call);
 }
 
-// What stands first may start now; a read maybe by way of the log, when a write waits behind it.
+// Whether the first waiting call may start. A read may use the log if a write waits after it.
 bool NodeRouter::Impl::may_start_first(ClientSession& session) {
   Call& call = *session.waiting.front();
   if (session.may_start(call)) {
@@ -169,7 +169,7 @@ bool NodeRouter::Impl::may_start_first(ClientSession& session) {
   return true;
 }
 
-// finish() undoes it.
+// finish() reverses the counts.
 void NodeRouter::Impl::count_started(ClientSession& session, bool is_read) {
   if (is_read) {
     ++session.reads;
@@ -234,7 +234,7 @@ void NodeRouter::Impl::start_waiting() {
   while (!ready_.empty()) {
     ClientSession& session = *ready_.back();
     ready_.pop_back();
-    // Starting a read may complete it, and the gateway may end the session then.
+    // Starting a read may complete it, and the gateway may then destroy the session.
     starting_ = &session;
     if (session.has_pending_retry) [[unlikely]] {
       reject_waiting(session);
@@ -242,7 +242,7 @@ void NodeRouter::Impl::start_waiting() {
     while (starting_ != nullptr && !session.waiting.empty() && may_start_first(session)) {
       start(session, session.take_waiting());
       if (starting_ != nullptr && session.has_pending_retry) [[unlikely]] {
-        reject_waiting(session);  // a read here is answered at once
+        reject_waiting(session);  // a local read completes synchronously
       }
     }
     if (starting_ != nullptr) {
@@ -384,7 +384,7 @@ void NodeRouter::Impl::stop() {
       ++i;
       continue;
     }
-    // Never started. The gateway may end sessions meanwhile: look at this place again.
+    // Never started. The gateway may destroy sessions meanwhile, so this index is checked again.
     Call& call = session.take_waiting();
     count_started(session, call.read_only);
     finish(session, call, base::fail(base::ErrorCode::shutting_down));

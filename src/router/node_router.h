@@ -1,11 +1,10 @@
-// The router of one node: one shard, one session of the node in that shard's state.
+// A node's router for one shard: sends calls to the local replica or forwards them to the leader.
 //
-// Every write of every client connection of this node gets the next serial of the node's session,
-// in submit order; the shard applies serials without gaps and stores replies, so a resent suffix is
-// done once. Resent is always the whole unacknowledged suffix, in order. See README.md.
+// All writes of the node's client connections share one session in the shard's state, which makes
+// resent writes take effect exactly once (forward/write_path.h). For reads see forward/read_path.h.
 //
-// Threads: one reactor. Ownership: everything passed in outlives the router. stop() before
-// destruction completes what is in flight; destruction alone (a simulated crash) calls nobody.
+// Threads: one reactor. Everything passed in must outlive the router. stop() completes the calls in
+// flight; destruction without stop() (a simulated crash) runs no callbacks.
 #pragma once
 
 #include "base/replica_choice.h"
@@ -30,56 +29,58 @@ namespace ostraka::router {
 struct RouterOptions {
   model::ShardId shard = {};
   model::NodeId self = {};
-  std::uint64_t seed = 0;  // session identifiers are drawn from it: new per process start
-  // Whether the node's session is registered as soon as there is a leader. Else with the first
-  // write, which then takes one more round through the log, and a quiet shard has no session.
+  std::uint64_t seed = 0;  // for session identifiers; must differ after every restart
+  // Whether the node's session is registered as soon as there is a leader. Otherwise the first
+  // write registers it, which costs one more replication round but keeps idle shards free of
+  // sessions.
   bool register_early = true;
-  // Bounds: beyond, a call is completed with busy at once. One call alone may have any size.
-  // Higher: a connection, or the node, may send more ahead, and more memory waits for the leader.
-  std::size_t session_bytes_max = 120U << 20;  // the largest command, and others behind it
+  // Limits above which a call fails with `busy` at once. A single call may have any size. Higher
+  // limits allow deeper pipelines, and use more memory while calls wait for the leader.
+  std::size_t session_bytes_max = 120U << 20;  // the largest command plus some more
   std::size_t session_calls_max = 16U << 10;
   std::size_t node_bytes_max = 256U << 20;
   std::size_t node_calls_max = 256U << 10;
-  // A write that would wait longer than this, besides what an answer takes without a queue, is
-  // completed with busy at once; not while fewer than so many writes are in flight. Longer: fewer
-  // refusals in a burst, and every answer behind it comes later.
+  // A write whose expected queueing time exceeds queue_time_max fails with `busy` at once, unless
+  // fewer than queue_calls_min writes are in flight. A longer time means fewer refusals in a burst
+  // and higher latency after it.
   base::Duration queue_time_max = base::Duration::milliseconds(30);
   std::size_t queue_calls_min = 2048;
-  // Of one connection no more count for that, so its own pipeline never has it refused.
+  // At most this many writes of one connection count, so its own pipeline never causes refusals.
   std::size_t queue_calls_of_session = 1024;
-  // Writes sent and not answered. Below kv::SessionLimits::replies_kept_max, or stored replies
-  // would be forgotten before they are acknowledged. Lower: less under way to a far leader.
+  // Limit on unanswered writes. It must be below kv::SessionLimits::replies_kept_max, or stored
+  // replies would be dropped before they are acknowledged. A lower limit reduces throughput to a
+  // distant leader.
   std::uint32_t window_calls_max = 4096;
   std::size_t window_bytes_max = 32U << 20;
-  std::size_t frame_bytes_max = 512U << 10;  // of commands in one forwarded batch
-  // After a refusal (busy, no leader) the same leader is asked again after this. Shorter: a write
-  // goes on sooner, and a leader that is full hears more of what it cannot take.
+  std::size_t frame_bytes_max = 512U << 10;  // command bytes in one forwarded batch
+  // The delay before retrying the same leader after a refusal (busy, no leader). A shorter delay
+  // resumes writes sooner, but sends more requests to an overloaded leader.
   base::Duration retry_interval = base::Duration::milliseconds(20);
-  // Without any answer for so long, and a second for each 128 KiB of it, the suffix is sent again.
-  // Shorter: a lost answer costs less time, and a slow link carries the same bytes twice.
+  // The window is resent after this much silence, plus one second per 128 KiB of the window. A
+  // shorter time recovers faster from a lost reply, but sends data twice over a slow link.
   base::Duration resend_after = base::Duration::milliseconds(1000);
-  // For scripts over shards; outlives the router. Null: they are refused.
+  // Runs cross-shard scripts, and must outlive the router. Null: such scripts are refused.
   port::ScriptRunner* scripts = nullptr;
-  // Of one try of such a script, its waiting for shards included. Longer than a call may take: its
-  // client does not hear why it was ended.
+  // Limit for one attempt of such a script, including its waits for shards. If it exceeds the
+  // call's timeout, the client does not learn why the script was stopped.
   base::Duration script_time_max = base::Duration::seconds(4);
 };
 
 struct RouterCounters {
   std::uint64_t writes = 0;         // accepted from sessions of this node
   std::uint64_t reads = 0;          // accepted from sessions of this node
-  std::uint64_t busy = 0;           // refused at a bound
+  std::uint64_t busy = 0;           // refused because of a limit
   std::uint64_t forwarded = 0;      // commands and reads sent to another node
-  std::uint64_t served = 0;         // commands and reads taken from other nodes
-  std::uint64_t resends = 0;        // times that an unacknowledged suffix was sent again
-  std::uint64_t registrations = 0;  // sessions of the node that were asked for
+  std::uint64_t served = 0;         // commands and reads received from other nodes
+  std::uint64_t resends = 0;        // times that the window was resent
+  std::uint64_t registrations = 0;  // session registrations requested
   std::uint64_t unknown_outcomes = 0;
-  std::uint64_t expired_retries = 0;  // of these, sent more than once when the session had expired
-  std::uint64_t deadlines = 0;        // calls that ended at their deadline, unknown ones included
-  std::uint64_t transactions = 0;     // over several shards, committed from this node
-  std::uint64_t conflicts = 0;        // tries of them that another one was in the way of
-  std::uint64_t lock_conflict_retries = 0;  // plain commands that met one, and went again
-  std::uint64_t settled = 0;                // ended here in place of the node that had begun them
+  std::uint64_t expired_retries = 0;  // unknown outcomes of resent writes whose session had expired
+  std::uint64_t deadlines = 0;        // calls that timed out, including unknown outcomes
+  std::uint64_t transactions = 0;     // cross-shard transactions committed by this node
+  std::uint64_t conflicts = 0;        // transaction attempts that ended in a conflict
+  std::uint64_t lock_conflict_retries = 0;  // plain commands retried after a lock conflict
+  std::uint64_t settled = 0;                // transactions finished by recovery on this node
 };
 
 struct RouterStatus {
@@ -87,12 +88,12 @@ struct RouterStatus {
   std::size_t calls_in_flight = 0;
   std::size_t bytes_in_flight = 0;
   std::size_t window_calls = 0;
-  std::size_t waiters = 0;  // of this node, and of others that it knows as the leader
+  std::size_t waiters = 0;  // local waiters, plus those queued here as the leader
   bool session_registered = false;
   RouterCounters counters;
 };
 
-// What is in flight: counted against node_calls_max and node_bytes_max.
+// The calls in flight, counted against node_calls_max and node_bytes_max.
 struct RouterLoad {
   std::size_t calls = 0;
   std::size_t bytes = 0;
@@ -120,30 +121,30 @@ class NodeRouter final : public Router, public replica::SessionListener {
   void on_leadership(model::ShardId shard, bool leads_here, model::NodeId leader) override;
   void on_awaited(model::ShardId shard, const std::vector<std::uint64_t>& keys) override;
 
-  // Shard::leader() may say something else now. on_leadership() is for more than that: there
-  // everything unanswered is sent again.
+  // Shard::leader() may have changed. Unlike on_leadership(), this does not by itself resend all
+  // unanswered calls.
   void on_leader_heard();
 
   // --- Plug into the node's peer::TransportHandler ---
-  // True when the frame was the router's (forward_request, forward_reply).
+  // Returns true if the frame was for the router (forward_request, forward_reply).
   bool on_frame(model::NodeId from, peer::FrameType type, model::ShardId shard,
                 base::ByteView body);
   void on_connected(model::NodeId peer);
   void on_disconnected(model::NodeId peer);
 
-  // Reads that any copy may answer are spread over these nodes; without a policy the copy here
-  // answers them, if there is one, and else the leader.
+  // Balances follower reads over these nodes. Without a policy they go to the local replica, or to
+  // the leader if there is none.
   void set_read_routing(std::optional<base::ChoicePolicy> policy,
                         std::vector<base::ReplicaWeight> replicas);
-  // Of a chain: who gets the linearizable reads. None: the leader.
+  // For chain replication: the node that serves linearizable reads. None: the leader.
   void read_at(model::NodeId tail);
 
-  // Completes everything in flight: shutting_down when certainly not done, else unknown_outcome.
-  // Refuses new calls.
+  // Completes all calls in flight, with shutting_down if they were certainly not applied and with
+  // unknown_outcome otherwise. Refuses new calls.
   void stop();
   [[nodiscard]] RouterStatus status() const;
-  // Whoever holds calls of the same clients elsewhere adds them here, so that one bound holds for
-  // all, and takes them off again.
+  // Other components that hold calls of the same clients add and subtract them here, so that one
+  // limit covers all calls.
   [[nodiscard]] RouterLoad& load();
 
  private:

@@ -1,4 +1,4 @@
-// The router against a scripted shard: serials, certainty of errors, bounds, order.
+// Tests the router against a scripted shard: serials, definite and unknown errors, limits, order.
 #include "router/forward/frames.h"
 #include "router/router_world_test.h"
 
@@ -231,7 +231,7 @@ TEST_F(RouterTest, FewReadsGoThroughTheLogWhileAnswersAreLarge) {
       answer(++serial, large);
     }
     run();
-    answer(++serial, "");  // the write behind them
+    answer(++serial, "");  // the write after them
     run();
     EXPECT_EQ(session.in_flight(), 0U);
   }
@@ -302,7 +302,7 @@ TEST_F(RouterTest, EndingASessionCompletesItsCallsAndKeepsItsSerials) {
   EXPECT_TRUE(next.ok);
 }
 
-// In the log they would stop every replica for good.
+// In the log, such commands would stop every replica permanently.
 TEST_F(RouterTest, ALeaderRefusesForwardedCommandsThatItCannotRead) {
   const auto forwarded = [this](const std::vector<std::string>& commands) {
     std::string frame;
@@ -338,7 +338,7 @@ TEST_F(RouterTest, ALeaderRefusesForwardedCommandsThatItCannotRead) {
 TEST_F(RouterTest, ForwardsWhenAnotherNodeLeadsAndTakesItsReplies) {
   // The leader's router at the other end of the wire.
   ScriptedShard far_shard;
-  far_shard.leader_id = kSelf;  // `leads()` of a scripted shard; the far router is node 2
+  far_shard.leader_id = kSelf;  // makes leads() true; the remote router is node 2
   SilentTransport far_transport;
   NodeRouter far(executor_, far_shard, far_transport,
                  {.shard = kShard, .self = model::NodeId(2), .seed = 9});

@@ -1,5 +1,4 @@
-// A router around a scripted shard and a transport that only writes down: what the router's tests
-// stand on.
+// Test fixture: a router with a scripted shard and a transport that only records frames.
 #pragma once
 
 #include "codec/command/operation.h"
@@ -25,7 +24,7 @@ using base::ErrorCode;
 inline constexpr model::ShardId kShard{1};
 inline constexpr model::NodeId kSelf{1};
 
-// A shard that writes down what it is given and answers when the test says so.
+// A shard that records its input and answers when the test tells it to.
 class ScriptedShard final : public Shard {
  public:
   struct Batch {
@@ -146,7 +145,7 @@ class RouterTest : public ::testing::Test {
     scheduler_.run_until(scheduler_.now() + duration);
   }
 
-  // The node has a session from here on.
+  // Registers the node's session.
   void register_node() {
     router_->on_leadership(kShard, shard_.leads(), shard_.leader_id);
     run();

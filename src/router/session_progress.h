@@ -1,7 +1,7 @@
-// How far a client's session has come: what a copy must have before it may answer the next read.
-// docs/design/0023-sessions.md.
+// The progress of a client's session, for session consistency: what a replica must have applied
+// before it may answer the session's next read. Design: docs/design/0023.
 //
-// Threads: values.
+// Threads: value types.
 #pragma once
 
 #include "base/time.h"
@@ -9,13 +9,13 @@
 
 namespace ostraka::router {
 
-// What a copy of a shard has applied.
+// What a replica of a shard has applied.
 struct ReplicaProgress {
   model::ShardId shard = {};
   model::Term term = {};
   model::LogIndex index = {};
 
-  // The term tells a log that was continued from one that a takeover has left behind.
+  // The term distinguishes the surviving log from a log that diverged at a failover.
   [[nodiscard]] bool has_reached(const ReplicaProgress& other) const {
     return shard == other.shard && term >= other.term && index >= other.index;
   }
@@ -23,18 +23,19 @@ struct ReplicaProgress {
 };
 
 struct SessionProgress {
-  // All that the session has written or seen was committed by then, by this process's clock. So a
-  // copy that has all commits up to then will do.
+  // Everything that the session has written or seen was committed by this time, on this process's
+  // clock. Any replica that has all commits up to then may answer.
   base::Instant seen_by;
-  // Of the copy that answered last, if the session has done nothing since; else of no shard. A copy
-  // of the same shard that has come as far will do, whenever it last heard of its leader.
+  // The progress of the replica that answered last, if the session has done nothing since;
+  // otherwise it names no shard. A replica of the same shard that has reached this point may answer
+  // without contacting the leader.
   ReplicaProgress last_read = {};
 
-  // How the client wants its reads placed:
-  base::Instant leader_until = {};  // before that, only leaders answer
-  bool restricts_replicas = true;   // false: afterwards any copy, as without a session
+  // The client's read placement preferences.
+  base::Instant leader_until = {};  // until then, only leaders answer
+  bool restricts_replicas = true;   // false: after that, any replica, as without a session
 
-  // Something was written, or seen of which the router has taken no note.
+  // Call after a write, or after a read that the router has not tracked.
   void catch_up(base::Instant now) {
     seen_by = now;
     last_read = {};

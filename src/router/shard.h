@@ -1,7 +1,7 @@
-// What the router needs of the shard's replica on this node: a narrow view of replica::Replica, so
-// that the router is tested against a scripted shard as well.
+// What the router needs from the shard's local replica. It is a narrow view of replica::Replica, so
+// that tests can substitute a scripted shard.
 //
-// Threads: the shard's reactor. Errors and promises are those of replica/replica.h.
+// Threads: the shard's reactor. Errors and guarantees are those of replica/replica.h.
 #pragma once
 
 #include "base/bytes.h"
@@ -35,10 +35,10 @@ class Shard {
   virtual void read(replica::Read& read) = 0;
   virtual void cancel_read(replica::Read& read) = 0;
   [[nodiscard]] virtual base::WallTime log_time_now() const = 0;
-  // Somebody waits, and no leader is known or can be reached. A copy here that sleeps has to find
-  // one before those that nobody waits for.
+  // A call is waiting, and no leader is known or reachable. A quiesced local replica must then look
+  // for a leader, with priority over shards that have no waiting calls.
   virtual void seek_leader() {}
-  // What is applied here; null without a copy. Asked for keys that somebody waits for.
+  // The locally applied state, or null without a replica. Used to check awaited keys.
   [[nodiscard]] virtual kv::StateMachine* state() { return nullptr; }
 };
 

@@ -1,6 +1,6 @@
-// Which shard has what, as this node knows it: the directory, ready for looking up.
+// This node's view of which shard has which keys: the directory, indexed for lookups.
 //
-// Values; immutable once made, shared by pointer. Threads: any.
+// Immutable after construction, and shared by pointer. Threads: any.
 #pragma once
 
 #include "base/bytes.h"
@@ -20,28 +20,28 @@ class ShardMap {
   // Requires a sorted directory (codec::sort_directory).
   explicit ShardMap(model::Directory directory);
 
-  // Null when there is none. Pointers live as long as the map.
+  // Null if not found. Pointers are valid as long as the map.
   [[nodiscard]] const model::KeyspaceRecord* keyspace(model::KeyspaceId id) const;
   [[nodiscard]] const model::KeyspaceRecord* database(std::uint32_t number) const;
-  // It was there. A map that lacks a keyspace may also be older than it.
+  // Whether the keyspace once existed. A map can also lack a keyspace because the map is older.
   [[nodiscard]] bool was_dropped(model::KeyspaceId id) const {
     return model::is_partitioned(id) && id < directory_.next_keyspace && keyspace(id) == nullptr;
   }
   // In order, without gaps; empty when the keyspace is unknown.
   [[nodiscard]] std::span<const model::ShardRecord> shards(model::KeyspaceId keyspace) const;
-  // Whose interval has the position; null when the keyspace is unknown.
+  // The shard whose range contains the position; null if the keyspace is unknown.
   [[nodiscard]] const model::ShardRecord* find(model::KeyspaceId keyspace,
                                                base::ByteView position) const;
-  // Null when there is none.
+  // Null if not found.
   [[nodiscard]] const model::ShardRecord* shard(model::ShardId id) const;
   [[nodiscard]] const model::Directory& directory() const { return directory_; }
   [[nodiscard]] bool has_commit_waits() const { return has_commit_waits_; }
 
  private:
   model::Directory directory_;
-  // Sorted: to directory_.shards. Whoever hears of shards one by one must not look through all.
+  // Sorted indexes into directory_.shards, so that a lookup by identifier needs no linear scan.
   std::vector<std::pair<model::ShardId, std::size_t>> by_id_;
-  std::map<std::uint32_t, std::size_t> databases_;  // to directory_.keyspaces
+  std::map<std::uint32_t, std::size_t> databases_;  // indexes into directory_.keyspaces
   bool has_commit_waits_ = false;
 };
 

@@ -1,3 +1,4 @@
+// Tests lookups in the shard map.
 #include "router/shard_map.h"
 
 #include "codec/cluster/directory.h"

@@ -19,8 +19,8 @@
 namespace ostraka::router {
 
 // What the router provides to the transaction layer. All of it outlives the layer. Closures that
-// are still queued in `errands` are destroyed after the layer, so their destructors must not use
-// it.
+// are still queued in `async_calls` are destroyed after the layer, so their destructors must not
+// use it.
 struct TransactionHost {
   ShardedContext& context;
   NodeRouter& meta_shard;

@@ -15,13 +15,13 @@
 namespace ostraka::txn {
 namespace {
 
-// Reads make no writer wait, unless they have been overtaken so often.
+// A read takes locks, and so delays writers, only after this many conflicts.
 constexpr unsigned kReadAttemptsWithoutLocks = 3;
-// With its keys claimed it rarely fails again; what fails on must not do so as fast as it can.
+// An attempt with locks rarely fails. If it keeps failing, it must not retry in a tight loop.
 constexpr unsigned kRetriesWithoutBackoff = 4;
-// About one release. Longer, and it might as well have its place in the queue.
+// About the time to resolve an intent. Beyond that, waiting in the lock queue is better.
 constexpr base::Duration kIntentWaitMax = base::Duration::milliseconds(5);
-// As long as a command may take.
+// The timeout of a command.
 constexpr base::Duration kReadLockTimeoutMax = base::Duration::seconds(5);
 
 }  // namespace
@@ -37,7 +37,7 @@ CommandRun::CommandRun(Coordinator& coordinator, const router::RoutedCall& route
       done_(std::move(done)) {}
 
 void CommandRun::start() {
-  // Who looked for its shard has read all of it.
+  // Routing has already parsed the whole command, so it is well-formed.
   operations_ = codec::operations_of(command_.view()).value_or(std::vector<codec::Operation>());
   coordinator_.async_calls.soon([self = shared_from_this()] { self->retry(); });
 }
@@ -128,7 +128,7 @@ void CommandRun::run() {
   }
 }
 
-// As it is: its claims hold transactions off, and let it pass.
+// Sends the command unchanged: the attempt's locks block transactions but let this command pass.
 void CommandRun::run_in_one_shard(model::ShardId shard) {
   coordinator_.async_calls.ask(
       {.shard = shard, .command = command_, .read_only = read_only_, .deadline = deadline_},
@@ -136,7 +136,8 @@ void CommandRun::run_in_one_shard(model::ShardId shard) {
         const base::ByteView results = answer.has_value() ? base::ByteView(*answer) : "";
         if (self->coordinator_.async_calls.has_moved(answer)) {
           answer = base::fail(base::ErrorCode::stale_epoch);
-        } else if (auto refusal = codec::read_lock_conflict(results)) {  // a script may not name it
+        } else if (auto refusal = codec::read_lock_conflict(results)) {
+          // A script may not have declared this key.
           self->keys_.insert({.keyspace = self->operations_.front().keyspace, .key = refusal->key});
           answer = base::fail(base::ErrorCode::conflict);
         } else if (codec::is_sole_failure(results, codec::Failure::several_shards)) {
@@ -147,7 +148,7 @@ void CommandRun::run_in_one_shard(model::ShardId shard) {
       });
 }
 
-// No operation needs what another key holds: the shards can be given them as they are.
+// No operation depends on the value of another key, so the shards execute them unchanged.
 void CommandRun::run_distributed_commit() {
   auto done = [self = shared_from_this()](base::Result<CommitResult> outcome) {
     self->on_attempt_finished(outcome.has_value() ? router::Answer(std::move(outcome->results))
@@ -165,12 +166,12 @@ void CommandRun::run_buffered() {
       coordinator_, attempt_,
       TxnBuffer::TxnOptions{
           .wait_timeout = kIntentWaitMax, .may_lock_shards = true, .began = began_});
-  // Also what has failed is committed, as nothing: its error is that of the workspace.
+  // Calls commit() after a failure too: it writes nothing and returns the buffer's error.
   execute_in_buffer(
       txn_buffer, command_, [self = shared_from_this(), txn_buffer](router::Answer answer) {
         if (answer.has_value() && codec::is_sole_failure(*answer, codec::Failure::script_ended)) {
           self->on_attempt_finished(
-              std::move(answer));  // whatever it has read: it has done nothing
+              std::move(answer));  // it wrote nothing, so its reads need no validation
           return;
         }
         txn_buffer->commit(

@@ -1,5 +1,6 @@
-// A client's command that has keys in several shards, or has met a transaction: it is tried until
-// it is done, first as if nobody else wanted its keys, then with a place in their queues.
+// Runs a client command that is cross-shard or has met a lock conflict, and retries it until it
+// succeeds or its deadline passes. The first attempts of a cross-shard command are optimistic;
+// later attempts first wait in the lock queues of the keys.
 //
 // Threads: one reactor.
 #pragma once
@@ -43,15 +44,16 @@ class CommandRun final : public router::CommandTransaction,
   const bool read_only_;
   const base::Instant deadline_;
   const std::optional<base::Instant> began_;
-  bool is_cross_shard_script_;  // it is a script that has used keys of several shards
+  bool is_cross_shard_script_;  // a script that has accessed keys of several shards
   router::OnAnswer done_;
   std::vector<codec::Operation> operations_;
   std::shared_ptr<TxnAttempt> attempt_;
-  std::optional<model::ShardId> only_shard_;  // of the attempt
-  std::set<codec::QualifiedKey> keys_;        // known so far, from the first claim on
-  std::optional<std::int64_t> since_;         // its rank in the queues
-  // Those in front of a read may only lock its keys, for seconds, and are not in its way: so it
-  // tries without its turn. Ever later, since it gives up its place for that.
+  std::optional<model::ShardId> only_shard_;  // set if this attempt needs a single shard
+  std::set<codec::QualifiedKey> keys_;        // keys to lock, as far as they are known
+  std::optional<std::int64_t> since_;         // priority in the lock queues
+  // Transactions ahead of a read may hold only locks, for seconds, and those do not block a read.
+  // So the read proceeds without its locks after this time. The timeout doubles with each attempt,
+  // because the read loses its queue position.
   base::Duration read_lock_timeout_ = base::Duration::milliseconds(50);
   unsigned conflicts_ = 0;
   unsigned moves_ = 0;

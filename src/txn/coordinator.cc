@@ -11,10 +11,10 @@
 namespace ostraka::txn {
 namespace {
 
-// From the first stage to the commit. The record of an abort is kept for so long.
+// Time allowed from the first prepare to the commit. An abort record is kept for this long.
 constexpr std::int64_t kCommitWithinMs = 10'000;
 constexpr base::Duration kBackgroundTime = base::Duration::seconds(5);
-// Longer: more records go together, and more of them are written to the engine before they do.
+// A longer delay removes more records per entry, but lets more of them reach the storage engine.
 constexpr base::Duration kForgetAfter = base::Duration::milliseconds(15);
 
 }  // namespace
@@ -111,7 +111,7 @@ void Coordinator::send_resolution(LockScope scope, codec::Resolution resolution,
             });
 }
 
-// Without its record a transaction counts as aborted: it goes only when no key waits for it.
+// A transaction without a record counts as aborted, so the record must outlive all write intents.
 void Coordinator::finish(const codec::TxnMeta& name, std::vector<codec::QualifiedKey> keys,
                          codec::Timestamp timestamp, port::Closure done) {
   last_timestamp_ = std::max(last_timestamp_, timestamp);
@@ -119,7 +119,7 @@ void Coordinator::finish(const codec::TxnMeta& name, std::vector<codec::Qualifie
     forget(name);
     forget_now();
   }
-  // With witnesses it has met nobody: hot keys are released at once.
+  // Only a parallel commit, which met no conflict, may resolve late. Hot keys are freed at once.
   const codec::Resolution resolution{
       .commits = true, .may_be_delayed = !name.participant_keys.empty(), .timestamp = timestamp};
   resolve(name, std::move(keys), resolution,

@@ -1,7 +1,8 @@
-// What the transactions over shards of one node share. Each is led by the node that its client is
-// connected to, and nothing of that is needed to finish it: docs/design/0017-transactions.md.
+// The transaction coordinator: state shared by the cross-shard transactions of one node, and the
+// background resolution of their locks and write intents. The client's node coordinates a
+// transaction, but recovery needs none of its state (docs/design/0017).
 //
-// Threads: one reactor. Destruction calls nobody.
+// Threads: one reactor. The destructor runs no callbacks.
 #pragma once
 
 #include "base/time.h"
@@ -26,18 +27,18 @@
 
 namespace ostraka::txn {
 
-// One try of a transaction.
+// One attempt of a transaction. A retry is a new attempt with a new identifier.
 struct TxnAttempt {
   std::string id;
   base::Instant deadline;
-  std::set<codec::QualifiedKey> locked = {};  // perhaps, and not released
-  // Of one that has sealed keyspaces, too: its name, the shards, and when.
+  std::set<codec::QualifiedKey> locked = {};  // keys that may be locked and are not yet released
+  // If the attempt takes shard locks: its metadata, the locked shards and their lock timestamps.
   std::optional<codec::TxnMeta> shard_lock_meta = {};
   std::set<codec::QualifiedKey> shard_locks = {};
   PrepareTimestamps shard_lock_timestamps = {};
-  std::int64_t extra_lease_ms = 0;    // grows when it was given up, and goes to the next attempt
-  bool has_returned_results = false;  // somebody was told what its writes answer
-  bool is_abandoned = false;          // by its client: it need not commit
+  std::int64_t extra_lease_ms = 0;    // grows after an abort by recovery; the retry inherits it
+  bool has_returned_results = false;  // the caller has already seen the results of its writes
+  bool is_abandoned = false;          // the client has gone, so it need not commit
 };
 
 class Coordinator {
@@ -46,30 +47,31 @@ class Coordinator {
 
   [[nodiscard]] std::shared_ptr<TxnAttempt> begin_attempt(base::Instant deadline);
   [[nodiscard]] std::int64_t log_time_ms() { return meta_shard_.log_time_now().as_milliseconds(); }
-  // Of a command that begins to wait now. Clocks that differ change who goes first, nothing else.
+  // The priority of a command that starts waiting now. Clock skew affects only fairness.
   [[nodiscard]] std::int64_t next_priority();
-  // Until when, by log time, an attempt that is staged now may commit.
+  // The log time by which an attempt that prepares now must commit.
   [[nodiscard]] std::int64_t commit_deadline_ms();
-  // A shard has refused a commit at this log time: it may be far ahead of this node.
+  // A shard has refused a commit at this log time, which may be far ahead of this node's clock.
   void note_log_time(std::int64_t ms) { latest_ms_ = std::max(latest_ms_, ms); }
 
-  // Of the transactions that were finished here.
+  // The latest commit timestamp of the transactions finished on this node.
   [[nodiscard]] codec::Timestamp last_timestamp() const { return last_timestamp_; }
 
-  // Of an attempt that has certainly not committed, or has released what it had staged.
+  // The attempt must be certain not to commit, or its write intents must be excluded from `locked`.
   void release_locks(TxnAttempt& attempt);
-  // Tells the keys; then whether all of them have heard. What fails is left to the shards' leaders.
+  // Sends the resolution to the keys. `done` reports whether all have acknowledged it. Recovery
+  // handles the keys that have not.
   void resolve(base::ByteView id, std::vector<codec::QualifiedKey> keys,
                codec::Resolution resolution, std::move_only_function<void(bool)> done = {});
-  // The same of what has staged something, or has sealed shards.
+  // The same for a transaction with write intents or shard locks.
   void resolve(const codec::TxnMeta& name, std::vector<codec::QualifiedKey> keys,
                codec::Resolution resolution, std::move_only_function<void(bool)> done = {});
-  // Tells the keys of a transaction that has committed, and then has the decision forgotten.
+  // Resolves the keys of a committed transaction, and then removes its record.
   void finish(const codec::TxnMeta& name, std::vector<codec::QualifiedKey> keys,
               codec::Timestamp timestamp, port::Closure done = {});
-  // Together with others, a little later.
+  // Removes the transaction record after a short delay, batched with other records.
   void forget(const codec::TxnMeta& name);
-  // Of what nobody waits for.
+  // The deadline for requests that no client waits for.
   [[nodiscard]] base::Instant background_deadline();
 
   router::ShardedContext& context;
@@ -89,7 +91,7 @@ class Coordinator {
   void forget_now();
 
   router::NodeRouter& meta_shard_;
-  const std::uint64_t process_;  // new with each start
+  const std::uint64_t process_;  // differs after every restart
   std::uint64_t attempts_ = 0;
   std::int64_t latest_ms_ = 0;
   std::int64_t last_priority_ = 0;

@@ -13,9 +13,9 @@
 namespace ostraka::txn {
 namespace {
 
-// A new leader finds all claims overdue: their nodes have so long to reach it first.
+// A new leader sees all leases as expired. This interval lets the coordinators reach it first.
 constexpr base::Duration kRecoveryInterval = base::Duration::milliseconds(200);
-// Of one shard at one look.
+// Per shard and inspection.
 constexpr std::size_t kRecoveredMax = 4096;
 
 codec::Resolution committed_at(codec::Timestamp timestamp) {
@@ -24,8 +24,9 @@ codec::Resolution committed_at(codec::Timestamp timestamp) {
   return {.commits = true, .timestamp = timestamp};
 }
 
-// By the answers to `settle`; none: those that are there do not decide it. One record is enough. A
-// record that was dropped with its keyspace has no answer, and counts as an abort.
+// Derives the outcome from the replies to a status check; nullopt if they do not decide it. One
+// record is enough. A record that was dropped with its keyspace has no reply, and counts as an
+// abort.
 std::optional<codec::Resolution> reported_resolution(const RoundOutcome& outcome) {
   OSTRAKA_ASSERT(!outcome.answers.empty(), "no outcome is decided without asking a shard");
   PrepareTimestamps prepared;
@@ -132,7 +133,7 @@ void TxnRecovery::check_status(const std::string& encoded_txn_meta,
   }
   const auto kept = std::make_shared<Kept>(std::move(task), *name, std::move(keys));
   const std::span<const std::string> record_keys = codec::record_keys_of(kept->name);
-  kept->asked_names.reserve(record_keys.size());  // operations point to them
+  kept->asked_names.reserve(record_keys.size());  // the operations point into it
   RoundRequest request{.deadline = coordinator_.background_deadline(),
                        .is_background_cleanup = true};
   for (const std::string& primary_key : record_keys) {

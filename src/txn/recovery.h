@@ -26,7 +26,7 @@
 // - The keyspace with the record was dropped: the transaction counts as aborted. This case and
 //   unsafe recovery of a shard can lose a record, and then a transaction may be applied in part.
 //
-// Design: docs/design/0017-transactions.md. Threads: one reactor.
+// Design: docs/design/0017. Threads: one reactor.
 #pragma once
 
 #include "codec/txn/transaction.h"
@@ -46,9 +46,9 @@ class TxnRecovery {
  public:
   explicit TxnRecovery(Coordinator& coordinator) : coordinator_(coordinator) {}
 
-  // The shard is led here, and a transaction has left something in it.
+  // Starts inspecting a shard that this node leads and that holds locks or transaction records.
   void watch(model::ShardId shard);
-  // It may have been left before.
+  // Watches the shard if the previous leader left unresolved transactions.
   void on_leading(model::ShardId shard);
 
  private:

@@ -13,17 +13,17 @@ namespace ostraka::codec {
 namespace {
 
 constexpr std::uint8_t kDirectoryFormat = 1;
-// From cluster version 3 on, and only where reads are spread.
+// Since cluster version 3, and only for a keyspace that balances its reads.
 constexpr std::uint8_t kKeyspaceWithReads = 2;
-// The same, with a history or in a phase of cutting.
+// Adds MVCC retention and the resharding phase.
 constexpr std::uint8_t kKeyspaceWithHistory = 3;
-// The same, with another replication than consensus.
+// Adds a replication kind other than consensus.
 constexpr std::uint8_t kKeyspaceWithReplication = 4;
-// The same, with a commit wait and any replication.
+// Adds a commit wait, with any replication kind.
 constexpr std::uint8_t kKeyspaceWithCommitWait = 5;
-// From cluster version 4 on: the same, with a pipeline order.
+// Since cluster version 4: adds the pipeline order.
 constexpr std::uint8_t kKeyspaceWithPipelineOrder = 6;
-// Of a shard that is appointed.
+// For a shard with primary-backup replication.
 constexpr std::uint8_t kShardWithPrimaryConfig = 2;
 constexpr std::uint8_t kExpected = 1;
 constexpr std::uint8_t kMerged = 2;
@@ -128,7 +128,8 @@ void write_replication(const model::Replication& replication, base::Writer& writ
   writer.u8(static_cast<std::uint8_t>(replication.conflicts));
 }
 
-// The lowest one that says all, so that older members read as much as they can.
+// The lowest format that can express the record, so that older members can read as much as
+// possible.
 std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
   if (record.pipeline_order != model::PipelineOrder::implied) {
     return kKeyspaceWithPipelineOrder;
@@ -215,7 +216,7 @@ void write_primary_config(const model::PrimaryConfig& primary_config, base::Writ
   }
 }
 
-// Each of the named nodes once, and among the voters.
+// Whether each named node is a voter and is named only once.
 bool names_voters(const model::PrimaryConfig& primary_config) {
   const auto named = std::ranges::count_if(primary_config.members.voters, [&](const auto& voter) {
     return primary_config.names(voter.id);
@@ -461,7 +462,7 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
     directory.next_keyspace = read_id<model::KeyspaceId>(in);
     directory.next_shard = model::ShardId(in.varint());
     if (version == kHeadWithSteps) {
-      static_cast<void>(read_steps(in));  // for whoever reads what has changed
+      static_cast<void>(read_steps(in));  // used only by incremental readers
     }
   } else if (is_keyspace) {
     read_keyspace(in, version, directory.keyspaces.emplace_back());

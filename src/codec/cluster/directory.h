@@ -1,7 +1,7 @@
-// Records of the directory as the home shard stores them, and the bounds of a shard as its own log
-// has them. Format: docs/formats/directory.md.
+// Encodes the directory's records, which the meta shard stores, and a shard's bounds, which its own
+// log stores. Format: docs/formats/directory.md.
 //
-// Threads: pure functions. Errors of decoding: malformed, format_unknown.
+// Threads: pure functions. Decoding errors: malformed, format_unknown.
 #pragma once
 
 #include "base/bytes.h"
@@ -18,8 +18,8 @@ namespace ostraka::codec {
 [[nodiscard]] std::string directory_key(model::NodeId node);
 [[nodiscard]] std::string directory_key(model::RecoveryId recovery);
 [[nodiscard]] std::string directory_key(model::ManualPlacementId order);
-// Of next_keyspace and next_shard. Every change of the directory writes it, so that its version is
-// that of the whole.
+// The key of the head record, which holds next_keyspace and next_shard. Every directory change
+// writes it, so its version is the version of the whole directory.
 inline constexpr base::ByteView kDirectoryHead = "h";
 
 [[nodiscard]] std::string encode(const model::KeyspaceRecord& record);
@@ -29,13 +29,13 @@ inline constexpr base::ByteView kDirectoryHead = "h";
 [[nodiscard]] std::string encode(const model::ManualPlacementRecord& record);
 [[nodiscard]] std::string encode_directory_head(const model::Directory& directory);
 
-// Adds what the key's record says to `directory`, in any order; sort_directory() ends it.
+// Adds a record to `directory`. Records may come in any order; call sort_directory() afterwards.
 [[nodiscard]] base::Status decode_directory_record(base::ByteView key, base::ByteView value,
                                                    model::Directory& directory);
 void sort_directory(model::Directory& directory);
 
 void encode_bounds(const model::ShardBounds& bounds, std::string& out);
-// The whole of `encoded` must be one.
+// `encoded` must contain exactly one value.
 [[nodiscard]] base::Result<model::ShardBounds> decode_bounds(base::ByteView encoded);
 
 }  // namespace ostraka::codec

@@ -10,7 +10,7 @@
 namespace ostraka::codec {
 namespace {
 
-// The head is written with every change, and read with every look: it stays at a few kilobytes.
+// The head is written by every change and read by every poll, so it is kept to a few kilobytes.
 constexpr std::size_t kStepsMax = 32;
 constexpr std::size_t kKeysMax = 256;
 constexpr std::size_t kStepBytesMin = 8 + 1;
@@ -23,7 +23,7 @@ std::size_t keys_of(const std::vector<DirectoryStep>& steps) {
   return keys;
 }
 
-// Behind the letter, in the order of bytes.
+// The big-endian identifier after the key's prefix letter.
 std::uint64_t id_in(base::ByteView key) {
   std::uint64_t id = 0;
   for (const char byte : key.substr(1, sizeof id)) {

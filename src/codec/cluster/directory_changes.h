@@ -1,5 +1,5 @@
-// What the last changes of the directory wrote, kept behind the identifiers in its head: whoever
-// knows the directory as it was before them reads those records again, and not all.
+// The keys written by the most recent directory changes, stored after the identifiers in the head
+// record. A reader that knows an earlier version rereads only those records.
 //
 // Threads: pure functions. Format: docs/formats/directory.md.
 #pragma once
@@ -14,33 +14,32 @@
 
 namespace ostraka::codec {
 
-// Version of a head that tells them.
+// The format version of a head record that lists the changes.
 inline constexpr std::uint8_t kHeadWithSteps = 2;
 
 struct DirectoryStep {
-  std::uint64_t before = 0;       // version of the head that the change was judged by
-  std::vector<std::string> keys;  // of the records that it wrote or removed
+  std::uint64_t before = 0;       // the head version on which the change was based
+  std::vector<std::string> keys;  // of the records that the change wrote or deleted
   friend bool operator==(const DirectoryStep&, const DirectoryStep&) = default;
 };
 
-// Adds a step to those of the head before, the oldest first, and forgets what is too much.
+// Appends a step to the list, which is ordered oldest first, and drops steps beyond the size limit.
 void add_step(std::vector<DirectoryStep>& steps, DirectoryStep next);
 
-// A head that tells them: from cluster version 3 on.
+// Encodes a head record with steps. Since cluster version 3.
 [[nodiscard]] std::string encode_directory_head(const model::Directory& directory,
                                                 const std::vector<DirectoryStep>& steps);
-// Nothing when the head tells none.
+// Empty if the head has no steps.
 [[nodiscard]] std::vector<DirectoryStep> decode_steps(base::ByteView head);
-// What stands behind the identifiers.
+// Reads the part of the head after the identifiers.
 [[nodiscard]] std::vector<DirectoryStep> read_steps(base::Reader& in);
 
-// The keys that were written since `version`; none when the steps do not go back so far.
+// The keys written since `version`; nullopt if the steps do not reach back that far.
 [[nodiscard]] std::optional<std::vector<std::string>> changed_since(
     const std::vector<DirectoryStep>& steps, std::uint64_t version);
 
-// Puts what is stored under `key` now, nothing when it was removed, in the place of what the
-// directory has of it. Requires a sorted directory, and leaves one. Errors: as
-// decode_directory_record().
+// Replaces the directory's record for `key` with `value`, or removes it if `value` is nullopt.
+// Requires a sorted directory and keeps it sorted. Errors: see decode_directory_record().
 [[nodiscard]] base::Status replace_record(base::ByteView key, std::optional<base::ByteView> value,
                                           model::Directory& directory);
 

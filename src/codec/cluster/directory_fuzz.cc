@@ -1,5 +1,4 @@
-// Records of the directory from arbitrary bytes: what is accepted, encoded and decoded again, is
-// the same.
+// Fuzzes the decoding of directory records: accepted input must survive a round trip.
 #include "base/assert.h"
 #include "codec/cluster/directory.h"
 #include "codec/cluster/migration_fence.h"
@@ -33,7 +32,7 @@ void of_migration(base::ByteView input) {
 
 template <typename Record>
 void record(base::ByteView input, std::vector<Record> model::Directory::* list) {
-  // The key follows from the record: any other is refused.
+  // The record determines its key, so any other key is refused.
   for (std::uint64_t id = 0; id < 4; ++id) {
     using Id = decltype(Record::id);
     const std::string key = codec::directory_key(Id(static_cast<typename Id::rep>(id)));

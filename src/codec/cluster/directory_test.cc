@@ -1,3 +1,4 @@
+// Tests the encoding of directory records and of the list of recent changes.
 #include "codec/cluster/directory.h"
 
 #include "codec/cluster/directory_changes.h"
@@ -98,7 +99,7 @@ std::vector<std::pair<std::string, std::string>> records_of(const model::Directo
 TEST(Directory, ComesBackFromItsRecords) {
   model::Directory read;
   auto records = records_of(sample());
-  std::ranges::sort(records);  // as a scan gives them
+  std::ranges::sort(records);  // in scan order
   for (const auto& [key, value] : records) {
     ASSERT_TRUE(decode_directory_record(key, value, read).has_value());
   }
@@ -106,7 +107,7 @@ TEST(Directory, ComesBackFromItsRecords) {
   EXPECT_EQ(read, sample());
 }
 
-// Members of cluster version 2 read all keyspaces that say nothing new.
+// Members at cluster version 2 can read every keyspace that uses no newer feature.
 TEST(Directory, OnlyAKeyspaceWhoseReadsAreSpreadNeedsTheLaterFormat) {
   const model::Directory directory = sample();
   EXPECT_EQ(encode(directory.keyspaces[0])[0], 1);
@@ -175,7 +176,7 @@ TEST(Directory, WhoKnowsItAsItWasReadsOnlyWhatHasChanged) {
   now.shards.push_back(now.shards[0]);
   now.shards.back().id = model::ShardId(5);
   now.shards.back().bounds.lower = "f";
-  now.shards[1].bounds.lower = "a";  // to another place
+  now.shards[1].bounds.lower = "a";  // changes its sort position
   now.nodes.erase(now.nodes.begin());
   now.orders.pop_back();
   now.keyspaces[1].name = "s";
@@ -209,7 +210,7 @@ TEST(Directory, WhoKnowsItAsItWasReadsOnlyWhatHasChanged) {
   }
   EXPECT_EQ(known, now);
 
-  // What is too much is forgotten: then all is read.
+  // An oversized step is dropped, and readers then reread the whole directory.
   add_step(steps, {.before = 11, .keys = std::vector<std::string>(1'000, "s")});
   EXPECT_TRUE(steps.empty());
 }

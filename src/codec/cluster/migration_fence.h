@@ -1,8 +1,8 @@
-// What a database's mover and its shards say to each other: gates, pieces, and how far it is.
+// The messages between a database migration (resharding) and its shards: fences, chunks and
+// progress.
 //
-// The operations are set_fence, export_chunks and import_chunk (op_code.h). Formats:
-// docs/formats/command.md and directory.md; the protocol: docs/design/0020-cutting.md. Threads:
-// pure functions.
+// The operations are set_fence, export_chunks and import_chunk (codec/command/op_code.h). Formats:
+// docs/formats/command.md and directory.md. Protocol: docs/design/0020. Threads: pure functions.
 #pragma once
 
 #include "base/bytes.h"
@@ -16,56 +16,56 @@
 
 namespace ostraka::codec {
 
-// Of a keyspace in one shard. Numbers are stored: never re-used.
+// The fence of a keyspace in one shard. The numbers are stored and are never reused.
 enum class FenceState : std::uint8_t {
   open = 0,
-  leaving = 1,  // clients are served, and what they write is marked
-  closed = 2,   // they are turned away; transactions that have begun end, which is marked, too
-  vacated = 3,  // the same, and the keys are gone
-  filling = 4,  // they are turned away, nothing expires, and pieces are taken
+  leaving = 1,  // clients are served, and their writes are marked for copying
+  closed = 2,   // clients are refused; running transactions finish, and are marked too
+  vacated = 3,  // like `closed`, and the keys are deleted
+  filling = 4,  // clients are refused, nothing expires, and chunks are imported
 };
 
 struct FenceRequest {
   FenceState state = FenceState::open;
-  std::uint64_t epoch = 0;    // of the mover: who has a lower one is not heard any more
-  std::uint64_t attempt = 0;  // with another one, marks and pieces so far count for nothing
-  // Into which writes are marked from now on, unless a later one is. Of a gate that fills: 1 when
-  // it has been sent pieces of this attempt.
+  std::uint64_t epoch = 0;    // of the migration; a lower epoch is fenced out
+  std::uint64_t attempt = 0;  // a new attempt discards all earlier marks and chunks
+  // The round in which writes are marked from now on, unless a later round is set. For a filling
+  // fence: 1 if it has been sent chunks of this attempt.
   std::uint64_t round = 0;
   std::int64_t log_time_ms = 0;  // of the source when it was closed
-  std::int64_t timestamp = 0;    // the same
+  std::int64_t timestamp = 0;    // likewise
 };
-// The command.
+// Builds the encoded command.
 [[nodiscard]] std::string set_fence_command(model::KeyspaceId keyspace, base::ByteView position,
                                             const FenceRequest& order);
 [[nodiscard]] std::optional<FenceRequest> read_fence_request(const Operation& set_fence);
 
 struct FenceReport {
-  std::string upper = {};  // position at which the next shard begins; empty: there is none
+  std::string upper = {};  // where the next shard starts; empty for the last shard
   FenceState state = FenceState::open;
   std::uint64_t round = 0;
-  bool is_invalidated = false;  // something has happened that marks do not tell
-  // No transaction needs the shard any more; of one that is leaving: none is overdue.
+  bool is_invalidated = false;  // a change has happened that the marks do not capture
+  // No transaction needs the shard any more. In the state `leaving`: no transaction is overdue.
   bool is_drained = false;
   std::int64_t log_time_ms = 0;
   std::int64_t timestamp = 0;
 };
 void write_fence_report(const FenceReport& report, ResultWriter& out);
-// None when the result is something else: nil says that a later mover has been there.
+// nullopt for any other result. A nil result means that a later migration has taken over.
 [[nodiscard]] std::optional<FenceReport> read_fence_report(base::ByteView result);
 
-// Pass 0 goes over all keys; each later one over the marks of the round of its number.
+// Pass 0 exports all keys. Each later pass exports the keys marked in the round of the same number.
 struct MigrationPageRequest {
   std::uint64_t epoch = 0;
   std::uint64_t pass = 0;
-  std::uint32_t bytes = 0;  // about so many
+  std::uint32_t bytes = 0;  // approximate page size
   base::ByteView cursor = {};
 };
 [[nodiscard]] std::string export_chunks_command(model::KeyspaceId keyspace, base::ByteView position,
                                                 const MigrationPageRequest& page_request);
 [[nodiscard]] MigrationPageRequest read_migration_page_request(const Operation& export_chunks);
 
-// Only shards know what is in it.
+// The content is opaque to everything but the shards.
 struct MigrationChunk {
   base::ByteView key;
   base::ByteView content;
@@ -74,35 +74,35 @@ void append_chunk(std::string& list, const MigrationChunk& piece);
 [[nodiscard]] Operation import_chunk_operation(model::KeyspaceId keyspace, std::uint64_t epoch,
                                                const MigrationChunk& piece);
 
-// Views point into what was read.
+// The views point into the decoded result.
 struct MigrationPage {
-  base::ByteView upper = {};   // as of a FenceReport
-  base::ByteView cursor = {};  // empty: this shard has no more in this pass
-  std::uint64_t keys = 0;      // that it begins
+  base::ByteView upper = {};   // as in FenceReport
+  base::ByteView cursor = {};  // empty: the shard has nothing more in this pass
+  std::uint64_t keys = 0;      // number of keys that start in this page
   std::vector<MigrationChunk> pieces = {};
 };
-// The pieces are those of `list`.
+// The chunks are taken from `list`.
 void write_migration_page(const MigrationPage& page, base::ByteView list, ResultWriter& out);
-// None when the result is something else: nil says that the gate is not as the mover believes.
+// nullopt for any other result. A nil result means that the fence is not in the expected state.
 [[nodiscard]] std::optional<MigrationPage> read_migration_page(base::ByteView result);
 
-// count: -> array [position where it goes on, keys, those with a deadline, mean ms they have left]
+// Flag of count: -> array [next position, keys, keys with a TTL, mean remaining TTL in ms]
 inline constexpr std::uint32_t kCountExpiries = 1;
 
-// KeyspaceRecord::progress. Everything in front of the place that it names has been copied.
+// KeyspaceRecord::progress. Everything before this pass, position and cursor has been copied.
 struct MigrationProgress {
-  std::uint64_t epoch = 0;    // of the only mover that may write it
-  std::uint64_t attempt = 0;  // 0: the next mover begins anew
+  std::uint64_t epoch = 0;    // of the only migration that may write it
+  std::uint64_t attempt = 0;  // 0: the next migration starts over
   bool is_rolled_back = false;
   std::uint64_t pass = 0;
   std::string position = {};
   std::string cursor = {};
-  std::uint64_t keys = 0;   // of pass 0
-  std::uint64_t bytes = 0;  // of all passes
+  std::uint64_t keys = 0;   // copied in pass 0
+  std::uint64_t bytes = 0;  // copied in all passes
   friend bool operator==(const MigrationProgress&, const MigrationProgress&) = default;
 };
 [[nodiscard]] std::string encode_progress(const MigrationProgress& progress);
-// None when it is empty or damaged.
+// nullopt if the input is empty or damaged.
 [[nodiscard]] std::optional<MigrationProgress> decode_progress(base::ByteView encoded);
 
 }  // namespace ostraka::codec

@@ -31,7 +31,7 @@ std::uint16_t crc16(base::ByteView bytes) {
   return static_cast<std::uint16_t>(crc);
 }
 
-// "{tag}" at the begin of a key of a range; empty when there is none.
+// The "{tag}" at the start of a range-partitioned key; empty if there is none.
 base::ByteView leading_tag(base::ByteView key) {
   const std::size_t end = key.find('}');
   const bool has_tag = key.starts_with('{') && end != base::ByteView::npos && end > 1;

@@ -1,4 +1,4 @@
-// Where a key stands in its keyspace: what orders the keys and says which shard has one.
+// The position of a key in its keyspace, which determines the key order and the key's shard.
 //
 // Threads: pure functions.
 #pragma once
@@ -13,30 +13,30 @@ namespace ostraka::codec {
 
 inline constexpr std::uint32_t kSlots = 16'384;
 inline constexpr std::size_t kSlotBytes = 2;
-// On a ring a position is so many of the highest bytes of base::hash64(key), and then the key.
+// On a ring, a position is this many leading bytes of base::hash64(key), followed by the key.
 inline constexpr std::size_t kRingHashBytes = 7;
 
-// What is between the first '{' and the first '}' behind it, when that is not empty; else the whole
-// key. Keys with the same tag are never separated.
+// The hash tag: the text between the first '{' and the next '}', or the whole key if there is no
+// such text. Keys with the same tag are never separated.
 [[nodiscard]] base::ByteView hash_tag_of(base::ByteView key);
-// As Redis Cluster counts: CRC16 (XMODEM) of the tag, modulo 16,384.
+// The Redis Cluster hash slot: CRC16 (XMODEM) of the tag, modulo 16,384.
 [[nodiscard]] std::uint16_t slot_of(base::ByteView key);
 
 // Appends the position of a key.
 void append_position(std::string& out, model::Partition partition, base::ByteView key);
-// The first position of a slot; behind the last one "": to the end.
+// The first position of a slot. Past the last slot it is "", which means the end.
 [[nodiscard]] std::string slot_begin(std::uint32_t slot);
-// The key at a position. Requires a position of that partition.
+// The key at a position. Requires a position of that partitioning scheme.
 [[nodiscard]] inline base::ByteView key_at(model::Partition partition, base::ByteView position) {
   return partition == model::Partition::slots  ? position.substr(kSlotBytes)
          : partition == model::Partition::ring ? position.substr(kRingHashBytes)
                                                : position;
 }
 
-// Whether a write to both keys is atomic wherever the keyspace is cut: the same slot; of `range`
-// the same key, or both begin with the same {tag}.
+// Whether both keys stay in one shard however the keyspace is split. That requires the same slot
+// or, with `range` partitioning, the same key or the same leading {tag}.
 [[nodiscard]] bool are_colocated(model::Partition partition, base::ByteView a, base::ByteView b);
-// The nearest place at or before a position where a cut parts no such keys.
+// The nearest split point at or before a position that does not separate colocated keys.
 [[nodiscard]] base::ByteView split_point_before(model::Partition partition,
                                                 base::ByteView position);
 

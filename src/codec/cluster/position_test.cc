@@ -1,3 +1,4 @@
+// Tests key positions, hash slots and split points.
 #include "codec/cluster/position.h"
 
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
-// Decoders of what comes from peers and disks, on arbitrary bytes: they end with an answer or an
-// error, and what they accept is the encoding of what they return.
+// Fuzzes the decoders of data from peers and disks: each must return a value or an error, and
+// accepted input must survive a round trip.
 #include "base/assert.h"
 #include "base/testing/one_of_test.h"
 #include "codec/command/operation.h"
@@ -90,7 +90,7 @@ void configuration(base::ByteView input) {
   }
 }
 
-// Messages and counts have the same beginning.
+// Messages and counts share the same prefix.
 void publications(base::ByteView input) {
   std::string out;
   base::Reader messages(input);

@@ -1,3 +1,4 @@
+// Tests the encoding of commands and results.
 #include "base/prng.h"
 #include "codec/command/operation.h"
 #include "codec/command/result_value.h"
@@ -51,7 +52,7 @@ std::int64_t interesting(base::Prng& prng) {
 }
 
 TEST(Command, ReadsAreBelowOneHundred) {
-  EXPECT_GE(all_codes().size(), 100U);  // what the other tests draw from
+  EXPECT_GE(all_codes().size(), 100U);  // the other tests draw from these codes
   EXPECT_TRUE(is_read(OpCode::log_time));
   EXPECT_FALSE(is_read(OpCode::set));
   EXPECT_FALSE(is_known(0));
@@ -148,7 +149,7 @@ TEST(Command, DamagedInputIsRefused) {
   EXPECT_EQ(error_of("\x01"), ErrorCode::malformed);
   EXPECT_EQ(error_of("\x01\x02\x01\x80\x01"), ErrorCode::malformed);
   EXPECT_EQ(error_of(ByteView("\x01\x01\x63\x00\x01", 5)), ErrorCode::format_unknown);
-  // trailing byte; announced but empty key; a count that the bytes cannot hold
+  // A trailing byte; a key that is announced but empty; a count too large for the input.
   EXPECT_EQ(error_of(ByteView("\x01\x00z", 3)), ErrorCode::malformed);
   EXPECT_EQ(error_of(ByteView("\x01\x01\x01\x20\x01\x00", 6)), ErrorCode::malformed);
   EXPECT_EQ(error_of("\x01\xff\xff\xff\xff\x0f"), ErrorCode::malformed);

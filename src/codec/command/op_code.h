@@ -1,136 +1,128 @@
-// The operations that there are, with the members of codec::Operation (operation.h) that each uses,
-// and its result. Formats: docs/formats/command.md.
+// All op codes. Each comment lists the fields of codec::Operation (operation.h) that the operation
+// uses and, after "->", its result. Formats: docs/formats/command.md.
 #pragma once
 
 #include <cstdint>
 
 namespace ostraka::codec {
 
-// Numbers are stored in logs: never re-used, never re-ordered. Reads are 1-99, writes 100-199.
+// The numbers are stored in logs, and are never reused or reordered. Reads are 1-99, writes from
+// 100.
 enum class OpCode : std::uint8_t {
-  // reads
+  // Reads
   get = 1,            // key -> bytes | nil
   exists = 2,         // key -> integer 0/1
   string_length = 3,  // key -> integer
-  get_range = 4,      // key, number = start, number2 = end (Redis meaning) -> bytes
-  expiry_of = 5,      // key -> integer: -2 absent, -1 no expiry, else deadline in ms since 1970
+  get_range = 4,      // key, number = start, number2 = end (as in Redis) -> bytes
+  expiry_of = 5,      // key -> integer: expiry in ms since 1970; -2 absent, -1 no TTL
   key_version = 6,    // key -> integer: version of the last write, 0 when absent (WATCH)
-  // Walks begin and end at positions (codec/cluster/position.h), which are keys where keyspaces are
-  // whole.
-  // key = start (inclusive), key2 = end (exclusive, empty = keyspace end), number = max keys
-  // examined, value = glob pattern or empty, flags kScanWithValues -> array [next position or nil,
-  // array of keys (and values)]
+  // Scan bounds are positions (codec/cluster/position.h), which equal keys in unsharded keyspaces.
+  // key = start (inclusive), key2 = end (exclusive; empty = keyspace end), number = max keys
+  // examined, value = glob pattern or empty, kScanWithValues -> array [next position or nil, array
+  // of keys (and values)]
   scan = 7,
-  // key = where to go on, empty at first; key2 = end as of scan, only where the keyspace is cut
-  // into
-  // shards -> integer: live keys; array [next position, integer] when more are left than one call
-  // examines, or in the next shard
+  // key = resume position, empty at first; key2 = end as in scan, only in sharded keyspaces ->
+  // integer: live keys; array [next position, integer] if more keys remain here or in the next
+  // shard
   count = 8,
   random_key = 9,     // number = a random 64-bit number -> bytes | nil
-  scan_reverse = 10,  // as scan, from key2 (exclusive) down to key (inclusive)
-  log_time = 11,      // -> integer: the log time in ms that reads are judged by
+  scan_reverse = 10,  // like scan, from key2 (exclusive) down to key (inclusive)
+  log_time = 11,      // -> integer: the log time in ms at which reads are evaluated
   type_of = 12,       // key -> integer: DataType; nil when absent
-  // From here on: collections (codec/types/collection.h); `flags` begin with the DataType, `value`
-  // is a
-  // list. A key of another type: failure wrong_type.
-  encoding_of = 13,    // key -> bytes: how Redis would keep the collection; nil for others
+  // Collections (codec/types/collection.h). The low bits of `flags` are the DataType, and `value`
+  // is a list. A key of another type fails with wrong_type.
+  encoding_of = 13,    // key -> bytes: the Redis encoding name; nil if not a collection
   element_count = 14,  // key -> integer
-  element_get = 15,    // key, value = names -> array; kElementSingle: of one name, without array
+  element_get = 15,    // key, value = names -> array; kElementSingle: one value, no array
   element_all = 16,    // key, flags kElementNames, kElementValues -> array
-  // key, number = where to go on (0: begin), number2 = elements to examine, key2 = pattern,
-  // kElementMatching
-  // -> array [where to go on (0: end), array]
+  // key, number = cursor (0: start), number2 = elements to examine, key2 = pattern,
+  // kElementMatching -> array [next cursor (0: end), array]
   element_scan = 17,
-  // key, number = how many (negative: with repetitions), number2 = a random number -> array;
-  // kElementSingle: one of them, or nil
+  // key, number = count (negative: with repetitions), number2 = a random number -> array;
+  // kElementSingle: one element, or nil
   element_random = 18,
-  // key, value = more keys, flags kCombine*, number = enough (0: all) -> array; kCombineCount:
-  // integer
+  // key, value = more keys, kCombine*, number = limit (0: all) -> array; kCombineCount: integer
   set_combine = 19,
-  // key, number = elements to look at (0: all that one operation may) -> integer: bytes that key
-  // and value take, about | nil
+  // key, number = elements to sample (0: the maximum) -> integer: approximate bytes of key and
+  // value | nil
   memory_of = 20,
-  field_expiries =
-      21,  // key, value = names, flags of codec/types/field_expiry.h -> array of integers
-  // Lists. Indexes as in Redis: from 0, negative ones from the end.
+  field_expiries = 21,  // key, value = names, flags of field_expiry.h -> array of integers
+  // Lists. Indexes are as in Redis: from 0, and negative from the end.
   list_range = 30,  // key, number = start, number2 = end -> array
   list_index = 31,  // key, number -> bytes | nil
-  // key, value, number = which match, negative from the end, number2 = how many (0: all), key2 =
-  // items to look at, as a decimal number -> array of indexes; kElementSingle: one, or nil
+  // key, value, number = first match to return (negative: from the end), number2 = count (0: all),
+  // key2 = items to examine, in decimal -> array of indexes; kElementSingle: one index, or nil
   list_find = 32,
-  // Sorted sets (codec/types/score.h); ranges are those of codec/types/collection.h, kSorted*.
+  // Sorted sets (codec/types/score.h). For ranges see kSorted* in codec/types/collection.h.
   // key, value = bounds, number, number2, flags -> array; without kElementNames: integer
   sorted_range = 40,
   sorted_rank = 41,  // key, key2 = member, flag kSortedReverse -> integer | nil
-  // As set_combine, of sorted sets and sets; key2 = weights, a score each, or nothing
+  // Like set_combine, for sorted sets and sets; key2 = one weight per key, or empty
   sorted_combine = 42,
-  // Streams (codec/types/stream.h). Entries are an array each: the id as text, an array of fields
-  // and
-  // values.
-  // key, key2 = first and last id, number = how many (0: all, negative: nil), kStreamReverse
-  // -> array of entries
+  // Streams (codec/types/stream.h). An entry is an array [id as text, array of fields and values].
+  // key, key2 = first and last id, number = count (0: all, negative: nil), kStreamReverse -> array
+  // of entries
   stream_range = 50,
-  // key, value = more keys, key2 = a mark for each, number = how many of each (0: all)
-  // -> nil | array [key, array of entries, ...]
+  // key, value = more keys, key2 = a StreamStart per key, number = count per key (0: all) -> nil |
+  // array [key, array of entries, ...]
   stream_read = 51,
-  // As stream_read; kStreamOfGroup: as stream_read_group -> array [whether it would find something
-  // (integer), a mark for each key to wait with]
+  // Dry run of stream_read or, with kStreamOfGroup, of stream_read_group -> array [integer: whether
+  // it would find entries, a StreamStart per key to wait with]
   stream_peek = 52,
-  // key, value = a mark, number = enough -> integer: how many readers with this mark would find an
-  // entry of their own, or be told that they wait in vain
+  // key, value = a StreamStart, number = limit -> integer: how many readers blocked with this start
+  // would get an entry or an error
   stream_awaited = 53,
-  // key, key2 = group, value = the text of an error -> failure refused, unless the key has another
-  // type, or lacks what kStreamNeeded and kStreamGroupNeeded ask for
+  // key, key2 = group, value = error text -> failure `refused`, unless the key has another type or
+  // lacks what kStreamNeeded and kStreamGroupNeeded require
   stream_refuse = 54,
-  stream_info = 55,       // key, kStreamFull, number = how many of each (0: all) -> array
+  stream_info = 55,       // key, kStreamFull, number = count per section (0: all) -> array
   stream_groups = 56,     // key -> array of groups
   stream_consumers = 57,  // key, key2 = group -> array of consumers
-  // key, key2 = group -> array [count, first, last, consumers]; value = list of first and last id,
-  // perhaps a consumer; number = how many, number2 = idle for so long -> array of pending entries
+  // key, key2 = group -> array [count, first, last, consumers]. With value = list of first and last
+  // id and an optional consumer, number = count, number2 = min idle ms -> array of pending entries
   stream_pending = 58,
-  // Bits of strings (codec/types/bitmap.h)
+  // Bitmaps (codec/types/bitmap.h)
   get_bit = 70,  // key, number -> integer 0/1
-  // key, number = start, number2 = end (Redis meaning), kBitsByBit -> integer: how many are one
+  // key, number = start, number2 = end (as in Redis), kBitsByBit -> integer: number of set bits
   count_bits = 71,
-  // the same range, kBitOne, kBitsOpenEnd -> integer: the first one, -1: none
+  // The same range, kBitOne, kBitsOpenEnd -> integer: the first matching bit, or -1
   find_bit = 72,
   read_fields = 73,  // key, value = fields -> array of integers
-  // key, flags = DataType, value = the text of an error -> failure refused, unless the key has
-  // another type; of an absent key `number`, with kRefuseAbsent refused, too
+  // key, flags = DataType, value = error text -> failure `refused`, unless the key has another
+  // type. An absent key gives `number`, or also `refused` with kRefuseAbsent
   refuse = 74,
   // HyperLogLogs (codec/types/hyperloglog.h)
-  // key, value = more keys -> array of integers: how many registers have each rank
+  // key, value = more keys -> array of integers: the number of registers with each rank
   hll_histogram = 75,
-  // key, value -> bytes: the value. What a gateway has to know when it writes its reply.
+  // key, value -> bytes: the value. Carries what a gateway needs to render its reply.
   note = 76,
-  // Of transactions over shards (codec/txn/transaction.h). `follows` and `scan_horizon` stand first
-  // in
-  // their command, and have no result.
-  // number = the shard's refusals that the router knew of: an earlier command of the connection may
-  // have a key in common (kFollowsAnyKey: any), and if that one was turned away, so is this one
+  // Transactions (codec/txn/transaction.h). `follows` and `scan_horizon` come first in their
+  // command and have no result.
+  // number = the shard's refusal count known to the router. If an earlier command with a common key
+  // (kFollowsAnyKey: any key) has been refused since then, this command is refused too
   follows = 77,
-  // key -> integer: its version; if it is absent, zero or less, and another one once it was there
+  // key -> integer: its version. For an absent key <= 0, and different if it existed in between
   key_read_version = 78,
-  // key, value = a command on it, number = so many of its operations are earlier ones: what the
-  // others would answer -> array [stamp, log time, their results]. Nothing is done.
+  // Dry run. key, value = a command on that key, number = its leading operations that only replay
+  // earlier writes -> array [read version, log time, results of the other operations]
   view = 79,
-  is_lock_granted =
-      80,             // key, value = identifier -> integer 0/1: its claim need not wait any longer
-  scan_horizon = 81,  // number = a version: walks do not wait for what was staged later
-  // key -> nil | bytes: all that it holds, of any type, with its deadline, as put_value takes it
+  is_lock_granted = 80,  // key, value = transaction identifier -> integer 0/1
+  scan_horizon = 81,     // number = a version: scans do not wait for later write intents
+  // key -> nil | bytes: the whole value of any type with its expiry, in the format of put_value
   value_of = 82,
-  // Of the past (codec/txn/mvcc.h). Where `key` is a position, the shard that has it is meant.
-  // In front of the other reads of its command; number = a moment: they are answered as of it -> ok
+  // MVCC (codec/txn/mvcc.h). A position in `key` addresses the shard that contains it.
+  // First in its command; number = the timestamp at which the other reads are served -> ok
   as_of = 83,
   mvcc_status = 84,  // key = a position -> MvccStatus
-  // key = a position, key2 = cursor, both empty at first; number = a moment, number2 = an earlier
-  // one, behind which former rows are wanted. Of any whole keyspace: all of them -> MvccRows
+  // key = a position, key2 = cursor, both empty at first; number = a timestamp, number2 = an
+  // earlier timestamp after which old versions are wanted. An unsharded keyspace stands for all of
+  // them -> MvccRows
   mvcc_rows = 85,
-  export_chunks =
-      86,  // of a database that moves (codec/cluster/migration_fence.h); key = a position
-  // writes key, value, expiry_ms (0 = none), flags -> ok | nil | bytes (kSetGet: old value)
+  export_chunks = 86,  // resharding (codec/cluster/migration_fence.h); key = a position
+  // Writes
+  // key, value, expiry_ms (0 = none), flags -> ok | nil | bytes (kSetGet: old value)
   set = 100,
-  remove = 101,      // key -> integer 0/1 (was there)
+  remove = 101,      // key -> integer 0/1: whether it existed
   increment = 102,   // key, number -> integer; error when not an integer or overflow
   append = 103,      // key, value -> integer: new length
   set_range = 104,   // key, number = offset, value -> integer: new length
@@ -141,134 +133,127 @@ enum class OpCode : std::uint8_t {
   get_expire = 108,
   rename = 109,          // key -> key2, flags kRenameIfAbsent -> ok | integer | error no such key
   copy = 110,            // key -> key2 in keyspace2, flags kCopyReplace -> integer 0/1
-  flush_keyspace = 111,  // -> ok: every key of the keyspace goes (generation bump)
-  // key, number = expected version (0 = absent): not equal -> the whole command has no effect,
-  // result nil
+  flush_keyspace = 111,  // -> ok: deletes all keys of the keyspace (generation bump)
+  // Read-set check. key, number = expected version (0 = absent). On a mismatch the whole command
+  // has no effect, and its result is `aborted`
   check_version = 112,
-  // guard for MSETNX: key; present -> the whole command has no effect, result integer 0
+  // Check for MSETNX. If `key` exists, the whole command has no effect, and its result is integer 0
   set_if_absent_all = 113,
-  // key: removes the key iff it has expired at the entry's log time -> integer 0/1. Of a hash
-  // that stays, up to `number` expired fields.
+  // key: deletes the key if it has expired at the entry's log time -> integer 0/1. From a hash that
+  // survives, removes up to `number` expired fields.
   remove_expired = 114,
-  // number = who writes, for KeyWatcher -> nil. No effect: a barrier in the log
+  // number = the writer, for KeyWatcher -> nil. No effect; a barrier in the log
   touch = 115,
-  // As set, expire_at, get_expire; expiry_ms counts from the entry's log time: the clock of the
-  // node that took the command has no part in it.
+  // Like set, expire_at and get_expire, but expiry_ms is relative to the entry's log time, so the
+  // clock of the client's node does not matter.
   set_for = 116,
   expire_in = 117,
   get_expire_in = 118,
-  element_put = 119,     // key, value = names (of hashes: name, value, ...) -> integer: new ones
-  element_remove = 120,  // key, value = names -> integer: how many were there
-  // key, number = how many, number2 = a random number -> array; kElementSingle: one, or nil
+  element_put = 119,     // key, value = names (hashes: name, value, ...) -> integer: number added
+  element_remove = 120,  // key, value = names -> integer: number removed
+  // key, number = count, number2 = a random number -> array; kElementSingle: one element, or nil
   element_take = 121,
   hash_increment = 122,  // key, key2 = name, number -> integer
-  // key, key2 = name, value: unless the element has this value (kElementAbsent: is not there) the
-  // whole command has no effect, result aborted
+  // Check. key, key2 = name, value: unless the element has this value (kElementAbsent: is absent),
+  // the whole command has no effect, and its result is `aborted`
   check_element = 123,
   set_move = 124,        // key -> key2, value = member -> integer 0/1
   set_store = 125,       // key = destination, value = keys, flags kCombine* -> integer: size
-  swap_keyspaces = 126,  // each shows the keys of the other one; in a log both are whole -> ok
-  field_expire =
-      127,  // key, value = names, expiry_ms, flags of codec/types/field_expiry.h -> array
-  // the same, value = name, value, ...; key2 = a deadline for each, or nothing -> integer 0/1
+  swap_keyspaces = 126,  // exchanges two keyspaces, which in a log are both unsharded -> ok
+  field_expire = 127,    // key, value = names, expiry_ms, flags of field_expiry.h -> array
+  // The same, with value = name, value, ...; key2 = an expiry per field, or empty -> integer 0/1
   field_put = 128,
-  put_value = 129,  // key, value = what value_of gave: in place of what is there -> ok
-  // A range of a whole keyspace, pattern and type as of scan; number = the sum of key_check_hash()
-  // over the keys that are there: another sum -> the whole command has no effect, result aborted
+  put_value = 129,  // key, value = a result of value_of; replaces the key -> ok
+  // Check of a range in an unsharded keyspace, with pattern and type as in scan. Unless `number` is
+  // the sum of key_check_hash() over its keys, the command has no effect, with the result `aborted`
   check_keys = 130,
   // key, value = score, member, ..., flags kScore* -> integer; kScoreIncrement: the score | nil
   sorted_put = 160,
-  sorted_remove = 161,  // a range: as sorted_range, what is given is removed
-  // key, value = more keys, number = how many, flag kSortedReverse: the first elements of the first
-  // one that has any -> nil | array [key, member, score, ...]
+  sorted_remove = 161,  // like sorted_range, and removes the range
+  // key, value = more keys, number = count, kSortedReverse: pops from the first non-empty key ->
+  // nil | array [key, member, score, ...]
   sorted_take = 162,
-  sorted_range_store = 163,    // key -> key2: a range, as sorted_range -> integer: size
-  sorted_combine_store = 164,  // key = destination, value = keys, as sorted_combine -> integer
-  // Flags kList*: at the left end rather than the right one.
+  sorted_range_store = 163,    // key -> key2: a range as in sorted_range -> integer: size
+  sorted_combine_store = 164,  // like sorted_combine; key = destination, value = keys -> integer
+  // Lists. kListLeft and kListToLeft select the left end instead of the right end.
   list_push = 140,  // key, value = items, kListIfPresent -> integer: length
-  // key, number = how many -> array | nil; kElementSingle: one, or nil
+  // key, number = count -> array | nil; kElementSingle: one item, or nil
   list_pop = 141,
-  // key, value = more keys: pops of the first that is there -> array [key, array] | nil
+  // key, value = more keys: pops from the first existing key -> array [key, array] | nil
   list_pop_any = 142,
-  list_move = 143,    // key -> key2, kListLeft from there, kListToLeft -> bytes | nil
+  list_move = 143,    // key -> key2, kListLeft (source), kListToLeft (destination) -> bytes | nil
   list_trim = 144,    // key, number = start, number2 = end -> ok
   list_set = 145,     // key, number = index, value -> ok | nil: no such index
-  list_remove = 146,  // key, value, number = how many, negative from the end, 0: all -> integer
-  // key, key2 = the item to find, value, kListLeft: in front of it -> integer: length, 0: no such
+  list_remove = 146,  // key, value, number = count (negative: from the end, 0: all) -> integer
+  // key, key2 = the pivot item, value, kListLeft: insert before it -> integer: length; 0: no such
   // key, -1: no such item
   list_insert = 147,
-  // key, key2 = id (or nothing: made from the log time), lowest id that stays (kStreamTrimId),
-  // value = fields and values, number = length, number2 = entries to trim (0: all) -> bytes | nil
+  // key, key2 = id (empty: generated from the log time) and the lowest id to keep (kStreamTrimId),
+  // value = fields and values, number = max length, number2 = trim limit (0: all) -> bytes | nil
   stream_add = 180,
-  stream_trim = 181,    // key, key2 = lowest id, number, number2, as stream_add -> integer
+  stream_trim = 181,    // key, key2 = lowest id, number, number2 as in stream_add -> integer
   stream_remove = 182,  // key, value = ids -> integer
-  // key, key2 = id, perhaps the highest removed one; number = entries ever added -> ok
+  // key, key2 = last id and optionally the highest deleted id; number = entries ever added -> ok
   stream_set_id = 183,
-  // key, key2 = group, value = id (or nothing: the last one), number = entries read, negative: not
-  // known, kStreamMake -> ok
+  // key, key2 = group, value = id (empty: the last id), number = entries read (negative: unknown),
+  // kStreamMake -> ok
   stream_group_create = 184,
-  stream_group_set = 185,        // the same of a group that is there -> ok
+  stream_group_set = 185,        // the same for an existing group -> ok
   stream_group_remove = 186,     // key, key2 = group -> integer 0/1
   stream_consumer_create = 187,  // key, key2 = group, value = consumer -> integer 0/1
-  stream_consumer_remove = 188,  // the same -> integer: entries that it had
-  // As stream_read; key2 = group, consumer, and the marks
+  stream_consumer_remove = 188,  // the same -> integer: its pending entries
+  // Like stream_read; key2 = group, consumer, and a StreamStart per key
   stream_read_group = 189,
   stream_acknowledge = 190,  // key, key2 = group, value = ids -> integer
-  // key, key2 = list of group, consumer and perhaps the last id of the group, value = ids, number =
-  // idle for so long, number2, expiry_ms, kClaim* -> array of entries or ids
+  // key, key2 = list of group, consumer and optionally the group's last id, value = ids, number =
+  // min idle ms, number2, expiry_ms, kClaim* -> array of entries or ids
   stream_claim = 191,
-  // key, key2 = list of group, consumer, first id, number = idle for so long, number2 = how many
-  // -> array [next id, array of entries or ids, array of removed ids]
+  // key, key2 = list of group, consumer and first id, number = min idle ms, number2 = count ->
+  // array [next id, array of entries or ids, array of deleted ids]
   stream_claim_idle = 192,
-  set_bit = 200,  // key, number, kBitOne -> integer 0/1: what it was
+  set_bit = 200,  // key, number, kBitOne -> integer 0/1: the old bit
   // key = destination, value = keys, kBitsOr, kBitsXor, kBitsNot -> integer: length
   combine_bits = 201,
-  write_fields = 202,  // key, value = fields -> array of integers; nil: it would overflow
-  hll_add = 203,       // key, value = marks -> integer 0/1: whether anything changed
-  hll_merge = 204,     // key, value = more keys: all of them in the first one -> ok
-  // key = a position; number = for how many ms all from the moment number2 on (0: now) is kept;
-  // expiry_ms = a moment behind which all later writes will be (0: none); kPast* -> MvccStatus
+  write_fields = 202,  // key, value = fields -> array of integers; nil on overflow
+  hll_add = 203,       // key, value = HllUpdates -> integer 0/1: whether anything changed
+  hll_merge = 204,     // key, value = more keys: merges all into `key` -> ok
+  // key = a position; number = ms for which versions from the timestamp number2 (0: now) are
+  // retained; expiry_ms = a timestamp to close (0: none); kRetain* -> MvccStatus
   retain_history = 205,
-  // With its like, one for each keyspace; number, number2 as of retain_history. A moment behind all
-  // that
-  // was answered before and in front of all that is asked afterwards -> SnapshotTimestamp
+  // One per keyspace in a command; number, number2 as in retain_history. Chooses a timestamp after
+  // all acknowledged writes and before all later requests -> SnapshotTimestamp
   choose_snapshot_timestamp = 206,
-  set_fence = 207,  // of a database that moves (codec/cluster/migration_fence.h); key = a position
-  import_chunk = 208,  // the same; of one key
-  // The only operation of its command. key = one of the script's keys, or empty; value = the
-  // script,
-  // which a port::ScriptRunner understands -> bytes: its answer. Never in a log. key2 = all keys
-  // that it names (append_qualified_key), where keyspaces are cut; kScriptFollows: number2 as of
-  // follows
+  set_fence = 207,     // resharding (codec/cluster/migration_fence.h); key = a position
+  import_chunk = 208,  // the same; for one key
+  // Alone in its command, and never in a log. key = one of the script's keys, or empty; value = the
+  // script for a port::ScriptRunner; key2 = its declared keys (append_qualified_key) in sharded
+  // keyspaces; kScriptFollows: number2 as in `follows` -> bytes: its reply
   run_script = 170,
-  // What stands in the log in its place, alone in its command as well. key = the answer, value =
-  // commands (codec::append_item), each executed as if it came by itself -> bytes: the answer.
-  // kScriptEnded: it was ended before its end, and did nothing -> failure script_ended with `key`
-  // kScriptLockConflict (of `key`), kScriptFollows, kScriptCrossShard: it was turned away
+  // Replaces run_script in the log, also alone in its command. key = the reply, value = commands
+  // (codec::append_item), each applied separately -> bytes: the reply.
+  // kScriptEnded: it was stopped and had no effect -> failure script_ended, with `key` as detail.
+  // kScriptLockConflict (on `key`), kScriptFollows, kScriptCrossShard: it was refused
   script_done = 171,
-  // Steps of transactions over shards. A command has claims, releases, settles or forgets alone.
-  // key, value = identifier, number = rank, kLockNonBlocking -> integer: 1 it has its turn, 0 it
-  // waits
+  // Transaction steps (codec/txn/steps.h). lock, resolve, check_status and forget are not mixed
+  // with other operations in a command.
+  // key, value = identifier, number = priority, kLockNonBlocking -> integer: 1 granted, 0 queued
   lock = 172,
-  // First in its command; key2 = name, number = more lease in ms. The others have one key each:
-  // their keys are claimed, they
-  // are tried, and kept until release -> ok, the moment (negative: no past is kept), their results
+  // First in its command; key2 = name, number = extra lease in ms. The other operations have one
+  // key each and become write intents -> ok, the timestamp (negative: no retention), their results
   prepare = 173,
-  // First in its command; key = anchor, key2 = name, value = the keys that are staged, number and
-  // number2 = the latest and the earliest moment of that. The decision, and the others are done
-  // -> ok, its moment, their results
+  // First in its command; key = primary key, key2 = name, value = the prepared keys, number and
+  // number2 = the latest and earliest prepare timestamp. Records the commit and applies the other
+  // operations -> ok, the commit timestamp, their results
   commit = 174,
-  resolve = 175,  // key, value = identifier, number = the moment, kRelease* -> ok
-  check_status =
-      176,       // key = anchor, key2 = name: aborts what is not decided -> its moment; 0: aborted
-  forget = 177,  // key = anchor, value = identifier: the decision goes -> ok
-  // In stage, commit and view; key, expiry_ms = the log time for what follows, 0: now -> ok
+  resolve = 175,       // key, value = identifier, number = commit timestamp, kResolve* -> ok
+  check_status = 176,  // key = primary key, key2 = name; aborts if undecided -> StatusReply
+  forget = 177,        // key = primary key, value = identifier: removes the record -> ok
+  // Within prepare, commit and view. key, expiry_ms = log time for what follows (0: now) -> ok
   at_time = 178,
-  // Alone, or with its like. key = a position, key2 = name: the shard turns everything away ->
-  // array [lower bound, upper bound, integer 1: nothing is staged in it, the moment as of stage].
-  // With kShardLockEnds the seal goes -> ok; nil: it was gone. With kResolveCommitted so does every
-  // key,
-  // at the moment `number`; without, that moment is closed
+  // Only with other shard_lock operations. key = a position, key2 = name: locks the shard -> array
+  // [lower bound, upper bound, integer 1: no write intents, the timestamp as in prepare].
+  // kShardLockEnds unlocks it -> ok; nil if it was not locked. With kResolveCommitted the
+  // transaction commits at the timestamp `number`; without, that timestamp is closed
   shard_lock = 179,
 };
 

@@ -13,13 +13,13 @@ namespace ostraka::codec {
 namespace {
 
 constexpr std::uint8_t kCommandFormat = 1;
-// Where the operation count begins; it takes one byte unless there are more than 127.
+// The offset of the operation count, which takes one byte for up to 127 operations.
 constexpr std::size_t kCountOffset = 1;
-constexpr std::size_t kFieldsBytesUsual = 16;  // of an operation, beside key and value
+constexpr std::size_t kFieldsBytesUsual = 16;  // per operation, without key and value
 // code, fields, keyspace
 constexpr std::size_t kOperationBytesMin = 3;
 
-// Which fields follow; a field that is zero or empty is left out.
+// Bits that say which fields follow. A zero or empty field is omitted.
 constexpr unsigned kHasKeyspace2 = 1;
 constexpr unsigned kHasFlags = 2;
 constexpr unsigned kHasNumber = 4;
@@ -79,7 +79,7 @@ void read_fields(base::Reader& in, unsigned fields, Operation& operation) {
   }
 }
 
-// Codes of what belongs together follow each other.
+// Related op codes are consecutive.
 constexpr std::pair<OpCode, OpCode> kKnown[] = {
     {OpCode::get, OpCode::field_expiries},
     {OpCode::list_range, OpCode::list_find},
@@ -207,11 +207,11 @@ base::Result<bool> CommandReader::next(Operation& operation) {
     version_known_ = false;
     return base::fail(base::ErrorCode::format_unknown, "command: operation code");
   }
-  // A byte from outside may be no enumerator; the enumeration has a fixed type, so this is defined.
+  // An external byte may match no enumerator. The enum has a fixed type, so the cast is defined.
   // NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange): see above
   operation.code = static_cast<OpCode>(code);
   read_fields(in_, fields, operation);
-  // One encoding for one operation: a field that is announced is not zero or empty.
+  // The encoding is canonical: a field that is present is not zero or empty.
   if (!in_.ok() || fields_of(operation) != fields) {
     in_.mark_bad();
     return base::fail(base::ErrorCode::malformed, "command: operation");
@@ -221,8 +221,8 @@ base::Result<bool> CommandReader::next(Operation& operation) {
 }
 
 model::KeyspaceId first_keyspace(base::ByteView command) {
-  // Nearly always both varints have one byte: few operations, a keyspace below 128. Every command
-  // of every client comes by here.
+  // Fast path for every client command: both varints nearly always take one byte, because there are
+  // few operations and the keyspace is below 128.
   constexpr std::size_t kKeyspaceOffset = kCountOffset + 3;
   constexpr unsigned kMoreBytes = 0x80;
   if (command.size() > kKeyspaceOffset) {
@@ -263,13 +263,13 @@ bool is_removal(OpCode code) {
                                   OpCode::stream_acknowledge,
                                   OpCode::stream_group_remove,
                                   OpCode::stream_consumer_remove};
-  // Transactions that have begun have to end on a full disk, too, and some only remove.
+  // Running transactions must be able to finish on a full disk, and some of them only delete.
   return std::ranges::find(kRemovals, code) != std::end(kRemovals) ||
          (code >= OpCode::lock && code <= OpCode::shard_lock) || code == OpCode::retain_history ||
          code == OpCode::choose_snapshot_timestamp || code == OpCode::set_fence;
 }
 
-// Their deadlines go, or they themselves by a time that has passed everywhere.
+// Such an operation removes the fields' TTLs, or deletes the fields by an expiry in the past.
 bool takes_from_fields(const Operation& operation) {
   return operation.code == OpCode::field_expire && operation.expiry_ms == 0;
 }

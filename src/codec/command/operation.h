@@ -1,9 +1,9 @@
-// Operations on keys and the commands made of them: the language between gateways, the log and the
-// state machine.
+// Operations on keys, and the commands made of them: the language shared by gateways, the log and
+// the state machine.
 //
-// A command is a list of operations applied atomically. A gateway encodes it once (CommandBuilder);
-// the very same bytes are forwarded to the leader, written to the log and applied. Formats:
-// docs/formats/command.md.
+// A command is a list of operations that is applied atomically. A gateway encodes it once
+// (CommandBuilder), and the same bytes are forwarded to the leader, written to the log and applied.
+// Format: docs/formats/command.md.
 #pragma once
 
 #include "base/bytes.h"
@@ -17,7 +17,7 @@
 namespace ostraka::codec {
 
 [[nodiscard]] constexpr bool is_read(OpCode code) { return static_cast<std::uint8_t>(code) < 100; }
-// False for numbers that this version does not know: apply stops, never guesses.
+// False for a code that this version does not know. Apply then stops instead of guessing.
 [[nodiscard]] bool is_known(std::uint8_t code);
 
 inline constexpr std::uint32_t kSetIfAbsent = 1;      // NX
@@ -39,10 +39,10 @@ inline constexpr std::uint32_t kScriptFollows = 4;
 inline constexpr std::uint32_t kScriptCrossShard = 8;  // it has used a key of another shard
 inline constexpr std::uint32_t kRefuseAbsent = 16;
 inline constexpr std::uint32_t kScanWithValues = 1;
-inline constexpr std::uint32_t kScanOfType = 2;  // number2 = DataType: other keys are passed over
+inline constexpr std::uint32_t kScanOfType = 2;  // number2 = DataType; other keys are skipped
 
-// One operation; every member has an initializer so that designated initializers may leave it out.
-// Views point into the encoded command or into the caller's memory.
+// One operation. Every member has an initializer, so that designated initializers may omit it. The
+// views point into the encoded command or into the caller's memory.
 struct Operation {
   OpCode code = OpCode::touch;
   model::KeyspaceId keyspace = {};
@@ -50,7 +50,7 @@ struct Operation {
   std::uint32_t flags = 0;
   std::int64_t number = 0;
   std::int64_t number2 = 0;
-  std::int64_t expiry_ms = 0;  // ms since 1970 by log time, 0 = none; *_for, *_in: from now on
+  std::int64_t expiry_ms = 0;  // ms since 1970 by log time, 0 = none; *_for, *_in: relative
   base::ByteView key = {};
   base::ByteView key2 = {};
   base::ByteView value = {};
@@ -59,11 +59,11 @@ struct Operation {
 // Builds one encoded command in a string that it owns; take() hands it over.
 class CommandBuilder {
  public:
-  // A command whose operations are all reads is a read command; mixing makes it a write command
-  // (reads inside see the writes before them).
+  // A command with only reads is a read command, and any other is a write command. Reads within a
+  // write command see the writes before them.
   void add(const Operation& operation);
-  // The operations of a command that is well formed, without looking at them: is_read_only() does
-  // not count them. Behind a first one.
+  // Appends the operations of a well-formed command without decoding them, so is_read_only()
+  // ignores them. Call only after add().
   void add_all(base::ByteView command);
   [[nodiscard]] std::size_t operation_count() const { return count_; }
   [[nodiscard]] bool is_read_only() const { return read_only_; }
@@ -77,20 +77,19 @@ class CommandBuilder {
   bool read_only_ = true;
 };
 
-// The keyspace of the first operation, whatever the length of the command; none when there is none.
+// The keyspace of the first operation, in constant time. None if the command is empty.
 [[nodiscard]] model::KeyspaceId first_keyspace(base::ByteView command);
 
-// Whether the command is this operation alone, judged by its first bytes.
+// Whether the command consists of only this operation, judging by its first bytes.
 [[nodiscard]] constexpr bool is_only(base::ByteView command, OpCode code) {
   return command.size() > 2 && command[1] == 1 &&
          static_cast<std::uint8_t>(command[2]) == static_cast<std::uint8_t>(code);
 }
 
-// True when nothing in the command can make the data grow: removals, guards and reads only.
+// True if the command cannot make the data grow: it has only deletes, checks and reads.
 [[nodiscard]] bool only_removes(base::ByteView command);
 
-// Walks an encoded command. Malformed input ends the walk with an error; never reads beyond the
-// view.
+// Iterates over an encoded command. Malformed input gives an error; it never reads beyond the view.
 class CommandReader {
  public:
   explicit CommandReader(base::ByteView encoded);

@@ -1,4 +1,4 @@
-// A result that is an array of a known number of plain values.
+// Reads a result that is an array with a known number of scalar values.
 //
 // Threads: a pure function.
 #pragma once
@@ -13,7 +13,7 @@
 
 namespace ostraka::codec {
 
-// Views point into `result`. None when it is something else.
+// The views point into `result`. nullopt if it has another shape.
 template <std::size_t count>
 [[nodiscard]] std::optional<std::array<ResultValue, count>> read_array(base::ByteView result) {
   ResultReader reader(result);

@@ -6,7 +6,7 @@ namespace ostraka::codec {
 namespace {
 
 bool is_known_failure(std::uint8_t failure) {
-  // A byte from outside may be no enumerator; the enumeration has a fixed type, so this is defined.
+  // An external byte may match no enumerator. The enum has a fixed type, so the cast is defined.
   // NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange): see above
   switch (static_cast<Failure>(failure)) {
     case Failure::not_an_integer:

@@ -1,5 +1,5 @@
-// The read by which any node asks a leader to end the script that it is running. Answer: integer 1
-// when there was one. It is a note, so a leader that does not know it answers with no bytes.
+// The read with which any node asks a leader to kill its running script. The result is integer 1 if
+// there was a script. It is encoded as a `note`, so an older leader returns empty bytes.
 //
 // Threads: pure functions.
 #pragma once
@@ -14,7 +14,7 @@ namespace ostraka::codec {
 
 inline constexpr std::uint32_t kNoteStopsScript = 1;
 
-// To the leader of the keyspace's shard.
+// Routed to the leader of the keyspace's shard.
 [[nodiscard]] constexpr Operation script_stop(model::KeyspaceId keyspace) {
   return {.code = OpCode::note, .keyspace = keyspace, .flags = kNoteStopsScript};
 }

@@ -1,4 +1,4 @@
-// What a write is part of, where its operation alone does not say it.
+// The client command that a write belongs to, when its op code does not identify it.
 //
 // Threads: pure functions.
 #pragma once
@@ -9,11 +9,11 @@
 
 namespace ostraka::codec {
 
-// Why a value is written, where the operation does not say it: `number2` of those below. It has no
-// effect on the state, and is for who listens to events of keys.
+// Stored in `number2` of the operations listed in write_reason_of(). It has no effect on the state,
+// and only selects the keyspace notification.
 enum class WriteReason : std::uint8_t {
   itself = 0,
-  part_of_another = 1,  // no event of its own
+  part_of_another = 1,  // no notification of its own
   incrbyfloat = 2,
   hincrbyfloat = 3,
   restore = 4,

@@ -29,7 +29,7 @@ bool is_token(std::string_view text) {
 
 bool is_visible(char c) { return c > ' ' && c != '\x7f' && static_cast<signed char>(c) > 0; }
 
-// Field values: visible characters, spaces, tabs, and bytes of other encodings.
+// Field values allow visible characters, spaces, tabs and non-ASCII bytes.
 bool is_field_char(char c) {
   return is_visible(c) || c == ' ' || c == '\t' || static_cast<signed char>(c) < 0;
 }
@@ -83,14 +83,14 @@ base::Result<bool> HttpRequestParser::next(base::ByteView& in) {
       if (in.size() >= limits_.head_bytes_max) {
         return base::fail(base::ErrorCode::too_large, "HTTP request: head");
       }
-      // A client of another protocol is told at once, not when the rest of the head does not come.
+      // Rejects a client of another protocol at once, instead of waiting for the rest of the head.
       if (const std::size_t line_end = in.find("\r\n"); line_end != std::string_view::npos) {
         OSTRAKA_TRY(parse_request_line(in.substr(0, line_end)));
         request_ = {};
       }
       return false;
     }
-    head_.assign(in.substr(0, end + 2));  // with the last header's line end
+    head_.assign(in.substr(0, end + 2));  // including the last header's line end
     in.remove_prefix(end + kHeadEnd.size());
     OSTRAKA_TRY(parse_head());
     in_body_ = true;
@@ -112,7 +112,7 @@ bool HttpRequestParser::take_body(base::ByteView& in) {
   return body_.size() == body_bytes_;
 }
 
-// RFC 9112, section 7.1: lines and data in turns.
+// RFC 9112, section 7.1: size lines alternate with data.
 base::Result<bool> HttpRequestParser::take_chunks(base::ByteView& in) {
   while (chunk_ != Chunk::last) {
     if (chunk_ == Chunk::data) {
@@ -151,7 +151,7 @@ base::Status HttpRequestParser::take_chunk_line(std::string_view line) {
     chunk_ = line.empty() ? Chunk::last : Chunk::trailer;
     return {};
   }
-  const std::string_view digits = trim(line.substr(0, line.find(';')));  // extensions follow
+  const std::string_view digits = trim(line.substr(0, line.find(';')));  // drops extensions
   std::size_t bytes = 0;
   const auto [end, error] =
       std::from_chars(digits.data(), digits.data() + digits.size(), bytes, 16);

@@ -1,9 +1,9 @@
-// HTTP/1.0 and 1.1 messages, as far as a small server needs them (RFC 9112): requests taken apart,
-// responses built.
+// A parser for HTTP/1.0 and 1.1 requests and a writer for responses, sufficient for a small server
+// (RFC 9112).
 //
-// Strict: no bare line feeds, no folded headers, no ambiguous lengths (several different
-// Content-Length, or one beside chunks), so that nobody can read a request otherwise than we do.
-// Threads: values; no sharing.
+// The parser is strict, to prevent request smuggling: no bare line feeds, no folded headers, and no
+// ambiguous lengths (differing Content-Length headers, or Content-Length with chunked encoding).
+// Threads: value types, not shared.
 #pragma once
 
 #include "base/bytes.h"
@@ -24,16 +24,16 @@ struct HttpLimits {
   std::size_t body_bytes_max = 1U << 20;
 };
 
-// One request. Views point into the parser until its next call.
+// One request. The views point into the parser and are valid until its next call.
 struct HttpRequest {
   std::string_view method;
   std::string_view path;   // begins with '/'; as sent, not decoded
-  std::string_view query;  // behind '?', without it
+  std::string_view query;  // the part after '?'
   std::vector<std::pair<std::string_view, std::string_view>> headers;
   std::string_view body;
   bool keep_alive = false;
 
-  // The value of the first header with this name (case does not matter), or empty.
+  // The value of the first header with this name (case-insensitive), or empty.
   [[nodiscard]] std::string_view header(std::string_view name) const;
 };
 
@@ -42,14 +42,14 @@ class HttpRequestParser {
   explicit HttpRequestParser(HttpLimits limits = {}) : limits_(limits) {}
   HttpRequestParser(const HttpRequestParser&) = delete;  // request() points into it
   HttpRequestParser& operator=(const HttpRequestParser&) = delete;
-  // Takes bytes from the front of `in`. True: request() is complete. False: more bytes are needed;
-  // what is left in `in` must come again. After an error the connection cannot go on. Errors:
-  // malformed (400), too_large (413, 431), unsupported (501), format_unknown (505).
+  // Consumes bytes from the front of `in`. True: request() is complete. False: more bytes are
+  // needed, and the rest of `in` must be passed again. After an error the connection must be
+  // closed. Errors: malformed (400), too_large (413, 431), unsupported (501), format_unknown (505).
   [[nodiscard]] base::Result<bool> next(base::ByteView& in);
   [[nodiscard]] const HttpRequest& request() const { return request_; }
-  // Kept of a body.
+  // The body bytes buffered so far.
   [[nodiscard]] std::size_t body_bytes() const { return body_.size(); }
-  // Some of a request has arrived, but not all.
+  // A request has partly arrived.
   [[nodiscard]] bool in_request() const { return in_body_; }
 
  private:
@@ -67,11 +67,11 @@ class HttpRequestParser {
   std::string head_;
   std::string body_;
   std::size_t body_bytes_ = 0;
-  // Of a chunked body: what comes next. `last` is behind the last chunk's fields.
+  // The next expected part of a chunked body. `last` follows the trailer fields.
   enum class Chunk : std::uint8_t { none, size, data, data_end, trailer, last };
   Chunk chunk_ = Chunk::none;
-  std::size_t chunk_bytes_ = 0;    // of the chunk that have not come
-  std::size_t trailer_bytes_ = 0;  // fields behind the last chunk, which are passed over
+  std::size_t chunk_bytes_ = 0;    // still missing from the current chunk
+  std::size_t trailer_bytes_ = 0;  // of the trailer fields, which are skipped
   bool version_1_1_ = false;
   bool in_body_ = false;
 };
@@ -80,17 +80,17 @@ struct HttpResponse {
   int status = 200;
   std::string content_type = "text/plain; charset=utf-8";
   std::string body = {};
-  std::vector<std::pair<std::string, std::string>> headers = {};  // further ones; no line breaks
+  std::vector<std::pair<std::string, std::string>> headers = {};  // additional; no line breaks
 };
 
 [[nodiscard]] std::string_view write_reason_of(int status);
 
-// The status that tells a client what was wrong with its request.
+// The HTTP status for a request error.
 [[nodiscard]] int http_status_of(base::ErrorCode code);
 
 struct HttpResponseForm {
   bool keep_alive = true;
-  bool head_only = false;  // the answer to HEAD: the length without the body
+  bool head_only = false;  // a response to HEAD: the length without the body
 };
 
 void append_http_response(const HttpResponse& response, HttpResponseForm form, std::string& out);

@@ -1,5 +1,5 @@
-// The HTTP request parser on arbitrary bytes: the same requests and the same error for every
-// chunking, within its limits.
+// Fuzzes the HTTP request parser: every chunking must give the same requests and the same error,
+// within the parser's limits.
 #include "base/assert.h"
 #include "base/testing/chunking_test.h"
 #include "codec/http/http.h"

@@ -1,3 +1,4 @@
+// Tests the HTTP request parser and the response writer.
 #include "codec/http/http.h"
 
 #include <gtest/gtest.h>
@@ -13,7 +14,7 @@ struct Outcome {
   std::string error;
 };
 
-// Feeds `text` in pieces of `step` bytes, keeping what the parser leaves.
+// Feeds `text` in chunks of `step` bytes, and keeps the bytes that the parser does not consume.
 Outcome parse(const std::string& text, std::size_t step, HttpLimits limits = {}) {
   Outcome outcome;
   HttpRequestParser parser(limits);

@@ -1,13 +1,14 @@
-// Flags of operations that only leaderless keyspaces understand; they are in no shard's log.
+// Operation flags that only leaderless keyspaces support. They never appear in a shard's log.
 #pragma once
 
 #include <cstdint>
 
 namespace ostraka::codec {
 
-// Of get -> array [context, each of the values of which none has replaced another, newest first]
+// Flag of get: -> array [context, each sibling (concurrent value), newest first]
 inline constexpr std::uint32_t kGetSiblings = 1;
-// Of set and set_for; key2 = such a context, or nothing: only what it stands for is replaced.
+// Flag of set and set_for: key2 = such a context, or empty. Only the values that it covers are
+// replaced.
 inline constexpr std::uint32_t kSetInContext = 16;
 
 }  // namespace ostraka::codec

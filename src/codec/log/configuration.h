@@ -1,7 +1,7 @@
-// A group's membership as the payload of a configuration entry and inside snapshots and meta
-// records. Format: docs/formats/log_entry.md, section "Configuration".
+// Encodes a replication group's membership, for configuration entries, snapshots and meta records.
+// Format: docs/formats/log_entry.md, section "Configuration".
 //
-// Threads: pure functions. Errors of decoding: malformed, format_unknown.
+// Threads: pure functions. Decoding errors: malformed, format_unknown.
 #pragma once
 
 #include "base/bytes.h"
@@ -15,7 +15,7 @@ namespace ostraka::codec {
 // Appends to `out`. Requires that each list is sorted by id without duplicates.
 void encode_configuration(const model::Configuration& configuration, std::string& out);
 
-// The whole of `encoded` must be one configuration.
+// `encoded` must contain exactly one configuration.
 [[nodiscard]] base::Result<model::Configuration> decode_configuration(base::ByteView encoded);
 
 }  // namespace ostraka::codec

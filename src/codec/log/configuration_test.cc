@@ -1,3 +1,4 @@
+// Tests the encoding of a replication group's membership.
 #include "codec/log/configuration.h"
 
 #include <gtest/gtest.h>

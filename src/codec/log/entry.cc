@@ -13,7 +13,7 @@ constexpr std::uint8_t kSplitWithEpoch = 2;
 constexpr std::uint8_t kMergeFormatVersion = 1;
 
 bool is_known_type(std::uint8_t type) {
-  // A byte from outside may be no enumerator; the enumeration has a fixed type, so this is defined.
+  // An external byte may match no enumerator. The enum has a fixed type, so the cast is defined.
   // NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange): see above
   switch (static_cast<EntryType>(type)) {
     case EntryType::commands:

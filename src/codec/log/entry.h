@@ -19,69 +19,68 @@ inline constexpr std::uint8_t kSemanticsVersion = 1;
 
 enum class EntryType : std::uint8_t {
   commands = 1,
-  register_session = 2,       // the session exists from here on
-  advance_time = 3,           // only moves the log time (so that expiry goes on in an idle shard)
+  register_session = 2,       // creates the session
+  advance_time = 3,           // only advances the log time, so that keys expire in an idle shard
   state_hash = 4,             // every replica hashes its state at this index and compares
-  raise_cluster_version = 5,  // to the one that stands in place of its only command
-  // What the shard holds: its only command is codec::encode_bounds(). Only in clusters of
-  // version 2.
+  raise_cluster_version = 5,  // the new version is stored in place of its only command
+  // Defines the shard's range. Its only command is codec::encode_bounds(). Since cluster version 2.
   define_shard = 6,
-  // The upper part of the shard becomes one of its own: its only command is encode_split(). Only in
-  // clusters of version 2.
+  // The upper part of the shard becomes a new shard. Its only command is encode_split(). Since
+  // cluster version 2.
   split_shard = 7,
-  // A step of the merging of two neighbours: its only command is encode_merge(). Only in clusters
-  // of version 3.
+  // A step in the merge of two adjacent shards. Its only command is encode_merge(). Since cluster
+  // version 3.
   merge_shards = 8,
-  // Every replica takes a snapshot to compute a checksum from: its only command is the identifier
-  // of the check, a varint. Only in clusters of version 4.
+  // Every replica takes a snapshot and computes a checksum from it. Its only command is the check's
+  // identifier, a varint. Since cluster version 4.
   consistency_check = 9,
 };
 
 struct ShardSplit {
   model::ShardId child;
-  std::string at;  // the position where it begins
-  // Of the bounds that it was judged by: an order that comes late does nothing. 0: whichever, as in
-  // clusters of version 2.
+  std::string at;  // the child's first position
+  // The epoch of the bounds on which the split was planned, so that a late request has no effect.
+  // 0: any epoch, as in cluster version 2.
   model::Epoch epoch = {};
 };
 void encode_split(const ShardSplit& split, std::string& out);
-// The whole of `encoded` must be one. Errors: malformed, format_unknown.
+// `encoded` must contain exactly one split. Errors: malformed, format_unknown.
 [[nodiscard]] base::Result<ShardSplit> decode_split(base::ByteView encoded);
 
-// Numbers are stored: never re-used.
+// The numbers are stored and are never reused.
 enum class MergeStep : std::uint8_t {
-  freeze = 1,    // the right one answers nobody from here on
-  thaw = 2,      // and again it does
-  absorb = 3,    // the keys of the right one are the left one's from here on
-  renounce = 4,  // the left one will never absorb what was judged by its present epoch
+  freeze = 1,    // the right shard stops serving
+  thaw = 2,      // the right shard resumes serving
+  absorb = 3,    // the left shard takes over the keys of the right shard
+  renounce = 4,  // the left shard will never absorb a merge planned for its current epoch
 };
 
 struct ShardMerge {
   MergeStep step = MergeStep::freeze;
-  // The other of the two: the left one of `freeze`, the right one of `absorb`.
+  // The other shard: the left shard for `freeze`, the right shard for `absorb`.
   model::ShardId other = {};
-  // Of the left one's bounds. The left one does nothing when it has another one by now.
+  // The epoch of the left shard's bounds. That shard ignores the step if its epoch has changed.
   model::Epoch epoch = {};
-  // What follows is of `thaw` and `absorb`: where the right one's log has its freeze.
+  // For `thaw` and `absorb`: the index of the freeze in the right shard's log.
   model::LogIndex frozen_at = {};
-  // Of `absorb` only: the left one's configuration that was judged, by its index; and the right one
-  // as it was frozen.
+  // For `absorb` only: the index of the left shard's configuration on which the merge was planned,
+  // and the state of the right shard at its freeze.
   model::LogIndex configuration = {};
   model::ShardBounds bounds = {};
   base::WallTime log_time = {};
-  std::uint64_t version = 0;  // no key has a later one
+  std::uint64_t version = 0;  // no key has a later version
   friend bool operator==(const ShardMerge&, const ShardMerge&) = default;
 };
 void encode_merge(const ShardMerge& merge, std::string& out);
-// The whole of `encoded` must be one. Errors: malformed, format_unknown.
+// `encoded` must contain exactly one merge step. Errors: malformed, format_unknown.
 [[nodiscard]] base::Result<ShardMerge> decode_merge(base::ByteView encoded);
 
 struct EntryHeader {
   EntryType type = EntryType::commands;
   std::uint8_t semantics_version = kSemanticsVersion;
-  model::SessionId session = {};    // who proposed; commands only when it is registered
+  model::SessionId session = {};    // the proposer; commands require it to be registered
   model::Serial first_serial = {};  // of the first command
-  // replies up to here have arrived at the session's owner and may be forgotten
+  // The session's owner has received the replies up to this serial, so they may be dropped.
   model::Serial acknowledged = {};
   base::WallTime log_time = {};  // max(previous, leader's clock)
   std::uint32_t command_count = 0;
@@ -94,7 +93,7 @@ class EntryBuilder {
   void begin(const EntryHeader& header);  // command_count is filled in by finish()
   void add_command(base::ByteView encoded_command);
   [[nodiscard]] std::uint32_t command_count() const { return count_; }
-  // In the place of the header's; before finish().
+  // Overrides the header's log time. Call before finish().
   void set_log_time(base::WallTime log_time);
   void finish();
 

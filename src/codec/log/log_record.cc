@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::uint64_t kMagic = 0x4c41574b'5254534fULL;  // "OSTRKWAL"
 constexpr std::size_t kChecksummedBytes = 96;
-// index, term, kind, length, checksum at their shortest
+// The minimum sizes of index, term, kind, length and checksum.
 constexpr std::size_t kEntryBytesMin = 1 + 1 + 1 + 1 + 8;
 constexpr std::size_t kEntryBytesMax = 10 + 10 + 1 + 5 + 8;
 constexpr std::size_t kRecordBytesMax = 128;
@@ -146,7 +146,7 @@ base::Result<BatchHeader> read_batch_header(base::ByteView bytes, Seeding seedin
   if (version != kLogFormatVersion || kind > static_cast<std::uint8_t>(BatchKind::spare)) {
     return base::fail(base::ErrorCode::format_unknown);
   }
-  // Far beyond any segment; keeps sums of sizes from wrapping.
+  // Far above any segment size; keeps sums of sizes from overflowing.
   constexpr std::uint64_t kPayloadMax = 1ULL << 48;
   if (header.payload_bytes > kPayloadMax) {
     return base::fail(base::ErrorCode::malformed);

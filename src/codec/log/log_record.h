@@ -1,8 +1,7 @@
-// The write-ahead log's batches and records: values to bytes and back. Pure; the format is in
-// docs/formats/wal.md.
+// Encodes and decodes the batches and records of the write-ahead log. Format: docs/formats/wal.md.
 //
-// Readers take any bytes: they never read beyond the view and never allocate by an unchecked
-// length.
+// Readers accept any bytes: they never read beyond the view and never allocate by an unchecked
+// length. Threads: pure functions.
 #pragma once
 
 #include "base/bytes.h"
@@ -21,7 +20,7 @@ inline constexpr std::size_t kLogSectorBytes = 512;
 inline constexpr std::size_t kBatchHeaderBytes = 128;
 inline constexpr std::uint16_t kLogFormatVersion = 1;
 
-// Where a batch is in its stream. Ordered as the batches are.
+// The position of a batch in its stream. Positions sort in batch order.
 struct BatchPosition {
   std::uint64_t generation = 0;
   std::uint32_t number = 0;
@@ -45,23 +44,23 @@ struct BatchHeader {
   std::uint64_t meta_checksum = 0;
   friend bool operator==(const BatchHeader&, const BatchHeader&) = default;
 
-  // With header and padding: a multiple of the sector.
+  // Including header and padding; a multiple of the sector size.
   [[nodiscard]] std::uint64_t total_bytes() const;
 };
 
-// Seed of every checksum of a batch. `generation` is 0 only for the planted bug that leaves it out.
+// The seed of all checksums of a batch. `generation` is 0 only for the planted bug that omits it.
 [[nodiscard]] std::uint64_t batch_seed(std::uint64_t identity, std::uint32_t stream,
                                        std::uint64_t generation, std::uint32_t number);
 [[nodiscard]] std::uint64_t payload_checksum(std::uint64_t identity,
                                              const protocol::EntryMeta& meta,
                                              base::ByteView payload);
 
-// Replaces the first kBatchHeaderBytes of `out` (which has them).
+// Overwrites the first kBatchHeaderBytes of `out`, which must be at least that long.
 void put_batch_header(const BatchHeader& header, std::uint64_t seed, std::string& out);
 
-// Whether the generation takes part in seeds; false only for a planted bug.
+// Whether seeds include the generation. `none` is only for a planted bug.
 enum class Seeding : std::uint8_t { by_generation, none };
-// Errors: malformed (not a header, or damaged), format_unknown (intact, of a later version).
+// Errors: malformed (not a header, or damaged), format_unknown (intact, but of a later version).
 [[nodiscard]] base::Result<BatchHeader> read_batch_header(base::ByteView bytes,
                                                           Seeding seeding = Seeding::by_generation);
 
@@ -73,12 +72,12 @@ struct LogRecordEntry {
   friend bool operator==(const LogRecordEntry&, const LogRecordEntry&) = default;
 };
 
-// One record. Which fields count depends on the type.
+// One record. The type determines which fields are used.
 struct LogRecord {
   LogRecordType type = LogRecordType::write;
   model::ShardId shard;
   std::optional<model::LogIndex> truncate_from;   // write
-  std::optional<protocol::HardState> hard_state;  // write (may be), reset, state
+  std::optional<protocol::HardState> hard_state;  // write (optional), reset, state
   model::LogIndex start;                          // reset, compact, state
   model::Term start_term;                         // reset, compact, state
   std::vector<LogRecordEntry> entries;            // write, copy
@@ -87,14 +86,14 @@ struct LogRecord {
 
 void put_log_record(const LogRecord& record, std::string& out);
 
-// An upper bound of the encoded size, payloads not counted.
+// An upper bound on the encoded size, excluding payloads.
 [[nodiscard]] std::size_t log_record_bytes_max(std::size_t entries);
 
-// Walks a meta block.
+// Iterates over the records of a meta block.
 class LogRecordReader {
  public:
   explicit LogRecordReader(base::ByteView meta) : in_(meta) {}
-  // The next record into `record` (its capacity is used again); false at the end. Errors:
+  // Reads the next record into `record`, reusing its capacity. Returns false at the end. Errors:
   // malformed, format_unknown (a type of a later version).
   [[nodiscard]] base::Result<bool> next(LogRecord& record);
 

@@ -1,3 +1,4 @@
+// Tests the encoding of write-ahead log batches and records.
 #include "codec/log/log_record.h"
 
 #include <gtest/gtest.h>

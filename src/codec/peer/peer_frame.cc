@@ -16,7 +16,7 @@ constexpr std::size_t kCoveredFrom = kLengthBytes + kChecksumBytes;
 // Part of the header that the checksum covers: type, zeros, shard.
 constexpr std::size_t kCoveredHeaderBytes = kPeerFrameHeaderBytes - kCoveredFrom;
 
-// Room for a frame that came in pieces is kept for the next one up to this.
+// The buffer for a chunked frame is reused up to this capacity.
 constexpr std::size_t kHeldBytesKept = 2U << 20;
 
 template <typename T>

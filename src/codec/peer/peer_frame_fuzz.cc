@@ -1,5 +1,5 @@
-// What nodes send each other, on arbitrary bytes: frames do not depend on chunking and stay
-// within their bound; what a decoder accepts, encoded and decoded again, is the same.
+// Fuzzes the peer frame decoders: frames must not depend on chunking or exceed their limit, and
+// accepted input must survive a round trip.
 #include "base/assert.h"
 #include "base/testing/chunking_test.h"
 #include "codec/peer/peer_frame.h"
@@ -41,8 +41,7 @@ void frames(base::ByteView input, std::size_t step) {
                                        [input](std::size_t piece) { return run(input, piece); });
 }
 
-// Frames with the right checksum, so that what lies behind it is reached: the input is a list of
-// bodies.
+// Treats the input as a list of bodies and adds valid checksums, to reach the code after the check.
 void valid_frames(base::ByteView input, std::size_t step) {
   std::string wire;
   codec::PeerFrameWriter writer(1);

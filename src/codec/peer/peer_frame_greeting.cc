@@ -10,11 +10,11 @@ namespace {
 // "OSTRAKAp" as little-endian bytes.
 constexpr std::uint64_t kMagic = 0x70414b415254534fULL;
 constexpr std::size_t kTextMax = 200;
-// Of the features: an engine stands before the MAC. Not among the features of the values here.
+// Feature bit: an engine byte precedes the MAC. It is not exposed in the decoded `features`.
 constexpr std::uint64_t kHasEngine = 1;
 
-// Of the features: the highest cluster version that the sender knows. Nothing there means the
-// first, so that who knows no other says what was said before there was a choice.
+// Feature bits: the highest cluster version that the sender supports. Zero means the first version,
+// so a version 1 binary sends the same bytes as before these bits were assigned.
 constexpr unsigned kKnowsShift = 8;
 constexpr std::uint64_t kKnowsBits = std::uint64_t{0xffff} << kKnowsShift;
 
@@ -43,7 +43,7 @@ void get_engine(base::Reader& reader, std::uint64_t& features, std::uint8_t& eng
     features &= ~kHasEngine;
     engine = reader.u8();
     if (engine == kPeerEngineRaft) {
-      reader.mark_bad();  // one form for each greeting
+      reader.mark_bad();  // each greeting has only one valid encoding
     }
   }
 }

@@ -1,7 +1,8 @@
-// The greeting between two nodes: challenge (who was dialled), hello (who dialled), welcome or
-// refuse. Values only; who proves what is in src/peer, the bytes are in docs/formats/peer.md.
+// The handshake between two nodes: challenge (from the acceptor), hello (from the dialler), then
+// welcome or refuse. This file only encodes; authentication is in src/peer. Format:
+// docs/formats/peer.md.
 //
-// Threads: pure functions. Errors of decoding: malformed (also: something else than a peer talks),
+// Threads: pure functions. Decoding errors: malformed (also if the other side is not a peer),
 // format_unknown.
 #pragma once
 
@@ -17,12 +18,12 @@
 
 namespace ostraka::codec {
 
-// Greeting frames are this small before anybody has proved anything.
+// The frame size limit before authentication.
 inline constexpr std::size_t kPeerGreetingBytesMax = 512;
 
 using PeerNonce = std::array<std::uint8_t, 16>;
 
-// The replication engine that a greeting without one means.
+// The replication engine that is implied if the handshake names none.
 inline constexpr std::uint8_t kPeerEngineRaft = 1;
 
 struct PeerChallenge {
@@ -39,11 +40,11 @@ struct PeerHello {
   model::ClusterId cluster;  // none: not in a cluster yet (calls only)
   model::NodeId node;        // none: not a member yet (calls only)
   model::Incarnation incarnation;
-  model::NodeId target;      // who the dialler believes to reach; none: whoever it is
+  model::NodeId target;      // the node that the dialler expects; none: any node
   std::uint8_t channel = 0;  // 0 control, 1 bulk, 2 call
   PeerNonce nonce = {};
-  std::uint8_t engine = kPeerEngineRaft;  // by its number (protocol/engines)
-  // the highest that the sender's program knows
+  std::uint8_t engine = kPeerEngineRaft;  // its number (protocol/engines)
+  // The highest cluster version that the sender's binary supports.
   model::ClusterVersion knows = model::kClusterVersionFirst;
   base::Digest256 mac = {};
   friend bool operator==(const PeerHello&, const PeerHello&) = default;
@@ -61,29 +62,28 @@ struct PeerWelcome {
   friend bool operator==(const PeerWelcome&, const PeerWelcome&) = default;
 };
 
-// Why a node does not talk to another. Numbers are on the wire: never re-used.
+// Why a node refuses a connection. The numbers are part of the wire format and are never reused.
 enum class RefuseReason : std::uint8_t {
   malformed = 1,
   version = 2,          // no protocol version in common
   unauthenticated = 3,  // the secrets differ
-  cluster = 4,          // of another cluster
-  target = 5,           // somebody else was meant
+  cluster = 4,          // it belongs to another cluster
+  target = 5,           // the dialler expected another node
   unknown_member = 6,   // not, or no longer, a member
-  incarnation = 7,      // the member's disk is another one
-  engine = 8,           // it has another replication engine
-  certificate = 9,      // of another name; only said on encrypted connections
+  incarnation = 7,      // the member's disk was replaced
+  engine = 8,           // it uses another replication engine
+  certificate = 9,      // issued for another name; only on encrypted connections
 };
 
 struct PeerRefusal {
   RefuseReason reason = RefuseReason::malformed;
-  std::string text;  // for people, up to 200 bytes
+  std::string text;  // human-readable, up to 200 bytes
   friend bool operator==(const PeerRefusal&, const PeerRefusal&) = default;
 };
 
 [[nodiscard]] std::string_view name_of(RefuseReason reason);
 
-// Each appends to `out`. The mac stands last, so that what it covers is the encoding without its
-// last 32 bytes.
+// Each appends to `out`. The MAC comes last, so it covers the encoding without its last 32 bytes.
 void encode_challenge(const PeerChallenge& challenge, std::string& out);
 void encode_hello(const PeerHello& hello, std::string& out);
 void encode_welcome(const PeerWelcome& welcome, std::string& out);

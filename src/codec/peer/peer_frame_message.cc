@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::uint8_t kMessageFormat = 1;
 
-// Which fields are there; a field that is not has its default.
+// Presence bits. An absent field has its default value.
 constexpr std::uint64_t kReject = 1U << 0;
 constexpr std::uint64_t kFlags = 1U << 1;
 constexpr std::uint64_t kTerm = 1U << 2;
@@ -28,9 +28,9 @@ constexpr std::uint64_t kEntries = 1U << 10;
 constexpr std::uint64_t kConfigurations = 1U << 11;
 constexpr std::uint64_t kAll = (1U << 12) - 1;
 
-// In front of each entry.
-constexpr std::uint8_t kIndexGiven = 1;  // else one more than the entry before (or message.index)
-constexpr std::uint8_t kTermGiven = 2;   // else that of the entry before (or message.log_term)
+// Flags before each entry.
+constexpr std::uint8_t kIndexGiven = 1;  // otherwise the previous index (or message.index) plus one
+constexpr std::uint8_t kTermGiven = 2;   // otherwise the previous term (or message.log_term)
 constexpr unsigned kKindShift = 2;
 constexpr std::size_t kEntryBytesMin = 2;
 
@@ -141,7 +141,7 @@ base::Status decode_fields(base::Reader& reader, std::uint64_t fields, protocol:
   m.term = model::Term(field(reader, fields, kTerm));
   m.index = model::LogIndex(field(reader, fields, kIndex));
   m.log_term = model::Term(field(reader, fields, kLogTerm));
-  // As a distance from the index, which is mostly small.
+  // Encoded as the distance from the index, which is usually small.
   if ((fields & kCommit) != 0) {
     m.commit =
         model::LogIndex(m.index.value() + static_cast<std::uint64_t>(unzigzag(reader.varint())));

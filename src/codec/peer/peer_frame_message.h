@@ -1,8 +1,7 @@
-// A replication message as the body of a frame: its metadata, compact (varints; absent fields cost
-// nothing), then the payload bytes of its entries one behind the other. Format:
-// docs/formats/peer.md.
+// A replication message as the body of a frame: compact metadata (varints; absent fields take no
+// space), followed by the concatenated payloads of its entries. Format: docs/formats/peer.md.
 //
-// Threads: pure functions. Errors of decoding: malformed, format_unknown.
+// Threads: pure functions. Decoding errors: malformed, format_unknown.
 #pragma once
 
 #include "base/bytes.h"
@@ -13,11 +12,11 @@
 
 namespace ostraka::codec {
 
-// Appends the metadata; the payloads, of entry.payload_bytes each, must follow it.
+// Appends the metadata. The payloads, entry.payload_bytes each, must follow.
 void encode_message(const protocol::Message& message, std::string& out);
 
-// Fills `message` and returns where the payloads begin in `body`. The payload bytes that are there
-// are exactly those that the entries name.
+// Fills `message` and returns the offset of the payloads in `body`. Their total size is checked
+// against the entries.
 [[nodiscard]] base::Result<std::size_t> decode_message(base::ByteView body,
                                                        protocol::Message& message);
 

@@ -1,3 +1,4 @@
+// Tests the encoding of peer frames, replication messages and the handshake.
 #include "codec/peer/peer_frame.h"
 
 #include "base/prng.h"
@@ -198,7 +199,7 @@ TEST(PeerMessage, EveryFieldComesBack) {
     ASSERT_TRUE(at.has_value()) << at.error().to_string();
     EXPECT_EQ(*at, metadata);
     expect_equal(message, decoded);
-    // Payload bytes too few or too many are refused; a cut anywhere is.
+    // Too few or too many payload bytes are refused, and so is a truncation at any point.
     EXPECT_FALSE(decode_message(body + "x", decoded).has_value());
     EXPECT_FALSE(decode_message(base::ByteView(body).substr(0, prng.below(body.size())), decoded)
                      .has_value());
@@ -272,7 +273,7 @@ TEST(PeerGreeting, ComesBackAndNothingElseDoes) {
   EXPECT_FALSE(decode_hello("GET / HTTP/1.1\r\n").has_value());
 }
 
-// Raft's greeting is that of a version that knew nothing else.
+// A Raft greeting has the same bytes as in versions that knew no other engine.
 TEST(PeerGreeting, HasAnEngineUnlessItIsRaft) {
   PeerHello hello;
   hello.features = 4;
@@ -291,12 +292,12 @@ TEST(PeerGreeting, HasAnEngineUnlessItIsRaft) {
   EXPECT_EQ(encoded[2].size(), encoded[0].size() + 1);
   EXPECT_EQ(encoded[3].size(), encoded[1].size() + 1);
   std::string twice = encoded[2];
-  twice[twice.size() - 33] = 1;  // says Raft where nothing should stand
+  twice[twice.size() - 33] = 1;  // names Raft explicitly, which is not canonical
   EXPECT_FALSE(decode_hello(twice).has_value());
 }
 
-// A program of version 1 says what was said before there was a number, byte for byte, and a later
-// one differs in bits that were always there.
+// A version 1 binary sends the same bytes as before cluster versions existed. Later versions differ
+// only in feature bits that were always present.
 TEST(PeerGreeting, TellsTheClusterVersionInItsFeatures) {
   PeerHello hello;
   hello.features = 4;

@@ -1,7 +1,7 @@
-// What nodes tell each other of channels: messages, and how many listen where. Format:
+// Pub/sub between nodes: published messages and subscriber counts. Format:
 // docs/formats/publication.md.
 //
-// Threads: values; no sharing.
+// Threads: value types, not shared.
 #pragma once
 
 #include "base/bytes.h"
@@ -12,14 +12,14 @@
 
 namespace ostraka::codec {
 
-// Numbers are on the wire: never re-used.
+// The numbers are part of the wire format and are never reused.
 enum class ChannelKind : std::uint8_t {
   channel = 0,
-  pattern = 1,  // of channels; nothing is published to one
-  shard = 2,    // SPUBLISH, SSUBSCRIBE: names of their own
-  setting = 3,  // no channel, and only in a ListenerCount: what all nodes have to agree on
+  pattern = 1,  // a channel pattern; never the target of a publish
+  shard = 2,    // SPUBLISH, SSUBSCRIBE: a separate namespace
+  setting = 3,  // only in a ListenerCount: a setting that all nodes must agree on
 };
-inline constexpr std::size_t kChannelKinds = 3;  // without settings
+inline constexpr std::size_t kChannelKinds = 3;  // excluding `setting`
 
 struct PublishedMessage {
   ChannelKind kind = ChannelKind::channel;
@@ -36,7 +36,7 @@ struct ListenerCount {
 void append(const PublishedMessage& message, std::string& out);
 void append(const ListenerCount& count, std::string& out);
 
-// Takes one from the front; none at the end, and where the rest is malformed (the reader says so).
+// Reads the next item. nullopt at the end, or for malformed input, which marks the reader as bad.
 [[nodiscard]] std::optional<PublishedMessage> next_message(base::Reader& in);
 [[nodiscard]] std::optional<ListenerCount> next_count(base::Reader& in);
 

@@ -1,3 +1,4 @@
+// Tests the encoding of pub/sub messages and subscriber counts.
 #include "codec/peer/pubsub.h"
 
 #include <gtest/gtest.h>

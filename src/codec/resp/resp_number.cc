@@ -27,7 +27,7 @@ std::optional<T> parse_whole(base::ByteView text) {
 
 std::optional<std::int64_t> parse_resp_integer(base::ByteView text) {
   if (text.starts_with('-')) {
-    // "-0" has another spelling.
+    // "-0" is not canonical.
     if (!is_canonical(text.substr(1)) || text[1] == '0') {
       return std::nullopt;
     }

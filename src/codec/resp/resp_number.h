@@ -1,4 +1,4 @@
-// Integers as Redis reads them, and bounds-checked arithmetic on them.
+// Parses integers by the rules of Redis.
 #pragma once
 
 #include "base/bytes.h"
@@ -8,10 +8,10 @@
 
 namespace ostraka::codec {
 
-// A decimal integer of 64 bits in its one spelling: no sign but '-', no leading zero, no space,
-// nothing behind it. Anything else, and anything out of range: nothing.
+// Parses a 64-bit decimal integer in canonical form: no sign other than '-', no leading zero, no
+// spaces, no trailing text. nullopt for anything else, or if it is out of range.
 [[nodiscard]] std::optional<std::int64_t> parse_resp_integer(base::ByteView text);
-// The same for 64 bits without sign.
+// The same for an unsigned 64-bit integer.
 [[nodiscard]] std::optional<std::uint64_t> parse_resp_unsigned(base::ByteView text);
 
 }  // namespace ostraka::codec

@@ -51,8 +51,8 @@ char unescaped(char c) {
   }
 }
 
-// Reads a double-quoted part that starts behind the quote. Leaves `i` behind the closing quote.
-// False when it does not end.
+// Reads a double-quoted string. `i` starts after the opening quote and ends after the closing
+// quote. Returns false if the string is unterminated.
 bool read_double_quoted(base::ByteView line, std::size_t& i, std::string& out) {
   while (i < line.size()) {
     const char c = line[i];
@@ -92,10 +92,10 @@ bool read_single_quoted(base::ByteView line, std::size_t& i, std::string& out) {
 
 struct UsualLength {
   std::int64_t length = 0;
-  std::size_t line_bytes = 0;  // 0: the line is not whole, or of another form
+  std::size_t line_bytes = 0;  // 0: the line is incomplete or has another form
 };
 
-// Of a line that begins with a mark and has a few digits: one pass, without a search for its end.
+// Fast path for a type byte followed by a few digits: one pass, with no search for the line end.
 UsualLength usual_length(base::ByteView bytes) {
   constexpr std::size_t kDigitsMax = 8;
   std::int64_t length = 0;
@@ -264,7 +264,7 @@ RespRequestParser::Step RespRequestParser::parse_bulk_header(base::ByteView byte
 
 RespRequestParser::Step RespRequestParser::parse_bulk_body(base::ByteView bytes) {
   const std::size_t available = bytes.size() - position_;
-  // A wrong end shows as soon as its bytes are there.
+  // Reports a wrong terminator as soon as its bytes have arrived.
   if ((available > bulk_length_ && bytes[position_ + bulk_length_] != '\r') ||
       (available > bulk_length_ + 1 && bytes[position_ + bulk_length_ + 1] != '\n')) {
     return fail("expected CRLF behind a bulk string");
@@ -295,8 +295,8 @@ RespRequestParser::Step RespRequestParser::parse_inline(base::ByteView bytes) {
   return Step::proceed;
 }
 
-// Words separated by white space; a part in quotes may hold anything; a closing quote must be
-// followed by white space or the end.
+// Splits at white space. A quoted part may contain anything, and its closing quote must be followed
+// by white space or the end of the line.
 bool RespRequestParser::split_inline(base::ByteView line) {
   std::size_t i = 0;
   while (true) {

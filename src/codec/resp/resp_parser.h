@@ -1,13 +1,12 @@
 // An incremental parser of Redis requests (RESP arrays of bulk strings, and inline commands).
 //
-// The bytes stay where they are: the caller presents everything it has not consumed, again from the
-// same beginning when more has arrived, and the arguments are views into what it presented. Nothing
-// is scanned twice. The result does not depend on how the bytes were cut into pieces.
+// The parser does not copy its input. The caller passes all unconsumed bytes, from the same start
+// each time more arrive, and the arguments are views into them. No byte is scanned twice, and the
+// result does not depend on how the input was chunked.
 //
-// Limits are checked when a length is announced, before its bytes are waited for, so a caller never
-// holds more than RespLimits::request_bytes_max plus one header line for one connection.
-// Threads: none. Source: the Redis serialization protocol specification, "Inline commands" and
-// "Sending commands".
+// Limits are checked as soon as a length is announced, so a caller never buffers more than
+// RespLimits::request_bytes_max plus one header line per connection. Threads: none. Source: the
+// Redis serialization protocol specification, "Inline commands" and "Sending commands".
 #pragma once
 
 #include "base/bytes.h"
@@ -29,30 +28,30 @@ struct RespLimits {
 class RespRequestParser {
  public:
   enum class Status : std::uint8_t {
-    need_more,  // incomplete: present the same bytes again with what follows
-    request,    // arguments() are valid; consumed() bytes belong to it. No argument: nothing to do
+    need_more,  // incomplete: pass the same bytes again, with more appended
+    request,    // arguments() and consumed() are valid; ignore a request without arguments
     error,      // error_text() says why; the connection cannot be used further
   };
 
-  // `limits` outlive the parser.
+  // `limits` must outlive the parser.
   explicit RespRequestParser(const RespLimits& limits) : limits_(&limits) {}
   explicit RespRequestParser(RespLimits&& limits) = delete;
 
-  // Stricter limits (other error texts) until the client has authenticated.
+  // Applies stricter limits, with different error texts, until the client has authenticated.
   void set_unauthenticated(bool unauthenticated) { unauthenticated_ = unauthenticated; }
 
-  // Parses on. `bytes` begins where the current request begins.
+  // Continues parsing. `bytes` must start at the start of the current request.
   Status parse(base::ByteView bytes);
-  // After `request`: forgets it; the next bytes presented begin behind it. Views become invalid.
+  // After `request`: discards it and invalidates its views. The next input must start after it.
   void next();
 
   [[nodiscard]] std::span<const base::ByteView> arguments() const { return arguments_; }
   [[nodiscard]] std::size_t consumed() const { return position_; }
-  // Memory that the request needs until it is whole, as far as its announced lengths tell.
+  // The memory that the complete request will need, according to the lengths announced so far.
   [[nodiscard]] std::size_t needed_bytes() const {
     return announced_bytes_ + slices_.capacity() * (sizeof(Slice) + sizeof(base::ByteView));
   }
-  // Without prefix, as Redis words it: "Protocol error: invalid bulk length".
+  // In the wording of Redis, without the prefix: "Protocol error: invalid bulk length".
   [[nodiscard]] const std::string& error_text() const { return error_; }
 
  private:
@@ -67,7 +66,7 @@ class RespRequestParser {
   Step parse_bulk_body(base::ByteView bytes);
   Step parse_inline(base::ByteView bytes);
   bool split_inline(base::ByteView line);
-  // The line that starts at position_, without its end. `too_long` names what is too long.
+  // The line that starts at position_, without its line end. `too_long` is used in the error text.
   Step take_line(base::ByteView bytes, const char* too_long, base::ByteView& line);
   Step fail(std::string text);
   void resolve(base::ByteView bytes);
@@ -77,14 +76,14 @@ class RespRequestParser {
   const RespLimits* limits_;
   bool unauthenticated_ = false;
   Stage stage_ = Stage::start;
-  std::size_t position_ = 0;  // everything before is parsed
-  std::size_t scanned_ = 0;   // no line end before, counted from position_
+  std::size_t position_ = 0;  // everything before it is parsed
+  std::size_t scanned_ = 0;   // bytes after position_ that contain no line end
   std::uint32_t remaining_ = 0;
   std::size_t bulk_length_ = 0;
   std::size_t announced_bytes_ = 0;
   std::vector<Slice> slices_;
   std::vector<base::ByteView> arguments_;
-  std::string inline_text_;  // unquoted arguments of an inline command, one behind the other
+  std::string inline_text_;  // the concatenated, unquoted arguments of an inline command
   bool is_inline_ = false;
   std::string error_;
 };

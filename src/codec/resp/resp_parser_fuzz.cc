@@ -1,7 +1,7 @@
-// The request parser on arbitrary bytes in arbitrary pieces: the same requests and the same error
-// for every way of cutting, and never more bytes held than the limits allow.
+// Fuzzes the request parser: every chunking must give the same requests and the same error, and the
+// buffered bytes must stay within the limits.
 //
-// The first byte of the input chooses the size of the pieces.
+// The first input byte selects the chunk size.
 #include "base/assert.h"
 #include "base/testing/chunking_test.h"
 #include "codec/resp/resp_parser.h"

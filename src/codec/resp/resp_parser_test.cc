@@ -1,3 +1,4 @@
+// Tests the parser of Redis requests.
 #include "codec/resp/resp_parser.h"
 
 #include "codec/resp/resp_number.h"
@@ -21,7 +22,7 @@ struct Parsed {
   friend bool operator==(const Parsed&, const Parsed&) = default;
 };
 
-// Feeds `input` in pieces of `piece` bytes, as a connection does.
+// Feeds `input` in chunks of `piece` bytes, as a connection does.
 Parsed parse_in_pieces(const std::string& input, std::size_t piece, const RespLimits& limits = {},
                        bool unauthenticated = false) {
   Parsed parsed;

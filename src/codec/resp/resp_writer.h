@@ -18,25 +18,25 @@ class RespWriter {
  public:
   RespWriter(std::string& out, RespProtocol protocol) : out_(out), protocol_(protocol) {}
 
-  // `text` without line breaks.
+  // `text` must not contain line breaks.
   void simple(base::ByteView text);
   // `text` begins with the error's prefix ("ERR …"); line breaks become spaces.
   void error(base::ByteView text);
   void integer(std::int64_t value) { header(':', value); }
   void bulk(base::ByteView bytes);
   void bulk_integer(std::int64_t value);
-  // `text` is text for people ("txt").
+  // `text` is human-readable (format "txt").
   void verbatim(base::ByteView text);
   void null();
   void null_array();
   void boolean(bool value);
-  // `text` is a number with a fraction, as RESP3 writes it.
+  // `text` is a double in RESP3 notation.
   void number(base::ByteView text);
   void array(std::size_t count) { header('*', static_cast<std::int64_t>(count)); }
-  // `pairs` keys, each followed by its value.
+  // Followed by `pairs` keys, each with its value.
   void map(std::size_t pairs);
   void set(std::size_t count);
-  // Something that no command asked for: a message.
+  // An out-of-band message, which is not the reply to a command.
   void push(std::size_t count) { header(is_resp3() ? '>' : '*', static_cast<std::int64_t>(count)); }
 
   [[nodiscard]] std::string& out() { return out_; }

@@ -1,3 +1,4 @@
+// Tests the writer of RESP2 and RESP3 replies.
 #include "codec/resp/resp_writer.h"
 
 #include <gtest/gtest.h>

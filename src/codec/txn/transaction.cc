@@ -105,7 +105,8 @@ bool changes_locks(base::ByteView command) {
 }
 
 bool is_low_priority(base::ByteView command) {
-  // Of fewer than 128 operations that is the first code: plain commands are not decoded for this.
+  // With fewer than 128 operations this byte is the first op code, so plain commands need no
+  // decoding.
   const auto code = static_cast<std::uint8_t>(command.size() > 2 ? command[2] : 0);
   if (code != std::to_underlying(OpCode::resolve) && code != std::to_underlying(OpCode::forget)) {
     return false;

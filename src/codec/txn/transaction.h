@@ -1,8 +1,8 @@
-// What the steps of a transaction over shards carry: who it is, where it is decided, which keys it
-// has; and what a shard answers when a key is claimed by another one.
+// What the steps of a cross-shard transaction carry (its identifier, primary key and key lists),
+// the lock conflict reply, and the classification of op codes for transactions.
 //
-// The steps are operations (operation.h). Formats: docs/formats/command.md; the protocol:
-// docs/design/0017-transactions.md. Threads: pure functions.
+// The steps are in steps.h. Format: docs/formats/command.md. Protocol: docs/design/0017. Threads:
+// pure functions.
 #pragma once
 
 #include "base/bytes.h"
@@ -21,37 +21,36 @@
 
 namespace ostraka::codec {
 
-// Of the bytes by which one attempt of one transaction is known.
+// The size of the identifier of one transaction attempt.
 inline constexpr std::size_t kTransactionIdBytes = 16;
 
-// follows: which keys the command has is not known.
+// follows: the command's keys are unknown.
 inline constexpr std::uint32_t kFollowsAnyKey = 1;
-// stage, commit: somebody was told what the writes answer. Should one fail, for want of room in the
-// entry, all of it fails with too_long.
+// prepare, commit: the caller has already seen the results of the writes. If a write then fails for
+// lack of space in the entry, the whole step fails with too_long.
 inline constexpr std::uint32_t kResultsReturned = 1;
-// claim: for one plain command. Such claims are held together, and let plain commands pass.
+// lock: for a single plain command. Such locks are shared, and let other plain commands pass.
 inline constexpr std::uint32_t kLockNonBlocking = 1;
-// release; without either the claim goes, and what was staged with it.
-inline constexpr std::uint32_t kResolveCommitted = 1;  // what was staged is done
-inline constexpr std::uint32_t kResolveExpired = 2;    // only if it is overdue and not staged
+// Flags of resolve. With neither of the first two, the lock and its write intent are dropped.
+inline constexpr std::uint32_t kResolveCommitted = 1;  // applies the write intent
+inline constexpr std::uint32_t kResolveExpired = 2;    // only an expired lock without an intent
 inline constexpr std::uint32_t kShardLockEnds = 4;
-// release: nobody is known to wait for its keys.
+// resolve: no command is known to wait for the keys, so the entry may be delayed.
 inline constexpr std::uint32_t kResolveDeferrable = 8;
-// forget: the record is that of a witness.
+// forget: the record belongs to a participant key of a parallel commit.
 inline constexpr std::uint32_t kParticipantRecord = 1;
-// seal: the keys stay when it is committed. The last seal of a transaction counts.
+// shard_lock: the commit does not flush the shard. The transaction's last lock request decides.
 inline constexpr std::uint32_t kShardLockKeepsKeys = 16;
-// `number` of a scan or count in a transaction: it is no step of a walk, but wants all keys at
-// once.
+// The `number` of a scan or count in a transaction that wants all keys at once instead of a page.
 inline constexpr std::int64_t kAllKeysAtOnce = 1'000'000;
 
-// Claims that were not made again for so long, by log time, may be taken away. Shorter: the keys of
-// a node that died are free sooner, and a transaction that is only slow has to begin again.
+// A lock that is not renewed within this log time may be removed. A shorter lease frees the keys of
+// a failed node sooner, but forces more slow transactions to retry.
 inline constexpr std::int64_t kLockLeaseMs = 1000;
-// The same of a seal, which may wait for such a claim, and for thousands of shards.
+// The same for a shard lock, which may have to wait for such a lock and for thousands of shards.
 inline constexpr std::int64_t kShardLockLeaseMs = 5000;
 
-// A key with its keyspace. Their order is that in which keys are claimed.
+// A key with its keyspace. Keys are locked in this sort order.
 struct QualifiedKey {
   model::KeyspaceId keyspace;
   std::string key;
@@ -64,17 +63,17 @@ void append_qualified_key(std::string& list, model::KeyspaceId keyspace, base::B
 
 struct TxnMeta {
   std::string id;
-  // The shard that has this key decides, and keeps the record of it.
+  // The shard with this key decides the outcome and keeps the transaction record.
   QualifiedKey primary_key;
-  // It cannot commit later, by the log time there: so the record of an abort may go then.
+  // The commit deadline, in that shard's log time. An abort record may be removed afterwards.
   std::int64_t expiry_ms = 0;
-  // It has whole shards, by positions in them, where others have keys.
+  // The transaction locks whole shards, and its key lists contain positions in those shards.
   bool locks_shards = false;
-  // Of one that is staged everywhere at the same time: a key of each part, in the anchor's
-  // keyspace. It has committed when all are staged, and each is the anchor of its part.
+  // For a parallel commit: one key of each part, all in the primary key's keyspace. The transaction
+  // is committed when all are prepared, and each is the primary key of its part.
   std::vector<std::string> participant_keys = {};
 };
-// The keys at which it may have a record.
+// The keys at which the transaction may have a record.
 [[nodiscard]] inline std::span<const std::string> record_keys_of(const TxnMeta& name) {
   return name.participant_keys.empty() ? std::span(&name.primary_key.key, 1)
                                        : std::span(name.participant_keys);
@@ -85,37 +84,37 @@ struct TxnMeta {
 
 // The detail of Failure::locked.
 struct LockConflict {
-  std::uint64_t refusals = 0;           // how many commands the shard has turned away so far
-  std::uint64_t version = 0;            // the shard's newest: for scan_horizon
-  bool is_pipelined_successor = false;  // it has met no claim itself
-  std::string key;                      // that was claimed
+  std::uint64_t refusals = 0;           // the number of commands that the shard has refused so far
+  std::uint64_t version = 0;            // the shard's latest version, for scan_horizon
+  bool is_pipelined_successor = false;  // refused only because an earlier command was
+  std::string key;                      // the locked key
 };
 void write_lock_conflict(const LockConflict& refusal, ResultWriter& out);
-// None when the results are something else.
+// nullopt if the results are not a lock conflict.
 [[nodiscard]] std::optional<LockConflict> read_lock_conflict(base::ByteView results);
 
-// What key_version says of a key with this stamp.
+// Converts a result of key_read_version to the result that key_version would give.
 [[nodiscard]] constexpr std::int64_t key_version_from(std::int64_t read_version) {
   return read_version > 0 ? read_version : 0;
 }
 
-// Of what is about transactions, and not about values.
+// Whether the operation concerns transactions rather than values.
 [[nodiscard]] constexpr bool is_txn_step(OpCode code) {
   return (code >= OpCode::follows && code <= OpCode::scan_horizon) ||
          (code >= OpCode::lock && code <= OpCode::shard_lock);
 }
-// Of what any shard can do.
+// Whether any shard can execute the operation.
 [[nodiscard]] constexpr bool has_no_key(OpCode code) {
   return code == OpCode::log_time || code == OpCode::touch || code == OpCode::follows ||
          code == OpCode::scan_horizon || code == OpCode::prepare || code == OpCode::as_of;
 }
-// Of what is about a shard as a whole, which a position names.
+// Whether the operation concerns a whole shard, which it addresses by a position.
 [[nodiscard]] constexpr bool is_shard_operation(OpCode code) {
   return (code >= OpCode::mvcc_status && code <= OpCode::export_chunks) ||
          (code >= OpCode::retain_history && code <= OpCode::set_fence) ||
          code == OpCode::shard_lock;
 }
-// Of what goes over keys that it does not name.
+// Whether the operation covers keys that it does not name.
 [[nodiscard]] constexpr bool is_range_operation(OpCode code) {
   return code == OpCode::scan || code == OpCode::scan_reverse || code == OpCode::count ||
          code == OpCode::random_key || code == OpCode::flush_keyspace ||
@@ -125,23 +124,23 @@ void write_lock_conflict(const LockConflict& refusal, ResultWriter& out);
   return code == OpCode::check_version || code == OpCode::check_element ||
          code == OpCode::set_if_absent_all || code == OpCode::check_keys;
 }
-// Flag of check_keys: only how many there are.
+// Flag of check_keys: compares only the number of keys.
 inline constexpr std::uint32_t kCheckCount = 4;
 [[nodiscard]] std::uint64_t key_check_hash(const Operation& check, base::ByteView key);
-// Its result and its effect do not depend on what is there, nor on the time.
+// Whether the result and the effect are independent of the current value and of the time.
 [[nodiscard]] constexpr bool is_blind_write(const Operation& operation) {
   return (operation.code == OpCode::set && operation.flags == 0 && operation.expiry_ms == 0) ||
          operation.code == OpCode::put_value;
 }
-// Whether the command changes claims or decisions, judged by its first operation.
+// Whether the command changes locks or transaction records, judging by its first operation.
 [[nodiscard]] bool changes_locks(base::ByteView command);
-// Whether it may wait a moment for other commands to share a write with, judged in the same way.
+// Whether the command may wait briefly to share a log write, judging by its first operation.
 [[nodiscard]] bool is_low_priority(base::ByteView command);
 
-// Views point into `command`. Errors: malformed, format_unknown.
+// The views point into `command`. Errors: malformed, format_unknown.
 [[nodiscard]] base::Result<std::vector<Operation>> operations_of(base::ByteView command);
 [[nodiscard]] std::string command_of(std::span<const Operation> operations);
-// `first`, and then the operations of `command`, which must be well formed.
+// Prepends `first` to the operations of `command`, which must be well-formed.
 [[nodiscard]] std::string with_first(const Operation& first, base::ByteView command);
 
 }  // namespace ostraka::codec

@@ -1,3 +1,4 @@
+// Tests the encoding of BITFIELD fields.
 #include "codec/types/bitmap.h"
 
 #include <gtest/gtest.h>
@@ -54,7 +55,7 @@ TEST(BitFields, DamagedOnesAreRefused) {
   }
   EXPECT_TRUE(is_good(base::ByteView("\x00\x3f\x00", 3)));
   EXPECT_TRUE(is_good(base::ByteView("\x10\x40\x00", 3)));
-  EXPECT_FALSE(is_good(base::ByteView("\x00\x40\x00", 3)));  // 64 bits without a sign
+  EXPECT_FALSE(is_good(base::ByteView("\x00\x40\x00", 3)));  // 64 bits, unsigned
   EXPECT_FALSE(is_good(base::ByteView("\x10\x41\x00", 3)));
   EXPECT_FALSE(is_good(base::ByteView("\x00\x00\x00", 3)));      // no width
   EXPECT_FALSE(is_good(base::ByteView("\x03\x08\x00\x00", 4)));  // no such change

@@ -1,7 +1,7 @@
-// What operations on collections have in common: types of values, flags, lists of byte strings, and
-// the keys that an operation is about.
+// What operations on collections share: data types, flags, lists of byte strings, and access to the
+// keys of an operation.
 //
-// Formats: docs/formats/command.md. Threads: pure functions.
+// Format: docs/formats/command.md. Threads: pure functions.
 #pragma once
 
 #include "base/bytes.h"
@@ -14,7 +14,7 @@
 
 namespace ostraka::codec {
 
-// Stored in records and in logs: never re-used.
+// The numbers are stored in records and logs, and are never reused.
 enum class DataType : std::uint8_t {
   string = 0,
   hash = 1,
@@ -29,30 +29,29 @@ inline constexpr std::uint32_t kElementType = 15;
 inline constexpr std::uint32_t kElementSingle = 16;
 inline constexpr std::uint32_t kElementNames = 32;
 inline constexpr std::uint32_t kElementValues = 64;
-// element_get answers whether an element is there (integer 0, 1), or the length of its value.
+// element_get returns whether an element exists (integer 0/1), or the length of its value.
 inline constexpr std::uint32_t kElementPresence = 128;
 inline constexpr std::uint32_t kElementLength = 256;
-inline constexpr std::uint32_t kElementAbsent = 512;  // element_put: only if it is; check_element
+inline constexpr std::uint32_t kElementAbsent = 512;  // element_put: only if absent; check_element
 inline constexpr std::uint32_t kElementMatching = 1024;  // element_scan: key2 is a pattern
-// Of fields that have a deadline. element_put: it stays; element_all: it follows, an integer.
+// For fields with a TTL. element_put keeps the TTL; element_all appends the expiry as an integer.
 inline constexpr std::uint32_t kElementExpiries = 2048;
 
-// Flags of set_combine and set_store; neither of the first two: the intersection.
+// Flags of set_combine and set_store. Without one of the first two, the result is the intersection.
 inline constexpr std::uint32_t kCombineUnion = 16;
-inline constexpr std::uint32_t kCombineDifference = 32;  // what the first has and no other
+inline constexpr std::uint32_t kCombineDifference = 32;  // the first set minus all others
 inline constexpr std::uint32_t kCombineCount = 64;
-// Of sorted sets, too: what becomes of several scores, else their sum; and the scores in the
-// answer.
+// For sorted sets: how scores are aggregated (by default summed), and whether they are returned.
 inline constexpr std::uint32_t kCombineMin = 128;
 inline constexpr std::uint32_t kCombineMax = 256;
 inline constexpr std::uint32_t kCombineScores = 512;
 
-// Ranges of sorted sets: by index, from `number` to `number2`, both inclusive, negative from the
-// end; or between two bounds, of which `number` are passed over and up to `number2` given, a
-// negative one: all. `value` is the list of both bounds; the upper one, exclusive, may be missing.
-// The answer has kElementNames and kElementValues, which are scores.
-inline constexpr std::uint32_t kSortedByScore = 2048;  // bounds as score_bound() gives them
-inline constexpr std::uint32_t kSortedByName = 4096;   // as if names rose with the scores
+// Ranges of sorted sets. By index: from `number` to `number2` inclusive, negative from the end. By
+// bounds: `value` lists both bounds, of which the exclusive upper bound is optional; `number` is
+// the offset and `number2` the limit (negative: all). kElementNames and kElementValues (the scores)
+// select the contents of the result.
+inline constexpr std::uint32_t kSortedByScore = 2048;  // bounds from score_bound()
+inline constexpr std::uint32_t kSortedByName = 4096;   // assumes that names ascend with scores
 inline constexpr std::uint32_t kSortedReverse = 8192;  // from the end
 
 // Flags of sorted_put.
@@ -60,29 +59,29 @@ inline constexpr std::uint32_t kScoreIfAbsent = 16;   // NX
 inline constexpr std::uint32_t kScoreIfPresent = 32;  // XX
 inline constexpr std::uint32_t kScoreIfGreater = 64;  // GT
 inline constexpr std::uint32_t kScoreIfLess = 128;    // LT
-inline constexpr std::uint32_t kScoreChanged = 256;   // CH: counts changed ones, too
+inline constexpr std::uint32_t kScoreChanged = 256;   // CH: also counts changed members
 inline constexpr std::uint32_t kScoreIncrement = 512;
 
 // Flags of list_*, besides kElementSingle.
 inline constexpr std::uint32_t kListLeft = 1;
-inline constexpr std::uint32_t kListToLeft = 2;     // list_move: the end that it goes to
+inline constexpr std::uint32_t kListToLeft = 2;     // list_move: the destination end
 inline constexpr std::uint32_t kListIfPresent = 4;  // list_push
 
 [[nodiscard]] constexpr std::uint32_t flags_for(DataType type, std::uint32_t flags = 0) {
   return static_cast<std::uint32_t>(type) | flags;
 }
-// A number that this program does not know is no type that a key has.
+// An unknown number yields a type that matches no key.
 [[nodiscard]] constexpr DataType type_in(std::uint32_t flags) {
   return static_cast<DataType>(flags & kElementType);
 }
 
-// A list is its byte strings one behind the other, each with its length.
+// A list is a concatenation of length-prefixed byte strings.
 inline void append_item(std::string& list, base::ByteView item) { base::Writer(list).bytes(item); }
 
 class ListReader {
  public:
   explicit ListReader(base::ByteView list) : in_(list) {}
-  // False at the end, and at once where the bytes are no list: see is_list().
+  // Returns false at the end, and for malformed bytes; see is_list().
   [[nodiscard]] bool next(base::ByteView& item) {
     if (in_.remaining() == 0) {
       return false;
@@ -133,8 +132,8 @@ class ListReader {
          code == OpCode::hll_histogram || code == OpCode::hll_merge;
 }
 
-// Calls `visit(keyspace, key)` for each key that the operation names, until it gives false; returns
-// what the last call gave. Of operations on one key or more, not of walks.
+// Calls `visit(keyspace, key)` for each key that the operation names, until it returns false, and
+// returns its last result. Not for scans or keyless operations.
 template <typename Visit>
 bool visit_keys(const Operation& operation, Visit&& visit) {
   if (!visit(operation.keyspace, operation.key)) {

@@ -8,8 +8,8 @@
 
 namespace ostraka::codec {
 
-// Flag of element_scan, from cluster version 4 on: the result has a short cursor, and a page never
-// ends between two elements that have the same one.
+// Flag of element_scan, since cluster version 4: the result has a short cursor, and a page never
+// ends between two elements with the same short cursor.
 inline constexpr std::uint32_t kElementShortCursor = 4096;
 inline constexpr unsigned kShortCursorShift = 32;
 

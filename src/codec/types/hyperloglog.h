@@ -1,7 +1,7 @@
-// Registers of a HyperLogLog, as Redis has them: 16,384, each with the highest rank that an element
-// had which belongs to it.
+// HyperLogLog register updates. As in Redis there are 16,384 registers, each holding the highest
+// rank among the elements that hash to it.
 //
-// Formats: docs/formats/command.md. Threads: pure functions.
+// Format: docs/formats/command.md. Threads: pure functions.
 #pragma once
 
 #include "base/bytes.h"
@@ -13,9 +13,9 @@
 namespace ostraka::codec {
 
 inline constexpr std::size_t kHllRegisters = 16384;
-inline constexpr std::size_t kHllRanks = 64;  // 0: no element; those of six bits
+inline constexpr std::size_t kHllRanks = 64;  // six bits; 0: no element
 
-// What an element makes of its register.
+// The register and rank of one element.
 struct HllUpdate {
   std::uint16_t index = 0;  // below kHllRegisters
   std::uint8_t rank = 0;    // below kHllRanks
@@ -32,7 +32,7 @@ inline void append_hll_update(std::string& list, HllUpdate mark) {
 class HllUpdateReader {
  public:
   explicit HllUpdateReader(base::ByteView list) : in_(list) {}
-  // False at the end, and where the bytes are no mark: then is_good() is false.
+  // Returns false at the end. Also for a malformed update, and is_good() is then false.
   [[nodiscard]] bool next(HllUpdate& mark) {
     if (in_.remaining() == 0) {
       return false;

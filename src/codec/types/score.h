@@ -1,7 +1,7 @@
-// Scores of sorted sets as bytes, whose order is that of the numbers.
+// An order-preserving byte encoding of sorted set scores.
 //
-// The IEEE 754 bits of the number, big-endian: the sign bit flipped, of negative numbers all bits.
-// Threads: pure functions.
+// It is the big-endian IEEE 754 representation with the sign bit flipped, or with all bits flipped
+// for a negative number. Threads: pure functions.
 #pragma once
 
 #include "base/bytes.h"
@@ -41,7 +41,7 @@ inline std::uint64_t score_rank(double score) {
   return internal::score_bytes(internal::score_rank(score));
 }
 
-// Requires kScoreBytes.
+// Requires kScoreBytes bytes.
 [[nodiscard]] inline double decode_score(base::ByteView bytes) {
   std::uint64_t rank = 0;
   for (std::size_t i = 0; i < kScoreBytes; ++i) {
@@ -50,8 +50,8 @@ inline std::uint64_t score_rank(double score) {
   return std::bit_cast<double>((rank & internal::kSign) != 0 ? rank ^ internal::kSign : ~rank);
 }
 
-// Where members with this score begin in the order of a sorted set, or, `behind`, where they end.
-// There, and as the score that is kept, -0 is 0.
+// The bound at which members with this score start in a sorted set or, with `behind`, end. In
+// bounds and in stored scores, -0 equals 0.
 [[nodiscard]] inline std::string score_bound(double score, bool behind = false) {
   return internal::score_bytes(internal::score_rank(score == 0 ? 0.0 : score) + (behind ? 1 : 0));
 }

@@ -1,6 +1,6 @@
-// What operations on streams have in common: ids of entries, from where on somebody reads, flags.
+// What operations on streams share: entry ids, read start positions and flags.
 //
-// Formats: docs/formats/command.md. Threads: pure functions.
+// Format: docs/formats/command.md. Threads: pure functions.
 #pragma once
 
 #include "base/bytes.h"
@@ -14,7 +14,7 @@
 
 namespace ostraka::codec {
 
-// When an entry was added, in milliseconds since 1970, and a number among those of that moment.
+// The time an entry was added, in ms since 1970, and a sequence number within that millisecond.
 struct StreamId {
   std::uint64_t ms = 0;
   std::uint64_t number = 0;
@@ -25,7 +25,7 @@ inline constexpr std::uint64_t kStreamNumberMax = std::numeric_limits<std::uint6
 inline constexpr StreamId kStreamIdMax{.ms = kStreamNumberMax, .number = kStreamNumberMax};
 inline constexpr std::size_t kStreamIdBytes = 16;
 
-// The id behind this one, and the one in front of it; none at either end.
+// The next and the previous id; nullopt at either end of the range.
 [[nodiscard]] constexpr std::optional<StreamId> next_id(StreamId id) {
   if (id == kStreamIdMax) {
     return std::nullopt;
@@ -41,7 +41,7 @@ inline constexpr std::size_t kStreamIdBytes = 16;
                         : StreamId{.ms = id.ms, .number = id.number - 1};
 }
 
-// Both numbers big-endian, so that the order of the bytes is that of ids.
+// Both numbers are big-endian, so the bytes sort in id order.
 inline void append_stream_id(std::string& out, StreamId id) {
   for (const std::uint64_t part : {id.ms, id.number}) {
     for (unsigned shift = 64; shift > 0; shift -= 8) {
@@ -54,7 +54,7 @@ inline void append_stream_id(std::string& out, StreamId id) {
   append_stream_id(out, id);
   return out;
 }
-// Requires kStreamIdBytes at least.
+// Requires at least kStreamIdBytes.
 [[nodiscard]] inline StreamId decode_stream_id(base::ByteView bytes) {
   StreamId id;
   for (std::size_t i = 0; i < kStreamIdBytes; ++i) {
@@ -63,49 +63,48 @@ inline void append_stream_id(std::string& out, StreamId id) {
   }
   return id;
 }
-// As clients see it.
+// The form that clients see.
 [[nodiscard]] inline std::string text_of(StreamId id) {
   return std::to_string(id.ms) + "-" + std::to_string(id.number);
 }
 
-// From where on a command reads a stream: a kind, and what belongs to it.
+// Where a command starts to read a stream: a kind byte, followed by its argument.
 enum class StreamStart : char {
-  behind = 'b',   // an id: entries behind it; of a group: those that the consumer has and has not
-                  // acknowledged
-  newest = '$',   // behind what there is now
-  group = 'g',    // what nobody of the group has got; while waiting: and the group's name
-  refusal = '!',  // a text: the command is refused with it, unless something else is in the way
+  behind = 'b',   // + id: the entries after it; for a group, the consumer's pending entries
+  newest = '$',   // after the current last entry
+  group = 'g',    // entries not yet delivered to the group; + the group's name while blocked
+  refusal = '!',  // + text: fails with this error, unless another error comes first
 };
 [[nodiscard]] inline std::string make_stream_start(StreamStart kind, base::ByteView rest = {}) {
   return std::string(1, static_cast<char>(kind)).append(rest);
 }
 
-// Of stream_add and stream_trim.
-inline constexpr std::uint32_t kStreamIfPresent = 1;         // NOMKSTREAM
-inline constexpr std::uint32_t kStreamMakeNumber = 2;        // of the id only `ms` counts
-inline constexpr std::uint32_t kStreamTrimLength = 4;        // to `number` entries
-inline constexpr std::uint32_t kStreamTrimId = 8;            // to those from the last id in key2 on
-inline constexpr std::uint32_t kStreamTrimApproximate = 16;  // by whole hundreds, as Redis does
-// Of stream_range.
+// Flags of stream_add and stream_trim.
+inline constexpr std::uint32_t kStreamIfPresent = 1;   // NOMKSTREAM
+inline constexpr std::uint32_t kStreamMakeNumber = 2;  // only `ms` of the id is given
+inline constexpr std::uint32_t kStreamTrimLength = 4;  // to `number` entries
+inline constexpr std::uint32_t kStreamTrimId = 8;      // to the entries from the last id in key2 on
+inline constexpr std::uint32_t kStreamTrimApproximate = 16;  // in multiples of 100, like Redis
+// Flag of stream_range.
 inline constexpr std::uint32_t kStreamReverse = 1;
-// Of stream_set_id.
+// Flag of stream_set_id.
 inline constexpr std::uint32_t kStreamSetAdded = 1;
-// Of stream_info.
+// Flag of stream_info.
 inline constexpr std::uint32_t kStreamFull = 1;
-// Of stream_read and stream_peek; of stream_read_group the first one.
+// Flags of stream_read and stream_peek. The first also applies to stream_read_group.
 inline constexpr std::uint32_t kStreamNoAck = 1;  // NOACK
 inline constexpr std::uint32_t kStreamOfGroup = 2;
-// Of stream_refuse: what has to be there, and whether the answer is 0 when it is not.
+// Flags of stream_refuse: what must exist, and whether the result is 0 if it does not.
 inline constexpr std::uint32_t kStreamNeeded = 1;
 inline constexpr std::uint32_t kStreamGroupNeeded = 2;
 inline constexpr std::uint32_t kStreamOrZero = 4;
-// Of stream_group_create.
+// Flag of stream_group_create.
 inline constexpr std::uint32_t kStreamMake = 1;  // MKSTREAM
-// Of stream_claim and stream_claim_idle.
+// Flags of stream_claim and stream_claim_idle.
 inline constexpr std::uint32_t kClaimIdsOnly = 1;     // JUSTID
-inline constexpr std::uint32_t kClaimForce = 2;       // what nobody has, too
-inline constexpr std::uint32_t kClaimIdle = 4;        // expiry_ms: so long ago it was delivered
-inline constexpr std::uint32_t kClaimTime = 8;        // expiry_ms: then it was delivered
-inline constexpr std::uint32_t kClaimDelivered = 16;  // number2: so often it was delivered
+inline constexpr std::uint32_t kClaimForce = 2;       // FORCE: also entries that are not pending
+inline constexpr std::uint32_t kClaimIdle = 4;        // IDLE: expiry_ms = time since delivery
+inline constexpr std::uint32_t kClaimTime = 8;        // TIME: expiry_ms = time of delivery
+inline constexpr std::uint32_t kClaimDelivered = 16;  // RETRYCOUNT: number2 = delivery count
 
 }  // namespace ostraka::codec

@@ -14,12 +14,12 @@ namespace ostraka::leaderless {
 namespace {
 
 constexpr std::size_t kGatheringsMax = 8;
-// Of one node in one page; it ends behind the record with which it has them.
+// Per node and page. A reply ends after the record that reaches this size.
 constexpr std::size_t kContributedBytesUsual = 256U << 10;
 constexpr std::uint64_t kGatherHints = 0;
 constexpr std::uint64_t kGatherOwned = 1;
 
-// A member that the asker has not heard of yet may have taken writes.
+// Detects differing member lists: a member unknown to the requester may have accepted writes.
 std::uint64_t hash_of_members(const Context& context) {
   std::uint64_t all = 0;
   for (const model::Member& member : context.environment.host.members()) {
@@ -32,10 +32,10 @@ std::uint64_t hash_of_members(const Context& context) {
 
 struct Contribution {
   std::string pairs;
-  std::string stopped;  // empty: at the end that was asked for
+  std::string stopped;  // empty: the requested end was reached
 };
 
-// All that this node has ever acknowledged was durable, and so is in the engine.
+// Every write that this node has acknowledged was durable, so the engine has it.
 base::Result<Contribution> contribute(Context& context, const Keyspace& keyspace,
                                       const Message& request) {
   base::Reader body(request.body);
@@ -87,7 +87,8 @@ void BackupScanner::start(const codec::Operation& operation, base::Instant deadl
     on_done(std::unexpected(run.error()));
     return;
   }
-  // Within the grace, or a stray could be read and the tombstone that has replaced it be missed.
+  // Must end within the grace period. Otherwise the scan could read a hint and miss the tombstone
+  // that replaced it.
   run->deadline = std::min(deadline, context_.now() + kBackgroundTimeout);
   run->on_done = std::move(on_done);
   ask(*std::move(run));
@@ -115,7 +116,7 @@ base::Result<BackupScanner::Run> BackupScanner::plan(const codec::Operation& ope
   if (!run.absent.empty() && (operation.flags & codec::kMergeSkipsAbsent) == 0) {
     return base::fail(base::ErrorCode::no_quorum, away);
   }
-  // Else keys that were on all their copies would count as removed.
+  // Otherwise keys whose replicas are all absent would appear deleted.
   for (std::uint32_t i = 0; i < run.page.partitions(); ++i) {
     if (std::ranges::none_of(keyspace->owners.now(run.page.first_partition() + i),
                              [&run](model::NodeId owner) { return run.present.contains(owner); })) {
@@ -189,7 +190,7 @@ void BackupScanner::on_answer(model::NodeId from, const Message& answer) {
 
 void BackupScanner::tick() {
   const auto is_away = [this](model::NodeId node) { return !context_.liveness.is_live(node); };
-  // Whoever is told may begin another one.
+  // A callback may start another run.
   for (auto at = runs_.begin(); at != runs_.end();) {
     const std::uint64_t id = at->first;
     const std::set<model::NodeId>& awaited = at->second.awaited;

@@ -1,9 +1,13 @@
-// Pages for a backup, with every write that was acknowledged before they were asked for.
+// Backup scan of a leaderless keyspace: reads one page of records from all members and merges them.
 //
-// Such a write may be on one node only, and that need not be an owner: so every member is asked.
-// Within an epoch records leave a node only as strays, and only when owners have them. So all are
-// asked for their strays first and then for what they own, and a hand-off in between hides nothing.
-// Threads: one reactor. Nothing is tried again: the asker does that.
+// Invariant: a page contains every write that was acknowledged before the page was requested. Such
+// a write may be on a single node, which need not be an owner, so every member is asked. Within an
+// epoch, a record leaves a node only as a hint, and only after the owners have it. So all members
+// are asked first for their hints and then for the records that they own, and a handoff in between
+// hides nothing.
+//
+// Failures: the page fails if a required member is unreachable, or if the epoch or the membership
+// changes. Nothing is retried here; the caller retries. Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -25,21 +29,21 @@ namespace ostraka::leaderless {
   return operation.code == codec::OpCode::mvcc_rows && operation.number == 0;
 }
 
-// To a message `gather` of this epoch.
+// Answers a `gather` message of the current epoch.
 [[nodiscard]] base::Status answer_gather(Context& context, const Keyspace& keyspace,
                                          model::NodeId from, const Message& request);
 
 class BackupScanner {
  public:
-  // Errors: no_quorum, with the member that is missing; busy, invalid_argument, shutting_down.
+  // Errors: no_quorum, naming the missing member; busy, invalid_argument, shutting_down.
   using OnDone = std::move_only_function<void(base::Result<std::string>)>;
 
   explicit BackupScanner(Context& context) : context_(context) {}
 
-  // May call back from within.
+  // May call `on_done` synchronously.
   void start(const codec::Operation& operation, base::Instant deadline, OnDone on_done);
   void on_answer(model::NodeId from, const Message& answer);
-  // Several times a second.
+  // Call several times a second.
   void tick();
   void stop();
 
@@ -47,16 +51,16 @@ class BackupScanner {
   struct Run {
     model::KeyspaceId keyspace;
     std::uint64_t epoch = 0;
-    std::uint64_t members = 0;  // their hash
+    std::uint64_t members = 0;  // hash of the member list
     MergedPage page;
     base::Instant deadline = {};
     std::set<model::NodeId> present = {};
     std::vector<std::string> absent = {};
     std::set<model::NodeId> awaited = {};
-    bool has_hints = false;  // of all; the owners are asked
+    bool has_hints = false;  // all hints are collected; the owners are being asked
     OnDone on_done = {};
   };
-  // By the identifier of the present question.
+  // Keyed by the identifier of the current request.
   using Runs = std::map<std::uint64_t, Run>;
 
   [[nodiscard]] base::Result<Run> plan(const codec::Operation& operation) const;

@@ -10,7 +10,7 @@
 namespace ostraka::leaderless {
 namespace {
 
-// Each is a seek at the nodes that have something of it, which their clients wait for.
+// Each partition costs a seek on the nodes that have records of it, which delays their clients.
 constexpr std::uint32_t kPagePartitionsMax = 64;
 
 }  // namespace
@@ -56,7 +56,7 @@ void MergedPage::write(std::vector<std::string> absent, codec::ResultWriter& res
                                                  .values = visible_values(record)}));
     }
   }
-  // What nodes read behind the end of a page is in vain: the next one reaches as far as fitted.
+  // Records read beyond the end of a page are wasted, so the next page covers as much as fitted.
   const std::uint32_t fitting =
       is_truncated_ ? (leaf_at(end_) / kLeavesOfPartition) - first_partition() : 2 * partitions_;
   const std::string cursor(end_.empty() ? 0 : 1,

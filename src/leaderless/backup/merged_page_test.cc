@@ -1,3 +1,4 @@
+// Tests how the records of several nodes are merged into a backup page.
 #include "leaderless/backup/merged_page.h"
 
 #include "leaderless/messages.h"

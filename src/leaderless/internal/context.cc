@@ -7,7 +7,7 @@
 namespace ostraka::leaderless {
 namespace {
 
-// Below them stands the node, so that of two writes with one stamp the higher node's is the last.
+// The node identifier is above these bits, so the higher node wins when two timestamps are equal.
 constexpr unsigned kActorRandomBits = 48;
 constexpr unsigned kRequestHeadroomBits = 4;
 constexpr base::Duration kRestLeast = base::Duration::milliseconds(2);
@@ -97,7 +97,7 @@ std::optional<base::Instant> Context::stable_until(const Keyspace& keyspace) con
 
 bool Context::is_stable(const Keyspace& keyspace) const {
   const std::optional<base::Instant> until = stable_until(keyspace);
-  // The other half of the age is for clocks that differ.
+  // The other half of the age allows for clock skew.
   const base::Duration lately = std::max(options.actor_age / 2 - options.grace, kPauseMax);
   const auto is_live = [this](const model::Member& member) { return liveness.is_live(member.id); };
   return until.has_value() && now() - *until <= lately &&

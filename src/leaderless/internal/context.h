@@ -1,4 +1,4 @@
-// What the parts of the service share.
+// State shared by the parts of the leaderless service.
 //
 // Threads: one reactor.
 #pragma once
@@ -24,7 +24,7 @@
 
 namespace ostraka::leaderless {
 
-// Of one epoch, but for the writer and the clocks.
+// The state of a keyspace in one epoch. Only the writer and the clocks survive an epoch change.
 struct Keyspace {
   explicit Keyspace(Definition given) : definition(std::move(given)), owners(definition.layout) {}
 
@@ -33,25 +33,25 @@ struct Keyspace {
 
   Definition definition;
   Owners owners;
-  Ticket defined = 0;      // behind all that was accepted in earlier epochs
-  bool is_listed = false;  // in this node's directory
+  Ticket defined = 0;      // follows all changes accepted in earlier epochs
+  bool is_listed = false;  // is in this node's directory
   struct Writer {
     HlcTimestamp last = 0;
-    std::map<std::uint32_t, Actor> actors;  // of partitions that have given records away
+    std::map<std::uint32_t, Actor> actors;  // for partitions that have handed off records
   } writer;
   MemberClocks clocks;
-  std::map<model::NodeId, Report> reports;  // this node's own, too
-  // When the last comparison with a node began that has ended.
+  std::map<model::NodeId, Report> reports;  // includes this node's report
+  // For each node, the start time of the last completed anti-entropy round.
   std::map<model::NodeId, base::Instant> compared_at;
-  // This node has been running without a stray since then; what the members, and it, have
-  // testified.
+  // Since when this node has been running without hints, and the stability reports of all members,
+  // including this node.
   base::Instant stable_since = base::Instant::never();
   std::map<model::NodeId, PeerStability> peer_stability;
   base::Instant known_since;
-  Ticket taken = 0;  // behind all that these have brought
+  Ticket taken = 0;  // follows all records fetched by those anti-entropy rounds
 };
 
-// The low bits of a request's identifier say who waits for its answer.
+// The low bits of a request identifier name the component that waits for the reply.
 enum class Requester : std::uint8_t {
   coordinator,
   repair,
@@ -68,11 +68,11 @@ struct Context {
   [[nodiscard]] base::Instant now() const { return environment.executor.now(); }
   [[nodiscard]] std::int64_t wall_ms() const { return environment.host.wall().as_milliseconds(); }
   [[nodiscard]] model::NodeId self() const { return environment.self; }
-  // Null when there is none.
+  // Null if not found.
   [[nodiscard]] Keyspace* find(model::KeyspaceId id);
-  // The one behind `id`, around; null when there is none at all.
+  // The keyspace after `id`, wrapping around; null if there are no keyspaces.
   [[nodiscard]] Keyspace* behind(model::KeyspaceId id);
-  // Answers of an earlier life of this node may still come.
+  // The counter starts at a random value, because replies from before a restart may still arrive.
   [[nodiscard]] std::uint64_t next_id(Requester asker) {
     return (++requests << kRequesterBits) | static_cast<std::uint64_t>(asker);
   }
@@ -81,15 +81,16 @@ struct Context {
   void refuse(model::NodeId to, std::uint64_t id, const base::Error& error);
 
   [[nodiscard]] Actor new_actor();
-  // For the next write to a record of this partition.
+  // The dot for the next write to a record of this partition.
   [[nodiscard]] Dot next_dot(const Keyspace& keyspace, std::uint32_t partition,
                              const Record& record) const;
-  // For the grace up to then, every member has been running and has had only what it owns: whatever
-  // was written before is with its owners, and nowhere else. The latest such time that is known.
+  // The latest known time at which every member had been running without hints for a whole grace
+  // period. All earlier writes are then stored on their owners and nowhere else.
   [[nodiscard]] std::optional<base::Instant> stable_until(const Keyspace& keyspace) const;
-  // That was so lately that it holds for all writes of Options::actor_age ago, and nobody is away.
+  // Whether that time is recent enough to cover all writes older than Options::actor_age, and all
+  // members are live.
   [[nodiscard]] bool is_stable(const Keyspace& keyspace) const;
-  // How long work in the background rests behind so many bytes.
+  // How long background work pauses after transferring this many bytes.
   [[nodiscard]] base::Duration throttle_delay(std::size_t bytes) const;
 
   Environment environment;
@@ -100,15 +101,15 @@ struct Context {
   Outbox outbox;
   LocalStore local_store;
   std::map<model::KeyspaceId, Keyspace> keyspaces;
-  Actor actor;  // of this life, but for Keyspace::Writer::actors
+  Actor actor;  // of this process, unless Keyspace::Writer::actors overrides it
   std::uint64_t requests = 0;
   base::Instant started_at;
 };
 
-// Work in the background that has had no answer begins anew.
+// Background work restarts if it gets no reply within this time.
 inline constexpr base::Duration kBackgroundTimeout = base::Duration::seconds(5);
 
-// What an answer `refused` says.
+// The error in a `refused` message.
 [[nodiscard]] base::Error error_in(const Message& refusal);
 
 }  // namespace ostraka::leaderless

@@ -7,11 +7,11 @@ namespace ostraka::leaderless {
 namespace {
 
 constexpr std::size_t kFrameBytesUsual = 256U << 10;
-// While the disk hangs.
+// Limits the memory of held messages while the disk is stalled.
 constexpr std::size_t kHeldBytesMax = 32U << 20;
 
-// Longer: fewer frames and wake-ups; copies are behind for longer, and a write whose coordinator's
-// disk hangs waits so long for the others, in each direction.
+// A longer delay means fewer frames and wakeups, but more replica lag. A write whose coordinator's
+// disk is stalled waits this long for the other replicas, in each direction.
 constexpr base::Duration kUnhurriedDelay = base::Duration::milliseconds(2);
 
 }  // namespace

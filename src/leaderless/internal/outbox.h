@@ -1,7 +1,8 @@
-// Messages on their way to other nodes: one frame for each node and turn. Those that promise
-// something wait here until it is durable; a frame of unhurried ones alone waits for others.
+// Batches outgoing messages into one frame per node and reactor turn. An acknowledgement waits here
+// until the change is durable. A frame with only low-priority messages waits briefly for more.
 //
-// What finds no room or no connection is lost; whoever asked asks again. Threads: one reactor.
+// A message is dropped if there is no buffer space or no connection; the requester retries.
+// Threads: one reactor.
 #pragma once
 
 #include "leaderless/messages.h"
@@ -21,7 +22,7 @@ namespace ostraka::leaderless {
 
 class Outbox {
  public:
-  // `added`: flush() is due at the end of the turn.
+  // `added` signals that flush() must be called at the end of the turn.
   Outbox(port::Executor& executor, peer::Transport& transport, std::function<void()> added);
 
   void send(model::NodeId to, const Message& message);
@@ -33,7 +34,7 @@ class Outbox {
  private:
   struct Frame {
     std::string messages;
-    bool is_due = false;  // at the end of the turn
+    bool is_due = false;  // to be sent at the end of the turn
   };
 
   void note_added(Frame& frame, bool is_due);

@@ -16,7 +16,7 @@ namespace {
 namespace swim = protocol::swim;
 
 constexpr unsigned kTicksPerReport = 2;
-// Twice within kPauseMax.
+// Gives two pings within kPauseMax.
 constexpr unsigned kTicksPerOffRingPing = 8;
 
 }  // namespace
@@ -41,7 +41,7 @@ void Gossip::tick() {
     return;
   }
   if (swim_ == nullptr) {
-    // Incarnations rise by far less than one in a millisecond.
+    // The wall clock exceeds earlier incarnations, which rise by far less than 1 per millisecond.
     const auto incarnation =
         static_cast<std::uint64_t>(std::max<std::int64_t>(context_.wall_ms(), 1));
     swim_ = std::make_unique<swim::Swim>(swim::Start{.cluster = context_.environment.cluster,
@@ -67,7 +67,7 @@ void Gossip::tick() {
 void Gossip::check_self() {
   const base::Instant now = context_.now();
   const bool is_steady = stability_.tick(now, context_.wall_ms());
-  // Trees have only what is durable: a stray may wait behind a disk that hangs.
+  // The Merkle trees cover only durable records, so a stalled disk may hide a hint.
   const bool is_stalled =
       syncs_.is_stalled(now, context_.local_store.last(), context_.local_store.durable());
   const bool is_known = context_.local_store.write_out().has_value() && !is_stalled;
@@ -108,7 +108,7 @@ StabilityReport Gossip::own_stability_report(const Keyspace& keyspace) const {
           .stable_for = is_stable ? std::optional(now - keyspace.stable_since) : std::nullopt};
 }
 
-// A new member is pinged at once: each side then has the other's reports.
+// A new member is pinged at once, so that both sides have each other's reports.
 void Gossip::follow_members() {
   const std::vector<model::Member>& members = context_.environment.host.members();
   if (std::ranges::equal(members, members_, {}, &model::Member::id)) {
@@ -126,7 +126,7 @@ void Gossip::follow_members() {
   }
 }
 
-// Whether such a member may be removed is not left to gossip, nor to its turn in the round.
+// Removing such a member needs a fresh, first-hand report, which normal gossip does not guarantee.
 void Gossip::ping_those_off_rings() {
   for (const model::NodeId member : members_) {
     const auto lacks_it = [member](const auto& each) { return !each.second.owners.stays(member); };
@@ -165,9 +165,9 @@ void Gossip::send(const swim::Send& send) {
     }
   } else if (packet.kind == swim::Kind::ping || packet.kind == swim::Kind::ping_request) {
     context_.liveness.on_asked(send.to);
-    send_definition(send.to);  // without any keyspace it does not answer
+    send_definition(send.to);  // a node without keyspaces does not answer pings
   }
-  // Not behind bulk data. What is lost, SWIM is made for.
+  // Uses the control channel to avoid queueing behind bulk data. SWIM tolerates loss.
   static_cast<void>(context_.environment.transport.send_frame(
       send.to, peer::Channel::control, peer::FrameType::leaderless, model::kMetaShard, frame));
 }
@@ -192,7 +192,7 @@ void Gossip::on_stability_report(model::NodeId from, const Message& message) {
   Keyspace* const keyspace = context_.find(message.keyspace);
   const auto asked = base::Instant::from_nanoseconds(static_cast<std::int64_t>(message.number));
   if (keyspace == nullptr || asked < context_.started_at || asked > context_.now()) {
-    return;  // an earlier life of this node has asked
+    return;  // the ping was sent before this node's restart
   }
   const StabilityReport stability_report = parse_stability_report(message.body);
   const std::int64_t skew_ms_max = context_.options.actor_age.as_milliseconds() / 2;
@@ -205,7 +205,7 @@ void Gossip::on_stability_report(model::NodeId from, const Message& message) {
                          stability_report.wall_ms > context_.wall_ms() + skew_ms_max});
 }
 
-// It may have restarted, with less than it has reported.
+// The node may have restarted with less data than it reported.
 void Gossip::on_connection(model::NodeId node, bool is_up) {
   context_.liveness.on_connection(node, is_up);
   for (auto& [id, keyspace] : context_.keyspaces) {
@@ -221,7 +221,7 @@ void Gossip::on_connection(model::NodeId node, bool is_up) {
 
 void Gossip::on_defined(const Keyspace& keyspace) {
   for (const model::Member& member : context_.environment.host.members()) {
-    // What it has said of this epoch may have come before the epoch did.
+    // The member's report for this epoch may have arrived before the definition.
     if (swim_ != nullptr && member.id != context_.self() && context_.liveness.is_live(member.id)) {
       read_reports(member.id);
     }

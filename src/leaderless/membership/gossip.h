@@ -1,5 +1,6 @@
-// This node as a member of SWIM, for as long as it has a leaderless keyspace. Its value is its
-// reports; with each ack goes its testimony. docs/design/0024-membership.md has the reasons.
+// Runs SWIM gossip on this node while it has a leaderless keyspace. The node's gossiped value is
+// its reports (report.h), and each ack is followed by its stability reports. Design:
+// docs/design/0024.
 //
 // Threads: one reactor.
 #pragma once
@@ -24,18 +25,18 @@ class Gossip {
  public:
   explicit Gossip(Context& context);
 
-  // Twenty times a second.
+  // Call twenty times a second.
   void tick();
   void on_packet(model::NodeId from, const Message& message);
   void on_stability_report(model::NodeId from, const Message& message);
   void on_connection(model::NodeId node, bool is_up);
-  // It is new, or its epoch is.
+  // The keyspace is new, or has a new epoch.
   void on_defined(const Keyspace& keyspace);
   void stop();
 
-  // Whoever has told it; none unless the member is held alive.
+  // The member's report, possibly second-hand; nullopt unless gossip considers the member alive.
   [[nodiscard]] std::optional<Report> report_of(model::NodeId node, const Keyspace& keyspace) const;
-  // Null while it does not run.
+  // Null while gossip is not running.
   [[nodiscard]] const protocol::swim::Swim* swim() const { return swim_.get(); }
 
  private:
@@ -47,14 +48,15 @@ class Gossip {
   void carry_out();
   void send(const protocol::swim::Send& send);
   void read_reports(model::NodeId node);
-  // Whoever has not reported this epoch gets the definition, in front of any request of it.
+  // Sends the definition to a node that has not reported this epoch, before any request of the
+  // epoch.
   void send_definition(model::NodeId node, const Keyspace& keyspace);
   void send_definition(model::NodeId node);
 
   Context& context_;
   std::unique_ptr<protocol::swim::Swim> swim_;
   protocol::swim::Effects effects_;
-  std::vector<model::NodeId> members_;  // as `swim_` has them
+  std::vector<model::NodeId> members_;  // as known to `swim_`
   SyncStallDetector syncs_;
   StabilityMonitor stability_;
   unsigned checks_ = 0;

@@ -14,7 +14,7 @@ constexpr std::uint8_t kLayoutFormat = 1;
 constexpr std::size_t kTotalWeightMax =
     protocol::ring::kTokensMax / protocol::ring::kTokensPerWeight;
 
-// As with shards, another host comes before all that the keyspace asks for.
+// As for shards, spreading over hosts takes priority over the keyspace's own labels.
 std::vector<std::string> labels_to_spread(const model::KeyspaceRecord& keyspace) {
   std::vector<std::string> labels{"host"};
   labels.insert(labels.end(), keyspace.spread.begin(), keyspace.spread.end());
@@ -30,7 +30,7 @@ RingStep step_of(const Candidate& member, const model::KeyspaceRecord& keyspace)
   return step;
 }
 
-// A new controller has not been waiting for anybody yet.
+// A new controller has not yet seen any timeout, so the layout's earlier verdict also counts.
 bool stays_declared_dead(const Candidate& member, const Layout& layout) {
   return !member.is_live && (member.is_declared_dead ||
                              std::ranges::binary_search(layout.declared_dead, member.step.node));
@@ -90,7 +90,7 @@ std::vector<model::NodeId> read_nodes(base::Reader& in) {
   return nodes;
 }
 
-// A ring can be made of it, and is never empty.
+// Whether the layout yields a valid ring that is never empty.
 bool is_possible(const Layout& layout) {
   std::map<model::NodeId, std::uint32_t> weights;
   std::size_t total = 0;

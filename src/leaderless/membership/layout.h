@@ -1,8 +1,24 @@
-// Which nodes are on the ring of a keyspace, now and when the change that is under way is over.
+// The ring layout of a keyspace: its nodes now, and after the change in progress.
 //
-// A ring depends on its history (protocol/ring/ring.h), so the history is what is kept. The home
-// shard's directory has the truth; every change of it has another epoch.
-// Format: docs/formats/leaderless.md. Threads: values and pure functions.
+// A ring depends on its history (protocol/ring/ring.h), so the history is stored. The directory in
+// the meta shard is authoritative, and every change has a new epoch.
+//
+// A ring change has two steps:
+// 1. Changing: every round needs a quorum of the old owners and a quorum of the new owners, while
+//    the new owners fetch their partitions by anti-entropy.
+// 2. Settled: when all new owners have reported that they are filled (owners.h). Former owners then
+//    hand off their records like hints.
+//
+// Invariant: a node serves only requests of its own epoch, and an old owner answers anti-entropy
+// only when everything that it accepted in earlier epochs is durable. So a new owner receives all
+// of those writes.
+//
+// Failures: if an old owner is down, the change waits until it returns, is declared dead or is
+// removed. Owners that are declared dead are skipped only while they cannot form a quorum, because
+// they may still serve the old epoch behind a network partition.
+//
+// Design: docs/design/0022. Format: docs/formats/leaderless.md. Threads: value types and pure
+// functions.
 #pragma once
 
 #include "base/bytes.h"
@@ -21,19 +37,19 @@
 namespace ostraka::leaderless {
 
 inline constexpr std::uint32_t kWeightMax = 16;
-// The label by which a quorum is local.
+// The node label that defines a local quorum.
 inline constexpr const char* kZoneLabel = "zone";
 
-// A node enters, changes or, with weight 0, leaves.
+// A node joins, changes or, with weight 0, leaves.
 struct RingStep {
   model::NodeId node;
   std::uint32_t weight = 1;
-  std::map<std::string, std::string> labels = {};  // those that matter
+  std::map<std::string, std::string> labels = {};  // only those that affect placement
   friend bool operator==(const RingStep&, const RingStep&) = default;
 };
 
 struct RingShape {
-  std::size_t steps = 0;  // so many of the history
+  std::size_t steps = 0;  // length of the history prefix that applies
   std::uint8_t replicas = 0;
   std::vector<std::string> spread = {};
   friend bool operator==(const RingShape&, const RingShape&) = default;
@@ -44,13 +60,13 @@ struct Layout {
   std::vector<RingStep> steps;
   RingShape now;
   RingShape next;
-  // Whom the change does not wait for; sorted.
-  std::vector<model::NodeId> declared_dead;  // members, which may still serve by the epoch before
+  // Nodes that the change does not wait for; sorted.
+  std::vector<model::NodeId> declared_dead;  // members that may still serve the previous epoch
   std::vector<model::NodeId> removed;
   friend bool operator==(const Layout&, const Layout&) = default;
 
   [[nodiscard]] bool is_changing() const { return now != next; }
-  // Those with a weight.
+  // The nodes with a non-zero weight.
   [[nodiscard]] std::map<model::NodeId, RingStep> nodes(const RingShape& shape) const;
 };
 
@@ -62,19 +78,19 @@ struct Candidate {
   bool is_declared_dead = false;
 };
 
-// The change towards what the members and the keyspace ask for; `layout` itself when it is that
-// already. A node enters when it is live, and leaves only when as many as there are replicas stay,
-// or it is no member any more.
+// Plans the change towards the layout that the members and the keyspace require, or returns
+// `layout` if none is needed. A node joins when it is live. It leaves only if enough nodes remain
+// for the replication factor, or if it is no longer a member.
 [[nodiscard]] Layout plan_layout(const Layout& layout, std::span<const Candidate> members,
                                  const model::KeyspaceRecord& keyspace);
-// When the new owners have everything.
+// The layout once the new owners have all their data.
 [[nodiscard]] Layout settled(Layout layout);
 
 [[nodiscard]] std::string encode(const Layout& layout);
 // Errors: malformed, format_unknown.
 [[nodiscard]] base::Result<Layout> decode_layout(base::ByteView bytes);
 
-// All that nodes have to know of a keyspace.
+// Everything that a node needs to know about a keyspace.
 struct Definition {
   model::KeyspaceId id;
   std::uint8_t read_quorum = 0;
@@ -85,7 +101,7 @@ struct Definition {
 };
 
 [[nodiscard]] std::string encode(const Definition& definition);
-// Errors of both: malformed, format_unknown.
+// Errors of both functions: malformed, format_unknown.
 [[nodiscard]] base::Result<Definition> decode_definition(base::ByteView bytes);
 [[nodiscard]] base::Result<Definition> parse_definition(const model::KeyspaceRecord& keyspace);
 

@@ -1,9 +1,9 @@
-// Which nodes are worth asking: those with a connection that have not left this node without an
-// answer for long. What others say of a node only makes this one look for itself. A wrong judgement
+// The local failure detector: a node is live if it is connected and has not left this node's
+// requests unanswered for long. Suspicion from gossip only triggers a direct ping. A wrong verdict
 // costs time or a sloppy quorum, never a write.
 //
-// Silence is counted in looks of this node, twenty a second, so its own pause makes nobody look
-// dead. Threads: a value.
+// Silence is counted in this node's ticks, twenty a second, so a local pause does not make other
+// nodes look dead. Threads: a value type.
 #pragma once
 
 #include "model/ids.h"
@@ -29,15 +29,15 @@ class Liveness {
     peer.owed -= peer.owed > 0 ? 1 : 0;
     peer.silent_ticks = 0;
   }
-  // It has answered a ping: what it owes beside was lost, or waits for its disk.
+  // The node has answered a ping. Its other outstanding replies were lost or wait for its disk.
   void on_ack(model::NodeId node) { on_connection(node, peers_[node].is_connected); }
-  // Somebody has waited for it in vain already.
+  // Another member has already timed out on the node.
   void on_suspected(model::NodeId node) {
     Peer& peer = peers_[node];
     ++peer.owed;
     peer.silent_ticks = std::max<std::uint64_t>(peer.silent_ticks, kSuspicionTicks - 1);
   }
-  // Who is to be pinged now: silence may be a disk that is slow, or a message that was lost.
+  // Returns the nodes to ping now, because silence may only mean a slow disk or a lost message.
   [[nodiscard]] std::vector<model::NodeId> tick() {
     std::vector<model::NodeId> suspected;
     for (auto& [node, peer] : peers_) {
@@ -47,7 +47,7 @@ class Liveness {
     }
     return suspected;
   }
-  // Nobody answers from now on.
+  // Call when no more replies are expected.
   void forget_silence() {
     for (auto& [node, peer] : peers_) {
       peer = {.is_connected = peer.is_connected};
@@ -63,8 +63,8 @@ class Liveness {
  private:
   struct Peer {
     bool is_connected = false;
-    std::uint64_t owed = 0;          // answers
-    std::uint64_t silent_ticks = 0;  // while it owes any
+    std::uint64_t owed = 0;          // outstanding replies
+    std::uint64_t silent_ticks = 0;  // while replies are outstanding
   };
 
   model::NodeId self_;

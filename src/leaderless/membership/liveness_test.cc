@@ -1,3 +1,4 @@
+// Tests the local failure detector.
 #include "leaderless/membership/liveness.h"
 
 #include <gtest/gtest.h>

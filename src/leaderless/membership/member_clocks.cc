@@ -8,16 +8,16 @@
 namespace ostraka::leaderless {
 namespace {
 
-// Whatever a node says, sums of them do not overflow.
+// Clamps remote readings so that sums cannot overflow.
 constexpr HlcTimestamp kReadTimestampMax = std::numeric_limits<HlcTimestamp>::max() / 4;
 
-// What a node's next write may get.
+// The timestamps that a node's next write may get.
 struct TimestampRange {
   HlcTimestamp lowest = 0;
   HlcTimestamp highest = 0;
 };
 
-// Of a reading that is between so and so old. It lacks the fraction of its millisecond.
+// For a reading whose age is between `least` and `most`. Readings are truncated to milliseconds.
 TimestampRange timestamps_after(ClockReading reading, base::Duration least, base::Duration most) {
   const HlcTimestamp wall =
       std::min(static_cast<HlcTimestamp>(std::max<std::int64_t>(reading.wall_ms, 0)),
@@ -50,7 +50,7 @@ LossWindow MemberClocks::window(ClockReading own, std::span<const model::NodeId>
       }
     }
   }
-  // Rounded up, and one more: within a millisecond the node decides.
+  // Rounded up, plus one: within a millisecond the node identifier breaks the tie.
   window.ms = static_cast<std::int64_t>((all.highest - all.lowest + kTimestampsPerMs - 1) /
                                         kTimestampsPerMs) +
               1;

@@ -1,8 +1,9 @@
-// How far the members' clocks are apart, as one node has measured it. With last-writer-wins that is
-// the loss window: a write can lose to one that it has not seen and that was made so long before.
+// The clock skew between the members, as measured by one node. With last-writer-wins this is the
+// loss window: a write can lose to an unseen write that was made up to this much earlier.
 //
-// A clock was read between question and answer. All of that time counts against it, so the window
-// errs on the wide side. Nothing is decided by it. Threads: a value.
+// A remote clock is read at some point during a round trip. The whole round trip counts as
+// uncertainty, so the window is an overestimate. It is only reported, never used for a decision.
+// Threads: a value type.
 #pragma once
 
 #include "base/time.h"
@@ -19,12 +20,12 @@ namespace ostraka::leaderless {
 // Both parts of a node's hybrid clock.
 struct ClockReading {
   std::int64_t wall_ms = 0;
-  HlcTimestamp last = 0;  // of its writes; stays ahead of a wall clock that was set back
+  HlcTimestamp last = 0;  // of its last write; stays ahead if the wall clock steps back
 };
 
 struct LossWindow {
   std::int64_t ms = 0;
-  // Not read lately. They count as they were last read, or not at all.
+  // Members without a recent reading. They count with their last reading, if there is one.
   std::vector<model::NodeId> unmeasured = {};
 };
 
@@ -35,12 +36,12 @@ class MemberClocks {
   void add(model::NodeId node, ClockReading reading, base::Instant asked, base::Instant answered) {
     measured_[node] = {.reading = reading, .asked = asked, .answered = answered};
   }
-  // Between this node, whose clock reads `own` now, and the other members.
+  // The window over this node, whose clock reads `own` now, and the other members.
   [[nodiscard]] LossWindow window(ClockReading own, std::span<const model::NodeId> others,
                                   base::Instant now) const;
 
  private:
-  // By the monotonic clock, so that a step of this node's wall clock shows at once.
+  // Times are monotonic, so that a step of this node's wall clock shows up at once.
   struct Measured {
     ClockReading reading;
     base::Instant asked;

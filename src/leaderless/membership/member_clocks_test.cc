@@ -1,4 +1,4 @@
-// The loss window, from readings of clocks.
+// Tests the loss window that is computed from clock readings.
 #include "leaderless/membership/member_clocks.h"
 
 #include <gmock/gmock.h>
@@ -12,7 +12,7 @@ namespace {
 
 class LeaderlessClocks : public ::testing::Test {
  protected:
-  static constexpr std::int64_t kWallMs = 1'000'000;  // of a right clock, at the instant 0
+  static constexpr std::int64_t kWallMs = 1'000'000;  // a correct clock's reading at instant 0
   static constexpr std::int64_t kRoundingMs = 2;
 
   static base::Instant at(std::int64_t ms) {
@@ -32,7 +32,7 @@ class LeaderlessClocks : public ::testing::Test {
 TEST_F(LeaderlessClocks, TheWindowReachesFromTheSlowestToTheFastestMember) {
   measure(2, 300);
   measure(3, -200);
-  measure(4, 9'000);  // was removed
+  measure(4, 9'000);  // a removed member
   EXPECT_EQ(window_at(0).ms, 500 + kRoundingMs);
   EXPECT_EQ(window_at(5'000).ms, 500 + kRoundingMs);
   EXPECT_EQ(window_at(5'000, -700).ms, 1'000 + kRoundingMs);

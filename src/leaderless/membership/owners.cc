@@ -9,7 +9,7 @@
 namespace ostraka::leaderless {
 namespace {
 
-// For each label to spread over, how many of the chosen have the node's value of it.
+// For each spread label, how many of the chosen nodes have the same value as `node`.
 std::vector<std::size_t> clashes_of(model::NodeId node, Nodes chosen,
                                     const std::map<model::NodeId, RingStep>& steps,
                                     const std::vector<std::string>& spread) {

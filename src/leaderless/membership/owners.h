@@ -1,7 +1,7 @@
-// Who keeps each partition, by a layout: the first nodes of the ring's preference list that differ
-// in the labels of the keyspace.
+// The owners of each partition in a layout: the first nodes of the ring's preference list that
+// differ in the keyspace's spread labels.
 //
-// Threads: a value that does not change.
+// Threads: an immutable value.
 #pragma once
 
 #include "leaderless/membership/layout.h"
@@ -29,24 +29,24 @@ class Owners {
 
   // In order of preference.
   [[nodiscard]] Nodes now(std::uint32_t partition) const { return now_.of(partition); }
-  // Empty unless the layout changes.
+  // Empty unless the layout is changing.
   [[nodiscard]] Nodes next(std::uint32_t partition) const { return next_.of(partition); }
   [[nodiscard]] bool has(std::uint32_t partition, model::NodeId node) const {
     return is_among(now(partition), node) || is_among(next(partition), node);
   }
-  // It is on the ring as that will be.
+  // Whether the node is on the ring after the current change.
   [[nodiscard]] bool stays(model::NodeId node) const { return ring_.weights().contains(node); }
-  // Both of these, each once.
+  // The union of now() and next().
   [[nodiscard]] std::vector<model::NodeId> all(std::uint32_t partition) const;
-  // Every node of the ring, in the order in which they stand in for owners.
+  // All nodes of the ring, in the order in which they serve as fallback replicas.
   [[nodiscard]] std::vector<model::NodeId> preference(std::uint32_t partition) const;
-  // Empty of a node without one.
+  // Empty if the node has no zone.
   [[nodiscard]] std::string_view zone_of(model::NodeId node) const;
 
  private:
   struct Table {
     std::size_t width = 0;
-    std::vector<model::NodeId> nodes;  // so many for each partition
+    std::vector<model::NodeId> nodes;  // `width` nodes per partition
 
     [[nodiscard]] Nodes of(std::uint32_t partition) const {
       return Nodes(nodes).subspan(partition * width, width);
@@ -55,14 +55,14 @@ class Owners {
 
   [[nodiscard]] Table make_table(const Layout& layout, const RingShape& shape) const;
 
-  protocol::ring::Ring ring_;  // as it will be
+  protocol::ring::Ring ring_;  // after the current change
   Table now_;
   Table next_;
   std::map<model::NodeId, std::string> zones_;
 };
 
-// Whether `self` has taken from the owners so far all that they have of the partitions which it is
-// to get, or to share with fewer. Of those who were given up so few are left out that they are no
+// Whether `self` has fetched from the current owners all partitions that it will gain, or will
+// share with fewer replicas. Owners that are declared dead are skipped only if they cannot form a
 // quorum among themselves.
 [[nodiscard]] bool is_filled(const Definition& definition, const Owners& owners, model::NodeId self,
                              const std::set<model::NodeId>& taken_from);

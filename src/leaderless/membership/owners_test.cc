@@ -1,4 +1,4 @@
-// Who owns partitions, and how a ring follows its members.
+// Tests partition ownership, and how the ring follows membership changes.
 #include "leaderless/membership/owners.h"
 
 #include "leaderless/repair/merkle_tree.h"

@@ -9,7 +9,7 @@ constexpr std::uint8_t kReportsFormat = 1;
 constexpr unsigned kReportFilled = 1;
 constexpr unsigned kReportHints = 2;
 constexpr unsigned kReportListed = 4;
-// A century, so that sums of times cannot overflow.
+// A century; the limit keeps sums of times from overflowing.
 constexpr std::uint64_t kStableMsMax = std::uint64_t{100} * 365 * 24 * 3'600'000;
 
 }  // namespace

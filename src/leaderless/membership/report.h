@@ -1,5 +1,6 @@
-// What a member says of its leaderless keyspaces: to all, as its value in gossip, and to whoever
-// pings it, as a testimony. Formats: docs/formats/leaderless.md.
+// What a member reports about its leaderless keyspaces: a Report to all members as its gossip
+// value, and a StabilityReport directly to each node that pings it. Format:
+// docs/formats/leaderless.md.
 //
 // Threads: pure functions.
 #pragma once
@@ -15,31 +16,31 @@
 
 namespace ostraka::leaderless {
 
-// It may be late, second-hand, and of an earlier life of the member.
+// May be stale, second-hand, or from before the member's restart.
 struct Report {
   std::uint64_t epoch = 0;
-  bool is_filled = false;  // it has what it is to own
-  bool has_hints = false;  // records of partitions of others; or it cannot tell
-  bool is_listed = false;  // its clients can choose the keyspace
+  bool is_filled = false;  // it has the data of all partitions that it will own
+  bool has_hints = false;  // it has records that it does not own, or cannot tell
+  bool is_listed = false;  // its clients can select the keyspace
   friend bool operator==(const Report&, const Report&) = default;
 };
 using Reports = std::map<model::KeyspaceId, Report>;
 
-// As many as a value of gossip holds; kKeyspacesMax fit.
+// Encodes as many reports as fit into a gossip value, which is at least kKeyspacesMax.
 [[nodiscard]] std::string encode(const Reports& reports);
-// Empty when it is malformed or of a later version.
+// Empty if the value is malformed or from a later version.
 [[nodiscard]] Reports parse_reports(base::ByteView value);
 
-// Of one keyspace and epoch.
+// For one keyspace and epoch.
 struct StabilityReport {
   std::int64_t wall_ms = 0;
-  // By its own clock it has been running for so long without a stray. None: it has some.
+  // How long the member has been running without hints, by its own clock. Unset: it has hints.
   std::optional<base::Duration> stable_for = {};
   friend bool operator==(const StabilityReport&, const StabilityReport&) = default;
 };
 
 [[nodiscard]] std::string encode(const StabilityReport& stability_report);
-// What is malformed testifies to no calm.
+// A malformed body yields a report of no stability.
 [[nodiscard]] StabilityReport parse_stability_report(base::ByteView body);
 
 }  // namespace ostraka::leaderless

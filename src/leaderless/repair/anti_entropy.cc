@@ -8,7 +8,7 @@
 namespace ostraka::leaderless {
 namespace {
 
-// Of one question. Each leaf is a seek on both sides, which clients wait for.
+// Limit per request. Each leaf costs a seek on both nodes, which delays clients.
 constexpr std::size_t kNodesAskedMax = 256;
 constexpr std::size_t kListedBytesUsual = 256U << 10;
 
@@ -40,7 +40,7 @@ void AntiEntropy::tick() {
     }
     return;
   }
-  // Whoever has waited longest.
+  // Chooses the most overdue comparison.
   const Keyspace* chosen = nullptr;
   model::NodeId other;
   base::Instant earliest = now;
@@ -96,7 +96,7 @@ void AntiEntropy::ask(const Keyspace& keyspace, Round& round, Message question) 
   context_.send(round.other, keyspace, question);
 }
 
-// The deepest level first, so that little has to be remembered.
+// Handles the deepest level first, which keeps the pending lists short.
 void AntiEntropy::step() {
   Keyspace* const keyspace = keyspace_of_round();
   if (keyspace == nullptr || round_->id != 0) {
@@ -134,7 +134,7 @@ base::Status AntiEntropy::request_records(const Keyspace& keyspace, Round& round
   RowIterator rows = context_.local_store.iter(keyspace.id(), RowKind::record);
   std::string leaves;
   std::string hashes;
-  // What is left out of the list comes again, which does no harm.
+  // Records omitted from the list are fetched again, which is harmless.
   const RowIterator::Visit list = [&](base::ByteView position, base::ByteView record) {
     base::Writer(hashes).u64(hash_of(codec::key_at(model::Partition::ring, position), record));
     round.bytes += position.size() + record.size();
@@ -167,7 +167,7 @@ void AntiEntropy::on_answer(model::NodeId from, const Message& answer) {
   round_->id = 0;
   context_.counters.repair_bytes += answer.body.size();
   if (answer.kind != Kind::done || !take(*keyspace, *round_, answer).has_value()) {
-    round_.reset();  // the next one begins at the roots, and finds less
+    round_.reset();  // the next round restarts at the roots and finds fewer differences
     return;
   }
   if (round_->asked == Kind::roots) {

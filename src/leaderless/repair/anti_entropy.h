@@ -1,8 +1,13 @@
-// Repair that nobody has to ask for: this node compares its trees with those of each node that it
-// shares partitions with, in turn, and fetches the records that differ. The others do the same.
+// Anti-entropy: this node compares its Merkle trees with those of each node that shares partitions
+// with it, one node at a time, and fetches the records that differ. Every node does the same.
 //
-// One question is open at a time, and a rest follows each answer. Equal copies cost one question,
-// and nothing is read from the disk. Threads: one reactor.
+// A round compares the partition roots, descends into the subtrees that differ, and lists the
+// record hashes of the differing leaves. One request is in flight at a time, and a pause follows
+// each reply. Equal replicas cost one request and no disk read.
+//
+// Invariant: fetched records are only merged, so an interrupted or repeated round does no harm.
+// After an error, a timeout or an epoch change the round is dropped, and the next one starts at the
+// roots. Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -23,7 +28,7 @@
 
 namespace ostraka::leaderless {
 
-// Those that both have to keep.
+// The partitions that both nodes own.
 [[nodiscard]] std::vector<std::uint32_t> shared_partitions(const Owners& owners, model::NodeId one,
                                                            model::NodeId other);
 
@@ -31,10 +36,10 @@ class AntiEntropy {
  public:
   explicit AntiEntropy(Context& context);
 
-  // Several times a second.
+  // Call several times a second.
   void tick();
   void on_answer(model::NodeId from, const Message& answer);
-  // Everybody is due: nodes or epochs have changed.
+  // Makes all comparisons due, because nodes or epochs have changed.
   void hurry() { due_at_.clear(); }
   void stop() { timer_->disarm(); }
 
@@ -44,19 +49,19 @@ class AntiEntropy {
     std::uint64_t epoch = 0;
     model::NodeId other;
     base::Instant began;
-    // By level: nodes of the tree that differ and have not been looked into, rising.
+    // For each level, the differing tree nodes that are not yet examined, in ascending order.
     std::array<std::deque<std::uint32_t>, 3> differing = {};
-    std::string resume_from = {};  // within the first of these leaves
+    std::string resume_from = {};  // position within the first of these leaves
     Kind asked = Kind::roots;
     Level level = Level::partition;
     std::vector<std::uint32_t> asked_for = {};
-    std::uint64_t id = 0;  // 0: it rests
+    std::uint64_t id = 0;  // 0: pausing between requests
     base::Instant requested_at = {};
-    std::size_t bytes = 0;  // read and sent for the question
+    std::size_t bytes = 0;  // read and sent for the current request
   };
 
   void begin(const Keyspace& keyspace, model::NodeId other);
-  // Null: the round is of no use any more.
+  // Null if the round is obsolete.
   [[nodiscard]] Keyspace* keyspace_of_round();
   void step();
   void ask(const Keyspace& keyspace, Round& round, Message question);

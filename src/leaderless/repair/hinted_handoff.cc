@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::size_t kOfferedRecordsMax = 512;
 constexpr std::size_t kOfferedBytesUsual = 256U << 10;
-// Between two passes; the longer one when too few owners were there to take everything.
+// Pauses between passes. The longer pause applies if too few owners were live to take all hints.
 constexpr base::Duration kPassPause = base::Duration::milliseconds(200);
 constexpr base::Duration kIdlePassDelay = base::Duration::seconds(5);
 
@@ -22,7 +22,7 @@ bool has_hints_in(const Context& context, const Keyspace& keyspace, const Merkle
          !keyspace.owners.has(partition, context.self());
 }
 
-// As many as any write waits for, but for one to all.
+// Requires the write quorum and a majority: as many owners as any write waits for, except at ALL.
 bool is_safe_with(const std::set<model::NodeId>& takers, Nodes owners, std::size_t write_quorum) {
   const auto count = static_cast<std::size_t>(std::ranges::count_if(
       owners, [&takers](model::NodeId owner) { return takers.contains(owner); }));
@@ -76,7 +76,7 @@ void HintedHandoff::step() {
   retry_at_ = context_.now() + (pass_.has_remaining ? kIdlePassDelay : kPassPause);
 }
 
-// The pass goes on to a partition that has some, and an owner who is there.
+// Advances the pass to a partition that has hints and a live owner.
 bool HintedHandoff::find_hints(const Keyspace& keyspace) {
   const MerkleTree& tree = context_.local_store.stored().tree(keyspace.id());
   const auto is_live = [this](model::NodeId node) { return context_.liveness.is_live(node); };
@@ -148,10 +148,10 @@ void HintedHandoff::conclude() {
   OSTRAKA_ASSERT(!keyspace->owners.has(over.partition, context_.self()),
                  "an owner never hands off its records");
   OSTRAKA_ASSERT(!over.taken_by.empty(), "a hint is deleted only when an owner has it");
-  // Its next write to one of these keys would not have its earlier ones before it.
+  // A new actor is needed: the next write to these keys would not see this node's earlier writes.
   keyspace->writer.actors[over.partition] = context_.new_actor();
   for (const auto& [key, hash] : over.records) {
-    // What has changed meanwhile, or cannot be read, is met by the next pass.
+    // A record that has changed or cannot be read is left to the next pass.
     context_.counters.handed_off +=
         forget(context_, *keyspace, key, hash).value_or(false) ? 1U : 0U;
   }

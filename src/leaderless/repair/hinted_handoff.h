@@ -1,8 +1,10 @@
-// Strays go home: records of partitions that this node does not own, because it has stood in for an
-// owner (hints) or was one itself.
+// Hinted handoff: sends hints to their owners. A hint is a record of a partition that this node
+// does not own, because the node served as a fallback replica or is a former owner.
 //
-// They are offered to every owner that is there, and forgotten here when those have them durably
-// and are a quorum. Threads: one reactor.
+// Hints are offered to all live owners. Invariant: a hint is deleted only after a quorum of the
+// owners has stored it durably (during a ring change, of both the old and the new owners), and only
+// if it is unchanged since the offer. Otherwise it stays, and a later pass offers it again.
+// Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -19,30 +21,30 @@
 
 namespace ostraka::leaderless {
 
-// How many partitions have strays, as far as the engine has them.
+// The number of partitions that have hints in the engine.
 [[nodiscard]] std::size_t partitions_with_hints(const Context& context, const Keyspace& keyspace);
 
 class HintedHandoff {
  public:
   explicit HintedHandoff(Context& context);
 
-  // Several times a second.
+  // Call several times a second.
   void tick();
   void on_answer(model::NodeId from, const Message& answer);
-  // Nodes or epochs have changed.
+  // Starts the next pass early, because nodes or epochs have changed.
   void hurry() { retry_at_ = {}; }
   void stop() { timer_->disarm(); }
 
  private:
-  // All keyspaces, once.
+  // One pass over all keyspaces.
   struct Pass {
     model::KeyspaceId keyspace = {};
     std::uint32_t partition = 0;
-    std::string resume_from = {};  // within it
+    std::string resume_from = {};  // position within the partition
     bool has_remaining = false;
   };
   struct Offer {
-    std::uint64_t id = 0;  // 0: there is none
+    std::uint64_t id = 0;  // 0: no offer is in flight
     std::uint64_t epoch = 0;
     std::uint32_t partition = 0;
     std::vector<std::pair<std::string, std::uint64_t>> records = {};  // key and hash

@@ -7,7 +7,7 @@ namespace ostraka::leaderless {
 namespace {
 
 constexpr unsigned kLeafBits = kPartitionBits + 2 * kFanOutBits;
-// Of a position, as many as say its leaf.
+// The leading bytes of a position that determine its leaf.
 constexpr std::size_t kLeafBytes = 3;
 constexpr unsigned kBitsAfterLeaf = 8 * kLeafBytes - kLeafBits;
 

@@ -1,8 +1,8 @@
-// The hash space of keys in parts, and a tree of hashes over the records in each part.
+// The partitions of the key hash space, and a Merkle tree over the records of each partition.
 //
-// A node's hash is the exclusive or of all records below it, so a write changes three numbers and
-// reads nothing. A *partition* is what the ring gives to owners as a whole; it has 16 branches of
-// 16 leaves. Threads: a value.
+// A tree node's hash is the XOR of all record hashes below it, so a write updates three numbers and
+// reads nothing. A partition is the unit that the ring assigns to owners; it has 16 branches of 16
+// leaves each. Threads: a value type.
 #pragma once
 
 #include "base/bytes.h"
@@ -25,13 +25,13 @@ inline constexpr std::uint32_t kFanOut = 1U << kFanOutBits;
 inline constexpr std::uint32_t kLeavesOfPartition = kFanOut * kFanOut;
 inline constexpr std::uint32_t kLeaves = kPartitions * kLeavesOfPartition;
 
-// Of a position (codec/cluster/position.h), or of the beginning of one.
+// The leaf of a position (codec/cluster/position.h) or of a position prefix.
 [[nodiscard]] std::uint32_t leaf_at(base::ByteView position);
 [[nodiscard]] std::uint32_t leaf_of(base::ByteView key);
 [[nodiscard]] inline std::uint32_t partition_of(base::ByteView key) {
   return leaf_of(key) / kLeavesOfPartition;
 }
-// The first position of a leaf; behind the last one "": to the end.
+// The first position of a leaf. Past the last leaf it is "", which means the end.
 [[nodiscard]] std::string leaf_begin(std::uint32_t leaf);
 [[nodiscard]] inline std::string partition_begin(std::uint32_t partition) {
   return leaf_begin(partition * kLeavesOfPartition);
@@ -39,14 +39,14 @@ inline constexpr std::uint32_t kLeaves = kPartitions * kLeavesOfPartition;
 
 class MerkleTree {
  public:
-  // A record's hash comes or goes.
+  // Adds or removes a record's hash.
   void flip(std::uint32_t leaf, std::uint64_t hash);
-  // 0: nothing is below it. Nodes of a level are numbered through all partitions.
+  // 0 for an empty subtree. The nodes of a level are numbered across all partitions.
   [[nodiscard]] std::uint64_t hash(Level level, std::uint32_t node) const;
 
-  // The leaves that have something.
+  // Encodes the non-empty leaves.
   [[nodiscard]] std::string encode_partition(std::uint32_t partition) const;
-  // Into an empty partition. False: malformed.
+  // The partition must be empty. Returns false if the input is malformed.
   [[nodiscard]] bool restore_partition(std::uint32_t partition, base::ByteView encoded);
   // Partitions that have changed since forget_changes().
   [[nodiscard]] std::vector<std::uint32_t> changed() const;
@@ -60,7 +60,7 @@ class MerkleTree {
     bool has_changed = false;
   };
 
-  std::array<std::unique_ptr<Part>, kPartitions> parts_;  // null: never had anything
+  std::array<std::unique_ptr<Part>, kPartitions> parts_;  // null: never had a record
 };
 
 }  // namespace ostraka::leaderless

@@ -1,8 +1,9 @@
-// Over which time a member is known to have been calm: running, in one epoch, without a stray. Each
-// member watches itself, and tells who asks for how long that has been so. Nothing here comes
-// second-hand, and an answer that is late proves less, never more: docs/design/0024-membership.md.
+// The stable period of a member: the interval in which it is known to have been running, in one
+// epoch and without hints. Each member monitors itself and reports the length of that period when
+// asked. Reports are never second-hand, and a late reply only shortens the proven interval. Design:
+// docs/design/0024.
 //
-// Threads: values.
+// Threads: value types.
 #pragma once
 
 #include "base/time.h"
@@ -15,13 +16,13 @@
 
 namespace ostraka::leaderless {
 
-// Longer without a look at itself: the member was away.
+// A longer gap between self-checks counts as a pause of the member.
 inline constexpr base::Duration kPauseMax = base::Duration::seconds(1);
 
-// Whether this node has run without a pause, and its wall clock without a step.
+// Detects pauses of this node and steps of its wall clock.
 class StabilityMonitor {
  public:
-  // Several times a second. False: not since the last look.
+  // Call several times a second. Returns false if there was a pause or a step since the last call.
   [[nodiscard]] bool tick(base::Instant now, std::int64_t wall_ms) {
     const std::int64_t offset_ms = wall_ms - (now - base::Instant()).as_milliseconds();
     const bool has_stepped =
@@ -39,17 +40,17 @@ class StabilityMonitor {
   std::int64_t offset_ms_ = 0;
 };
 
-// What one member has answered. Times are those of the node that asked.
+// The stable period derived from one member's replies. Times are on the requester's clock.
 class PeerStability {
  public:
   struct Answer {
     base::Instant asked;
     base::Instant answered;
-    std::optional<base::Duration> stable_for;  // by the member's clock; none: it is not
+    std::optional<base::Duration> stable_for;  // by the member's clock; unset: not stable
     bool has_clock_skew = false;
   };
 
-  // In the order in which they were given.
+  // Add the replies in the order in which they were sent.
   void add(const Answer& answer) {
     if (!answer.stable_for.has_value() || answer.has_clock_skew) {
       since_ = base::Instant::never();
@@ -61,17 +62,17 @@ class PeerStability {
     last_ = answer;
   }
 
-  // It was calm from the one to the other. Never: it is not.
+  // The member was stable from since() to until(). since() is `never` if it is not stable.
   [[nodiscard]] base::Instant since() const { return since_; }
   [[nodiscard]] base::Instant until() const { return last_.asked; }
-  // Whatever its clock is.
+  // Independent of the member's clock skew.
   [[nodiscard]] bool has_no_hints(base::Instant now) const {
     return last_.stable_for.has_value() && now - last_.asked <= kPauseMax;
   }
 
  private:
-  // A machine that was suspended does not know of it, so its own word for the past is not enough:
-  // from one answer to the next its clock has to have run as far as ours.
+  // A machine cannot detect that it was suspended, so its report alone does not prove the past.
+  // Between two replies, its clock must have advanced as far as this node's clock.
   [[nodiscard]] bool has_run_until(base::Duration stable_for, base::Instant answered) const {
     return since_ != base::Instant::never() && last_.stable_for.has_value() &&
            stable_for - *last_.stable_for + kPauseMax >= answered - last_.asked;

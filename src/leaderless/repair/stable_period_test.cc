@@ -1,3 +1,4 @@
+// Tests how stable periods are derived from self-checks and from members' replies.
 #include "leaderless/repair/stable_period.h"
 
 #include "leaderless/membership/report.h"
@@ -38,7 +39,7 @@ TEST(PeerStability, AHintThatCameAndWentBetweenTwoPingsIsDetected) {
 }
 
 TEST(PeerStability, AMachineThatWasSuspendedIsNotBelieved) {
-  for (const std::int64_t asked : {101, 160}) {  // the question has waited for it, or not
+  for (const std::int64_t asked : {101, 160}) {  // whether or not the ping waited for the member
     PeerStability witness;
     witness.add(stable(100, 100, 90));
     witness.add(stable(asked, 160, 91));

@@ -12,7 +12,7 @@
 namespace ostraka::leaderless {
 namespace {
 
-// Of one look: rows of the index, and of these, keys that are read.
+// Limits per step: index rows scanned, and keys read for them.
 constexpr std::size_t kIndexRowsMax = 4'096;
 constexpr std::size_t kReapCandidatesMax = 512;
 constexpr std::size_t kCandidateBytesUsual = 256U << 10;
@@ -40,7 +40,7 @@ void TombstoneCollector::tick() {
   const Keyspace* const keyspace =
       goes_on_.empty() ? context_.behind(passing_) : context_.find(passing_);
   passing_ = keyspace == nullptr ? passing_ : keyspace->id();
-  // Else the new pass would find the graves of the one before it again.
+  // Otherwise a new pass would find the pending tombstones of the previous pass again.
   const bool may_go_on = !goes_on_.empty() ||
                          std::ranges::find(waiting_, passing_, &Batch::keyspace) == waiting_.end();
   if (keyspace == nullptr || !may_go_on || !may_collect(*keyspace) ||
@@ -52,7 +52,7 @@ void TombstoneCollector::tick() {
 
 base::Status TombstoneCollector::check_next(const Keyspace& keyspace) {
   OSTRAKA_TRY(context_.local_store.write_out());
-  // A node whose clock is behind may still give the key more time.
+  // A node whose clock is behind may still extend the key's TTL.
   const std::int64_t over_ms = context_.wall_ms() - context_.options.grace.as_milliseconds();
   const std::uint64_t end = std::max(static_cast<std::uint64_t>(std::max<std::int64_t>(over_ms, 0)),
                                      kDueOfTombstones + 1);
@@ -143,7 +143,8 @@ void TombstoneCollector::on_checked() {
   }
 }
 
-// False: it is the tombstone that was checked. Else a later pass meets it again.
+// Turns an expired key into a tombstone. Returns false if the record already is the checked
+// tombstone; otherwise a later pass handles it again.
 base::Result<bool> TombstoneCollector::tombstone_expired(const Keyspace& keyspace,
                                                          const CollectionCandidate& candidate) {
   OSTRAKA_ASSIGN(const CachedRecord* const kept,
@@ -166,7 +167,7 @@ base::Result<bool> TombstoneCollector::tombstone_expired(const Keyspace& keyspac
   return true;
 }
 
-// An owner that does not hear of it gives the tombstone back, and all begins again.
+// An owner that misses the removal restores the tombstone, and collection starts over.
 void TombstoneCollector::collect_due() {
   if (waiting_.empty() || context_.now() - waiting_.front().at < context_.options.grace) {
     return;
@@ -177,7 +178,7 @@ void TombstoneCollector::collect_due() {
       keyspace != nullptr && keyspace->epoch() == first.epoch && may_collect(*keyspace);
   if (may_go_on && !collects_early() &&
       context_.stable_until(*keyspace) < first.at + context_.options.grace) {
-    return;  // somebody has not been asked since the grace ended
+    return;  // some member has not reported since the grace period ended
   }
   const Batch batch = std::move(waiting_.front());
   waiting_.pop_front();

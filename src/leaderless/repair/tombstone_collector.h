@@ -1,9 +1,17 @@
-// Tombstones go when nothing is left that they would have to outvote, and keys whose time is over
-// become tombstones. The first owner of a partition sees to it.
+// Tombstone collection: removes tombstones that no older value can outlive, and turns expired keys
+// into tombstones. The first owner of a partition does this work.
 //
-// It asks whether all owners have the very same record durably. Then it waits out the grace, so
-// that what was in flight has arrived, and goes on only when every member has testified that it was
-// running and had no stray for so long. Threads: one reactor.
+// 1. It checks that all owners have the identical record durably.
+// 2. It waits for the grace period, so that messages in flight have arrived.
+// 3. When every member has reported that it was running without hints for that period
+//    (stable_period.h), it tells the owners to delete the record.
+//
+// Invariant: when a tombstone is removed, no value that it covers exists on an owner, in a hint or
+// in a message, so a deleted key cannot reappear.
+//
+// Failures: while a member is down or has hints, tombstones are kept. An owner that misses the
+// removal restores the tombstone through anti-entropy, and collection starts over. Design:
+// docs/design/0022. Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -23,7 +31,7 @@ class TombstoneCollector {
  public:
   explicit TombstoneCollector(Context& context) : context_(context) {}
 
-  // Several times a second.
+  // Call several times a second.
   void tick();
   void on_answer(model::NodeId from, const Message& answer);
 
@@ -37,10 +45,10 @@ class TombstoneCollector {
     model::KeyspaceId keyspace;
     std::uint64_t epoch = 0;
     std::vector<CollectionCandidate> candidates = {};
-    base::Instant at;  // asked, or found to be everywhere
+    base::Instant at;  // when the check was sent, or when all owners confirmed
     std::size_t bytes = 0;
   };
-  // Of a batch, for each other owner: which graves are its.
+  // For each other owner, the indexes of the batch's candidates that it owns.
   using Shares = std::map<model::NodeId, std::vector<std::size_t>>;
 
   [[nodiscard]] bool may_collect(const Keyspace& keyspace) const;
@@ -52,14 +60,14 @@ class TombstoneCollector {
   void collect_due();
 
   Context& context_;
-  // A pass goes through the index of one keyspace.
+  // A pass scans the expiry index of one keyspace.
   model::KeyspaceId passing_;
-  std::string goes_on_;  // empty: no pass is under way
+  std::string goes_on_;  // resume position; empty: no pass is in progress
   base::Instant again_at_;
   Batch checking_;
-  std::uint64_t id_ = 0;  // of its questions
+  std::uint64_t id_ = 0;  // of the check requests
   Shares awaited_;
-  std::deque<Batch> waiting_;  // for the grace
+  std::deque<Batch> waiting_;  // waiting for the grace period
   std::size_t waiting_bytes_ = 0;
 };
 

@@ -21,7 +21,7 @@ router::ConsistencyLevel level_of(const router::Consistency& wanted) {
              : level_in_session(wanted.replicas);
 }
 
-// The keyspace, or the level that the client has chosen, would have been content with fewer.
+// Explains a failure for which the keyspace's quorum, or the client's level, might have sufficed.
 base::Error explained(base::Error error, const router::Consistency& wanted) {
   if (error.code == base::ErrorCode::no_quorum &&
       level_of(wanted) == router::ConsistencyLevel::session) {
@@ -54,7 +54,7 @@ void ClientSession::submit(router::Call& call) {
   begin_next_batch();
 }
 
-// A part may end at once, and its client the session.
+// A part may complete synchronously, and its client may then destroy the session.
 void ClientSession::begin_next_batch() {
   if (std::exchange(is_beginning_, true)) {
     return;

@@ -1,5 +1,6 @@
-// One client connection on leaderless keyspaces. A call is taken apart into its keys, which run
-// side by side; an operation waits for an earlier one on the same key, a walk for all.
+// One client connection's session on leaderless keyspaces. A call is split into single-key
+// operations, which run concurrently. An operation waits for earlier operations on the same key,
+// and a scan waits for all earlier operations.
 //
 // Threads: one reactor.
 #pragma once
@@ -42,7 +43,7 @@ class ClientSession final : public router::Session {
     std::size_t begun = 0;
     std::size_t ended = 0;
     std::size_t result_bytes = 0;
-    std::optional<base::Error> error = {};  // the first one, or the first that is indefinite
+    std::optional<base::Error> error = {};  // the first error; an indefinite error takes precedence
     bool has_partial_effect = false;
   };
   using Calls = std::list<Pending>;
@@ -55,8 +56,8 @@ class ClientSession final : public router::Session {
   Context& context_;
   Coordinator& coordinator_;
   Calls calls_;
-  std::deque<Calls::iterator> waiting_;   // with parts that have not begun
-  std::vector<std::uint64_t> busy_keys_;  // hashes, of the parts that run
+  std::deque<Calls::iterator> waiting_;   // calls with parts that have not started
+  std::vector<std::uint64_t> busy_keys_;  // key hashes of the running parts
   bool is_beginning_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -14,18 +14,18 @@ namespace {
 
 constexpr std::size_t kRunsMax = 16'384;
 constexpr std::size_t kRunBytesMax = 128U << 20;
-// No request lasts longer, whatever its client allows: Options::grace counts on it.
+// No request lasts longer, whatever the client's deadline. Options::grace relies on this.
 constexpr base::Duration kRunMax = base::Duration::seconds(5);
-// A connection that was reset is back by then.
+// Long enough for a reset connection to be re-established.
 constexpr base::Duration kQuorumTimeout = base::Duration::milliseconds(300);
-// So long after its start a node has not yet found the others, rather than lost them.
+// Within this time after its start, a node may simply not have connected to the others yet.
 constexpr base::Duration kAcquainted = base::Duration::seconds(1);
 
 std::size_t bytes_of(const Request& request) {
   return request.operation.key.size() + request.operation.value.size();
 }
 
-// The last refusal of a replica names the cause better, unless it is about the epoch.
+// A replica's last refusal explains the failure better than no_quorum, unless it is stale_epoch.
 base::Error reason_of_failure(const std::optional<base::Error>& refusal) {
   const bool is_of_disk = refusal.has_value() && refusal->code != base::ErrorCode::stale_epoch &&
                           base::certainty_of(refusal->code) == base::Certainty::definite;
@@ -72,7 +72,7 @@ Coordinator::At Coordinator::renumber(At at) {
   return runs_.insert(runs_.end(), std::move(run));
 }
 
-// Those that are there now; the work may end any, and begin others.
+// Visits the runs that exist now. `work` may end any run and start new ones.
 void Coordinator::for_each_run(const std::function<void(At)>& work) {
   const std::uint64_t last = runs_.empty() ? 0 : runs_.rbegin()->first;
   for (auto at = runs_.begin(); at != runs_.end() && at->first <= last;) {
@@ -101,7 +101,7 @@ void Coordinator::begin(At at) {
   } else if (!is_scan(run.request.operation)) {
     begin_reading(at, *keyspace);
   } else if (is_among(keyspace->owners.now(run.partition), context_.self())) {
-    // What the client has just written may be durable at others only.
+    // Waits for the local disk: the client's last write may be durable only on other replicas.
     run.phase = Phase::scanning;
     awaiting_disk_.emplace_back(context_.local_store.last(), at->first);
     on_durable();
@@ -198,7 +198,7 @@ void Coordinator::advance(At at) {
   }
 }
 
-// What a write has read need not be durable: the write takes it along.
+// The record that a write reads need not be durable, because the write includes it.
 void Coordinator::request_local(At at, const Keyspace& keyspace, Participant& participant) {
   Run& run = at->second;
   base::Result<Ticket> ticket = may_write(run.request) ? 0 : run.kept.ticket;
@@ -218,7 +218,7 @@ void Coordinator::request_local(At at, const Keyspace& keyspace, Participant& pa
   }
 }
 
-// All at once: no request waits for a node that has just died.
+// Asks all live participants at once, so that no request waits for a node that has just failed.
 void Coordinator::request_remote(At at, const Keyspace& keyspace) {
   Run& run = at->second;
   Message question{.kind = Kind::put, .id = at->first, .key = run.request.operation.key};
@@ -314,8 +314,8 @@ void Coordinator::on_read(At at, Keyspace& keyspace, router::QuorumAcks reached)
       std::ranges::all_of(run.quorum.participants(), [&run](const Participant& participant) {
         return participant.answer != Answer::given || participant.hash == run.kept.hash;
       });
-  // Equal copies may still lack what the answer tells: that the deadline has passed, or on their
-  // disks what a write has read.
+  // For a session, equal replicas may still lack what the reply reveals: that the key has expired,
+  // or a durable copy of what a no-op write has read.
   const bool has_new_information =
       is_of_session(run.request.level) && (note_expiry(run.record, context_.wall_ms()) ||
                                            (may_write(run.request) && run.record != Record()));
@@ -323,14 +323,14 @@ void Coordinator::on_read(At at, Keyspace& keyspace, router::QuorumAcks reached)
     succeed(at, reached);
     return;
   }
-  // Else the next read, of other copies, could miss what this one has shown.
+  // Read repair. Without it, the next read of other replicas could miss what this read returned.
   context_.counters.read_repairs += are_equal ? 0 : 1;
   run.kept.bytes = encode(run.record);
   run.phase = Phase::repairing;
   begin_storing(at, keyspace);
 }
 
-// Before the write is made, while the client can still be told that nothing was done.
+// Checked before the write is made, while the error can still be definite.
 base::Status Coordinator::check_write_quorum(const Run& run, const Keyspace& keyspace) const {
   if (keyspace.definition.write_quorum <= keyspace.definition.read_quorum && run.unable.empty()) {
     return {};
@@ -350,14 +350,14 @@ base::Status Coordinator::check_write_quorum(const Run& run, const Keyspace& key
                                             : reason_of_failure(run.refusal));
 }
 
-// False: the operation changes nothing. With an error nothing was done.
+// Returns false if the operation changes nothing. After an error nothing was written.
 base::Result<bool> Coordinator::write(Run& run, Keyspace& keyspace) {
   const codec::Operation& operation = run.request.operation;
   const model::ConflictRule rule = keyspace.definition.conflicts;
   OSTRAKA_ASSERT(run.phase == Phase::reading && !lacks_lease(run), "a write follows its read");
   OSTRAKA_TRY(check_write_quorum(run, keyspace));
   OSTRAKA_TRY(context_.local_store.has_room());
-  // The new dot covers all earlier ones of its actor, which are in the copy here as it is now.
+  // The new dot covers all earlier dots of its actor, so the current local record must be merged.
   OSTRAKA_ASSIGN(const CachedRecord* const kept,
                  context_.local_store.find(keyspace.id(), operation.key));
   if (kept->hash != run.kept.hash) {
@@ -400,7 +400,7 @@ void Coordinator::on_connection(model::NodeId node) {
   });
 }
 
-// Answers of the epoch before do not count: those who gave them may be owners no more.
+// Replies from the previous epoch do not count, because their senders may no longer be owners.
 void Coordinator::on_defined(model::KeyspaceId keyspace) {
   for_each_run([this, keyspace](At at) {
     const Run& run = at->second;
@@ -461,7 +461,7 @@ void Coordinator::stop() {
   for_each_run([this](At at) { give_up(at, {base::ErrorCode::shutting_down, {}}); });
 }
 
-// A write that one copy has is not taken back: repair brings it to the others.
+// A write that any replica has is not rolled back: repair spreads it to the others.
 void Coordinator::give_up(At at, const base::Error& reason) {
   const Run& run = at->second;
   const bool may_be_done = run.phase == Phase::writing ||

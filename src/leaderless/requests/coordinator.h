@@ -1,13 +1,30 @@
-// One operation on one key, from its arrival to its result.
+// Quorum reads and writes: coordinates one operation on one key, in the style of Dynamo.
 //
-// A node that is no owner passes it on to one, if any is there. Then a round reads R copies. A
-// write makes a new record of what they and this node have, and a second round waits until W copies
-// have that. A read whose copies differ waits in the same way for R.
+// 1. A node that does not own the key forwards the request to a live owner, if there is one.
+// 2. Read round: the coordinator asks all live owners, and merges the records until R have replied.
+// 3. A write builds a new record from the merged and the local record, and succeeds when W replicas
+//    have stored it durably. If a read finds that the replicas differ, it first stores the merged
+//    record on R replicas (read repair), so that a later read cannot miss what it returned.
 //
-// A forwarded write is made under a lease from the node that forwarded it, which does not report an
-// unknown outcome before that lease ends. So a write that was held up cannot read, and replace, the
-// client's next one. The forwarding node's part is in forwarding.cc.
-// Threads: one reactor. Every request ends, within its deadline.
+// Invariants:
+// - A replica counts towards a read or a write only when its record is durable.
+// - Replies count only in the epoch in which they were requested.
+// - A write creates its version once; retries only resend the same record.
+// - A forwarded write is made under a lease from the forwarding node (forwarding.cc), which reports
+//   no unknown outcome before the lease ends. So a delayed write cannot read and overwrite the
+//   client's next write.
+//
+// Failures:
+// - Too few owners are live: fallback replicas count in their place (sloppy quorum) at the levels
+//   `usual` and `one`. If there are still too few, the request fails with no_quorum.
+// - A request or reply is lost: the request is resent after a reconnect or after kRetryInterval.
+// - The write round fails: the outcome is unknown. The write is not rolled back, and repair spreads
+//   it from any replica that has it.
+// - The epoch changes: the current round restarts with the new owners.
+// - The owner that coordinates a forwarded write is lost: the write is forwarded again if it cannot
+//   have been made. Otherwise the outcome is unknown.
+//
+// Design: docs/design/0022. Threads: one reactor. Every request ends by its deadline.
 #pragma once
 
 #include "base/bytes.h"
@@ -31,12 +48,12 @@
 namespace ostraka::leaderless {
 
 struct Request {
-  base::Buffer command;  // has what the operation points to
+  base::Buffer command;  // owns the bytes that the operation points to
   codec::Operation operation;
   router::ConsistencyLevel level = router::ConsistencyLevel::usual;
   base::Instant deadline;
   bool is_forwarded = false;
-  // Of a forwarded write: who grants its lease, and the identifier that the write has there.
+  // For a forwarded write: the node that grants its lease, and the write's identifier on that node.
   model::NodeId grantor = {};
   std::uint64_t grantor_id = 0;
 };
@@ -54,24 +71,24 @@ class Coordinator {
   Coordinator(Context& context, BackupScanner& backup_scanner)
       : context_(context), backup_scanner_(backup_scanner) {}
 
-  // May call back from within.
+  // May call `on_done` synchronously.
   void start(Request request, OnDone on_done);
   void on_forward(model::NodeId from, const Message& message);
   void on_answer(model::NodeId from, const Message& answer);
   void on_lease_request(model::NodeId from, const Message& request);
   void on_lease_reply(model::NodeId from, const Message& reply);
   void on_durable();
-  // What was sent to it, or by it, may be lost.
+  // The connection has changed, so messages to or from the node may have been lost.
   void on_connection(model::NodeId node);
-  // It has another epoch, or is gone.
+  // The keyspace has a new epoch, or was dropped.
   void on_defined(model::KeyspaceId keyspace);
-  // Several times a second.
+  // Call several times a second.
   void tick();
   void stop();
 
  private:
   enum class Phase : std::uint8_t { resting, forwarded, scanning, reading, repairing, writing };
-  // Of one attempt to have an owner coordinate the request.
+  // The state of one attempt to have an owner coordinate the request.
   struct Forwarding {
     model::NodeId to = {};
     bool needs_lease = false;
@@ -85,20 +102,20 @@ class Coordinator {
     std::uint32_t partition = 0;
     Phase phase = Phase::resting;
     Quorum quorum = {};
-    Record record = {};      // all that has been read
-    CachedRecord kept = {};  // reading: the copy here; later what is to be stored
+    Record record = {};      // the merge of all records read
+    CachedRecord kept = {};  // while reading: the local record; later: the record to store
     std::string results = {};
     Forwarding forwarding = {};
-    std::vector<model::NodeId> unable = {};  // owners that could not coordinate it
-    base::Instant lease_asked_at = {};       // reading, with Request::grantor
+    std::vector<model::NodeId> unable = {};  // owners that could not coordinate the request
+    base::Instant lease_asked_at = {};       // while reading, if Request::grantor is set
     base::Instant lease_ends = {};
     base::Instant began = {};
     base::Instant requested_at = {};
-    std::optional<base::Error> refusal = {};  // the last one of a copy
-    std::optional<HlcTimestamp> floor = {};   // reading all owners, so that it may be raised
+    std::optional<base::Error> refusal = {};  // the last refusal by a replica
+    std::optional<HlcTimestamp> floor = {};   // set when all owners are read in order to raise it
     bool may_fold = true;
   };
-  // By the identifier of the present round, so that answers to earlier ones find nothing.
+  // Keyed by the identifier of the current round, so that replies to earlier rounds are ignored.
   using Runs = std::map<std::uint64_t, Run>;
   using At = Runs::iterator;
 
@@ -131,8 +148,8 @@ class Coordinator {
   Context& context_;
   BackupScanner& backup_scanner_;
   Runs runs_;
-  std::vector<std::pair<Ticket, std::uint64_t>> awaiting_disk_;  // and the round
-  std::size_t bytes_ = 0;                                        // of the operations of runs_
+  std::vector<std::pair<Ticket, std::uint64_t>> awaiting_disk_;  // ticket and round identifier
+  std::size_t bytes_ = 0;  // total size of the operations in runs_
   bool is_stopped_ = false;
 };
 

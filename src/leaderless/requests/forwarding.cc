@@ -1,4 +1,4 @@
-// Requests that a node passes on to an owner of their key, at both ends.
+// Coordinator: both ends of forwarding a request to an owner of its key, and the write lease.
 #include "base/assert.h"
 #include "leaderless/requests/coordinator.h"
 #include "leaderless/requests/key_scan.h"
@@ -9,12 +9,12 @@
 namespace ostraka::leaderless {
 namespace {
 
-// Two small numbers in the one that a message has.
+// Packs two small numbers into the single number field of a message.
 constexpr std::uint64_t kByteValues = 256;
 // As long as a silent node counts as live. It must cover the round trips to the forwarding node and
-// to the other owners; a client waits so long for UNKNOWN when the coordinator dies.
+// to the other owners. A client waits this long for UNKNOWN when the coordinator fails.
 constexpr base::Duration kWriteLease = base::Duration::milliseconds(800);
-// The holder gives up this fraction of a lease, since the two clocks may run at different rates.
+// The holder leaves this fraction of a lease unused, to allow for clock drift.
 constexpr std::int64_t kLeaseDriftParts = 16;
 
 // The cause is that owner's own disk or load, so another owner may succeed.
@@ -53,7 +53,7 @@ void Coordinator::on_forward(model::NodeId from, const Message& message) {
   });
 }
 
-// An owner has the record before it, and is an actor of it already.
+// Prefers an owner, which has the record locally and is already among its actors.
 model::NodeId Coordinator::better_coordinator(const Run& run, const Keyspace& keyspace) const {
   const Owners& owners = keyspace.owners;
   const Nodes now = owners.now(run.partition);
@@ -110,7 +110,7 @@ void Coordinator::on_forwarded_answer(At at, const Message& answer) {
   }
   base::Error error = error_in(answer);
   if (error.code == base::ErrorCode::stale_epoch || error.code == base::ErrorCode::shutting_down) {
-    run.phase = Phase::resting;  // nothing was done; the next look finds another way
+    run.phase = Phase::resting;  // nothing was done; the next tick routes it again
   } else if (is_local_to_owner(error.code) && !is_scan(run.request.operation)) {
     run.unable.push_back(run.forwarding.to);
     run.refusal = std::move(error);
@@ -125,7 +125,7 @@ void Coordinator::on_coordinator_lost(At at) {
   OSTRAKA_ASSERT(at->second.phase == Phase::forwarded, "only a forwarded request has a lease");
   forwarding.is_lost = true;
   if (!forwarding.may_have_written) {
-    begin(at);  // under a new identifier, so the old attempt never gets a lease
+    begin(at);  // with a new identifier, so the old attempt never gets a lease
   } else if (context_.now() >= forwarding.leased_until) {
     ++context_.counters.without_quorum;
     give_up(at, {base::ErrorCode::no_quorum, "the node that coordinates it was lost"});
@@ -136,7 +136,7 @@ void Coordinator::check_forwarded(At at) {
   const Run& run = at->second;
   const Forwarding& forwarding = run.forwarding;
   const bool is_overdue = context_.now() - run.requested_at >= kRetryInterval;
-  if (is_overdue) {  // its last ack may be all that comes
+  if (is_overdue) {  // its last ack may have reset the failure detector
     context_.liveness.on_asked(forwarding.to);
   }
   if (context_.now() >= run.request.deadline) {
@@ -147,13 +147,13 @@ void Coordinator::check_forwarded(At at) {
     on_coordinator_lost(at);
   } else if (is_overdue && !may_write(run.request) &&
              context_.now() - run.requested_at >= (run.requested_at - run.began) * 2) {
-    // A new attempt discards the answer to this one. So each waits longer than the one before, or a
-    // read whose two round trips exceed kRetryInterval would never end.
+    // A new attempt discards the reply to this one, so each attempt waits longer than the last.
+    // Otherwise a read whose two round trips exceed kRetryInterval would never finish.
     begin(at);
   }
 }
 
-// Together with the read of the other owners, so that it adds no round trip unless R is 1.
+// Sent together with the read round, so that it adds no round trip unless R is 1.
 void Coordinator::request_lease(At at, const Keyspace& keyspace) {
   Run& run = at->second;
   run.lease_asked_at = context_.now();
@@ -196,7 +196,7 @@ void Coordinator::on_lease_reply(model::NodeId from, const Message& reply) {
   const auto longest_ms = static_cast<std::uint64_t>(kWriteLease.as_milliseconds());
   const base::Duration granted =
       base::Duration::milliseconds(static_cast<std::int64_t>(std::min(reply.number, longest_ms)));
-  // From the time of asking: the reply may have been under way for long.
+  // Counted from the request, because the reply may have been delayed.
   at->second.lease_ends = at->second.lease_asked_at + (granted - granted / kLeaseDriftParts);
   advance(at);
 }

@@ -34,7 +34,7 @@ std::uint64_t counted_in(const Record& record) {
   return sum;
 }
 
-// What was counted adds to a value that is a number; beside any other one it does not show.
+// The counter is added to a numeric value, and is hidden by any other value.
 std::string with_count(const Record& record, base::ByteView value) {
   const auto number = record.has_counted() ? codec::parse_resp_integer(value) : std::nullopt;
   return number.has_value() ? std::to_string(static_cast<std::int64_t>(
@@ -47,13 +47,13 @@ std::string shown_value(const Record& record) {
                     record.versions.empty() ? base::ByteView("0") : record.versions.back().value);
 }
 
-// The context of one key would, given with another, replace what nobody has read.
+// Binds a context to its key. Used with another key, it would overwrite values that were not read.
 std::uint32_t check_of_context(const codec::Operation& operation, base::ByteView encoded) {
   return static_cast<std::uint32_t>(
       base::hash64(encoded, base::hash64(operation.key, operation.keyspace.value())));
 }
 
-// A context is the tombstone of what was read.
+// A context is encoded as the tombstone of the record that was read.
 std::string context_of(const codec::Operation& operation, const Record& record) {
   Record read{.seen = record.seen, .versions = {}, .tallies = record.tallies, .lifetime = {}};
   read.clear();
@@ -162,16 +162,16 @@ std::size_t actors_with(Seen seen, const Seen& other) {
   return seen.latest.size();
 }
 
-// Anybody can compute the check of a context. Empty: it may be merged.
+// A client can forge a context's checksum, so the content is validated. Empty: it may be merged.
 base::ByteView rejection_reason(const Record& context, const Record& record,
                                 const Writing& writing) {
-  // The writer's stamps, of all keys, go on from there.
+  // The writer's timestamps for all keys would continue from there.
   if (context.highest_timestamp() >
       std::max(record.highest_timestamp(), timestamp_at(writing.now_ms + writing.clock_skew_ms))) {
     return "ERR the context is too far ahead of this node's clock";
   }
-  // A share that was collected would return with less than its actor had counted, who would go on
-  // from there.
+  // A collected share would come back with a lower total than its actor had reached, and the actor
+  // would continue from that total.
   if (!std::ranges::includes(record.tallies, context.tallies, {}, &Tally::first, &Tally::first)) {
     return "ERR the context is of a counter that these copies do not have: read the key again "
            "with OSTRAKA.GET";
@@ -209,7 +209,7 @@ bool set_value(const codec::Operation& operation, const Writing& writing, Record
   if (!keeps_siblings) {
     record.clear();
   }
-  // The context may have been read from copies that knew more than those which were read now.
+  // The context may come from replicas that had seen more than those read for this write.
   const Dot dot{std::max(writing.dot.timestamp, record.highest_timestamp() + 1), writing.dot.actor};
   record.seen.add(dot);
   record.versions.push_back({.dot = dot, .value = std::string(operation.value)});
@@ -232,7 +232,7 @@ bool add_to_counter(std::int64_t amount, const Writing& writing, Record& record,
   if (!is_alive) {
     write_tombstone(record);
   }
-  // A tally that was collected here may come back from another copy: only the newest goes on.
+  // A tally that was collected here may come back from another replica, so only the newest is used.
   const auto own = std::find_if(
       record.tallies.rbegin(), record.tallies.rend(),
       [&writing](const Tally& tally) { return tally.first.actor == writing.dot.actor; });
@@ -244,7 +244,7 @@ bool add_to_counter(std::int64_t amount, const Writing& writing, Record& record,
   return true;
 }
 
-// Only the last writer removes what it has never seen.
+// Only with last-writer-wins does a delete remove values that it has not seen.
 bool remove_key(const Writing& writing, Record& record, codec::ResultWriter& results) {
   results.integer(record.is_alive(writing.now_ms) ? 1 : 0);
   if (record == Record() && writing.rule == model::ConflictRule::siblings) {
@@ -275,7 +275,7 @@ bool has_expired(const Record& record, std::int64_t now_ms) {
   return record.lifetime.expiry_ms != 0 && now_ms > record.lifetime.expiry_ms;
 }
 
-// Whether `newer` goes on with the counter of `record`, without a reset that `record` has missed.
+// Whether `newer` continues the counter of `record`, without a reset that `record` has missed.
 bool continues_counter(const Record& newer, const Record& record) {
   return std::ranges::any_of(record.tallies, [&newer](const Tally& own) {
     const auto same = std::ranges::lower_bound(newer.tallies, own.first, {}, &Tally::first);
@@ -284,7 +284,7 @@ bool continues_counter(const Record& newer, const Record& record) {
   });
 }
 
-// What `newer` holds as well stays: its TTL was extended in time, and `expired` has missed that.
+// Keeps what `newer` also holds: its TTL was extended in time, and `expired` has missed that.
 void drop_unless_renewed(Record& expired, const Record& newer) {
   std::erase_if(expired.versions, [&newer](const Version& version) {
     return !std::ranges::binary_search(newer.versions, version.dot, {}, &Version::dot);
@@ -344,7 +344,7 @@ bool write_tombstone(Record& record) {
   const bool changes = record.has_content() || record.lifetime.expiry_ms != 0;
   record.clear();
   if (record.lifetime.expiry_ms != 0) {
-    // Just above this deadline: one that was set later and is not known here still counts.
+    // Just above the TTL's timestamp, so that a later TTL that is unknown here still wins.
     record.lifetime = {record.lifetime.timestamp + 1, 0};
   }
   return changes;

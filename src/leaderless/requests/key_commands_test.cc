@@ -1,4 +1,4 @@
-// Commands that meet made-up contexts, deadlines they have not seen, and collected tombstones.
+// Tests commands with forged contexts, unseen TTL changes and collected tombstones.
 #include "leaderless/requests/key_commands.h"
 
 #include "codec/leaderless/siblings.h"
@@ -20,7 +20,7 @@ class LeaderlessKeyCommands : public ::testing::Test {
  protected:
   static constexpr std::int64_t kSkewMs = 500;
 
-  // The first value of the result that is no array; nothing for OK and nil.
+  // The first non-array value of the result; empty for OK and nil.
   std::string run(Record& record, codec::Operation operation) {
     operation.key = "k";
     std::string encoded;
@@ -145,7 +145,7 @@ TEST_F(LeaderlessKeyCommands, ANotedExpiryHoldsByEveryClockAndUndoesNoWriteThatI
 TEST_F(LeaderlessKeyCommands, AnExpiredValueIsNotRevivedByTheTtlOfAConcurrentWrite) {
   set_for(here_, 10);
   add(here_, 95);
-  // Written before the deadline, and merged after it.
+  // Written before the expiry, and merged after it.
   ++now_ms_;
   actor_ = Actor(2);
   run(there_, {.code = OpCode::set, .value = "fresh"});

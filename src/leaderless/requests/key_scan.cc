@@ -12,7 +12,7 @@ namespace ostraka::leaderless {
 namespace {
 
 constexpr std::int64_t kPageKeysMax = 10'000;
-// Tombstones and large values make a page short, not slow.
+// With many tombstones or large values, a page becomes short instead of slow.
 constexpr std::size_t kPageBytesUsual = 1U << 20;
 
 std::string end_of_own(const Context& context, const Keyspace& keyspace, base::ByteView from) {
@@ -69,7 +69,7 @@ base::Result<std::string> scan_keys(Context& context, const Keyspace& keyspace,
   std::string keys;
   std::string last_hash;
   const auto add = [&](base::ByteView position, base::ByteView record) {
-    // Never between keys of one hash: so the hash alone says where to go on, and fits a cursor.
+    // Never stops between keys with the same hash, so the hash alone can serve as the cursor.
     if ((left <= 0 || bytes >= kPageBytesUsual) && !position.starts_with(last_hash)) {
       return false;
     }
@@ -91,7 +91,8 @@ base::Result<std::string> scan_keys(Context& context, const Keyspace& keyspace,
   const base::ByteView goes_on = !stopped.empty() ? base::ByteView(stopped)
                                  : ends_here      ? base::ByteView()
                                                   : base::ByteView(own_end);
-  const bool is_within_hash = !last_hash.empty() && goes_on.starts_with(last_hash);  // at a gap
+  // Stopped at a gap.
+  const bool is_within_hash = !last_hash.empty() && goes_on.starts_with(last_hash);
   return page_of(operation, is_within_hash ? goes_on : goes_on.substr(0, codec::kRingHashBytes),
                  found, keys);
 }

@@ -1,7 +1,7 @@
-// SCAN, KEYS and DBSIZE: one page of the keys that this node's copy has, in the order of positions.
+// SCAN, KEYS and DBSIZE: one page of the local replica's keys, in position order.
 //
-// A page ends where the partitions of this node do; another owner has the next one.
-// Threads: one reactor.
+// A page ends at the first partition that this node does not own; another owner serves the next
+// page. Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -13,7 +13,7 @@
 namespace ostraka::leaderless {
 
 [[nodiscard]] bool is_scan(const codec::Operation& operation);
-// The results of a `scan` or a `count` that begins in a partition of this node.
+// The results of a `scan` or `count` that starts in a partition of this node.
 [[nodiscard]] base::Result<std::string> scan_keys(Context& context, const Keyspace& keyspace,
                                                   const codec::Operation& operation);
 

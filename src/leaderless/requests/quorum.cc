@@ -48,7 +48,7 @@ void Quorum::participant(const Owners& owners, std::uint32_t partition,
     }
   }
   if (groups_ == 0) {
-    add_group({}, 1);  // a zone without a copy
+    add_group({}, 1);  // a zone without a replica
   }
 }
 

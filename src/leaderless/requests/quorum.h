@@ -1,8 +1,9 @@
-// Who has to answer one round of a read or a write, who has, and whether that is enough.
+// The quorum of one read or write round: which nodes take part, which have replied, and whether
+// that is enough.
 //
-// While a ring changes there are two groups of owners, and each must have its quorum. In a sloppy
-// quorum other nodes count, but only in place of owners that cannot answer.
-// Threads: a value.
+// During a ring change there are two groups of owners, and each must reach its quorum. In a sloppy
+// quorum, fallback replicas count, but only in place of owners that cannot reply. Threads: a value
+// type.
 #pragma once
 
 #include "leaderless/membership/owners.h"
@@ -21,20 +22,20 @@ enum class Answer : std::uint8_t { unasked, awaited, given, refused };
 
 struct Participant {
   model::NodeId node;
-  std::uint8_t groups = 0;  // a bit for each that it is an owner in
+  std::uint8_t groups = 0;  // one bit for each group in which it is an owner
   bool is_live = true;
   Answer answer = Answer::unasked;
-  std::uint64_t hash = 0;  // of the record that it has answered with
+  std::uint64_t hash = 0;  // of the record in its reply
 };
 
 struct QuorumStatus {
   bool is_reached = true;
-  // So many more nodes would have to be there.
+  // How many more nodes would have to be available.
   std::size_t missing = 0;
-  router::QuorumAcks reached = {};  // of the group that has fared worst
+  router::QuorumAcks reached = {};  // for the group with the fewest owner replies
 };
 
-// What a client with a session gets in the place of `level`: any two such quorums overlap.
+// The level that replaces `level` for a client with a session. Any two such quorums overlap.
 [[nodiscard]] inline router::ConsistencyLevel level_in_session(router::ConsistencyLevel level) {
   return level == router::ConsistencyLevel::all ? router::ConsistencyLevel::session_all
                                                 : router::ConsistencyLevel::session;
@@ -46,16 +47,16 @@ struct QuorumStatus {
 
 class Quorum {
  public:
-  // For a request of `self` at that level; `usual`: the keyspace's quorum for it.
+  // Starts a round that `self` coordinates at this level. `usual` is the keyspace's default quorum.
   void participant(const Owners& owners, std::uint32_t partition, router::ConsistencyLevel level,
                    std::size_t usual, model::NodeId self);
   void add_fallback_replica(model::NodeId node);
 
   [[nodiscard]] bool is_sloppy() const { return is_sloppy_; }
   [[nodiscard]] std::span<Participant> participants() { return participants_; }
-  // Null when it has none.
+  // Null if the node does not take part.
   [[nodiscard]] Participant* find(model::NodeId node);
-  // Whether the answer of this node is all that is needed.
+  // Whether this participant's reply alone completes the quorum.
   [[nodiscard]] bool needs_only(const Participant& participant) const;
   [[nodiscard]] QuorumStatus status() const;
 

@@ -1,4 +1,4 @@
-// When the answers to a round are enough.
+// Tests when the replies of a round form a quorum.
 #include "leaderless/requests/quorum.h"
 
 #include "leaderless/repair/merkle_tree.h"
@@ -13,7 +13,7 @@ namespace {
 using model::NodeId;
 using router::ConsistencyLevel;
 
-// Nodes 1 and 2 in one zone, 3 in another; with `changes`, 4 takes the place of 1.
+// Nodes 1 and 2 are in one zone, and node 3 in another. With `changes`, node 4 replaces node 1.
 Quorum quorum_of(ConsistencyLevel level, bool changes = false) {
   std::vector<Candidate> members;
   for (std::uint32_t id = 1; id <= 3; ++id) {

@@ -14,7 +14,7 @@
 namespace ostraka::leaderless {
 namespace {
 
-// Of one answer to `records`: what it has, and what was read for it.
+// Limits for one reply to `records`: its size, and the bytes read for it.
 constexpr std::size_t kAnswerBytesUsual = 256U << 10;
 constexpr std::size_t kExaminedBytesUsual = 1U << 20;
 
@@ -122,7 +122,7 @@ base::Status answer_records(Context& context, model::NodeId from, const Message&
   return {};
 }
 
-// Who takes over a partition relies on getting all that was accepted before this epoch.
+// A new owner of a partition relies on receiving everything that was accepted before this epoch.
 base::Status answer_repair(Context& context, const Keyspace& keyspace, model::NodeId from,
                            const Message& request) {
   OSTRAKA_TRY(context.local_store.write_out());
@@ -137,7 +137,7 @@ base::Status answer_repair(Context& context, const Keyspace& keyspace, model::No
     context.answer(from, 0, {.id = request.id, .body = children_asked_for(tree, request)});
     return {};
   }
-  // Every member asks for the roots now and then: the clock needs no message of its own.
+  // Every member requests the roots periodically, so the clock reading rides on this reply.
   std::string last_timestamp;
   base::Writer(last_timestamp).u64(keyspace.writer.last);
   context.answer(from, 0,
@@ -201,7 +201,7 @@ base::Result<bool> forget(Context& context, Keyspace& keyspace, base::ByteView k
   if (kept->hash != hash || hash == 0) {
     return false;
   }
-  // Other copies may have it for a moment longer: the next write here must be behind it.
+  // Other replicas may keep the record a little longer, so the next local write must be later.
   OSTRAKA_ASSIGN(const Record record, decode_record(kept->bytes));
   keyspace.writer.last = std::max(keyspace.writer.last, record.highest_timestamp());
   OSTRAKA_TRY(context.local_store.put(keyspace.id(), key, {}));

@@ -1,6 +1,6 @@
-// What a copy does when it is asked: reads, merges and forgets records, and shows its tree.
+// The replica's side of requests: reads, merges and deletes records, and serves its Merkle tree.
 //
-// It keeps nothing between two requests. Threads: one reactor.
+// It keeps no state between requests. Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -10,17 +10,18 @@
 
 namespace ostraka::leaderless {
 
-// To a request of this epoch. With an error nothing was answered.
+// Answers a request of the current epoch. After an error no reply was sent.
 [[nodiscard]] base::Status respond(Context& context, Keyspace& keyspace, model::NodeId from,
                                    const Message& request);
 
-// Of pairs of key and record; durable with the ticket.
+// Merges pairs of key and record. They are durable when the returned ticket is.
 [[nodiscard]] base::Result<Ticket> merge_all(Context& context, const Keyspace& keyspace,
                                              base::ByteView pairs);
-// The record goes if it has this hash.
+// Deletes the record if it has this hash.
 [[nodiscard]] base::Result<bool> forget(Context& context, Keyspace& keyspace, base::ByteView key,
                                         std::uint64_t hash);
-// Whether writes here would be later than it, also after a restart: another owner may give it back.
+// Whether local writes would be later than the record, even after a restart. This is required
+// because another owner may send the record back.
 [[nodiscard]] bool may_forget(const Context& context, const CachedRecord& kept);
 
 }  // namespace ostraka::leaderless

@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::uint8_t kJournalFormat = 1;
 constexpr model::Term kJournalTerm{1};
-// A larger entry would keep the shards' entries waiting.
+// A larger entry would delay the shards' entries.
 constexpr std::size_t kEntryBytesUsual = 1U << 20;
 
 }  // namespace
@@ -85,7 +85,8 @@ void Journal::seal() {
   if (open_.empty()) {
     return;
   }
-  // Not before: a node without such keyspaces has no trace of them in its log.
+  // Attached on first use, so that a node without leaderless keyspaces has no such stream in its
+  // log.
   if (!std::exchange(is_attached_, true)) {
     log_.attach(kJournalShard, *this);
   }

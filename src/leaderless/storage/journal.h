@@ -1,7 +1,7 @@
-// What makes a change of a record durable: a stream of its own in the node's log, whose syncs it
-// shares with the shards. All changes of a turn are one entry.
+// The journal makes record changes durable. It is a separate stream in the node's write-ahead log,
+// and shares syncs with the shards. All changes of one reactor turn form one entry.
 //
-// Entries stay in memory until a checkpoint has them. Threads: one reactor.
+// Entries stay in memory until a checkpoint covers them. Threads: one reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -18,23 +18,23 @@
 
 namespace ostraka::leaderless {
 
-// The index of an entry. They become durable in order; 0 is always.
+// The index of an entry. Entries become durable in order, and 0 is always durable.
 using Ticket = std::uint64_t;
 
 struct Change {
-  // Numbers are stored: never re-used.
+  // The numbers are stored on disk and are never reused.
   enum class Kind : std::uint8_t { record = 1, definition = 2, drop = 3 };
 
   Kind kind = Kind::record;
   model::KeyspaceId keyspace;
   base::ByteView key = {};
-  base::ByteView value = {};  // of a record empty: it goes
-  // So that replay reads nothing: the old record's hash xor the new one's, and its due_of().
+  base::ByteView value = {};  // for a record, empty means deletion
+  // The XOR of the old and new record hashes, and the old due_of(), so that replay reads nothing.
   std::uint64_t flips = 0;
   std::uint64_t due_before = 0;
 };
 
-// Appends those of an entry. Errors: corruption, format_unknown.
+// Appends the changes of an entry. Errors: corruption, format_unknown.
 [[nodiscard]] base::Status read_changes(base::ByteView entry, std::vector<Change>& changes);
 
 class Journal final : public port::DurableListener {
@@ -46,16 +46,16 @@ class Journal final : public port::DurableListener {
 
   Journal(port::LogStore& log, std::function<void()> on_more_durable);
 
-  // Blocks (start-up). Errors: those of the log.
+  // Blocks; for start-up. Errors: those of the log.
   [[nodiscard]] base::Status open();
-  // Before anything is added: the engine has seen entries up to this one.
+  // Call before add(): the engine has applied the entries up to this ticket.
   void begin_after(Ticket ticket);
   Ticket add(const Change& change);
-  // What was added goes to the log.
+  // Appends the added changes to the log.
   void seal();
   void drop_up_to(Ticket ticket);
 
-  // In order.
+  // In ticket order.
   [[nodiscard]] const std::deque<Entry>& entries() const { return entries_; }
   [[nodiscard]] Ticket last() const { return open_.empty() ? sealed_ : sealed_ + 1; }
   [[nodiscard]] Ticket durable() const { return durable_; }
@@ -72,7 +72,7 @@ class Journal final : public port::DurableListener {
   std::string open_;
   Ticket sealed_ = 0;
   Ticket durable_ = 0;
-  std::size_t bytes_ = 0;  // of entries_
+  std::size_t bytes_ = 0;  // total size of entries_
   bool is_attached_ = false;
   bool is_full_ = false;
 };

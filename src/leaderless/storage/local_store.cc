@@ -9,12 +9,12 @@
 namespace ostraka::leaderless {
 namespace {
 
-// The reactor writes them itself. More: the engine takes a key for less, and clients wait longer.
+// The reactor writes these batches itself. Larger batches cost less per key but delay clients more.
 constexpr std::size_t kWriteOutBytes = 128U << 10;
-// Beyond these writes are refused: what the log has not synced, and checkpoints that are overdue.
+// Writes are refused above these limits: unsynced log bytes, and bytes awaiting a checkpoint.
 constexpr std::size_t kUnsyncedBytesMax = 64U << 20;
 constexpr std::size_t kJournalBytesMax = 256U << 20;
-// Of a checkpoint while the disk is short of room, or after one that failed.
+// The pause between checkpoints while disk space is short, or after a failed checkpoint.
 constexpr base::Duration kCheckpointPause = base::Duration::seconds(1);
 
 }  // namespace
@@ -30,7 +30,7 @@ LocalStore::LocalStore(const Environment& environment, const Options& options, S
 
 base::Status LocalStore::open() {
   OSTRAKA_TRY(journal_.open());
-  static_cast<void>(ready());  // asked again by whoever needs it
+  static_cast<void>(ready());  // every user checks ready() again
   return {};
 }
 
@@ -121,7 +121,7 @@ Ticket LocalStore::define(model::KeyspaceId keyspace, base::ByteView definition)
   return add({.kind = Change::Kind::definition, .keyspace = keyspace, .value = definition});
 }
 
-// What the cache has of it is never asked for again, and makes room by and by.
+// The keyspace's cached records are never requested again, and are evicted over time.
 void LocalStore::drop(model::KeyspaceId keyspace) {
   add({.kind = Change::Kind::drop, .keyspace = keyspace});
 }
@@ -141,7 +141,7 @@ base::Status LocalStore::write_out() {
 void LocalStore::on_durable() {
   signals_.durable();
   if (unwritten_bytes_ >= kWriteOutBytes) {
-    static_cast<void>(write_out());  // the journal keeps it, and look() tries again
+    static_cast<void>(write_out());  // the journal keeps the changes, and tick() retries
   }
 }
 
@@ -165,7 +165,7 @@ void LocalStore::tick() {
 
 void LocalStore::checkpoint() {
   const base::Result<Ticket> covered = stored_.write_checkpoint();
-  checkpoint_at_ = environment_.executor.now() + kCheckpointPause;  // unless it goes well
+  checkpoint_at_ = environment_.executor.now() + kCheckpointPause;  // applies unless it succeeds
   if (!covered.has_value()) {
     return;
   }

@@ -1,7 +1,7 @@
-// This node's records of all leaderless keyspaces: its own, and those that it keeps for others.
+// The local store: this node's records of all leaderless keyspaces, both owned records and hints.
 //
-// A change shows at once, and is durable when its ticket is. Until the engine has it, it stays in
-// the cache. Trees and walks show what the engine has. Threads: one reactor.
+// A change is visible at once, and is durable when its ticket is. It stays in the cache until the
+// engine has it. Merkle trees and scans reflect only the engine. Threads: one reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -26,33 +26,34 @@ namespace ostraka::leaderless {
 class LocalStore {
  public:
   struct Signals {
-    std::function<void()> added;    // seal() is due at the end of the turn
-    std::function<void()> durable;  // more is
-    std::function<void()> lost;     // what this node has written may be gone; from within any call
+    std::function<void()> added;    // call seal() at the end of the turn
+    std::function<void()> durable;  // more changes are durable
+    std::function<void()> lost;     // local writes may be lost; can fire within any call
   };
 
   LocalStore(const Environment& environment, const Options& options, Signals signals);
 
-  // Blocks (start-up). An engine that cannot be read is no error: ready() says so until it can.
+  // Blocks; for start-up. An unreadable engine is no error here; ready() reports it until it
+  // recovers.
   [[nodiscard]] base::Status open();
   [[nodiscard]] base::Status ready();
-  // Why records may not grow now. Errors: busy, disk_full.
+  // Fails if records may not grow now. Errors: busy, disk_full.
   [[nodiscard]] base::Status has_room() const;
 
-  // Never null; valid until the next call of the shelf.
+  // Never null. Valid until the next call on the store.
   [[nodiscard]] base::Result<const CachedRecord*> find(model::KeyspaceId keyspace,
                                                        base::ByteView key);
   void expect(std::span<const Message> messages) { cache_.expect(messages); }
-  // In place of what is there; empty: the record goes.
+  // Replaces the record. Empty `bytes` delete it.
   [[nodiscard]] base::Result<Ticket> put(model::KeyspaceId keyspace, base::ByteView key,
                                          std::string bytes);
-  // With what is there. Errors: also those of has_room().
+  // Merges into the stored record. Errors include those of has_room().
   [[nodiscard]] base::Result<Ticket> merge_in(model::KeyspaceId keyspace, model::ConflictRule rule,
                                               base::ByteView key, base::ByteView bytes);
   Ticket define(model::KeyspaceId keyspace, base::ByteView definition);
   void drop(model::KeyspaceId keyspace);
 
-  // The engine gets all that is durable. Before stored() and walk() are used.
+  // Writes all durable changes to the engine. Call before using stored() or iter().
   [[nodiscard]] base::Status write_out();
   [[nodiscard]] const StoredState& stored() const { return stored_; }
   [[nodiscard]] RowIterator iter(model::KeyspaceId keyspace, RowKind kind) {
@@ -62,10 +63,10 @@ class LocalStore {
   [[nodiscard]] Ticket last() const { return journal_.last(); }
   [[nodiscard]] Ticket durable() const;
   [[nodiscard]] std::uint64_t overwritten() const { return overwritten_; }
-  // The journal has nothing that waits for a checkpoint, and the cache has given all back.
+  // No journal entry waits for a checkpoint, and the cache has released all its memory.
   [[nodiscard]] bool is_idle() const;
   void seal() { journal_.seal(); }
-  // Several times a second.
+  // Call several times a second.
   void tick();
 
  private:
@@ -82,11 +83,11 @@ class LocalStore {
   Journal journal_;
   StoredState stored_;
   RecordCache cache_;
-  std::size_t unwritten_bytes_ = 0;  // added since the engine had everything that was durable
+  std::size_t unwritten_bytes_ = 0;  // added since the engine last had all durable changes
   std::uint64_t overwritten_ = 0;
-  base::Instant checkpoint_at_;  // the last one began
+  base::Instant checkpoint_at_;  // the time from which the checkpoint age counts
   bool is_checkpointing_ = false;
-  bool is_stalled_ = false;  // the engine is, as of the last look
+  bool is_stalled_ = false;  // the engine was stalled at the last tick
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -8,12 +8,12 @@
 namespace ostraka::leaderless {
 namespace {
 
-// Beside key and record: the entry, its slots, what allocations are rounded up by.
+// Overhead besides key and record: the entry, its slots, and allocation rounding.
 constexpr std::size_t kCachedBytesEach = 192;
 constexpr std::size_t kSlotsLeast = 16;
-// Of each record that is added: more than one, so the cache shrinks when it may.
+// Eviction steps per added record. More than one, so that the cache can shrink.
 constexpr std::size_t kTicksOfAdding = 4;
-// About a millisecond.
+// About a millisecond of work.
 constexpr std::size_t kTicksPerRelease = 4096;
 
 }  // namespace
@@ -113,7 +113,7 @@ void RecordCache::insert(Part& part, Slot slot) {
   part.slots[i] = slot;
 }
 
-// Slots behind the free one move up, so that searches need no marks of what was removed.
+// Backward-shift deletion: later slots move up, so that lookups need no deletion markers.
 void RecordCache::erase(const Entry& entry) {
   const std::uint64_t hash = base::hash64(entry.key, entry.keyspace.value());
   Part& part = part_of(hash);
@@ -135,7 +135,7 @@ void RecordCache::erase(const Entry& entry) {
   bytes_ -= kCachedBytesEach + entry.key.size() + entry.kept.bytes.size();
 }
 
-// What was used has a second chance, unless the cache is far too large.
+// Second-chance eviction: a used entry survives once, unless the cache is far too large.
 void RecordCache::evict(std::size_t bytes_max, std::size_t looks, Ticket written) {
   for (; looks > 0 && bytes_ > bytes_max; --looks) {
     std::unique_ptr<Entry> oldest = std::move(arrived_.front());

@@ -1,7 +1,7 @@
-// Records that were used lately, and all that the engine has not got yet. Every write reads its
-// record first, at each copy, so this is what keeps it from the engine.
+// A cache of recently used records, and of all records that the engine does not have yet. Every
+// write first reads its record on each replica, and the cache keeps those reads from the engine.
 //
-// Its memory comes out of what the caches of the node's shards share. Threads: one reactor.
+// It shares its memory budget with the caches of the node's shards. Threads: one reactor.
 #pragma once
 
 #include "base/budget.h"
@@ -30,23 +30,23 @@ struct CachedRecord {
 
 class RecordCache {
  public:
-  // `budget` null: `bytes_max` alone counts.
+  // If `budget` is null, only `bytes_max` applies.
   RecordCache(std::size_t bytes_max, base::Budget* budget)
       : bytes_max_(bytes_max), budget_(budget) {}
 
-  // Null: it is not here. What is stays in its place until the next call that takes `written`,
-  // which is the last ticket that the engine has: records with a later one never go.
+  // Null on a miss. The pointer is valid until the next call that takes `written`, the last ticket
+  // that the engine has. Records with a later ticket are never evicted.
   [[nodiscard]] CachedRecord* find(model::KeyspaceId keyspace, base::ByteView key);
-  // The keys of these are looked for soon. Each is three or four reads of memory that no cache of
-  // the processor has, one after the other; those of several keys can overlap.
+  // Prefetches the keys of these messages. Each lookup has three or four dependent CPU cache
+  // misses, and the misses of several keys can overlap.
   void expect(std::span<const Message> messages);
-  // Requires that it is not here.
+  // Requires that the key is not cached.
   CachedRecord& add(model::KeyspaceId keyspace, base::ByteView key, CachedRecord kept,
                     Ticket written);
-  // Of one that is here.
+  // Replaces a cached record.
   void replace(CachedRecord& kept, CachedRecord by);
-  // Several times a second: what is too much goes, or what others need while this is not used;
-  // unless `is_needed`, all by and by.
+  // Call several times a second. Evicts what exceeds the limit, or what other caches need while
+  // this cache is idle. If `is_needed` is false, gradually evicts everything.
   void give_back(Ticket written, bool is_needed = true);
   void clear(Ticket written);
 
@@ -63,7 +63,8 @@ class RecordCache {
     std::uint64_t hash = 0;
     Entry* entry = nullptr;
   };
-  // Open addressing. Parts grow one by one: a million entries moved at once would be a pause.
+  // Open addressing. Parts grow separately, because rehashing a million entries at once would
+  // stall.
   struct Part {
     std::vector<Slot> slots;
     std::size_t size = 0;
@@ -78,9 +79,9 @@ class RecordCache {
 
   std::size_t bytes_max_;
   base::Budget* budget_;
-  std::optional<base::BudgetShare> share_;  // none before the first record
+  std::optional<base::BudgetShare> share_;  // unset before the first record
   std::array<Part, std::size_t{1} << kPartOfHashBits> parts_;
-  std::deque<std::unique_ptr<Entry>> arrived_;  // the oldest first
+  std::deque<std::unique_ptr<Entry>> arrived_;  // oldest first
   std::vector<const Slot*> expected_;
   std::size_t bytes_ = 0;
   bool is_in_use_ = false;  // since the last give_back()

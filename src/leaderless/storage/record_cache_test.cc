@@ -1,3 +1,4 @@
+// Tests lookups and eviction in the record cache.
 #include "leaderless/storage/record_cache.h"
 
 #include "base/prng.h"

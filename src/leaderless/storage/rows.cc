@@ -8,7 +8,7 @@
 namespace ostraka::leaderless {
 namespace {
 
-// Each stands for about a thousand removed rows.
+// Each gap stands for about a thousand deleted rows.
 constexpr int kGapsOfVisitMax = 8;
 
 std::string prefix_of_keyspace(std::uint32_t keyspace) {

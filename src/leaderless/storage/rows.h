@@ -1,6 +1,7 @@
-// How leaderless keyspaces lie in the engine's family `data`: docs/formats/leaderless.md.
+// The row layout of leaderless keyspaces in the engine's `data` family. Format:
+// docs/formats/leaderless.md.
 //
-// Threads: pure functions; a walk belongs to one reactor, and goes before the engine.
+// Threads: pure functions. An iterator belongs to one reactor and must not outlive the engine.
 #pragma once
 
 #include "base/bytes.h"
@@ -15,7 +16,7 @@
 
 namespace ostraka::leaderless {
 
-// Of no keyspace: definition, checkpoint and written.
+// The kinds definition, checkpoint and written belong to no keyspace.
 enum class RowKind : char {
   checkpoint = 'c',
   due = 'd',
@@ -29,24 +30,24 @@ enum class RowKind : char {
 [[nodiscard]] std::string record_row(model::KeyspaceId keyspace, base::ByteView key);
 [[nodiscard]] std::string due_row(model::KeyspaceId keyspace, std::uint64_t due,
                                   base::ByteView key);
-// Of a partition's tree, or a keyspace's definition.
+// The row of a partition's tree, or of a keyspace's definition.
 [[nodiscard]] std::string numbered_row(model::KeyspaceId keyspace, RowKind kind,
                                        std::uint32_t number);
 [[nodiscard]] port::FamilyRange rows_of(model::KeyspaceId keyspace);
 [[nodiscard]] port::FamilyRange rows_of(model::KeyspaceId keyspace, RowKind kind);
-// In the order of numbers, as they stand in rows.
+// Big-endian, so that rows sort numerically.
 [[nodiscard]] std::string big_endian(std::uint64_t number, std::size_t bytes);
 [[nodiscard]] std::uint64_t from_big_endian(base::ByteView bytes);
 
-// Rows of one kind, by what stands behind their prefix.
+// Iterates over the rows of one kind. A row's name is the part after the prefix.
 class RowIterator {
  public:
-  // False: the walk ends in front of this row.
+  // Returns false to stop the scan before this row.
   using Visit = std::function<bool(base::ByteView name, base::ByteView value)>;
 
   RowIterator(port::Engine& engine, model::KeyspaceId keyspace, RowKind kind);
-  // Those in [from, end); an empty `end`: all. Gives where to go on, empty when all were seen. It
-  // may end early among many rows that were removed.
+  // Visits the rows in [from, end); an empty `end` is unbounded. Returns the resume position, or an
+  // empty string when done. May stop early among many deleted rows.
   [[nodiscard]] base::Result<std::string> visit(base::ByteView from, base::ByteView end,
                                                 const Visit& visit);
   // Blocks.

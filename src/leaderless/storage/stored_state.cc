@@ -15,7 +15,7 @@ constexpr std::size_t kBatchBytesUsual = 1U << 20;
 
 struct RowChange {
   std::string row;
-  std::optional<base::ByteView> value;  // none: it goes
+  std::optional<base::ByteView> value;  // unset: delete the row
 };
 
 std::string definition_row(model::KeyspaceId keyspace) {
@@ -45,7 +45,7 @@ void add_rows_of_record(const Change& change, std::vector<RowChange>& rows) {
   }
 }
 
-// In order and each once, as the engine takes them best.
+// Sorted and deduplicated, which is cheapest for the engine.
 void add_sorted(const std::vector<RowChange>& rows, port::WriteBatch& batch) {
   std::vector<std::pair<base::ByteView, std::size_t>> order;
   order.reserve(rows.size());
@@ -68,7 +68,7 @@ void add_sorted(const std::vector<RowChange>& rows, port::WriteBatch& batch) {
 
 }  // namespace
 
-// An engine that is full takes the rest when it has flushed.
+// If the engine is full, it accepts the rest after its next flush.
 base::Result<bool> StoredState::load() {
   is_replayed_ = false;
   if (epoch_ != engine_.epoch()) {

@@ -1,10 +1,10 @@
-// What the engine has of leaderless keyspaces, and the trees over it: a function of the durable
-// entries of the journal.
+// The leaderless data in the engine and the Merkle trees over it, both derived from the durable
+// journal entries.
 //
-// Records go to the engine all the time, trees with checkpoints. Replay from the last one writes
-// the same records again and brings the trees to where they were. Where the journal does not join
-// up with the engine, trees and the index of what is due are made anew from the records.
-// Threads: one reactor.
+// Records are written to the engine continuously, and trees at checkpoints. Replay from the last
+// checkpoint rewrites the same records and restores the trees. If there is a gap between the engine
+// and the journal, the trees and the expiry index are rebuilt from the records. Threads: one
+// reactor.
 #pragma once
 
 #include "base/result.h"
@@ -26,18 +26,19 @@ class StoredState {
  public:
   StoredState(port::Engine& engine, Journal& journal) : engine_(engine), journal_(journal) {}
 
-  // False at first, and whenever the engine was opened anew.
+  // False at first, and after the engine was reopened.
   [[nodiscard]] bool is_loaded() const { return is_replayed_ && epoch_ == engine_.epoch(); }
-  // Blocks. False: something that was durable here may be gone.
+  // Blocks. Returns false if data that was durable on this node may have been lost.
   [[nodiscard]] base::Result<bool> load();
-  // All durable entries go to the engine. Requires is_loaded(), as the following do.
+  // Writes all durable entries to the engine. This and the following methods require is_loaded().
   [[nodiscard]] base::Status write_out();
-  // The trees go there, too. When the engine has flushed, the journal is not needed up to there.
+  // Also writes the trees. Once the engine has flushed, the journal can be dropped up to the
+  // ticket.
   [[nodiscard]] base::Result<Ticket> write_checkpoint();
 
   [[nodiscard]] Ticket written() const { return written_; }
   [[nodiscard]] const MerkleTree& tree(model::KeyspaceId keyspace) const;
-  // Encoded.
+  // The encoded definitions.
   [[nodiscard]] const std::map<model::KeyspaceId, std::string>& definitions() const {
     return definitions_;
   }
@@ -51,11 +52,11 @@ class StoredState {
 
   port::Engine& engine_;
   Journal& journal_;
-  std::uint64_t epoch_ = 0;  // of the engine, when it was loaded
+  std::uint64_t epoch_ = 0;  // the engine's epoch at load time
   bool is_replayed_ = false;
-  bool has_lost_ = false;  // and nobody was told yet
+  bool has_lost_ = false;  // and the loss has not been reported yet
   Ticket written_ = 0;
-  // Entries up to this one were made for records that the engine may not have had.
+  // Entries up to this ticket were based on records that the engine may not have had.
   std::optional<Ticket> rebuild_at_;
   std::map<model::KeyspaceId, MerkleTree> trees_;
   std::map<model::KeyspaceId, std::string> definitions_;

@@ -1,4 +1,4 @@
-// Whatever of journal and engine survives, the tree is that of the records.
+// Tests that the Merkle tree matches the records, whichever of journal and engine survives.
 #include "leaderless/storage/stored_state.h"
 
 #include "codec/cluster/position.h"
@@ -38,7 +38,7 @@ class LeaderlessStoredState : public ::testing::Test {
     life_->journal->add({.kind = Change::Kind::definition, .keyspace = kStoredKeyspace});
   }
 
-  // False: something was lost.
+  // Returns false if data was lost.
   bool restart(const std::string& without = {}) {
     life_.reset();
     disk_.crash_process();
@@ -58,7 +58,7 @@ class LeaderlessStoredState : public ::testing::Test {
 
   void settle() { scheduler_.run_until(scheduler_.now() + base::Duration::seconds(1)); }
 
-  // Every third one expires.
+  // Every third record has a TTL.
   void write(int from, int to) {
     for (int i = from; i < to; ++i) {
       const std::string key = "key" + std::to_string(i);

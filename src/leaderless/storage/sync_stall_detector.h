@@ -1,6 +1,7 @@
-// Whether something has been waiting for the disk for long. It shows within twice the patience.
+// Detects changes that have waited too long for a disk sync. A stall is detected within twice
+// kTimeout.
 //
-// Threads: a value.
+// Threads: a value type.
 #pragma once
 
 #include "base/time.h"
@@ -13,10 +14,10 @@ class SyncStallDetector {
   // Far below Options::grace.
   static constexpr base::Duration kTimeout = base::Duration::seconds(1);
 
-  // Several times a second.
+  // Call several times a second.
   [[nodiscard]] bool is_stalled(base::Instant now, Ticket last, Ticket durable) {
     if (durable >= awaited_) {
-      // What came during a long wait may be nearly as old.
+      // Changes added during a long wait may be nearly as old.
       was_late_ = now - since_ >= kTimeout && durable < last;
       awaited_ = last;
       since_ = now;

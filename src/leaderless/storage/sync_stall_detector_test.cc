@@ -1,4 +1,4 @@
-// A disk that hangs is told from one that is busy.
+// Tests that a stalled disk is distinguished from a busy disk.
 #include "leaderless/storage/sync_stall_detector.h"
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// What a write to the log makes of records, for whoever watches a node from outside.
+// Decodes the records in a journal entry, for observers outside the node such as the laboratory.
 //
 // Threads: a pure function.
 #pragma once
@@ -12,7 +12,7 @@
 
 namespace ostraka::leaderless {
 
-// The states that one entry of kJournalShard gives to a key, in order; Record{}: it goes.
+// The successive states that one entry of kJournalShard gives a key; Record{} is a deletion.
 // Errors: corruption, format_unknown, malformed.
 [[nodiscard]] base::Result<std::vector<Record>> written_records(base::ByteView entry,
                                                                 model::KeyspaceId keyspace,

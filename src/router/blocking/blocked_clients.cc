@@ -137,7 +137,7 @@ void BlockedClients::on_written(const std::vector<std::uint64_t>& awaited) {
   }
 }
 
-// Not within a transaction: that may take the element away again, or put a string in its place.
+// Only for a lone push or add: a transaction may remove the element again or overwrite the key.
 void BlockedClients::anticipate_write(base::ByteView command) {
   const bool pushes = codec::is_only(command, codec::OpCode::list_push);
   if (!open_ || (!pushes && !codec::is_only(command, codec::OpCode::sorted_put))) {
@@ -207,7 +207,7 @@ std::optional<std::uint64_t> BlockedClients::elements_of(const Queue& queue) con
   }
   std::string results;
   codec::ResultValue value;
-  // What cannot be read now is written again, or read by another leader.
+  // After a failed read, the key is checked again at its next write or by the next leader.
   if (!state->read(builder.take(), results).has_value() ||
       !codec::ResultReader(results).next(value).value_or(false)) {
     return 0;
@@ -215,7 +215,8 @@ std::optional<std::uint64_t> BlockedClients::elements_of(const Queue& queue) con
   if (value.kind == codec::ValueKind::integer) {
     return static_cast<std::uint64_t>(value.integer);
   }
-  // A transaction may have committed an element. Who is called waits for it as any command does.
+  // A transaction may have committed an element. The woken client waits for the write intent like
+  // any other command.
   if (codec::is_sole_failure(results, codec::Failure::locked)) {
     return 1;
   }
@@ -224,7 +225,7 @@ std::optional<std::uint64_t> BlockedClients::elements_of(const Queue& queue) con
   return is_other_type ? std::nullopt : std::optional<std::uint64_t>(0);
 }
 
-// The first key that is there decides what a command does at once.
+// The first key that exists determines the command's immediate result.
 void BlockedClients::admit_client(BlockedClient& blocked_client, std::vector<Wakeup>& wakeups) {
   blocked_client.is_new = false;
   for (Queue* queue : blocked_client.queues) {

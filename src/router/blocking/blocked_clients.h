@@ -1,13 +1,12 @@
-// Those who wait for keys of one shard, on the node that leads it: who is called when a key has
-// something.
+// The leader's queues of clients that are blocked on the keys of one shard. Decides which clients
+// are woken when a key has elements.
 //
-// The room looks at a key when it was written or is about to be, and when somebody comes, goes or
-// has been called for it: never otherwise. As many are called at once as there are elements, the
-// longest waiting first.
-// A node that does not lead keeps its room closed: who has come is remembered and nobody called.
-// docs/design/0014-waiting.md.
+// A key is checked only when it was written or is about to be, and when a client arrives, leaves or
+// has been woken for it. As many clients are woken as there are elements, the longest waiting
+// first. On a node that does not lead, the queues are closed: clients are recorded but not woken.
+// Design: docs/design/0014.
 //
-// Threads: one reactor. Calls nobody: wake_next() says who is to be told.
+// Threads: one reactor. Runs no callbacks: wake_next() returns the clients to notify.
 #pragma once
 
 #include "base/bytes.h"
@@ -28,7 +27,7 @@
 
 namespace ostraka::router {
 
-// A waiter as its node knows it.
+// Identifies a waiter by its node and the number that the node gave it.
 struct BlockedClientId {
   model::NodeId node;
   std::uint64_t number = 0;
@@ -43,35 +42,35 @@ struct Wakeup {
 
 class BlockedClients {
  public:
-  // The state of the shard here; null when there is no copy.
+  // Returns the shard's local state, or null if this node has no replica.
   using State = std::function<kv::StateMachine*()>;
   explicit BlockedClients(State state) : state_(std::move(state)) {}
 
-  // Once for each identifier until it leaves.
+  // An identifier may enter again only after it has left.
   void enter(const BlockedClientId& id, const WaitRequest& wait_request);
   void leave(const BlockedClientId& id);
   void leave_all(model::NodeId node);
 
   [[nodiscard]] bool is_open() const { return open_; }
-  // This node leads. Nobody is called before `first_wakeup`, so that those who waited longest have
-  // come from all nodes.
+  // This node leads. No client is woken before `first_wakeup`, so that all nodes can report their
+  // waiters first and the longest waiting is served first.
   void open(base::Instant first_wakeup);
   void close();
 
-  // As kv::ApplyListener::on_awaited().
+  // See kv::ApplyListener::on_awaited().
   void on_written(const std::vector<std::uint64_t>& awaited);
-  // The command has been accepted for the log. If it adds to a key that is waited for, one more
-  // guest is called without waiting for its commit: what that one sends comes behind it in the log,
-  // in the same commit or in one that overlaps.
+  // The command has been accepted for the log. If it adds to an awaited key, one more client is
+  // woken without waiting for the commit. That client's command follows it in the log, in the same
+  // commit or in an overlapping one.
   void anticipate_write(base::ByteView command);
-  // Who has to be told now.
+  // Returns the clients to wake now.
   [[nodiscard]] std::vector<Wakeup> wake_next(base::Instant now);
-  // When wake_next() has something to do that it could not do yet.
+  // When wake_next() has deferred work to do.
   [[nodiscard]] base::Instant wake_at() const;
   [[nodiscard]] std::size_t size() const { return blocked_clients_.size(); }
 
  private:
-  // Where somebody stands in a queue.
+  // A client's position in a queue.
   struct Place {
     base::Instant since;
     BlockedClientId blocked_client;
@@ -81,23 +80,23 @@ class BlockedClients {
     model::KeyspaceId keyspace;
     codec::DataType type;
     std::string key;
-    std::string mark;  // of a stream: from where on it is read
+    std::string mark;  // for a stream: the position to read from
     friend auto operator<=>(const QueueId&, const QueueId&) = default;
   };
   struct BlockedClient;
   struct Queue {
     const QueueId* id = nullptr;
-    std::size_t named = 0;  // by its guests, once for each of their keys
+    std::size_t named = 0;  // references from clients, one for each of their keys
     std::map<Place, BlockedClient*> waiting;
-    std::size_t called = 0;  // for it, and neither gone nor waiting again
-    std::size_t coming = 0;  // foreseen since the last look
+    std::size_t called = 0;  // clients woken for it that have not left or blocked again
+    std::size_t coming = 0;  // elements anticipated since the last check
     std::uint64_t awaited = 0;
     bool needs_check = false;
   };
   struct BlockedClient {
     BlockedClientId id;
     base::Instant since;
-    std::vector<Queue*> queues;  // one for each key
+    std::vector<Queue*> queues;  // one per key
     Queue* woken_for = nullptr;
     bool is_new = false;
   };
@@ -107,7 +106,7 @@ class BlockedClients {
   void forget(Queue& queue);
   void schedule_check(Queue& queue);
   void drop(Queue& queue);
-  // How many guests a key has something for. None: the key is of another type.
+  // How many clients the key can serve. nullopt: the key has another type.
   [[nodiscard]] std::optional<std::uint64_t> elements_of(const Queue& queue) const;
   void admit_client(BlockedClient& blocked_client, std::vector<Wakeup>& wakeups);
   void wake_from(Queue& queue, std::vector<Wakeup>& wakeups);
@@ -120,7 +119,7 @@ class BlockedClients {
   std::map<QueueId, Queue> queues_;
   std::unordered_multimap<std::uint64_t, Queue*> by_awaited_;
   std::vector<Queue*> queues_to_check_;
-  std::vector<BlockedClientId> new_clients_;  // some may have left
+  std::vector<BlockedClientId> new_clients_;  // may include clients that have left
 };
 
 }  // namespace ostraka::router

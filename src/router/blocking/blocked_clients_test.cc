@@ -1,4 +1,4 @@
-// Who is called, and in which order: a waiting room over a real state machine.
+// Tests which blocked clients are woken, and in which order, over a real state machine.
 #include "router/blocking/blocked_clients.h"
 
 #include "codec/command/operation.h"
@@ -30,7 +30,7 @@ class BlockedClientsTest : public ::testing::Test {
   static BlockedClientId blocked_client(std::uint64_t number) {
     return {.node = model::NodeId(1 + static_cast<std::uint32_t>(number % 3)), .number = number};
   }
-  // "1:0 2:0": guests and the keys that they are called for.
+  // The woken clients and their key indexes, as in "1:0 2:0".
   std::string called() {
     room_.on_written(state_.take_written());
     std::string text;
@@ -121,7 +121,7 @@ TEST_F(BlockedClientsTest, WhoGotNothingWaitsAtItsOldPlace) {
 TEST_F(BlockedClientsTest, ALostNodeTakesItsWaitersAlong) {
   enter(1, {"k"}, 1);
   enter(2, {"k"}, 2);
-  enter(4, {"k"}, 3);  // the node of 1
+  enter(4, {"k"}, 3);  // on the same node as client 1
   state_.push("k");
   EXPECT_EQ(called(), "1:0");
   room_.leave_all(blocked_client(1).node);
@@ -148,7 +148,7 @@ TEST_F(BlockedClientsTest, AKeyIsKnownAsLongAsAnybodyNamesIt) {
   enter(2, {"b"});
   state_.push("a");
   EXPECT_EQ(called(), "1:0");
-  room_.leave(blocked_client(2));  // 1 names b still, and does not wait for it
+  room_.leave(blocked_client(2));  // client 1 still references b, but does not wait for it
   room_.leave(blocked_client(1));
   enter(3, {"b"});
   state_.push("b");

@@ -1,5 +1,4 @@
-// Waiters of three nodes and the leader's waiting room: over forwarding, lost connections and
-// changes of the leader.
+// Tests blocking commands on three nodes, with forwarding, lost connections and leader changes.
 #include "router/blocking/blocking_world_test.h"
 #include "router/cluster_world_test.h"
 #include "router/forward/frames.h"
@@ -17,7 +16,7 @@ namespace {
 
 class Nodes;
 
-// Frames arrive at the other node in a turn of their own, unless the link is cut.
+// Delivers each frame in a separate turn, unless the link is partitioned.
 class LinkedTransport final : public SilentTransport {
  public:
   LinkedTransport(Nodes& nodes, model::NodeId self) : nodes_(nodes), self_(self) {}
@@ -103,7 +102,7 @@ class Nodes : public ::testing::Test {
     });
     return true;
   }
-  // The connections of one node break, or are there again.
+  // Breaks or restores the connections of one node.
   void cut(std::uint32_t node, bool broken) {
     cut_ = broken ? model::NodeId(node) : model::NodeId();
     for (std::uint32_t i = 1; i <= kNodes; ++i) {
@@ -236,7 +235,7 @@ TEST_F(Nodes, WhoIsCutOffLosesItsTurnAndComesBackToItsPlace) {
   EXPECT_EQ(first.wakeups, Turns{0});
 }
 
-// What the leader is to be told anew is told even when nobody waits any more.
+// A pending full sync is sent to the leader even if no waiter is left.
 TEST_F(Nodes, WhoLeavesWhileTheLeaderIsInDoubtIsForgottenThere) {
   TestWaiter& gone = wait(2, "k");
   TestWaiter& next = wait(3, "k");
@@ -257,7 +256,7 @@ TEST_F(Nodes, WhoHasLeftIsNotCalled) {
   EXPECT_EQ(router(2).status().waiters, 0U);
 }
 
-// The keys of a waiter lie in the shard that the map names, and it goes along with them.
+// A waiter waits in the shard that the map names, and follows its keys.
 TEST_F(ClusterRouterTest, AWaiterFollowsItsKeysToAnotherShard) {
   WaitedState state;
   shards_[2].waited = &state.machine();
@@ -274,7 +273,7 @@ TEST_F(ClusterRouterTest, AWaiterFollowsItsKeysToAnotherShard) {
   EXPECT_EQ(waiter.wakeups, Turns());
   router_->set_map(map_of({}));
   run();
-  EXPECT_EQ(waiter.wakeups, Turns{0});  // its command will say what is wrong
+  EXPECT_EQ(waiter.wakeups, Turns{0});  // its command will report the error
   router_->leave(waiter);
 }
 

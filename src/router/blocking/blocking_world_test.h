@@ -1,4 +1,4 @@
-// A state machine whose keys are waited for, written by hand: what tests of waiting stand on.
+// Fixture for the tests of blocking commands: a state machine with awaited keys, written directly.
 #pragma once
 
 #include "codec/command/operation.h"

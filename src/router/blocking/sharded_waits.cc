@@ -9,11 +9,11 @@
 
 namespace ostraka::router {
 
-// The other parts stay until the whole leaves: one of them may yet have to tell of another type.
+// The other parts stay until the parent leaves, because one may still report a wrong type.
 void ShardedWaits::Part::on_wakeup(std::size_t key) {
   parent->link.saw_wrong_type = parent->link.saw_wrong_type || link.saw_wrong_type;
   if (std::exchange(parent->link.waits, false)) {
-    parent->on_wakeup(keys[key]);  // which may be the end of this part
+    parent->on_wakeup(keys[key]);  // may destroy this part
   }
 }
 

@@ -1,8 +1,8 @@
-// Waiters for keys of keyspaces that are cut into shards: each waits where its keys are, and goes
-// along when the map says that they are elsewhere. For one whose keys are in several shards a part
-// waits in each, and the first that is called gives it its turn.
+// Waiters on keys of sharded keyspaces. Each waits in the shard that has its keys, and follows them
+// when the shard map changes. A waiter with keys in several shards has a part in each shard, and is
+// woken by the first part that is woken.
 //
-// Threads: one reactor. Destruction calls nobody.
+// Threads: one reactor. The destructor runs no callbacks.
 #pragma once
 
 #include "model/ids.h"
@@ -35,25 +35,25 @@ class ShardedWaits {
     void on_wakeup(std::size_t key) override;
 
     Waiter* parent = nullptr;
-    std::vector<std::size_t> keys;  // their numbers in the wish of the whole
+    std::vector<std::size_t> keys;  // indexes into the parent's WaitRequest::keys
   };
   using Parts = std::map<model::ShardId, Part>;
 
-  // None: the keyspace is unknown.
+  // None if the keyspace is unknown.
   [[nodiscard]] model::ShardId shard_of(const WaitRequest& wait_request, std::size_t key) const;
   [[nodiscard]] bool are_all_keys_in(const WaitRequest& wait_request, model::ShardId shard) const;
   [[nodiscard]] bool has_moved(const Waiter& waiter) const;
-  // False: a key is nowhere.
+  // Returns false if a key has no shard.
   [[nodiscard]] bool wait_cross_shard(Waiter& waiter);
   void wake_unroutable();
 
   ShardedContext& context_;
-  // That have not left. Without a shard: they wait in parts, or their keys are nowhere, and their
-  // commands will say why.
+  // All waiters that have not left. A waiter without a shard either waits in parts, or has
+  // unroutable keys, in which case its command reports the error.
   std::map<std::pair<model::ShardId, std::uint64_t>, Waiter*> all_;  // by shard and number
   std::map<std::uint64_t, Parts> parts_;                             // by number
   std::uint64_t last_without_shard_ = 0;
-  // Outlived by closures in the executor's queue.
+  // Closures in the executor's queue can outlive this object, and check this pointer.
   std::shared_ptr<ShardedWaits*> alive_;
 };
 

@@ -16,7 +16,7 @@ bool read_wait_request(base::Reader& in, WaitRecord& record) {
   record.wait_request.type = static_cast<codec::DataType>(in.u8());
   record.wait_request.keyspace = model::KeyspaceId(in.u32());
   const std::uint64_t keys = in.varint();
-  // Each takes a byte at least.
+  // Each key takes at least one byte.
   if (waited > kWaitedMsMax * 1000 || flags > kNew || keys == 0 || keys > in.remaining()) {
     return false;
   }

@@ -1,7 +1,7 @@
-// The body of a forward_request that says who waits for what: what a node tells the leader of its
-// waiters, record by record. Formats: docs/formats/forward_frame.md.
+// The body of a forward_request with which a node reports its waiters to the leader, as a sequence
+// of records. Format: docs/formats/forward_frame.md.
 //
-// Threads: values. Errors of reading: malformed.
+// Threads: value types. Decoding errors: malformed.
 #pragma once
 
 #include "base/bytes.h"
@@ -14,7 +14,7 @@
 
 namespace ostraka::router {
 
-// Numbers are on the wire: never re-used.
+// The numbers are part of the wire format and are never reused.
 enum class WaitKind : std::uint8_t {
   enter = 1,
   leave = 2,
@@ -24,13 +24,13 @@ enum class WaitKind : std::uint8_t {
 struct WaitRecord {
   WaitKind kind = WaitKind::enter;
   std::uint64_t number = 0;  // enter, leave
-  base::Duration waited;     // enter: since when
-  WaitRequest wait_request;  // enter; without `since`, which is an instant of one node
+  base::Duration waited;     // enter: how long it has waited
+  WaitRequest wait_request;  // enter; without `since`, which is local to a node
 };
 
 void begin_waits(std::string& out);
 void add_wait(std::string& out, const WaitRecord& record);
-// The next record of a body from which the kind of request was read; false at its end.
+// Reads the next record, after the request kind has been consumed. Returns false at the end.
 [[nodiscard]] base::Result<bool> next_wait(base::Reader& in, WaitRecord& record);
 
 }  // namespace ostraka::router

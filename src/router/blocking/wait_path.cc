@@ -9,12 +9,12 @@
 namespace ostraka::router {
 namespace {
 
-// A new leader calls nobody for so long: the nodes hear of it and say who waits. Shorter: somebody
-// may be served before another one who has waited longer.
+// A new leader wakes no client for this long, while the nodes report their waiters. A shorter time
+// risks serving a client before another that has waited longer.
 constexpr base::Duration kGathering = base::Duration::milliseconds(50);
-// A node that does not know the shard yet is told again after this.
+// The retry interval when the target does not know the shard yet.
 constexpr base::Duration kUnknownRetry = base::Duration::milliseconds(200);
-// Who waits longer is not told any more that a key has another type: it had none when it came.
+// A client that has waited longer gets no wrong-type error: the type was right when it arrived.
 constexpr base::Duration kNewFor = base::Duration::seconds(1);
 
 }  // namespace
@@ -70,7 +70,7 @@ void WaitPath::restart_later() {
 void WaitPath::on_wakeup(std::uint64_t number, std::size_t key, bool is_other_type) {
   const auto found = waiting_.find(number);
   if (found == waiting_.end() || key >= found->second->wait_request.keys.size()) {
-    return;  // it has left meanwhile, and the leader is being told
+    return;  // the waiter has left, and the leader will be notified
   }
   Waiter& waiter = *found->second;
   waiting_.erase(found);
@@ -81,7 +81,7 @@ void WaitPath::on_wakeup(std::uint64_t number, std::size_t key, bool is_other_ty
 
 void WaitPath::on_request(model::NodeId from, base::ByteView body) {
   base::Reader in(body);
-  in.u8();  // the kind of request
+  in.u8();  // the request kind
   const base::Instant now = context_.executor.now();
   is_used_ = true;
   WaitRecord record;
@@ -107,7 +107,7 @@ void WaitPath::on_request(model::NodeId from, base::ByteView body) {
 void WaitPath::on_disconnected(model::NodeId peer) {
   if (has_blocked_clients()) {
     blocked_clients_.leave_all(peer);
-    context_.request_flush();  // one of them may have been called: it is the next one's turn
+    context_.request_flush();  // if one of them was woken, the next client is due
   }
 }
 
@@ -142,7 +142,7 @@ void WaitPath::follow_leader() {
     std::string goodbye;
     begin_waits(goodbye);
     add_wait(goodbye, {.kind = WaitKind::leave_all, .number = 0, .waited = {}, .wait_request = {}});
-    // Not sent: the connection has broken, which says the same.
+    // If this fails, the connection is broken, which also removes this node's waiters.
     static_cast<void>(context_.transport.send_frame(before.node, peer::Channel::bulk,
                                                     peer::FrameType::forward_request,
                                                     context_.options.shard, goodbye));
@@ -170,7 +170,7 @@ void WaitPath::sync_with_leader(base::Instant now) {
       send(now);
     }
     if (needs_full_sync_) {
-      return;  // it was not sent
+      return;  // the full list could not be sent
     }
   }
   send(now);
@@ -190,7 +190,7 @@ void WaitPath::send(base::Instant now) {
   } else if (!context_.transport.send_frame(target_.node, peer::Channel::bulk,
                                             peer::FrameType::forward_request,
                                             context_.options.shard, body)) {
-    is_known_ = true;  // of what was told before
+    is_known_ = true;  // from earlier frames
     needs_full_sync_ = true;
     retry_at_ = now + context_.options.retry_interval;
   }

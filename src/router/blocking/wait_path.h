@@ -1,9 +1,10 @@
-// The waiters of this node, and the leader's waiting room for those of all nodes.
+// Blocking commands on one shard: this node's waiters and, on the leader, the queues for the
+// waiters of all nodes (blocked_clients.h).
 //
-// What the leader knows of this node's waiters is kept right by telling it what changes; a new
-// leader, one that was not reached, or one that lost its answers is told everything again. No turn
-// is waited for: whoever is called has left the queue, and comes back when it got nothing.
-// Threads: one reactor.
+// The node keeps the leader up to date by sending changes. It sends its full list to a new leader,
+// to a leader that was unreachable, and after replies were lost. No timer runs while a client is
+// blocked. A woken client has left the queue, and blocks again if it got nothing. Threads: one
+// reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -28,14 +29,14 @@ class WaitPath {
 
   void wait(Waiter& waiter);
   void leave(Waiter& waiter);
-  // The leader may have lost what it was told, or what it said.
+  // Requests to the leader, or its replies, may have been lost.
   void restart() { needs_full_sync_ = true; }
-  // The same, but it takes a while until it can know.
+  // The same, after a delay in which the leader can learn of the shard.
   void restart_later();
-  // From the leader: the key of this number.
+  // From the leader: wakes waiter `number` for the key with index `key`.
   void on_wakeup(std::uint64_t number, std::size_t key, bool is_other_type);
 
-  // For others, while this node leads.
+  // Requests of other nodes, while this node leads.
   void on_request(model::NodeId from, base::ByteView body);
   void on_disconnected(model::NodeId peer);
   void on_written(const std::vector<std::uint64_t>& awaited);
@@ -43,7 +44,7 @@ class WaitPath {
   void anticipate_write(base::ByteView command) { blocked_clients_.anticipate_write(command); }
   void on_leadership(bool leads_here);
 
-  // Before writes are sent: whoever is called writes. Nearly nothing while nobody waits.
+  // Call before writes are sent, because woken clients write. Nearly free when there is no waiter.
   void flush(base::Instant now) {
     if (is_used_) {
       work(now);
@@ -52,7 +53,7 @@ class WaitPath {
   [[nodiscard]] base::Instant wake_at(base::Instant now) const {
     return is_used_ ? work_at(now) : base::Instant::never();
   }
-  // Of this node, and of others that are waited for here.
+  // Local waiters, plus the clients in this node's queues as the leader.
   [[nodiscard]] std::size_t size() const { return waiting_.size() + blocked_clients_.size(); }
 
  private:
@@ -67,15 +68,15 @@ class WaitPath {
   Context& context_;
   ForwardingServer& others_;
   BlockedClients blocked_clients_;
-  std::map<std::uint64_t, Waiter*> waiting_;  // by number, so in the order of their coming
+  std::map<std::uint64_t, Waiter*> waiting_;  // by number, which is arrival order
   std::uint64_t last_number_ = 0;
   Target target_;
-  bool is_used_ = false;     // somebody waits, or there is something to tell
-  std::size_t present_ = 0;  // waiters that have not left, also those whose turn it is
+  bool is_used_ = false;     // there are waiters or unsent changes
+  std::size_t present_ = 0;  // waiters that have not left, including woken ones
   bool needs_full_sync_ = true;
-  bool is_known_ = false;       // the target may have waiters of this node
-  base::Instant first_wakeup_;  // as a leader
-  std::string frame_;           // that has not been sent; empty: nothing to tell
+  bool is_known_ = false;       // the target may have records of this node's waiters
+  base::Instant first_wakeup_;  // when this node leads
+  std::string frame_;           // unsent records
   base::Instant retry_at_;
 };
 

@@ -1,9 +1,8 @@
-// Somebody who waits until a key has elements: what blocks in Redis.
+// A client that is blocked until a key has elements, as in the blocking commands of Redis.
 //
-// Waiting takes nothing: no deadline, no question that is repeated. Who waits is told once that it
-// is its turn, in the order in which they began to wait, over all nodes. That is a hint: whoever
-// takes the element does so by an ordinary command, and may find that another one was faster.
-// Threads: one reactor.
+// Waiting needs no deadline and no polling. Waiters are woken once, in the order in which they
+// began to wait, across all nodes. A wakeup is only a hint: the client takes the element with an
+// ordinary command, and may find that another client was faster. Threads: one reactor.
 #pragma once
 
 #include "base/time.h"
@@ -17,20 +16,21 @@
 
 namespace ostraka::router {
 
-// In place of a type that has elements: a transaction waits for its turn at a key. Its mark is its
-// identifier.
+// Used in place of a collection type when a transaction waits for a key lock. The mark is then the
+// transaction's identifier.
 inline constexpr codec::DataType kWaitsForLock = codec::DataType::string;
 
-// Any of these keys is to have elements.
+// Waits until any of these keys has elements.
 struct WaitRequest {
   model::KeyspaceId keyspace;
   codec::DataType type = codec::DataType::list;
   std::vector<std::string> keys;
-  // Of streams, whose entries stay for others: from where on they are read, a mark for each key
+  // For streams, whose entries are not consumed: the position to read from, one per key
   // (codec/types/stream.h).
   std::vector<std::string> marks = {};
-  base::Instant since;  // who began earlier comes first
-  // It has not waited yet: a key of another type is its turn too, since its command has to say so.
+  base::Instant since;  // earlier waiters are woken first
+  // The client has not waited yet, so a key of another type also wakes it: its command must report
+  // the error.
   bool is_new = true;
 };
 
@@ -41,21 +41,21 @@ class Waiter {
   Waiter& operator=(const Waiter&) = delete;
   virtual ~Waiter() = default;
 
-  // Filled before Router::wait().
+  // Set before Router::wait().
   WaitRequest wait_request;
 
-  // Its turn, by the key of this number. Never from within wait(). Others may be kept waiting until
-  // it leaves, or waits again.
+  // Wakes the waiter for the key with this index. Never called from within wait(). Other waiters
+  // may be held back until this one leaves or waits again.
   virtual void on_wakeup(std::size_t key) = 0;
 
   // Used by the router.
   struct Link {
-    std::uint64_t number = 0;  // 0: known to nobody
+    std::uint64_t number = 0;  // 0: not registered
     model::ShardId shard;
-    bool waits = false;  // it is not its turn
-    // Why it is its turn: the key had another type when it came, and not elements.
+    bool waits = false;  // not woken yet
+    // It was woken because the key had another type on arrival, not because of elements.
     bool saw_wrong_type = false;
-    // Its keys are in several shards: one in front of that of its turn may have elements, too.
+    // Its keys are in several shards, so a key before the one that woke it may have elements too.
     bool is_cross_shard_wait = false;
   } link;
 };

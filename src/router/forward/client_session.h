@@ -1,6 +1,6 @@
-// One client connection's order of operations: reads wait for the connection's earlier writes and
-// writes for its earlier reads; what has to wait stays here in order. Reads between writes go
-// through the log with them (reads_in_log.h).
+// The order of one client connection's calls on one shard: reads wait for the connection's earlier
+// writes, and writes for its earlier reads. Waiting calls are queued here in order. Reads between
+// writes go through the log with the writes (reads_in_log.h).
 #pragma once
 
 #include "router/router.h"
@@ -32,12 +32,12 @@ class ClientSession final : public Session {
   void submit(Call& call) override { owner_.submit(*this, call); }
   [[nodiscard]] std::size_t in_flight() const override { return writes + reads + waiting.size(); }
 
-  // Whether this call may be started while those in flight are not complete.
+  // Whether the call may start while the calls in flight are incomplete.
   [[nodiscard]] bool may_start(const Call& call) const {
     return call.read_only ? writes == 0 : reads == 0;
   }
 
-  // The first of those that wait.
+  // Dequeues the first waiting call.
   [[nodiscard]] Call& take_waiting() {
     Call& call = *waiting.front();
     waiting.pop_front();
@@ -45,15 +45,15 @@ class ClientSession final : public Session {
     return call;
   }
 
-  std::size_t writes = 0;  // started
-  std::size_t reads = 0;   // started
-  std::size_t bytes = 0;   // of all in flight
+  std::size_t writes = 0;  // in flight
+  std::size_t reads = 0;   // in flight
+  std::size_t bytes = 0;   // total of all calls in flight
   std::deque<Call*> waiting;
-  std::size_t waiting_writes = 0;  // of these
-  // A call has met a claim and will come again: what waits behind it must not be done before.
+  std::size_t waiting_writes = 0;  // writes in `waiting`
+  // A call has met a lock conflict and will be retried, so the calls after it must not run first.
   bool has_pending_retry = false;
-  bool ready_queued = false;       // in the owner's list of sessions that can start something
-  std::size_t position = 0;        // in the owner's list of sessions
+  bool ready_queued = false;       // is in the owner's list of sessions that can start a call
+  std::size_t position = 0;        // index in the owner's list of sessions
   ReadSlot* first_read = nullptr;  // reads in flight, oldest first
   ReadSlot* last_read = nullptr;
 

@@ -1,5 +1,4 @@
-// What the parts of the router share: the ports, the bounds, the counters, and the way to complete
-// a call.
+// What the parts of a NodeRouter share: ports, options, counters, and the completion of calls.
 #pragma once
 
 #include "base/result.h"
@@ -18,7 +17,7 @@ namespace ostraka::router {
 
 class ClientSession;
 
-// Where writes and linearizable reads go now.
+// The current destination of writes and linearizable reads.
 struct Target {
   model::NodeId node;  // none: no leader is known
   bool here = false;
@@ -34,14 +33,14 @@ class Context {
   Context& operator=(const Context&) = delete;
   virtual ~Context() = default;
 
-  // Sends what waits at the end of this turn.
+  // Schedules the sending of queued calls for the end of this reactor turn.
   virtual void request_flush() = 0;
-  // As Shard::submit_commands(), and those who wait for them hear of it.
+  // Like Shard::submit_commands(), and also wakes the clients that are blocked on these writes.
   [[nodiscard]] virtual base::Status submit_commands(model::SessionId session,
                                                      model::Serial first_serial,
                                                      model::Serial acknowledged,
                                                      std::span<const base::ByteView> commands) = 0;
-  // Ends a call of a session; the last use of both by the caller.
+  // Completes a call. The caller must not use the call or the session afterwards.
   virtual void finish(ClientSession& session, Call& call,
                       const base::Result<base::ByteView>& results) = 0;
 

@@ -10,15 +10,15 @@ namespace ostraka::router {
 namespace {
 
 constexpr std::size_t kReplyFrameBytes = 256U << 10;
-// More replies than so many bytes in an interval go where entries go: heartbeats must not wait
-// behind them. 160 KB/s leave room for heartbeats on any link that carries entries at all.
+// Above this many bytes per interval, replies use the bulk connection, so that heartbeats do not
+// wait behind them. 160 KB/s leaves room for heartbeats on any link that can carry log entries.
 constexpr base::Duration kControlInterval = base::Duration::milliseconds(100);
 constexpr std::size_t kControlBytesMax = 16U << 10;
 
 std::uint16_t number_of(base::ErrorCode code) { return static_cast<std::uint16_t>(code); }
 
-// Whether this version can read every one. A command that it cannot read must not get into the
-// log: there it would stop every replica for good.
+// Checks that this version can decode every command. An undecodable command in the log would stop
+// every replica permanently.
 base::Status check_readable(std::span<const base::ByteView> commands) {
   codec::Operation operation;
   for (const base::ByteView command : commands) {
@@ -33,7 +33,7 @@ base::Status check_readable(std::span<const base::ByteView> commands) {
   return {};
 }
 
-// In place of an answer that cannot be carried: told as lost, it would be asked for again for ever.
+// Replaces a reply that is too large to send. Reported as lost, it would be requested forever.
 ReplyRecord without_results(ReplyRecord record) {
   const bool is_read = record.kind == ReplyKind::read_result;
   record.error = number_of(is_read ? base::ErrorCode::too_large : base::ErrorCode::unknown_outcome);
@@ -64,7 +64,7 @@ ForwardingServer::ForwardingNode* ForwardingServer::forwarding_node_of(model::Se
 
 void ForwardingServer::on_request(model::NodeId from, base::ByteView body) {
   if (!decode_request(body, request_).has_value()) {
-    return;  // a later version of a peer, or noise: the sender's retry ends at its deadline
+    return;  // a newer peer, or garbage: the sender retries until its deadline
   }
   ForwardingNode& asking = forwarding_node(from);
   asking.connected = true;
@@ -85,7 +85,7 @@ void ForwardingServer::on_request(model::NodeId from, base::ByteView body) {
       take_reads(from, body);
       break;
     case RequestKind::waits:
-      break;  // wait_path.h
+      break;  // handled in blocking/wait_path.h
   }
 }
 
@@ -105,7 +105,7 @@ void ForwardingServer::take_commands(ForwardingNode& from, const CommandsHeader&
 void ForwardingServer::take_reads(model::NodeId from, base::ByteView body) {
   context_.counters.served += request_.reads.size();
   const base::Buffer frame = base::Buffer::copy(body);
-  // A read that completes at once may not use request_: walk a copy of what it says.
+  // Iterates over a copy, so that reads that complete synchronously do not depend on request_.
   const std::vector<ForwardedRead> reads = request_.reads;
   const replica::ReadKind kind = request_.kind == RequestKind::reads
                                      ? replica::ReadKind::linearizable
@@ -182,7 +182,7 @@ void ForwardingServer::send_wakeup(const Wakeup& turn) {
              .count = static_cast<std::uint32_t>(turn.key)});
 }
 
-// Programs of the first cluster version take less than a client may be sent.
+// Binaries of the first cluster version accept smaller frames than the largest client reply.
 bool ForwardingServer::fits(const ForwardingNode& to, const ReplyRecord& record) const {
   return record.results.size() <= kReplyFrameBytes ||
          record.results.size() + 2 * kReplyFrameBytes <=
@@ -206,8 +206,8 @@ void ForwardingServer::add_reply(ForwardingNode& to, const ReplyRecord& record) 
   }
 }
 
-// By the bytes of all recent replies, not of this one: many small ones fill a link as well, and
-// under a steady load replies do not overtake each other.
+// Decides by the volume of all recent replies: many small replies also fill a link, and under a
+// steady load the replies then stay on one channel and in order.
 peer::Channel ForwardingServer::channel_for(ForwardingNode& to) const {
   const base::Instant now = context_.executor.now();
   if (now - to.began >= kControlInterval) {
@@ -229,7 +229,7 @@ void ForwardingServer::send(ForwardingNode& to) {
   end_frame(to.replies);
 }
 
-// Behind every reply that was not lost: bulk, as the slower of the two.
+// Uses the slower bulk channel, so the notification arrives after every reply that was not lost.
 void ForwardingServer::report_lost_replies(ForwardingNode& to) {
   std::string frame;
   encode_reply(frame, {.kind = ReplyKind::lost, .session = {}});

@@ -1,8 +1,12 @@
-// What this node does for others while it leads: takes their forwarded commands and reads, and
-// sends back results in one frame per turn and node.
+// The leader's side of forwarding: executes the commands and reads that other nodes forward, and
+// returns the results in one frame per reactor turn and node.
 //
-// Threads: one reactor. Bounds: the replica's; a node whose replies were lost, because a connection
-// broke or a queue was full, is told so and asks again.
+// Replies use the control connection while their volume is low, so that they do not wait behind log
+// entries, and the bulk connection otherwise. They are matched by serial or identifier, so their
+// order does not matter. If replies are lost to a broken connection or a full queue, the sender is
+// notified and resends its requests.
+//
+// Threads: one reactor. Limits: those of the replica.
 #pragma once
 
 #include "base/bytes.h"
@@ -36,17 +40,17 @@ class ForwardingServer {
   explicit ForwardingServer(Context& context) : context_(context) {}
 
   void on_request(model::NodeId from, base::ByteView body);
-  // For sessions of other nodes; ignored when none of them asked here.
+  // For sessions of other nodes. Ignored if no node has sent requests for the session here.
   void on_result(model::SessionId session, model::Serial serial,
                  const base::Result<base::ByteView>& results);
   void on_refused(model::SessionId session, model::Serial first, std::uint32_t count,
                   base::ErrorCode code);
-  // To a node one of whose waiters is called for a key.
+  // Notifies the node of a blocked client that is woken.
   void send_wakeup(const Wakeup& turn);
   void on_connected(model::NodeId peer);
   void on_disconnected(model::NodeId peer);
   void flush();
-  // When a node can be told of lost replies again.
+  // When to retry the notification about lost replies.
   [[nodiscard]] base::Instant wake_at(base::Instant now) const;
   void stop();
 
@@ -54,11 +58,11 @@ class ForwardingServer {
   friend struct RemoteRead;
   struct ForwardingNode {
     model::NodeId node;
-    model::SessionId session;  // its latest
+    model::SessionId session;  // its latest session
     std::string replies;
     bool connected = true;
-    bool lost = false;  // replies to it, and it has not been told
-    // Bytes of replies in the interval since `began`, and in the one before.
+    bool lost = false;  // replies were lost, and the node has not been notified
+    // Reply bytes in the interval since `began`, and in the previous interval.
     base::Instant began;
     std::size_t bytes = 0;
     std::size_t bytes_before = 0;
@@ -78,7 +82,7 @@ class ForwardingServer {
   [[nodiscard]] peer::Channel channel_for(ForwardingNode& to) const;
 
   Context& context_;
-  std::vector<ForwardingNode> forwarding_nodes_;  // one per node that ever asked
+  std::vector<ForwardingNode> forwarding_nodes_;  // one per node that has sent a request
   ForwardRequest request_;
   std::deque<RemoteRead> pool_;
   std::vector<RemoteRead*> free_;

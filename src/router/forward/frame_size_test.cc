@@ -1,4 +1,4 @@
-// Commands and answers that the program of the other node does not take in one frame.
+// Tests commands and replies that exceed the frame size that the other node accepts.
 #include "router/forward/frames.h"
 #include "router/router_world_test.h"
 
@@ -11,7 +11,7 @@ namespace ostraka::router::testing {
 namespace {
 
 constexpr model::NodeId kFar{2};
-constexpr std::size_t kTaken = 1U << 20;  // by the other node
+constexpr std::size_t kTaken = 1U << 20;  // the other node's frame limit
 
 class FrameSizeTest : public RouterTest {
  protected:
@@ -21,7 +21,7 @@ class FrameSizeTest : public RouterTest {
     router_->on_leadership(kShard, false, kFar);
     run();
   }
-  // From the leader, as the answer to what it was sent.
+  // Delivers a reply from the leader.
   void hear(const ReplyRecord& record) {
     std::string frame;
     encode_reply(frame, record);
@@ -33,7 +33,7 @@ class FrameSizeTest : public RouterTest {
     EXPECT_TRUE(decode_request(transport_.frames.back().second, request).has_value());
     return request;
   }
-  // What node 2 is told; views point into the transport's frames.
+  // The replies sent to node 2. The views point into the transport's frames.
   [[nodiscard]] std::vector<ReplyRecord> told() const {
     std::vector<ReplyRecord> records;
     for (const auto& [type, frame] : transport_.frames) {
@@ -105,7 +105,7 @@ TEST_F(FrameSizeTest, AnAnswerThatTheAskerDoesNotTakeIsReplacedByWhatIsCertain) 
   ASSERT_EQ(records.size(), 2U);
   EXPECT_EQ(error_from(records[0].error).code, ErrorCode::too_large);
   EXPECT_EQ(error_from(records[1].error).code, ErrorCode::unknown_outcome) << "it was done";
-  // Half of that is taken as it is.
+  // Half that size is sent unchanged.
   transport_.frames.clear();
   const base::ByteView half = base::ByteView(large).substr(kTaken / 2);
   router_->on_result(kShard, model::SessionId(9), model::Serial(2), half);

@@ -50,7 +50,7 @@ void end_frame(std::string& frame) {
   constexpr std::size_t kBytesKept = std::size_t{1} << 20;
   frame.clear();
   if (frame.capacity() > kBytesKept) {
-    std::string().swap(frame);  // an assignment would keep the room
+    std::string().swap(frame);  // an assignment would keep the capacity
   }
 }
 

@@ -1,6 +1,6 @@
-// The bodies of forward_request and forward_reply frames. Formats: docs/formats/forward_frame.md.
+// The bodies of forward_request and forward_reply frames. Format: docs/formats/forward_frame.md.
 //
-// Threads: values. Errors of reading: malformed.
+// Threads: value types. Decoding errors: malformed.
 #pragma once
 
 #include "base/bytes.h"
@@ -14,22 +14,22 @@
 
 namespace ostraka::router {
 
-// Numbers are on the wire: never re-used.
+// The numbers are part of the wire format and are never reused.
 enum class RequestKind : std::uint8_t {
   commands = 1,
   reads = 2,
   register_session = 3,
-  bounded_reads = 4,  // of the copy there, whoever leads; from cluster version 3 on
-  waits = 5,          // wait_frames.h; from cluster version 3 on
+  bounded_reads = 4,  // served by the receiver's replica; since cluster version 3
+  waits = 5,          // blocking/wait_frames.h; since cluster version 3
 };
 enum class ReplyKind : std::uint8_t {
   result = 1,
   refused = 2,
   read_result = 3,
-  lost = 4,           // replies were lost before this one: what is unanswered is to be asked again
-  turn = 5,           // of a waiter
-  unknown_shard = 6,  // here: who waits is to be told again
-  other_type = 7,     // as turn: the key that the waiter came for has another type
+  lost = 4,           // earlier replies were lost: resend all unanswered requests
+  turn = 5,           // wakes a waiter
+  unknown_shard = 6,  // the receiver does not know the shard: report the waiters again
+  other_type = 7,     // like `turn`, but the awaited key has another type
 };
 [[nodiscard]] constexpr bool is_wakeup(ReplyKind kind) {
   return kind == ReplyKind::turn || kind == ReplyKind::other_type;
@@ -49,7 +49,7 @@ void begin_bounded_reads(std::string& out);
 void add_bounded_read(std::string& out, std::uint64_t id, base::Duration max_staleness,
                       base::ByteView command);
 void encode_register(std::string& out, model::SessionId session);
-// Empties a frame that was sent. The room of an unusually large one is given back.
+// Clears a sent frame, and frees its memory if it was unusually large.
 void end_frame(std::string& frame);
 
 // A decoded request. Views point into the frame.
@@ -64,7 +64,7 @@ struct ForwardRequest {
   std::vector<base::ByteView> commands;  // commands
   std::vector<ForwardedRead> reads;      // reads, bounded_reads
 };
-// Whether it is read by wait_frames.h.
+// Whether the body is decoded by blocking/wait_frames.h.
 [[nodiscard]] inline bool is_wait_request(base::ByteView body) {
   return body.starts_with(static_cast<char>(RequestKind::waits));
 }
@@ -75,16 +75,16 @@ struct ForwardRequest {
 struct ReplyRecord {
   ReplyKind kind = ReplyKind::result;
   model::SessionId session = {};  // result, refused
-  std::uint64_t number = 0;       // serial, first serial, id of the read, or number of the waiter
-  std::uint32_t count = 0;        // refused; turn: which key
-  std::uint16_t error = 0;        // 0 = success; else a number of the error table
+  std::uint64_t number = 0;       // serial, first serial, read identifier or waiter number
+  std::uint32_t count = 0;        // refused: number of commands; turn: key index
+  std::uint16_t error = 0;        // 0 is success, otherwise a number from the error table
   base::ByteView results = {};    // result, read_result
 };
 void encode_reply(std::string& out, const ReplyRecord& record);
 // The next record; false at the end of the frame.
 [[nodiscard]] base::Result<bool> next_reply(base::Reader& in, ReplyRecord& record);
 
-// The error that a number of a reply stands for; a number of a later version is unknown_outcome.
+// Decodes an error number. A number that this version does not know becomes unknown_outcome.
 [[nodiscard]] base::Error error_from(std::uint16_t number);
 
 }  // namespace ostraka::router

@@ -1,5 +1,4 @@
-// Forwarded requests and replies on arbitrary bytes: what is accepted, encoded and
-// decoded again, is the same.
+// Fuzzes the decoding of forwarded requests and replies: accepted input must survive a round trip.
 #include "base/assert.h"
 #include "base/testing/one_of_test.h"
 #include "router/blocking/wait_frames.h"
@@ -43,7 +42,7 @@ std::string encode(const router::ForwardRequest& request) {
   return out;
 }
 
-// All records of a body, encoded again; nothing when it is malformed.
+// Re-encodes all records of a body. Empty if the body is malformed.
 std::string encode_waits(base::ByteView body) {
   base::Reader in(body.substr(1));
   std::string out;

@@ -1,4 +1,4 @@
-// Bounds of what the leader answers.
+// Tests the limits in the decoding of forwarding frames.
 #include "router/forward/frames.h"
 
 #include "router/blocking/wait_frames.h"
@@ -12,7 +12,7 @@
 namespace ostraka::router {
 namespace {
 
-// As encode_reply() has it, with any number of refused commands.
+// The encoding of encode_reply(), but with any count of refused commands.
 std::string refusal_of(std::uint64_t count) {
   std::string frame;
   base::Writer writer(frame);
@@ -80,7 +80,7 @@ TEST(Frames, WaitersAreReadAsTheyWereTold) {
   EXPECT_EQ(record.wait_request.marks, told.wait_request.marks);
   EXPECT_FALSE(record.wait_request.is_new);
   EXPECT_FALSE(next_wait(in, record).value_or(true));
-  // More keys than there are bytes: nothing is made room for.
+  // More keys than bytes: the decoder must not allocate for them.
   std::string beyond;
   base::Writer writer(beyond);
   writer.u8(static_cast<std::uint8_t>(WaitKind::enter));

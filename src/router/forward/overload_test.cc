@@ -1,4 +1,4 @@
-// Writes that wait for too long: which ones are refused, and what becomes of those around them.
+// Tests admission control: which writes are refused, and what happens to the writes around them.
 #include "router/router_world_test.h"
 
 #include <gtest/gtest.h>
@@ -99,7 +99,7 @@ TEST_F(OverloadTest, AFastAnswerOfLongAgoIsForgotten) {
   submit_many(1);
   answer(1, "");
   std::uint64_t serial = 1;
-  for (int i = 0; i < 60; ++i) {  // the link has become a slow one
+  for (int i = 0; i < 60; ++i) {  // the link has become slow
     submit_many(1);
     wait(299);
     answer(++serial, "");
@@ -112,7 +112,7 @@ TEST_F(OverloadTest, AFastAnswerOfLongAgoIsForgotten) {
 TEST_F(OverloadTest, AStandingQueueNeverPassesForASlowLink) {
   submit_many(4);
   std::uint64_t oldest = 1;
-  for (int i = 0; i < 1500; ++i) {  // 15 s, in which each waits for 40 ms
+  for (int i = 0; i < 1500; ++i) {  // 15 s, during which each write waits 40 ms
     submit_many(1);
     answer(oldest++, "");
     wait(9);
@@ -133,7 +133,7 @@ TEST_F(OverloadTest, OneIsTakenAgainAsSoonAsTheOldestOnesAreAnswered) {
   EXPECT_FALSE(is_refused()) << "those that are the oldest now came 10 ms later";
 }
 
-// It will take longer than what the oldest one, which found an empty queue, has waited so far.
+// A new write will wait longer than the oldest write, which found an empty queue, has so far.
 TEST_F(OverloadTest, AQueueThatGrowsIsBoundedBeforeItsOldestWriteHasWaitedForSoLong) {
   submit_many(4);
   wait(29);
@@ -202,7 +202,7 @@ TEST_F(OverloadTest, AtAFollowerTheAnswerIsTheSame) {
   EXPECT_EQ(transport_.frames.size(), 1U) << "nothing is forwarded";
 }
 
-// They wait for space until their deadline, and make way when a removal comes.
+// The writes wait for space until their deadline, and fail early when a delete arrives.
 TEST_F(OverloadTest, WritesThatWaitForSpaceDoNotKeepARemovalOut) {
   shard_.refuse = ErrorCode::disk_full;
   codec::CommandBuilder command;

@@ -6,7 +6,7 @@
 namespace ostraka::router {
 namespace {
 
-// Long enough for a copy to begin or a connection to come back, short enough for a passing pause.
+// Long enough for a replica to start or reconnect, and short enough for a transient stall.
 constexpr base::Duration kAvoided = base::Duration::seconds(1);
 
 }  // namespace

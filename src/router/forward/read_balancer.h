@@ -1,5 +1,5 @@
-// Which copy of a shard gets the next read that any of them may answer, by the policy of its
-// keyspace; and those that were given to another node's copy, until they are sent.
+// Load balancing of follower reads: chooses the replica for the next read according to the
+// keyspace's policy, and holds the reads for remote replicas until they are sent.
 //
 // Threads: one reactor.
 #pragma once
@@ -22,12 +22,12 @@ class ReadRouting {
       : policy_(policy), choice_(policy, seed) {}
 
   [[nodiscard]] base::ChoicePolicy policy() const { return policy_; }
-  // By node.
+  // The replicas are identified by their node.
   void set_replicas(std::vector<base::ReplicaWeight> replicas);
-  // None: nobody can be asked now.
+  // None if no replica is available.
   [[nodiscard]] model::NodeId choose(std::uint64_t source, base::Instant now);
   void done(model::NodeId node, base::Duration latency) { choice_.done(node.value(), latency); }
-  // It could not answer: others are asked for a moment.
+  // The replica failed to answer, and is skipped for a short time.
   void avoid(model::NodeId node, base::Instant now);
 
   using Waiting = std::pair<model::NodeId, std::vector<ReadSlot*>>;

@@ -10,13 +10,13 @@ namespace ostraka::router {
 
 namespace {
 
-constexpr std::size_t kReadHeaderBytes = 20;  // id and length of one in a frame, at most
-// A copy that says nothing for so long is not waited for: the leader is asked.
+constexpr std::size_t kReadHeaderBytes = 20;  // upper bound for a read's identifier and length
+// If a replica does not answer within this time, the read goes to the leader.
 constexpr base::Duration kReplicaReadTimeout = base::Duration::milliseconds(100);
-// A tail that has refused a read is left alone for so long: the chain is being mended.
+// A tail that has refused a read is skipped for this long, while the chain is repaired.
 constexpr base::Duration kTailPause = base::Duration::milliseconds(500);
 
-// Another try, here or elsewhere, may succeed.
+// A retry, on this node or another, may succeed.
 bool may_ask_again(base::ErrorCode code) {
   return code == base::ErrorCode::not_leader || code == base::ErrorCode::no_leader ||
          code == base::ErrorCode::no_quorum || code == base::ErrorCode::too_stale ||
@@ -192,7 +192,7 @@ void ReadPath::send_to(model::NodeId node, std::vector<ReadSlot*>& slots, base::
 }
 
 void ReadPath::give_back(const std::function<bool(const ReadSlot&)>& is_over) {
-  // Those that are given back stand behind the others in their session, as before.
+  // Redirected reads keep their position in their session.
   for (ReadSlot* slot : std::vector<ReadSlot*>(active_)) {
     const bool is_away =
         slot->where == ReadSlot::Where::spread || slot->where == ReadSlot::Where::sent;
@@ -222,7 +222,7 @@ void ReadPath::queue(ReadSlot& slot) {
   context_.request_flush();
 }
 
-// From the replica here, or from the leader's reply.
+// Handles an answer from the local replica or from a remote node.
 void ReadPath::on_answer(ReadSlot& slot, const base::Result<base::ByteView>& results) {
   OSTRAKA_ASSERT(slot.call != nullptr, "a reply for a finished read");
   const bool is_spread = !slot.asked.is_none();
@@ -234,7 +234,7 @@ void ReadPath::on_answer(ReadSlot& slot, const base::Result<base::ByteView>& res
       end(slot, results);
       return;
     }
-    // The refusal of another replica, or of a node without one, says nothing about the leader.
+    // A refusal by a follower, or by a node without a replica, says nothing about the leader.
     const bool was_asked_as_leader = !is_spread && (slot.where != ReadSlot::Where::replica ||
                                                     slot.kind == replica::ReadKind::linearizable);
     if (was_asked_as_leader) {
@@ -247,8 +247,8 @@ void ReadPath::on_answer(ReadSlot& slot, const base::Result<base::ByteView>& res
     }
     return;
   }
-  // Copies that are not asked in turn are of different age all the time: each answer is within its
-  // bound, and that is all that such reads want.
+  // Balanced reads are exempt: their replicas lag by different amounts anyway, and such a read only
+  // requires its staleness bound.
   if (slot.session->first_read != &slot && !is_spread) {
     slot.where = ReadSlot::Where::parked;
     slot.redirected = true;
@@ -288,7 +288,7 @@ void ReadPath::flush(base::Instant now) {
     return;
   }
   if (target_.here) {
-    // Those that are refused come back to the queue: not again in this turn.
+    // Refused reads return to the queue, and must not be retried in this turn.
     for (std::size_t left = queue_.size(); left > 0 && !queue_.empty(); --left) {
       ReadSlot* slot = queue_.front();
       queue_.pop_front();
@@ -322,7 +322,7 @@ bool ReadPath::send_batch(model::NodeId leader) {
     const bool fits =
         slot == nullptr || frame_.size() + kReadHeaderBytes + slot->command.size() <= room;
     if (!fits && !batch_.empty()) {
-      break;  // its turn comes, alone
+      break;  // it is sent alone in the next frame
     }
     queue_.pop_front();
     if (slot == nullptr) {
@@ -414,7 +414,7 @@ void ReadPath::tick(base::Instant now) {
       ended = true;
     }
     if (ended) {
-      // Completing calls may have moved others behind the walk: look once more.
+      // Completing calls may have moved other slots to positions already visited: scan again.
       earliest_deadline_ = now;
     }
   }
@@ -428,7 +428,7 @@ base::Instant ReadPath::wake_at(base::Instant now) const {
   return at;
 }
 
-// Out of the place where an answer could come from.
+// Withdraws the read from wherever an answer could still come.
 void ReadPath::withdraw(ReadSlot& slot) {
   switch (slot.where) {
     case ReadSlot::Where::replica:
@@ -508,7 +508,7 @@ void ReadPath::release(ReadSlot& slot) {
   slot.where = ReadSlot::Where::free;
   slot.redirected = false;
   if (!slot.asked.is_none()) [[unlikely]] {
-    end_attempt(slot, /*answered=*/true);  // given up by its client
+    end_attempt(slot, /*answered=*/true);  // abandoned by its client
   }
   free_.push_back(&slot);
 }

@@ -1,10 +1,12 @@
-// Reads of this node's clients: at the local replica where that may answer, else at the leader, in
-// batches; tried again until their deadline, since a read may be repeated.
+// The read path of this node's clients. A read runs on the local replica if its consistency level
+// allows that, and is otherwise forwarded to the leader in a batch. Reads are idempotent, so they
+// are retried until their deadline when the leader, the connection or replies are lost. If the
+// keyspace balances reads, bounded-staleness reads go to the replica that read_balancer.h chooses,
+// and to the leader if that replica does not answer in time.
 //
-// Invariant: the reads of one session are answered in program order from states that never go
-// back: an answer that overtook an earlier read of its session is dropped and the read is done
-// again after that one. Reads that a keyspace spreads over copies are of no such order. Threads:
-// one reactor.
+// Invariant: the reads of one session are answered in program order and are monotonic. An answer
+// that overtakes an earlier read of its session is dropped, and the read is repeated after the
+// earlier one. Balanced reads have no such order. Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -35,17 +37,17 @@ struct ReadSlot final : replica::Read {
   ReadPath* owner = nullptr;
   ClientSession* session = nullptr;
   Call* call = nullptr;
-  ReadSlot* earlier = nullptr;  // of the same session
+  ReadSlot* earlier = nullptr;  // in the same session
   ReadSlot* later = nullptr;
   Where where = Where::free;
-  bool redirected = false;  // to the leader: the local replica cannot answer
-  // By the spread: whose copy was asked; none: nobody's, or it has answered.
+  bool redirected = false;  // sent to the leader because the local replica cannot answer
+  // For a balanced read: the replica that was asked. None if there is no such request in flight.
   model::NodeId asked = {};
   base::Instant requested_at = {};
-  // Of a session's read: the copy here was asked for all commits up to then.
+  // For a session read: the local replica must have all commits up to this time.
   std::optional<base::Instant> fresh_for;
-  std::uint64_t number = 0;  // in the ring, when sent
-  std::size_t position = 0;  // in the list of active slots
+  std::uint64_t number = 0;  // its number in the ring, once sent
+  std::size_t position = 0;  // index in the list of active slots
 };
 
 class ReadPath {
@@ -53,10 +55,10 @@ class ReadPath {
   explicit ReadPath(Context& context) : context_(context) {}
 
   void submit(ClientSession& session, Call& call);
-  // Reads that any copy may answer are spread over these. Without one they go to the copy here.
+  // Balances follower reads over these replicas. Without a policy they go to the local replica.
   void set_routing(std::optional<base::ChoicePolicy> policy,
                    std::vector<base::ReplicaWeight> replicas);
-  // Linearizable reads go to the tail of a chain while it answers them; none: to the leader.
+  // Linearizable reads go to this chain tail as long as it serves them. None: to the leader.
   void set_tail(model::NodeId tail);
   void abandon(ClientSession& session);
   void flush(base::Instant now);
@@ -64,9 +66,9 @@ class ReadPath {
   [[nodiscard]] base::Instant wake_at(base::Instant now) const;
   // The answer to a forwarded read.
   void on_reply(std::uint64_t number, const base::Result<base::ByteView>& results);
-  // Its copy does not answer any more.
+  // The replica on this node is no longer reachable.
   void on_lost(model::NodeId node);
-  // What was sent may be lost: ask again.
+  // Requests in flight may have been lost: resends them.
   void restart();
   void stop();
 
@@ -82,21 +84,22 @@ class ReadPath {
   void send_routed(base::Instant now);
   void send_to(model::NodeId node, std::vector<ReadSlot*>& slots, base::Instant now);
   void end_attempt(ReadSlot& slot, bool answered);
-  // Of those that were sent to copies: whom `is_over` says so about is done by the leader.
+  // Redirects to the leader those balanced reads in flight for which `is_over` returns true.
   void give_back(const std::function<bool(const ReadSlot&)>& is_over);
-  // Sessions of clients (read_path_sessions.cc).
+  // Session consistency (read_path_sessions.cc).
   [[nodiscard]] ReplicaProgress state_here() const;
   [[nodiscard]] bool has_last_read(const SessionProgress& mark) const;
-  // False: it goes the usual way.
+  // Returns false if the read takes the normal path.
   [[nodiscard]] bool ask_for_session(ReadSlot& slot);
-  // Notes the answer in the mark. False: it may be older than what the session has seen.
+  // Updates the session's progress. Returns false if the answer may be older than what the session
+  // has seen.
   [[nodiscard]] bool takes_for_session(ReadSlot& slot);
 
   void send_queued(base::Instant now, model::NodeId leader);
   bool send_batch(model::NodeId leader);
   ReadSlot& take();
   void link(ReadSlot& slot);
-  // Takes it out of every list and gives it back.
+  // Removes the slot from all lists and returns it to the pool.
   void release(ReadSlot& slot);
   void withdraw(ReadSlot& slot);
   void end(ReadSlot& slot, const base::Result<base::ByteView>& results);
@@ -105,8 +108,8 @@ class ReadPath {
   std::deque<ReadSlot> pool_;
   std::vector<ReadSlot*> free_;
   std::vector<ReadSlot*> active_;
-  std::deque<ReadSlot*> queue_;  // for the leader
-  SlotRing<ReadSlot*> sent_;     // null: answered or given up
+  std::deque<ReadSlot*> queue_;  // reads to send to the leader
+  SlotRing<ReadSlot*> sent_;     // null: answered or abandoned
   Target target_;
   model::NodeId tail_;
   base::Instant tail_again_at_;
@@ -114,10 +117,10 @@ class ReadPath {
   base::Instant earliest_deadline_ = base::Instant::never();
   std::vector<ReadSlot*> batch_;
   std::unique_ptr<ReadRouting> spread_;
-  base::Instant spread_check_at_ = base::Instant::never();  // for copies that do not answer
+  base::Instant spread_check_at_ = base::Instant::never();  // when to check for replica timeouts
   std::string frame_;
-  ReplicaProgress noticed_;   // of the copy here, by the last read of a session
-  base::Instant noticed_at_;  // by the first one that found it so
+  ReplicaProgress noticed_;   // the local replica's state at the last session read
+  base::Instant noticed_at_;  // when a read first observed that state
 };
 
 }  // namespace ostraka::router

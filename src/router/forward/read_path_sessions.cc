@@ -1,5 +1,5 @@
-// Reads of a client's session that a copy may answer: only one that has all that the session has
-// seen. docs/design/0023-sessions.md.
+// Session consistency: a replica may answer a session's read only if it has everything that the
+// session has written or seen. Design: docs/design/0023.
 #include "base/planted_bug.h"
 #include "router/forward/read_path.h"
 
@@ -41,7 +41,7 @@ bool ReadPath::ask_for_session(ReadSlot& slot) {
   const bool is_unbounded = wanted.kind == ConsistencyKind::stale;
   if (has_last_read(mark)) {
     slot.fresh_for.reset();
-    // A transaction that the session has seen elsewhere may be no more than staged here.
+    // A transaction that the session has seen in another shard may still be a write intent here.
     slot.checks_intents = true;
     ask_replica(slot,
                 is_unbounded ? replica::ReadKind::stale : replica::ReadKind::bounded_staleness);
@@ -63,11 +63,12 @@ bool ReadPath::takes_for_session(ReadSlot& slot) {
   if (wanted.kind == ConsistencyKind::linearizable || !mark.restricts_replicas) {
     return true;
   }
-  // Other calls of a pipeline may have taken the session further while this one waited.
+  // Other calls of a pipeline may have advanced the session while this read waited.
   if (!has_last_read(mark) && !(slot.fresh_for.has_value() && mark.seen_by <= *slot.fresh_for)) {
     return false;
   }
-  // Not the present time: while nothing is written, a session needs no newer word of any leader.
+  // Uses the time at which this state was first seen, not the current time, so that a session needs
+  // no further contact with a leader while nothing is written.
   if (const ReplicaProgress here = state_here(); here != noticed_) {
     noticed_ = here;
     noticed_at_ = context_.executor.now();

@@ -5,12 +5,12 @@
 namespace ostraka::router {
 namespace {
 
-// What the answers of those in flight may come to.
+// Limit for the expected total result size of the reads in flight.
 constexpr std::size_t kAnswersMax = std::size_t{16} << 20;
-// Answers may become larger at any time: no more than two thousand are under way.
+// Results can grow at any time, so at most about two thousand reads are in flight.
 constexpr std::size_t kAnswerMin = std::size_t{8} << 10;
 
-// One value, or a number. What gives many elements, or walks, waits for its turn.
+// Operations that return one value or a number. Scans and multi-element reads wait instead.
 bool is_small(codec::OpCode code) {
   using codec::OpCode;
   constexpr OpCode kSmall[] = {

@@ -1,10 +1,10 @@
-// Reads that stand between the writes of a pipeline.
+// Reads between the writes of a pipeline.
 //
-// Such a read sees the writes in front of it and none behind it. If each waited for the answers
-// before it, and each write for the read, every pair would take a round through the log of its own.
-// So the read takes a place in the log, as it does in MULTI. Its answer is then kept on every
-// replica for a while: only reads do it whose answers are small, judging by what they ask for and
-// by the answers that came lately. Threads: one reactor.
+// Such a read must see the writes before it and none after it. If each read waited for the earlier
+// writes and each write for the read, every pair would need its own replication round. So the read
+// goes through the log, as it does in MULTI. Every replica then stores its result for a while, so
+// this applies only to reads whose results are expected to be small, judging by the operation and
+// by recent results. Threads: one reactor.
 #pragma once
 
 #include "router/router.h"
@@ -16,7 +16,7 @@ namespace ostraka::router {
 
 class ReadsInLog {
  public:
-  // Whether this one may; then begin() and, when it is over, end().
+  // Whether the read may go through the log. If so, call begin(), and end() when it completes.
   [[nodiscard]] bool takes(const Call& call) const;
   void begin(Call& call) {
     call.in_log = true;
@@ -30,7 +30,8 @@ class ReadsInLog {
 
  private:
   std::size_t in_flight_ = 0;
-  std::size_t largest_answer_ = std::size_t{256} << 10;  // few at first, until some have answered
+  // Large at first, so few reads are admitted until result sizes are known.
+  std::size_t largest_answer_ = std::size_t{256} << 10;
 };
 
 }  // namespace ostraka::router

@@ -1,4 +1,4 @@
-// What the router sends again, to whom, in which order, and what it may say about it afterwards.
+// Tests what the router resends, to which node and in which order, and the errors that it reports.
 #include "router/forward/frames.h"
 #include "router/router_world_test.h"
 
@@ -89,7 +89,7 @@ TEST_F(ResendTest, AWindowIsBounded) {
   EXPECT_EQ(shard_.batches[1].first, 3U);
 }
 
-// Serial 2 was answered with session_expired: it was not done, but 1 may have been before.
+// Serial 2 got session_expired and was not applied, but serial 1 may have been applied earlier.
 TEST_F(ResendTest, AnExpiredSessionLeavesWhatCameBeforeItUnknown) {
   register_node();
   Session& session_of_client = open();
@@ -108,7 +108,7 @@ TEST_F(ResendTest, AnExpiredSessionLeavesWhatCameBeforeItUnknown) {
   EXPECT_EQ(at.completions, 0);
 }
 
-// One attempt was refused for good, an earlier one is still open.
+// One attempt was refused permanently, while an earlier attempt is still unanswered.
 TEST_F(ResendTest, AFinalRefusalOfOneAttemptSaysNothingAboutTheOther) {
   register_node();
   TestCall& call = submit(open(), "w");
@@ -130,7 +130,7 @@ TEST_F(ResendTest, AFinalRefusalOfTheOnlyAttemptIsDefinite) {
   EXPECT_EQ(call.code, ErrorCode::too_large);
 }
 
-// An answer may take long on a slow link: only word of a loss repeats a read.
+// A reply may be slow, so a read is resent only when a loss is reported.
 TEST_F(ResendTest, ReadsAreSentAgainInOrderWhenTheLeaderSaysThatRepliesWereLost) {
   follow_far();
   transport_.frames.clear();
@@ -152,7 +152,7 @@ TEST_F(ResendTest, ReadsAreSentAgainInOrderWhenTheLeaderSaysThatRepliesWereLost)
   EXPECT_EQ(reads_of(transport_.frames[1].second), (std::vector<std::string>{"r1", "r2"}));
 }
 
-// What is repeated for silence alone takes at most 128 KiB of a link in a second.
+// Resending after a timeout uses at most 128 KiB per second.
 TEST_F(ResendTest, ALargeWindowIsGivenTheTimeThatASlowLinkTakes) {
   register_node();
   submit(open(), std::string(512U << 10, 'v'));
@@ -168,13 +168,13 @@ TEST_F(ResendTest, RegistrationsGrowPatient) {
   router_->on_leadership(kShard, true, kSelf);
   run(Duration::milliseconds(900));
   EXPECT_EQ(shard_.registered.size(), 1U);
-  run(Duration::milliseconds(1000));  // 1.9 s
+  run(Duration::milliseconds(1000));  // at 1.9 s
   EXPECT_EQ(shard_.registered.size(), 2U);
-  run(Duration::milliseconds(1000));  // 2.9 s: the second has 2 s
+  run(Duration::milliseconds(1000));  // at 2.9 s: the second attempt has 2 s
   EXPECT_EQ(shard_.registered.size(), 2U);
   run(Duration::milliseconds(1000));
   EXPECT_EQ(shard_.registered.size(), 3U);
-  run(Duration::milliseconds(3000));  // 6.9 s: the third has 4 s
+  run(Duration::milliseconds(3000));  // at 6.9 s: the third attempt has 4 s
   EXPECT_EQ(shard_.registered.size(), 3U);
 }
 
@@ -221,7 +221,7 @@ TEST_F(ResendTest, ARemovalDoesNotWaitBehindWritesThatAFullDiskRefuses) {
   ASSERT_EQ(waiting.completions, 1);
   EXPECT_EQ(waiting.code, ErrorCode::disk_full);
   EXPECT_EQ(urgent.completions, 0);
-  shard_.refuse.reset();  // the next batch has removals only
+  shard_.refuse.reset();  // the next batch has only deletes
   run(Duration::milliseconds(100));
   EXPECT_EQ(shard_.batches.back().commands, (std::vector<std::string>{touch(), removal}));
 }
@@ -244,7 +244,7 @@ TEST_F(ResendTest, ReadsOfANodeThatIsGoneAreCancelledAndItsRepliesNotSent) {
   EXPECT_TRUE(transport_.frames.empty());
 }
 
-// The leader's side: what it answers to node 2.
+// The leader's side: its replies to node 2.
 class ReplyTest : public ResendTest {
  protected:
   void SetUp() override {
@@ -252,7 +252,7 @@ class ReplyTest : public ResendTest {
     run();
     ask();
   }
-  // Node 2 shows that it is there, by a session.
+  // Node 2 announces itself with a session.
   void ask() {
     std::string registration;
     encode_register(registration, model::SessionId(9));
@@ -276,12 +276,12 @@ TEST_F(ReplyTest, LargeAndManyRepliesStayOutOfTheWayOfHeartbeats) {
   run(Duration::milliseconds(250));
   reply(100);
   EXPECT_EQ(transport_.last_channel, peer::Channel::control);
-  // Small ones, of which there are many: 20 KB in 40 ms.
+  // Many small replies: 20 KB in 40 ms.
   for (int i = 0; i < 40; ++i) {
     reply(500);
   }
   EXPECT_EQ(transport_.last_channel, peer::Channel::bulk);
-  // A steady load stays there: a reply does not overtake the one before.
+  // A steady load stays on the bulk channel, so replies do not overtake each other.
   for (int i = 0; i < 300; ++i) {
     reply(500);
     ASSERT_EQ(transport_.last_channel, peer::Channel::bulk) << i;

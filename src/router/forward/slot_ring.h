@@ -1,5 +1,5 @@
-// A queue whose elements have consecutive numbers: found by number, taken from the front. Grows to
-// what is needed and keeps it.
+// A queue of consecutively numbered elements, accessed by number and removed from the front. It
+// grows as needed and never shrinks.
 #pragma once
 
 #include "base/assert.h"
@@ -42,7 +42,7 @@ class SlotRing {
     ++base_;
     --count_;
   }
-  // Empties it; the next element gets this number.
+  // Clears the queue. The next element gets this number.
   void restart(std::uint64_t number) {
     while (!empty()) {
       pop_front();
@@ -59,7 +59,7 @@ class SlotRing {
     slots_ = std::move(larger);
   }
 
-  std::vector<T> slots_;  // a power of two
+  std::vector<T> slots_;  // the size is a power of two
   std::uint64_t base_ = 1;
   std::size_t count_ = 0;
 };

@@ -13,10 +13,10 @@ namespace ostraka::router {
 namespace {
 
 constexpr std::uint32_t kBatchCallsMax = 1024;
-// Silence is no loss: on a slow link an answer takes as long as the commands before it. So what is
-// repeated because of it never takes more of a link than this.
+// Silence does not imply loss: on a slow link a reply takes as long as the commands before it. So
+// resending after a timeout never uses more bandwidth than this.
 constexpr std::int64_t kResendBytesPerSecond = 128 << 10;
-constexpr std::int64_t kRegistrationBackoffMax = 16;  // times resend_after
+constexpr std::int64_t kRegistrationBackoffMax = 16;  // in multiples of resend_after
 
 base::Buffer encoded_touch() {
   codec::CommandBuilder builder;
@@ -24,7 +24,7 @@ base::Buffer encoded_touch() {
   return base::Buffer::take(builder.take());
 }
 
-// The same command would be refused again, whoever leads.
+// Any leader would refuse the same command again.
 bool is_final(base::ErrorCode code) {
   return code == base::ErrorCode::too_large || code == base::ErrorCode::malformed ||
          code == base::ErrorCode::invalid_argument || code == base::ErrorCode::unsupported ||
@@ -40,16 +40,16 @@ WritePath::WritePath(Context& context)
       queue_time_(context.options.queue_calls_min, context.options.queue_time_max),
       batch_calls_max_(kBatchCallsMax) {}
 
-// The clock is read once a turn, not once a write.
+// Reads the clock once per reactor turn instead of once per write.
 base::Instant WritePath::turn() {
   if (!turn_.has_value()) {
     turn_ = context_.executor.now();
-    context_.request_flush();  // ends it
+    context_.request_flush();  // the flush resets turn_
   }
   return *turn_;
 }
 
-// Writes that wait for space on the disks wait on purpose, and a removal must get in.
+// Not overloaded while the disk is full: those writes wait on purpose, and a delete must get in.
 bool WritePath::is_overloaded(std::size_t uncounted) {
   if (in_flight() < context_.options.queue_calls_min + uncounted ||
       last_refusal_ == base::ErrorCode::disk_full ||
@@ -63,7 +63,7 @@ bool WritePath::is_overloaded(std::size_t uncounted) {
 
 void WritePath::submit(ClientSession& session, Call& call) {
   if (pending_.empty() && window_.empty()) {
-    retry_at_ = base::Instant();  // it was the long interval of an idle node
+    retry_at_ = base::Instant();  // discard the long retry interval of an idle node
   }
   pending_.push_back(
       {.session = &session,
@@ -99,8 +99,8 @@ void WritePath::flush(base::Instant now) {
   turn_.reset();
   const Target target = context_.target();
   if (target != target_) {
-    // Another leader may not have what the last one took: all that has no answer goes to it, in
-    // order. What it has already it knows by the serials, and does not do twice.
+    // The new leader may lack what the old one accepted, so all unanswered writes are resent in
+    // order. The shard deduplicates them by serial.
     target_ = target;
     restart();
     retry_at_ = base::Instant();
@@ -124,8 +124,8 @@ bool WritePath::ensure_registered(base::Instant now) {
   if (state_ == State::registering && now < registration_deadline_) {
     return false;
   }
-  // Every attempt takes a new identifier: a late copy of it would bring back a session that has
-  // expired since, and that does not know what was done in it.
+  // Every attempt uses a new identifier. A late duplicate could otherwise revive an expired
+  // session, which would no longer know which writes it had applied.
   state_ = State::none;
   session_ = model::SessionId(prng_.next() | 1U);
   base::Status status;
@@ -188,7 +188,7 @@ bool WritePath::send_batch(base::Instant now) {
   if (status.has_value()) {
     return true;
   }
-  // Nothing was taken: as if it had not been sent.
+  // Nothing was accepted, so the attempt does not count.
   sent_ = first;
   for (std::uint64_t n = first; n < end; ++n) {
     --window_.at(n).attempts;
@@ -216,7 +216,7 @@ base::Status WritePath::send_to_leader(std::uint64_t first) {
   for (const base::ByteView command : views_) {
     writer.bytes(command);
   }
-  // Sent again and again, it would keep all behind it waiting.
+  // Retrying an oversized frame forever would block all later writes.
   if (frame_.size() > context_.transport.frame_bytes_max(target_.node)) {
     return base::fail(base::ErrorCode::too_large, "for the program of the leader");
   }
@@ -252,7 +252,7 @@ void WritePath::on_result(model::Serial serial, const base::Result<base::ByteVie
     return;
   }
   const std::uint64_t number = serial.value();
-  // A second answer, to a call that has ended.
+  // A duplicate reply to a call that has already ended.
   if (state_ != State::active || !window_.contains(number)) {
     return;
   }
@@ -260,7 +260,7 @@ void WritePath::on_result(model::Serial serial, const base::Result<base::ByteVie
     lose_session(number);
     return;
   }
-  // Something before it was lost on the way. Done now, it would overtake that: all goes again.
+  // An earlier write was lost, and this write must not overtake it: resend the whole window.
   if (!results.has_value() && results.error().code == base::ErrorCode::sequence_gap) {
     sent_ = window_.base();
     hold_back(heard_at_, base::ErrorCode::sequence_gap);
@@ -269,7 +269,7 @@ void WritePath::on_result(model::Serial serial, const base::Result<base::ByteVie
   }
   last_refusal_.reset();
   Slot& slot = window_.at(number);
-  // Sent twice and answered twice: the second answer would count in the queue time again.
+  // A duplicate reply must not be counted in the queue time again.
   if (slot.done) {
     return;
   }
@@ -309,11 +309,11 @@ void WritePath::on_refused(model::Serial first, std::uint32_t count, base::Error
     }
     return;
   }
-  // Of a session that is lost, and its window with it: it must not hold back the next registration.
+  // The refusal concerns a lost session and its window, and must not delay the next registration.
   if (state_ != State::active) {
     return;
   }
-  // Only what is in the window: both numbers come from a peer.
+  // Clamped to the window, because both numbers come from a peer.
   const std::uint64_t begin = std::max(first.value(), window_.base());
   for (std::uint64_t n = begin; n < window_.end() && n - first.value() < count; ++n) {
     if (window_.at(n).open_attempts > 0) {
@@ -328,13 +328,13 @@ void WritePath::on_refused(model::Serial first, std::uint32_t count, base::Error
     return;
   }
   if (count > 1) {
-    batch_calls_max_ = 1;  // finds the command that is refused
+    batch_calls_max_ = 1;  // isolates the refused command
     return;
   }
   if (window_.contains(first.value())) {
     Slot& slot = window_.at(first.value());
-    replace_by_touch(slot);  // its serial stays in use: behind a gap nothing would be done
-    // An earlier attempt that nobody has answered may still be done: no client may hear "not done".
+    replace_by_touch(slot);  // keeps the serial: a gap would block all later writes
+    // An unanswered earlier attempt may still be applied, so the error must not be definite.
     end_slot(slot, base::fail(slot.open_attempts == 0 ? code : base::ErrorCode::unknown_outcome));
   }
 }
@@ -354,8 +354,9 @@ void WritePath::restart() {
   context_.request_flush();
 }
 
-// A full disk refuses writes and takes removals. As long as none waits, writes wait for space until
-// their deadline; else those that were certainly not done end now, since serials leave no gaps.
+// A full disk refuses writes but accepts deletes. Writes normally wait for space until their
+// deadline. If a delete is waiting, the writes that were certainly not applied fail now, because
+// serials allow no gaps and the delete could not pass them.
 void WritePath::unblock_removals(base::ErrorCode refusal) {
   if (refusal != base::ErrorCode::disk_full || !has_removal()) {
     return;
@@ -392,9 +393,9 @@ void WritePath::retry_first_alone() {
   }
 }
 
-// The shard has forgotten the session: `serial` was not done by the attempt that was answered. What
-// was sent once, at or behind it, was certainly not done and gets a serial of the next session.
-// What was sent more often may have been done while the session lived: again, it would count twice.
+// The shard has expired the session, and the answered attempt of `serial` was not applied. A write
+// at or after `serial` that was sent only once was certainly not applied, and moves to the next
+// session. A write that was sent more often may have been applied, and a retry could duplicate it.
 void WritePath::lose_session(std::uint64_t serial) {
   state_ = State::none;
   context_.request_flush();
@@ -427,7 +428,7 @@ base::ErrorCode WritePath::definite_code() const {
     return base::ErrorCode::no_leader;
   }
   const base::ErrorCode code = last_refusal_.value_or(base::ErrorCode::no_quorum);
-  // For a call that is certainly not done: an indefinite code would tell its client "perhaps".
+  // The call was certainly not applied, so its error code must be definite.
   return base::certainty_of(code) == base::Certainty::definite ? code : base::ErrorCode::no_quorum;
 }
 
@@ -449,8 +450,8 @@ base::Instant WritePath::resend_at() const {
          base::Duration::microseconds(bytes * 1'000'000 / kResendBytesPerSecond);
 }
 
-// Completing a call may submit others and may destroy sessions: both only add to or blank entries
-// of the two queues, so that walking by number is safe.
+// Completing a call may submit other calls or destroy sessions. Both only append to or clear
+// entries of the two queues, so iterating by number is safe.
 void WritePath::expire_window(base::Instant now) {
   for (std::uint64_t n = window_.base(); n < window_.end(); ++n) {
     Slot& slot = window_.at(n);
@@ -461,10 +462,10 @@ void WritePath::expire_window(base::Instant now) {
       earliest_deadline_ = std::min(earliest_deadline_, slot.call->deadline);
       continue;
     }
-    replace_by_touch(slot);  // its serial stays in use: behind a gap nothing would be done
+    replace_by_touch(slot);  // keeps the serial: a gap would block all later writes
     ++context_.counters.deadlines;
-    // An attempt that nobody has answered may still be done: a client that heard "not done" would
-    // send the write again, and have it done twice.
+    // An unanswered attempt may still be applied. After a definite error the client would retry,
+    // and the write could be applied twice.
     if (slot.open_attempts == 0) {
       end_slot(slot, base::fail(definite_code(), "not sent before its deadline"));
     } else {
@@ -516,7 +517,7 @@ base::Instant WritePath::wake_at(base::Instant now) const {
 
 void WritePath::stop() {
   state_ = State::none;
-  // What has left may still be done by the leader: its outcome is not known.
+  // The leader may still apply a write that was sent, so its outcome is unknown.
   for (std::uint64_t n = window_.base(); n < window_.end(); ++n) {
     Slot& slot = window_.at(n);
     end_slot(slot, base::fail(slot.open_attempts == 0 ? base::ErrorCode::shutting_down

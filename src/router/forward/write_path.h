@@ -1,9 +1,26 @@
-// The node's own session: serials, the window of writes that are sent and not answered, resending.
+// Exactly-once writes: the node's session in one shard, its serials, and the window of writes that
+// are sent but not answered. The session is registered through the shard's log. The shard applies
+// serials without gaps and stores the replies, so a resent write is applied once.
 //
-// Invariants: serials are consecutive in submit order and are given at the first sending; a serial
-// once given is always sent again until it is answered (a call that ended at its deadline leaves a
-// `touch` in its place); a session is registered at most once, so that a late duplicate cannot
-// bring an expired one back. Threads: one reactor.
+// Invariants:
+// - Serials are consecutive in submission order, and are assigned when a write is first sent.
+// - A serial is resent until it is answered. A call that ends early leaves a `touch` in its place.
+// - A session identifier is proposed at most once, so a late duplicate cannot revive an expired
+//   session whose replies are forgotten.
+//
+// Failures:
+// - The leader changes, the connection breaks, or the leader reports a gap or lost replies: the
+//   whole window is resent in order.
+// - No reply arrives: the link may only be slow, so the window is resent after a timeout that grows
+//   with its size (RouterOptions::resend_after). Registration retries back off exponentially.
+// - The deadline passes: the error is definite if the write was never sent or every attempt was
+//   refused. Otherwise it is unknown_outcome.
+// - The session has expired: a write that was sent only once, at or after the refused serial, moves
+//   to the next session. The other unanswered writes end with unknown_outcome.
+// - The disk is full: writes wait for space until their deadline. If a delete waits behind them,
+//   those that were certainly not applied fail at once, so that the delete can use the reserve.
+//
+// Threads: one reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -28,14 +45,14 @@ class WritePath {
  public:
   explicit WritePath(Context& context);
 
-  // One more write would wait for too long: it is to be refused. `uncounted`: of those in flight,
-  // by RouterOptions::queue_calls_of_session.
+  // Whether a new write would wait too long and must be refused. `uncounted` is the number of
+  // writes in flight that RouterOptions::queue_calls_of_session exempts.
   [[nodiscard]] bool is_overloaded(std::size_t uncounted);
   void submit(ClientSession& session, Call& call);
   // Completes the session's writes with `cancelled`.
   void abandon(ClientSession& session);
   void flush(base::Instant now);
-  // Ends what is past its deadline; sends again when nothing was heard for too long.
+  // Ends calls that are past their deadline, and resends the window after a long silence.
   void tick(base::Instant now);
   // The earliest instant at which tick() has something to do.
   [[nodiscard]] base::Instant wake_at(base::Instant now) const;
@@ -45,7 +62,7 @@ class WritePath {
   }
   void on_result(model::Serial serial, const base::Result<base::ByteView>& results);
   void on_refused(model::Serial first, std::uint32_t count, base::ErrorCode code);
-  // The leader may have lost what was sent to it: send the whole suffix again.
+  // The leader may have lost what was sent to it: resends the whole window.
   void restart();
   void stop();
 
@@ -61,11 +78,11 @@ class WritePath {
   };
   struct Slot {
     ClientSession* session = nullptr;
-    Call* call = nullptr;  // null: nobody waits any more
+    Call* call = nullptr;  // null: no caller waits any more
     base::Buffer command;
     Arrival arrival;
     std::uint32_t attempts = 0;       // times sent
-    std::uint32_t open_attempts = 0;  // of these, not refused for certain
+    std::uint32_t open_attempts = 0;  // attempts that were not definitely refused
     bool done = false;
   };
 
@@ -99,18 +116,18 @@ class WritePath {
   State state_ = State::none;
   model::SessionId session_;
   std::deque<Pending> pending_;  // no serial yet
-  SlotRing<Slot> window_;        // numbers are serials
+  SlotRing<Slot> window_;        // indexed by serial
   std::size_t window_bytes_ = 0;
   WriteQueueTime queue_time_;
-  std::optional<base::Instant> turn_;  // when this turn first asked
-  std::uint64_t sent_ = 1;             // the next serial to send to the present leader
+  std::optional<base::Instant> turn_;  // the time cached for this reactor turn
+  std::uint64_t sent_ = 1;             // the next serial to send to the current leader
   std::uint32_t batch_calls_max_;
   std::optional<base::ErrorCode> last_refusal_;
-  base::Instant retry_at_;  // not sent before
+  base::Instant retry_at_;  // nothing is sent before this time
   base::Instant registration_deadline_;
-  // of the next attempt, times resend_after
+  // The timeout of the next registration, in multiples of resend_after.
   std::int64_t registration_backoff_ = 1;
-  base::Instant heard_at_;  // the last answer, or the sending after silence
+  base::Instant heard_at_;  // the last reply, or the first send after a silence
   base::Instant earliest_deadline_ = base::Instant::never();  // a lower bound
   std::vector<base::ByteView> views_;
   std::string frame_;

@@ -1,12 +1,12 @@
-// Whether writes wait so long that one more is better refused: bounds the time in the queue, where
-// the other bounds count bytes and calls.
+// Admission control for writes: limits their queueing time, whereas the other limits count bytes
+// and calls. A refused write gets `busy` before it has a serial, so it leaves no gap. The check is
+// here and not in the replica, whose `busy` the router only retries.
 //
-// A new write is expected to wait as long as the oldest unanswered one has, times how many more (or
-// fewer) are in front of it. The time that an answer takes without a queue, on a far link or a slow
-// disk, is no queue: the shortest wait of the last 5 to 10 s is taken off. It is learnt from writes
-// that came while few were in flight, so that a standing queue never passes for a slow link.
-// Few writes in flight are never too many, however long they wait: who does not flood is not
-// refused because a disk or a leader stands still for a moment.
+// The expected wait of a new write is the age of the oldest unanswered write, scaled by the ratio
+// of the writes ahead of each. The base latency of a long link or a slow disk is not queueing, so
+// the shortest wait of the last 5 to 10 s is subtracted. That baseline comes only from writes that
+// arrived while few were in flight, so a standing queue is never mistaken for a slow link. With few
+// writes in flight nothing is refused, so a stalled disk or leader does not reject light traffic.
 // Threads: one reactor.
 #pragma once
 
@@ -18,7 +18,7 @@
 
 namespace ostraka::router {
 
-// Of one write: when it came, and how many were in flight then.
+// When a write arrived, and how many writes were in flight then.
 struct Arrival {
   base::Instant at;
   std::uint32_t in_flight = 0;
@@ -29,7 +29,7 @@ class WriteQueueTime {
   WriteQueueTime(std::size_t calls_min, base::Duration time_max)
       : calls_min_(calls_min), time_max_(time_max) {}
 
-  // The write that came then was answered now.
+  // Records that the write with this arrival was answered at `now`.
   void on_answer(const Arrival& arrival, base::Instant now) {
     if (arrival.in_flight >= calls_min_) {
       return;
@@ -44,7 +44,7 @@ class WriteQueueTime {
     current_ = std::min(current_, wait);
   }
 
-  // `oldest`: of those in flight.
+  // `oldest` is the oldest write in flight.
   [[nodiscard]] bool is_too_long(const Arrival& oldest, std::size_t in_flight,
                                  base::Instant now) const {
     if (in_flight < calls_min_) {
@@ -61,10 +61,10 @@ class WriteQueueTime {
 
   std::size_t calls_min_;
   base::Duration time_max_;
-  // The shortest waits of two halves of the window. Old ones stay until there is a new one.
+  // The shortest wait in each half of the window. Old values stay until there is a new sample.
   base::Duration before_;
   base::Duration current_;
-  base::Instant began_;  // of the current half
+  base::Instant began_;  // start of the current half
   bool known_ = false;
 };
 

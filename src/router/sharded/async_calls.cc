@@ -10,7 +10,7 @@
 
 namespace ostraka::router {
 
-// A session of its own for each: in a shared one reads and writes would wait for each other.
+// Each request has its own session: in a shared session, reads and writes would block each other.
 struct AsyncCalls::Asked final : Call {
   void complete(const base::Result<base::ByteView>& results) override {
     owner->on_answer(*this, results);
@@ -90,7 +90,7 @@ void AsyncCalls::on_answer(Asked& asked, const base::Result<base::ByteView>& res
     idle_meta_sessions_.push_back(std::move(asked.on_meta_shard));
   }
   Answer copy = results.has_value() ? Answer(*results) : std::unexpected(results.error());
-  // The call goes later: who completes it may still look at it.
+  // The call is destroyed later, because the code that completes it may still use it.
   soon([this, place = asked.place, answer = std::move(copy)]() mutable {
     OnAnswer done = std::move(place->done);
     asked_.erase(place);
@@ -109,8 +109,8 @@ void AsyncCalls::soon(port::Closure closure) {
   }
 }
 
-// What comes meanwhile has the next round: a script whose reads are answered here would else keep
-// the reactor until its end.
+// Closures added meanwhile run in the next pass. Otherwise a script with only local reads would
+// occupy the reactor until it ends.
 void AsyncCalls::run_ready() {
   is_posted_ = false;
   for (std::size_t left = ready_.size(); left > 0 && !ready_.empty(); --left) {

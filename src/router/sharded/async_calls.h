@@ -1,8 +1,9 @@
-// What a transaction over shards waits for: the answer of a shard, a pause, its turn at a key.
+// The asynchronous calls that cross-shard transactions wait for: a shard's reply, a timer, a key
+// lock.
 //
-// Each errand ends by one call of its closure, never from within the call that began it: so a
-// transaction goes from step to step without nesting, and may own nothing but its closures.
-// Threads: one reactor. Destruction calls nobody.
+// Each call ends by running its closure once, never from within the function that started it. So a
+// transaction advances step by step without recursion, and needs no owner except its closures.
+// Threads: one reactor. The destructor runs no callbacks.
 #pragma once
 
 #include "base/bytes.h"
@@ -30,7 +31,7 @@ class ShardedWaits;
 using Answer = base::Result<std::string>;
 using OnAnswer = std::move_only_function<void(Answer)>;
 
-// As a Call is told it.
+// Converts an answer to the form that Call::complete() takes.
 [[nodiscard]] inline base::Result<base::ByteView> view_of(const Answer& answer) {
   return answer.has_value() ? base::Result<base::ByteView>(*answer)
                             : std::unexpected(answer.error());
@@ -51,22 +52,22 @@ class AsyncCalls {
   AsyncCalls& operator=(const AsyncCalls&) = delete;
   ~AsyncCalls();
 
-  // Writes to one shard are done in the order in which they are asked.
+  // Writes to one shard are applied in the order of these calls.
   void ask(ShardRequest request, OnAnswer done);
   void soon(port::Closure closure);
   void after(base::Duration pause, port::Closure closure);
-  // True: the claim need not wait any longer. False: the patience has run out.
+  // `done` receives true if the lock was granted, and false after the timeout.
   void wait_for_lock(const codec::QualifiedKey& key, base::ByteView id, base::Duration wait_timeout,
                      std::move_only_function<void(bool)> done);
 
-  // Certainly not done, and the keys are elsewhere, or will be.
+  // The command was certainly not executed, and its keys are or will be in another shard.
   [[nodiscard]] bool has_moved(const Answer& answer) const;
-  // Before asking again, after so many answers of that kind in a row.
+  // The delay before a retry, after `moves` such answers in a row.
   [[nodiscard]] static base::Duration backoff_after_moves(unsigned moves);
-  // A definite error, when the node stops or the deadline has passed.
+  // Returns a definite error if the node is stopping or the deadline has passed.
   [[nodiscard]] std::optional<base::Error> abort_reason(base::Instant deadline) const;
 
-  // Behind that of the routers: pauses are over, and all closures are called until none is left.
+  // Call after stopping the routers. Ends all timers, and runs closures until none is left.
   void stop();
 
  private:
@@ -91,7 +92,7 @@ class AsyncCalls {
   std::unique_ptr<port::Timer> timer_;
   bool is_posted_ = false;
   bool is_ending_ = false;
-  // Outlived by closures in the executor's queue.
+  // Closures in the executor's queue can outlive this object, and check this pointer.
   std::shared_ptr<AsyncCalls*> alive_;
 };
 

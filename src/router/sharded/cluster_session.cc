@@ -10,7 +10,7 @@
 namespace ostraka::router {
 namespace {
 
-// Asked, not told: to be told, every call of every connection would have to pass by here again.
+// Held calls poll: a notification would add overhead to every call of every connection.
 constexpr base::Duration kHeldRetryInterval = base::Duration::microseconds(500);
 
 }  // namespace
@@ -24,7 +24,7 @@ ClusterSession::~ClusterSession() {
   }
 }
 
-// Whoever uses databases 0 to 15 pays for one look at the command.
+// For unsharded databases, the only overhead is one inspection of the command.
 void ClusterSession::submit(Call& call) {
   const bool is_mixed = services_.context.has_keyspaces() && mixes_keyspaces(call.command.view());
   if (held_.empty() && ((!is_mixed && !has_passed_mixed_) || may_pass(is_mixed))) [[likely]] {
@@ -69,8 +69,8 @@ void ClusterSession::pass_on(Call& call, bool is_mixed) {
   sharded_->submit(call);
 }
 
-// What has overtaken a script cannot be taken back when that turns out to need other shards. So
-// nothing follows one that looks like it.
+// If a script turns out to need other shards, calls that overtook it cannot be undone. So later
+// calls wait for a script that looks cross-shard.
 void ClusterSession::pass_script(Call& call) {
   codec::Operation run;
   const port::ScriptRunner* const runner = services_.context.options.scripts;
@@ -95,10 +95,11 @@ void ClusterSession::pass_script(Call& call) {
   meta_shard_->submit(*script);
 }
 
-// Nothing has overtaken it, and from here on nothing can.
+// Reruns the script as a cross-shard script. No call has overtaken it, and from now on none can.
 void ClusterSession::spread(Call& call) {
   codec::Operation script;
-  static_cast<void>(codec::CommandReader(call.command.view()).next(script));  // a shard has read it
+  // A shard has parsed it.
+  static_cast<void>(codec::CommandReader(call.command.view()).next(script));
   script.flags |= codec::kScriptCrossShard;
   call.command = base::Buffer::take(codec::command_of({&script, 1}));
   held_.push_front(&call);
@@ -118,7 +119,7 @@ void ClusterSession::schedule_check() {
   });
 }
 
-// A call may end at once, and its client the session.
+// A call may complete synchronously, and its client may then destroy the session.
 void ClusterSession::pass_held() {
   const std::shared_ptr<ClusterSession*> alive = alive_;
   while (*alive != nullptr && !held_.empty()) {

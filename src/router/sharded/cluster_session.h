@@ -1,5 +1,6 @@
-// One client connection, on the home shard and on keyspaces that are cut. The two have no key in
-// common and run side by side; a command with keys of both has the connection to itself.
+// One client connection's session across the meta shard, sharded keyspaces and leaderless
+// keyspaces. These have no keys in common, so their calls run concurrently. A command with keys in
+// both the meta shard and a sharded keyspace runs alone on the connection.
 //
 // Threads: one reactor.
 #pragma once
@@ -42,17 +43,17 @@ class ClusterSession final : public Session {
   void schedule_check();
   void pass_held();
 
-  // Before the session, which ends them.
+  // Declared before the session, whose destructor completes them.
   std::list<MetaShardScript> scripts_;
-  std::uint64_t passed_ = 0;  // calls so far
+  std::uint64_t passed_ = 0;  // calls passed on so far
   std::unique_ptr<Session> meta_shard_;
   SessionServices& services_;
   std::unique_ptr<ShardedSession> sharded_;
-  KeyspaceServer* leaderless_;  // null: there are no such keyspaces
+  KeyspaceServer* leaderless_;  // null: no leaderless keyspaces
   std::unique_ptr<Session> on_ring_;
   std::deque<Call*> held_;
-  bool has_passed_mixed_ = false;  // and it may still be in flight
-  // Outlived by closures; made when something is first held.
+  bool has_passed_mixed_ = false;  // a mixed call may still be in flight
+  // Checked by closures that can outlive this object. Created when the first call is held.
   std::shared_ptr<ClusterSession*> alive_;
 };
 

@@ -19,9 +19,9 @@ namespace {
 using codec::is_range_operation;
 using codec::OpCode;
 
-// Of the length and both ends: the time does not grow with the key.
+// Hashes only the length and both ends, so the cost does not grow with the key.
 KeyBits bit_of(base::ByteView position) {
-  constexpr std::uint64_t kMultiplier = 0x9e37'79b9'7f4a'7c15U;  // 2^64 by the golden ratio
+  constexpr std::uint64_t kMultiplier = 0x9e37'79b9'7f4a'7c15U;  // 2^64 / golden ratio
   std::uint64_t first = 0;
   std::uint64_t last = 0;
   const std::size_t size = std::min(position.size(), sizeof(first));
@@ -40,7 +40,7 @@ base::Result<CommandRoute> route_to(const model::ShardRecord* shard, KeyBits key
   return CommandRoute{.shard = shard->id, .keys = keys};
 }
 
-// The shard that has what is just below `end`; of an empty `end` the last one.
+// The shard that has the positions just below `end`, or the last shard if `end` is empty.
 const model::ShardRecord* shard_below(std::span<const model::ShardRecord> shards,
                                       base::ByteView end) {
   if (shards.empty()) {
@@ -84,7 +84,8 @@ base::Result<CommandRoute> route_of_scan(const ShardMap& map, const codec::Opera
   return route;
 }
 
-// Of a walk in a keyspace that is cut: nobody will ask the next shard with another command.
+// Whether a scan of a sharded keyspace must cover all shards, because no later command continues
+// it.
 bool wants_all(const codec::Operation& scan, const codec::CommandReader& command) {
   if (scan.code == OpCode::random_key) {
     return command.operation_count() > 1;
@@ -104,7 +105,7 @@ void add_route(CommandRoute& whole, const CommandRoute& part) {
 
 using KeyOfKeyspace = std::pair<model::KeyspaceId, base::ByteView>;
 
-// Sorted; none when the command is about more than keys that it names.
+// The sorted keys of the command; nullopt if it affects keys that it does not name.
 std::optional<std::vector<KeyOfKeyspace>> keys_of(base::ByteView command) {
   std::vector<KeyOfKeyspace> keys;
   codec::CommandReader reader(command);
@@ -255,7 +256,7 @@ base::Result<CommandRoute> RouteFinder::find_script(const ShardMap& map,
     add_route(whole, part);
   }
   whole.several |= (script.flags & codec::kScriptCrossShard) != 0;
-  whole.keys = kAllKeys;  // it may use other keys than it says
+  whole.keys = kAllKeys;  // a script may use keys that it does not declare
   return whole;
 }
 

@@ -1,8 +1,7 @@
-// Which shard a command belongs to, by a map.
+// Finds the shard of a command in a shard map.
 //
-// Errors: malformed, format_unknown; not_found: the keyspace is gone; stale_epoch: the map has no
-// shard yet.
-// Threads: one; keeps a buffer between calls.
+// Errors: malformed, format_unknown; not_found (the keyspace was dropped); stale_epoch (the map has
+// no shard for it yet). Threads: one at a time, because a buffer is reused between calls.
 #pragma once
 
 #include "base/bytes.h"
@@ -16,24 +15,24 @@
 
 namespace ostraka::router {
 
-// A bit for each key, by its hash: commands without a common bit have no common key. All bits for
-// what goes over many keys.
+// One bit per key, chosen by its hash: commands without a common bit have no common key. Range
+// operations set all bits.
 using KeyBits = std::uint64_t;
 inline constexpr KeyBits kAllKeys = ~KeyBits{0};
 
 struct CommandRoute {
   model::ShardId shard;
   KeyBits keys = 0;
-  bool several = false;    // shards have its keys, or what has to be removed
-  bool draws = false;      // a key at random, which may be in any shard
-  bool scans = false;      // over keys of a keyspace that is cut, without naming them
-  bool wants_all = false;  // of them, at one moment
+  bool several = false;    // its keys, or the range to delete, span several shards
+  bool draws = false;      // it picks a random key, which may be in any shard
+  bool scans = false;      // it covers keys of a sharded keyspace without naming them
+  bool wants_all = false;  // the scan must see all keys atomically
 };
 
-// Whether it has keys of the home shard and of keyspaces that are cut.
+// Whether the command has keys in both the meta shard and a sharded keyspace.
 [[nodiscard]] bool mixes_keyspaces(base::ByteView command);
 
-// By the commands themselves; what has no key has all of its keyspace.
+// Compares the actual keys. An operation without a key covers its whole keyspace.
 [[nodiscard]] bool have_common_key(base::ByteView command, base::ByteView other);
 
 // Whether a transaction can send the operation to its shard as it is: it has one key, or it uses
@@ -43,10 +42,10 @@ struct CommandRoute {
 class RouteFinder {
  public:
   [[nodiscard]] base::Result<CommandRoute> find(const ShardMap& map, base::ByteView command);
-  // Of one operation; none when any shard can do it.
+  // The route of one operation. The shard is none if any shard can execute it.
   [[nodiscard]] base::Result<CommandRoute> find(const ShardMap& map,
                                                 const codec::Operation& operation);
-  // Some shard of the keyspace.
+  // Any shard of the keyspace.
   [[nodiscard]] base::Result<CommandRoute> any(const ShardMap& map, model::KeyspaceId keyspace);
 
  private:

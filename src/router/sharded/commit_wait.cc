@@ -15,7 +15,7 @@ base::Duration commit_wait_of(const ShardMap& map, base::ByteView command) {
   std::uint64_t longest_ms = 0;
   codec::CommandReader reader(command);
   for (codec::Operation operation; reader.next(operation).value_or(false);) {
-    // The cluster's own work: clients of a database that moves are held until it is done.
+    // Internal operations do not wait: the clients of a migrating database are blocked on them.
     if (codec::is_shard_operation(operation.code) ||
         operation.code == codec::OpCode::import_chunk) {
       return {};

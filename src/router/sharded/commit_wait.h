@@ -1,7 +1,8 @@
-// Waiting out the difference of the clocks, where a keyspace asks for it: what gets its moment that
-// long after it began has a later one than all that was over by then, in whichever shard.
+// Commit wait, for keyspaces that enable it. A write is delayed by the clock skew bound before it
+// gets its timestamp, so the timestamp is later than that of everything, in any shard, that had
+// completed when the write began.
 //
-// docs/design/0026-commit-wait.md. Threads: pure function.
+// Design: docs/design/0026. Threads: pure function.
 #pragma once
 
 #include "base/bytes.h"
@@ -10,7 +11,7 @@
 
 namespace ostraka::router {
 
-// The longest one of the keyspaces that the command names.
+// The longest commit wait among the keyspaces that the command names.
 [[nodiscard]] base::Duration commit_wait_of(const ShardMap& map, base::ByteView command);
 
 }  // namespace ostraka::router

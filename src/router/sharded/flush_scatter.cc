@@ -59,7 +59,8 @@ void FlushScatter::add_requests(const Part& part, std::size_t number, const Shar
     }
     codec::CommandBuilder builder;
     builder.add({.code = OpCode::flush_keyspace, .keyspace = part.keyspace});
-    // Refused together when `begin` is elsewhere; else it says where the shard ends.
+    // If `begin` is in another shard, the whole command is refused. Otherwise the count reports the
+    // shard's upper bound.
     builder.add({.code = OpCode::count, .keyspace = part.keyspace, .key = begin});
     pieces.push_back({.shard = shard.id,
                       .command = builder.take(),
@@ -68,7 +69,7 @@ void FlushScatter::add_requests(const Part& part, std::size_t number, const Shar
   }
 }
 
-// ok, then an integer, or an array of a position and an integer.
+// The results are `ok`, then either an integer or an array of a position and an integer.
 base::Status FlushScatter::take(const ShardSubrequest& piece, base::ByteView results) {
   codec::ResultReader reader(results);
   codec::ResultValue value;

@@ -1,8 +1,9 @@
-// The removal of all keys of keyspaces that are cut into shards.
+// Flushes sharded keyspaces shard by shard, without a transaction.
 //
-// The map may be old: a shard that was cut in two removes its own part only, and says nothing of
-// the other. So each is asked where it ends as well, and the whole is done when the parts cover
-// every position. Not atomic: a shard may take writes while the next one is emptied.
+// The map may be stale: a shard that has split deletes only its own range. So each shard is also
+// asked for its upper bound, and the flush is complete when the deleted ranges cover every
+// position. It is not atomic: one shard may accept writes while the next is being flushed. If it
+// fails after some shards were flushed, the outcome is unknown.
 #pragma once
 
 #include "codec/command/operation.h"
@@ -28,11 +29,11 @@ class FlushScatter final : public Scatter {
  private:
   struct Part {
     model::KeyspaceId keyspace;
-    // What is removed: from a position to another one, which is empty at the end.
+    // The deleted ranges, from start to end position. An empty end is unbounded.
     std::map<std::string, std::string, std::less<>> removed;
   };
 
-  // The first position from `begin` on that is not removed; false when there is none.
+  // Advances `begin` to the first position that is not deleted yet. False if there is none.
   static bool skip_removed(const Part& part, std::string& begin);
   void add_requests(const Part& part, std::size_t number, const ShardMap& map,
                     std::vector<ShardSubrequest>& pieces) const;

@@ -1,5 +1,5 @@
-// Pipelines of which one command meets the claim of a transaction: it goes again, what depends on
-// it goes behind it, and none of them ends in an error.
+// Tests pipelines in which a command meets a transaction's lock: the command is retried, dependent
+// commands follow it, and none fails.
 #include "codec/txn/transaction.h"
 #include "router/cluster_world_test.h"
 #include "router/sharded/command_route.h"
@@ -20,7 +20,7 @@ class LockConflictTest : public ClusterRouterTest {
     codec::write_lock_conflict({.refusals = 1, .key = "a"}, out);
     return results;
   }
-  // Another key of the second shard that a session cannot tell from `key` by its bit.
+  // Another key of the second shard with the same KeyBits bit as `key`.
   std::string twin_of(const std::string& key) {
     RouteFinder finder;
     const KeyBits bit = finder.find(router_->map(), set(key))->keys;

@@ -1,5 +1,5 @@
-// A script that was called in databases 0 to 15, on its way to the home shard: it may turn out to
-// need others.
+// A script called in an unsharded database, wrapped on its way to the meta shard so that it can be
+// rerun if it turns out to need other shards.
 //
 // Threads: one reactor.
 #pragma once
@@ -22,7 +22,7 @@ struct MetaShardScript final : Call {
     deadline = call.deadline;
     done = std::move(on_results);
   }
-  // It may be destroyed from within.
+  // The callback may destroy this object.
   void complete(const base::Result<base::ByteView>& results) override {
     command = {};
     std::exchange(done, nullptr)(results);

@@ -20,7 +20,7 @@ std::string flush(Values& values, const TrueShard& shard) {
   return results;
 }
 
-// Of an empty shard: only where it ends is asked.
+// A count on an empty shard, which serves only to find its upper bound.
 std::string count(const TrueShard& shard) {
   std::string results;
   codec::ResultWriter writer(results);
@@ -129,7 +129,7 @@ MovingWorld::MovingWorld(std::uint64_t seed) : prng(seed) {
     transports_.back()->world = this;
     transports_.back()->node = node;
   }
-  add_shard();  // the home shard, which nobody uses here
+  add_shard();  // the meta shard, unused here
   for (const char* lower : {"", "d", "g", "j"}) {
     TrueShard& shard = add_shard();
     boundaries_.push_back({.shard = shard.id.value(), .lower = lower});
@@ -150,7 +150,7 @@ MovingWorld::MovingWorld(std::uint64_t seed) : prng(seed) {
   }
 }
 
-// On two of the three nodes.
+// The shard has replicas on two of the three nodes.
 TrueShard& MovingWorld::add_shard() {
   const model::ShardId id(shards_.size() + 1);
   TrueShard& shard = shards_[id];
@@ -196,8 +196,8 @@ void MovingWorld::disturb() {
   }
 }
 
-// One shard gives keys away, and later its neighbour has them. Maps come when they come: also
-// before that, so that the shard is behind them.
+// One shard gives up keys, and its neighbour receives them later. Maps arrive at random times,
+// possibly before the shard has the keys.
 void MovingWorld::move_boundary() {
   const std::size_t i = prng.below(boundaries_.size() - 1) + 1;
   const std::string below = i == 1 ? "a" : boundaries_[i - 1].lower;
@@ -219,7 +219,7 @@ void MovingWorld::move_boundary() {
   });
 }
 
-// All keys of a shard go to a new one.
+// Moves all keys of a shard to a new shard.
 void MovingWorld::replace_shard() {
   if (moving_) {
     return;
@@ -245,7 +245,7 @@ void MovingWorld::hear_maps() {
   }
 }
 
-// The end of the log may be lost with the leader before.
+// The tail of the log may be lost with the previous leader.
 void MovingWorld::elect(TrueShard& shard) {
   while (!shard.log.empty() && prng.chance(1, 2)) {
     shard.log.pop_back();

@@ -1,9 +1,9 @@
-// Three nodes with a ClusterRouter each, over shards whose keys move while maps, leaders and
-// connections change: what the property test of the order stands on.
+// Fixture for the ordering property test: three nodes with a ClusterRouter each, over shards whose
+// keys move while maps, leaders and connections change.
 //
-// A shard here is its state machine alone: a log whose end may be lost with the leader, sessions
-// with stored replies, an interval of keys. The values lie outside, so that what moves an interval
-// moves its data.
+// A shard is only modelled: a log whose tail may be lost with the leader, sessions with stored
+// replies, and a key range. The values are stored outside the shards, so moving a range also moves
+// its data.
 #pragma once
 
 #include "base/prng.h"
@@ -26,7 +26,7 @@ namespace ostraka::router::testing {
 
 class MovingWorld;
 
-// One shard as it is.
+// The true state of a shard.
 struct TrueShard {
   struct Session {
     std::uint64_t next = 1;
@@ -39,17 +39,18 @@ struct TrueShard {
   };
   model::ShardId id;
   std::string lower;
-  std::string upper;  // nothing is here when it is not above `lower`
+  std::string upper;  // the shard is empty unless this is above `lower`
   std::uint32_t leader = 0;
   std::set<std::uint32_t> replicas;  // nodes
   std::deque<Entry> log;             // not applied
   std::map<std::uint64_t, Session> sessions;
-  std::map<std::uint64_t, std::uint64_t> proposed;  // the last serial of a session by this leader
+  // The last serial that this leader proposed, by session.
+  std::map<std::uint64_t, std::uint64_t> proposed;
 
   [[nodiscard]] bool holds(std::string_view key) const { return key >= lower && key < upper; }
 };
 
-// What a node has of it.
+// A node's view of a shard.
 class SeenShard final : public Shard {
  public:
   [[nodiscard]] bool leads() const override { return truth->leader == node; }
@@ -67,7 +68,7 @@ class SeenShard final : public Shard {
   MovingWorld* world = nullptr;
   TrueShard* truth = nullptr;
   std::uint32_t node = 0;
-  std::uint32_t heard = 0;  // the leader, when there is no copy here
+  std::uint32_t heard = 0;  // the known leader, without a local replica
   std::vector<replica::Read*> reads;
 };
 
@@ -77,7 +78,7 @@ class SeenShards final : public ShardAccess {
   std::map<model::ShardId, SeenShard> seen;
 };
 
-// Frames arrive in order for each channel, or not at all when the connection breaks.
+// Frames arrive in order per channel, or are lost when the connection breaks.
 class WorldTransport final : public SilentTransport {
  public:
   bool send_frame(model::NodeId to, peer::Channel channel, peer::FrameType type,
@@ -89,11 +90,11 @@ class WorldTransport final : public SilentTransport {
 class MovingWorld {
  public:
   static constexpr std::uint32_t kNodes = 3;
-  static constexpr std::string_view kEnd = "~";  // behind every key
+  static constexpr std::string_view kEnd = "~";  // sorts after every key
 
   explicit MovingWorld(std::uint64_t seed);
 
-  // One random event: keys move, a leader goes, a connection breaks.
+  // One random event: keys move, a leader fails, or a connection breaks.
   void disturb();
   void run(Duration duration) { scheduler.run_until(scheduler.now() + duration); }
   ClusterRouter& router(std::uint32_t node) { return *routers_[node - 1]; }
@@ -113,7 +114,7 @@ class MovingWorld {
   };
 
   Link& link(std::uint32_t a, std::uint32_t b) { return links_[std::minmax(a, b)]; }
-  // Between 0 and `most` from now.
+  // Runs the closure after a random delay of up to `most`.
   void later(Duration most, port::Closure closure);
   TrueShard& add_shard();
   void move_boundary();

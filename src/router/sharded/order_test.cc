@@ -1,6 +1,6 @@
-// While keys move between shards, and leaders and connections come and go: every write is done
-// once, the writes of a connection to a key in the order in which they came, reads over several
-// shards are complete and never go back, and a flush leaves nothing.
+// Property test with moving keys, leader changes and broken connections. Every write is applied
+// once, a connection's writes to a key stay in order, cross-shard reads are complete and monotonic,
+// and a flush leaves no key.
 #include "base/plant_bug.h"
 #include "router/sharded/moving_world_test.h"
 
@@ -20,14 +20,14 @@ namespace {
 constexpr int kConnections = 6;
 constexpr int kKeys = 12;  // "a" to "l"
 
-// OSTRAKA_ROUTER_SEEDS=1000 runs more.
+// Set OSTRAKA_ROUTER_SEEDS=1000 to run more seeds.
 std::uint64_t seeds() {
   const char* wanted = std::getenv("OSTRAKA_ROUTER_SEEDS");
   return wanted == nullptr ? 20 : std::strtoull(wanted, nullptr, 10);
 }
 
 struct Done {
-  int number = 0;  // in the connection
+  int number = 0;  // within the connection
   std::vector<std::string> keys;
   bool writes = false;
   TestCall call;
@@ -48,7 +48,7 @@ struct Outcome {
   int written = 0;
   int reads = 0;
   int answered = 0;
-  std::string violation;  // the first; empty: none
+  std::string violation;  // the first violation, or empty
 };
 
 void submit_one(MovingWorld& world, Connection& connection) {
@@ -92,8 +92,8 @@ std::string check_write(MovingWorld& world, const Connection& connection, const 
                   : connection.mark(done.number) + " was done " + std::to_string(times) + " times";
 }
 
-// The last of the connection's writes that a value shows; `ordered` becomes false when one of them
-// stands behind a later one.
+// The connection's last write that appears in the value. Clears `ordered` if a write appears after
+// a later one.
 int last_mark(const std::string& value, const Connection& connection, bool& ordered) {
   int last = -1;
   const std::string own = std::to_string(connection.id) + ".";
@@ -181,7 +181,7 @@ Outcome run_seed(std::uint64_t seed) {
       submit_one(world, connections[newest]);
     }
     world.run(Duration::microseconds(world.prng.between(0, 20'000)));
-    if (world.prng.chance(1, 20)) {  // the oldest of those in use goes, with all it has in flight
+    if (world.prng.chance(1, 20)) {  // closes the oldest connection, with its calls in flight
       connections[connections.size() - kConnections].session.reset();
       connect(world, connections);
     }
@@ -204,7 +204,7 @@ TEST(Order, HoldsWhileKeysMove) {
     all.reads += outcome.reads;
     all.answered += outcome.answered;
   }
-  // Errors are for what nobody can help.
+  // Only unavoidable errors may occur.
   EXPECT_GT(all.written * 100, all.writes * 98) << all.written << " of " << all.writes;
   EXPECT_GT(all.answered * 100, all.reads * 98) << all.answered << " of " << all.reads;
 }
@@ -218,7 +218,7 @@ TEST(Order, ACommandThatOvertakesOneWhoseKeysMovedIsFound) {
   EXPECT_NE(violation, "");
 }
 
-// A map that is old leaves a shard out; the shards themselves say where they end.
+// A stale map omits a shard, but the shards report their own upper bounds.
 TEST(Order, AFlushLeavesNothingAndIsBeforeWhatComesBehindIt) {
   int flushed = 0;
   for (std::uint64_t seed = 1; seed <= seeds(); ++seed) {

@@ -43,7 +43,7 @@ bool uses_ordered_keyspace(const ShardMap& map, base::ByteView command) {
   return false;
 }
 
-// The results of each call of a run. Empty: there is not one result for each operation.
+// Splits a run's results by call. Returns nothing unless there is one result per operation.
 std::vector<base::ByteView> split_results(const std::vector<QueuedCall>& run,
                                           base::ByteView results) {
   std::vector<base::ByteView> shares;
@@ -113,8 +113,8 @@ bool OrderedSession::may_start(Phase phase) {
   return !has_unwatched_;
 }
 
-// The time that a call has waited for calls that succeeded is not its own: otherwise the end of a
-// long pipeline would fail in a healthy cluster.
+// Time spent waiting for successful calls does not count towards the deadline. Otherwise the end of
+// a long pipeline would time out in a healthy cluster.
 base::Instant OrderedSession::deadline_of(const QueuedCall& queued) const {
   const base::Instant deadline = queued.call->deadline;
   return succeeded_at_ > queued.since && deadline != base::Instant::never()
@@ -173,7 +173,7 @@ void OrderedSession::advance_soon() {
   }
 }
 
-// A call may end at once, and its client may end the session then.
+// A call may complete synchronously, and its client may then destroy the session.
 void OrderedSession::advance() {
   const std::shared_ptr<OrderedSession*> alive = alive_;
   is_advance_due_ = false;
@@ -238,7 +238,7 @@ void OrderedSession::start_run(std::size_t length) {
   proxy.read_only = false;
   proxy.consistency = {};
   proxy.deadline = deadline_of(queue_.front());
-  proxy.began = queue_[length - 1].call->began;  // each of them gets its whole commit wait
+  proxy.began = queue_[length - 1].call->began;  // so every call gets its full commit wait
   codec::CommandBuilder command;
   proxy.run.reserve(length);
   while (proxy.run.size() < length) {
@@ -251,7 +251,7 @@ void OrderedSession::start_run(std::size_t length) {
   inner_->submit(proxy);
 }
 
-// The proxy is freed in a later turn at the earliest: whoever completes it may still look at it.
+// The proxy is freed no earlier than the next turn, because its completer may still use it.
 void OrderedSession::on_complete(Proxy& proxy, const base::Result<base::ByteView>& results) {
   const std::shared_ptr<OrderedSession*> alive = alive_;
   spare_.splice(spare_.begin(), active_, proxy.place);
@@ -274,8 +274,8 @@ void OrderedSession::on_complete(Proxy& proxy, const base::Result<base::ByteView
   } else {
     end_run(std::exchange(proxy.run, {}), results);
   }
-  // The gateway sends these again, in order, when the database has its new place. A shard that
-  // still serves must not do a later one first.
+  // The gateway resends these calls in order once the database has migrated. A shard that still
+  // serves must not execute a later call first.
   if (*alive != nullptr && is_moving) {
     fail_queued({base::ErrorCode::database_moves, {}});
   }
@@ -287,7 +287,7 @@ void OrderedSession::on_complete(Proxy& proxy, const base::Result<base::ByteView
 
 void OrderedSession::end_run(const std::vector<QueuedCall>& run,
                              const base::Result<base::ByteView>& results) {
-  // Nothing was done, and the reason may be one of the commands, or their size together.
+  // Nothing was applied, and the cause may be a single command or the total size.
   const bool is_rejected =
       results.has_value() ? codec::sole_failure(*results).has_value()
                           : base::certainty_of(results.error().code) == base::Certainty::definite &&

@@ -1,5 +1,5 @@
 // Makes the pipelined writes of one connection visible in the order sent, also across shards.
-// docs/design/0031-pipeline-order.md.
+// Design: docs/design/0031.
 //
 // Invariant: a write to a keyspace with the pipeline order `connection` is in flight alone; later
 // calls wait here. Consecutive writes are combined into one command (write_run.h). Only these
@@ -37,10 +37,10 @@ class OrderedSession final : public Session {
   // Calls of the same phase may be in flight together, except writes.
   struct Phase {
     Kind kind = Kind::unordered;
-    model::ShardId shard = {};  // of scripts
+    model::ShardId shard = {};  // for scripts
     friend bool operator==(const Phase&, const Phase&) = default;
   };
-  // Stands for one or more of the client's calls, so that their end is noticed here.
+  // Stands in for one or more of the client's calls, so that this session sees their completion.
   struct Proxy final : Call {
     void complete(const base::Result<base::ByteView>& results) override {
       owner->on_complete(*this, results);
@@ -77,11 +77,11 @@ class OrderedSession final : public Session {
   Phase phase_;                 // of the active proxies
   bool has_unwatched_ = false;  // calls that were passed on without a proxy may be in flight
   bool is_advance_due_ = false;
-  base::Instant succeeded_at_;  // when a call last got its results
-  // Why the last call failed, if that can be said of the calls that waited for it.
+  base::Instant succeeded_at_;  // when a call last succeeded
+  // The error of the last failed call, if it also applies to the calls that waited for it.
   base::ErrorCode delay_cause_ = base::ErrorCode::busy;
-  std::size_t values_max_ = kValuesAtFirst;  // of the next run; grows while results are small
-  // Null once the session ends. Outlived by closures.
+  std::size_t values_max_ = kValuesAtFirst;  // for the next run; grows while results are small
+  // Null once the session is destroyed. Checked by closures that can outlive it.
   std::shared_ptr<OrderedSession*> alive_ = std::make_shared<OrderedSession*>(this);
   std::unique_ptr<Session> inner_;
 };

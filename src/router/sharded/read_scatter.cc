@@ -16,7 +16,7 @@ ReadScatter::ReadScatter(const std::vector<codec::Operation>& operations) {
   }
 }
 
-// None: any.
+// None: any shard will do.
 base::Result<model::ShardId> ReadScatter::shard_of(Item& item, const ShardMap& map,
                                                    RouteFinder& finder) {
   if (item.operation.code == codec::OpCode::random_key) {
@@ -37,8 +37,8 @@ base::Result<model::ShardId> ReadScatter::shard_of(Item& item, const ShardMap& m
 base::Result<std::vector<ShardSubrequest>> ReadScatter::next_requests(const ShardMap& map,
                                                                       RouteFinder& finder) {
   std::map<model::ShardId, std::vector<std::size_t>> by_shard;
-  // What any shard can do goes with the operation before it, whose shard's time it may ask for;
-  // in front of all with the first.
+  // A keyless operation goes to the shard of the preceding operation, because it may ask for that
+  // shard's time. Leading keyless operations go with the first operation that has a shard.
   std::vector<std::size_t> first_ones;
   model::ShardId shard;
   for (std::size_t i = 0; i < items_.size(); ++i) {
@@ -76,7 +76,7 @@ base::Status ReadScatter::take(const ShardSubrequest& piece, base::ByteView resu
     const bool is_nil = codec::begins_with_nil(value);
     if (item.operation.code == codec::OpCode::random_key && is_nil &&
         ++item.empty_shards < item.shards) {
-      continue;  // the next one may have a key
+      continue;  // the next shard may have a key
     }
     item.answered = true;
     item.offset = answers_.size();

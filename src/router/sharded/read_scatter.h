@@ -1,5 +1,5 @@
-// Reads of keys in several shards, put together in the order of the operations. Atomic within a
-// shard, as everything that is asked of it at once.
+// Scatter-gather reads of keys in several shards, with the results assembled in operation order.
+// Atomic only within each shard. random_key tries one shard after another.
 #pragma once
 
 #include "codec/command/operation.h"
@@ -26,10 +26,10 @@ class ReadScatter final : public Scatter {
   struct Item {
     codec::Operation operation;
     bool answered = false;
-    // In answers_.
+    // The location of the result in answers_.
     std::size_t offset = 0;
     std::size_t size = 0;
-    // random_key: shards that had no key
+    // For random_key: the number of shards that had no key.
     std::size_t empty_shards = 0;
     std::size_t shards = 0;
   };

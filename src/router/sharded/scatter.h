@@ -1,7 +1,10 @@
-// A command that several shards have a part in: what each is asked, and one answer made of theirs.
+// Scatter-gather without a transaction: splits a command into per-shard requests and combines their
+// answers. Used for follower reads. Below cluster version 3 it also serves all other cross-shard
+// reads and flushes, and other cross-shard writes are refused.
 //
-// Rounds: next_requests() says what is still to be asked by the present map, take() is given what
-// was answered; what was not answered comes again in the next round. Threads: none.
+// It works in rounds: next_requests() returns the outstanding requests according to the current
+// map, and take() receives the answers. Unanswered requests return in the next round. Threads:
+// none.
 #pragma once
 
 #include "base/bytes.h"
@@ -20,8 +23,8 @@ namespace ostraka::router {
 struct ShardSubrequest {
   model::ShardId shard;
   std::string command;
-  std::vector<std::size_t> operations;  // of the whole command
-  std::string begin;                    // of what is flushed: a position
+  std::vector<std::size_t> operations;  // indexes into the whole command
+  std::string begin;                    // for a flush: the start position
 };
 
 class Scatter {
@@ -31,21 +34,21 @@ class Scatter {
   Scatter& operator=(const Scatter&) = delete;
   virtual ~Scatter() = default;
 
-  // One for each shard; empty when there is an answer to everything. Errors: those of RouteFinder.
+  // One request per shard; empty when everything is answered. Errors: those of RouteFinder.
   [[nodiscard]] virtual base::Result<std::vector<ShardSubrequest>> next_requests(
       const ShardMap& map, RouteFinder& finder) = 0;
-  // What the shard answered. Errors: malformed.
+  // Records a shard's answer. Errors: malformed.
   [[nodiscard]] virtual base::Status take(const ShardSubrequest& piece, base::ByteView results) = 0;
-  // Of the whole command. Requires that there is an answer to everything.
+  // The results of the whole command. Requires that everything is answered.
   [[nodiscard]] virtual std::string results() const = 0;
-  // A command of the operations that have no answer.
+  // A command with the unanswered operations.
   [[nodiscard]] virtual std::string rest() const = 0;
-  // Shards have changed something, so that an error of the whole would not tell the truth.
+  // Whether some shards have applied changes, so that a definite error would be wrong.
   [[nodiscard]] virtual bool is_partly_done() const = 0;
 };
 
-// `command` outlives it. Errors: malformed, format_unknown; invalid_argument: a write that is not
-// atomic over shards.
+// `command` must outlive the result. Errors: malformed, format_unknown; invalid_argument for a
+// write that would not be atomic across shards.
 [[nodiscard]] base::Result<std::unique_ptr<Scatter>> make_scatter(base::ByteView command,
                                                                   bool read_only);
 

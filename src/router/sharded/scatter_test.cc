@@ -1,4 +1,4 @@
-// Commands over several shards: who is asked what, and how the answers are put together.
+// Tests scatter-gather: the request that each shard gets, and how the answers are combined.
 #include "router/sharded/scatter.h"
 
 #include "router/cluster_world_test.h"
@@ -14,7 +14,7 @@ namespace {
 
 using codec::OpCode;
 
-// What flush answers that removed all from its begin to `end`.
+// The answer to a flush that deleted everything from its start position to `end`.
 std::string removed_to(std::string_view end) {
   std::string results;
   codec::ResultWriter writer(results);
@@ -67,7 +67,7 @@ TEST_F(ScatterTest, AnswersComeInTheOrderOfTheOperations) {
   EXPECT_EQ(scatter_->results(), text("X") + text("A") + text("Y"));
 }
 
-// Time left = deadline - log time, of the same shard.
+// TTL = expiry - log time, both from the same shard.
 TEST_F(ScatterTest, TheTimeIsAskedOfTheShardThatHasTheKeyBeforeIt) {
   begin({{.code = OpCode::expiry_of, .keyspace = kRange, .key = "x"},
          {.code = OpCode::log_time, .keyspace = kRange},
@@ -131,7 +131,7 @@ TEST_F(ScatterTest, AFlushIsDoneWhenEveryPositionWasRemoved) {
   ASSERT_EQ(asked.size(), 3U);
   EXPECT_FALSE(scatter_->is_partly_done());
   take(asked[0], removed_to("h"));
-  take(asked[1], removed_to("k"));  // it was cut in two, which this map does not know
+  take(asked[1], removed_to("k"));  // it has split, which this map does not show
   take(asked[2], removed_to(""));
   EXPECT_TRUE(scatter_->is_partly_done());
   asked = pieces();

@@ -9,7 +9,7 @@
 namespace ostraka::router {
 namespace {
 
-// In flight to one shard after a refusal: what follows a call that is refused is sent in vain.
+// The window after a refusal. It is small because calls after a refused call are sent in vain.
 constexpr std::size_t kWindowAfterConflict = 16;
 
 base::Buffer as_follower(base::ByteView command, std::uint64_t refusals) {
@@ -19,7 +19,7 @@ base::Buffer as_follower(base::ByteView command, std::uint64_t refusals) {
   if (!codec::is_only(command, codec::OpCode::run_script)) {
     return base::Buffer::take(codec::with_first(first, command));
   }
-  static_cast<void>(codec::CommandReader(command).next(first));  // it was read for its route
+  static_cast<void>(codec::CommandReader(command).next(first));  // routing has parsed it
   first.flags |= codec::kScriptFollows;
   first.number2 = static_cast<std::int64_t>(refusals);
   return base::Buffer::take(codec::command_of({&first, 1}));
@@ -27,8 +27,8 @@ base::Buffer as_follower(base::ByteView command, std::uint64_t refusals) {
 
 }  // namespace
 
-// A claim may come and go between two calls that are on their way to one key: the first is turned
-// away, and the second must be, too. So it says how many refusals there were before either left.
+// A lock may come and go between two calls in flight on one key. If the first is refused, the
+// second must be refused too, so it carries the shard's refusal count from before either was sent.
 base::Buffer ShardPipelines::keep_order(ShardChannel& shard_channel, const RoutedCall& routed,
                                         base::Buffer command) {
   const bool reads = routed.call->read_only;
@@ -36,7 +36,7 @@ base::Buffer ShardPipelines::keep_order(ShardChannel& shard_channel, const Route
     shard_channel.order = {.refusals = shard_channel.entry->refusals};
   }
   ShardChannelOrder& order = shard_channel.order;
-  // A read behind a read matters where both may go through the log, which is among writes only.
+  // The order of two reads matters only if both may go through the log, which requires a write.
   const bool follows =
       (!reads || order.written != 0) && (routed.keys & (order.written | order.read)) != 0;
   (reads ? order.read : order.written) |= routed.keys;
@@ -77,7 +77,7 @@ void ShardPipelines::release(ShardChannel& shard_channel) {
 void ShardPipelines::close() {
   is_closing_ = true;
   for (const std::unique_ptr<ShardChannel>& shard_channel : shard_channels_) {
-    shard_channel->session.reset();  // ends what was sent there
+    shard_channel->session.reset();  // cancels the calls in flight
   }
   for (std::unique_ptr<ShardChannel>& shard_channel : shard_channels_) {
     context_.routers.give_back(std::move(shard_channel));

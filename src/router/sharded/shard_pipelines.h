@@ -23,7 +23,7 @@ class ShardPipelines {
 
   // Opens the pipeline if it has nothing in flight.
   ShardChannel& shard_channel_to(model::ShardId shard);
-  // Returns the command to send, with the steps that keep it behind earlier calls on its keys.
+  // Returns the command to send, with the steps that order it after earlier calls on its keys.
   [[nodiscard]] base::Buffer keep_order(ShardChannel& shard_channel, const RoutedCall& routed,
                                         base::Buffer command);
   // One call of the pipeline has its answer.

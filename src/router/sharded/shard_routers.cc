@@ -11,10 +11,10 @@ namespace ostraka::router {
 
 namespace {
 
-// Shorter: a shard that is used now and then is registered with again and again.
+// With a shorter time, an occasionally used shard would need repeated session registrations.
 constexpr base::Duration kIdleMax = base::Duration::seconds(300);
-// A shard that is merged or removed answers what reached it before. Shorter: more of it ends as
-// unknown; longer: a client waits for an answer that nobody will give.
+// A merged or removed shard still answers the calls that reached it earlier. A shorter time causes
+// more unknown outcomes; a longer time makes clients wait for answers that never come.
 constexpr base::Duration kEndingMax = base::Duration::seconds(1);
 
 void add(RouterCounters& sum, const RouterCounters& more) {
@@ -52,7 +52,7 @@ std::optional<base::ChoicePolicy> policy_of(model::ReadRouting reads) {
   return std::nullopt;
 }
 
-// The label `weight` of a node, 1 to 1000; 1 when there is none.
+// The node's `weight` label, from 1 to 1000. The default is 1.
 std::uint32_t weight_of(const ShardMap& map, model::NodeId node) {
   constexpr std::uint32_t kWeightMax = 1'000;
   const std::vector<model::NodeRecord>& nodes = map.directory().nodes;
@@ -108,7 +108,7 @@ ShardEntry& ShardRouters::entry(model::ShardId shard) {
     options.seed = seeds_.next();
     entry.router = std::make_unique<NodeRouter>(executor_, shards_.at(shard), transport_, options);
     set_read_routing(shard, *entry.router);
-    if (check_at_ == base::Instant::never()) {  // arm() goes through all entries
+    if (check_at_ == base::Instant::never()) {  // arm() visits all entries
       arm();
     }
   }
@@ -134,7 +134,7 @@ void ShardRouters::give_back(std::unique_ptr<ShardChannel> shard_channel) {
   OSTRAKA_ASSERT(shard_channel->calls == 0, "something is in flight");
   ShardEntry& entry = *shard_channel->entry;
   --entry.taken;
-  if (shard_channel->session != nullptr) {  // else its connection has ended
+  if (shard_channel->session != nullptr) {  // null: its connection has closed
     entry.idle.push_back(std::move(shard_channel));
   }
 }
@@ -202,7 +202,7 @@ void ShardRouters::evict_unused() {
     }
     if (looks) {
       entry.used = false;
-      entry.idle.clear();  // as many as there were calls at once
+      entry.idle.clear();  // it has grown to the peak number of concurrent calls
     }
     ++place;
   }

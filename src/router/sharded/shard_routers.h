@@ -1,7 +1,7 @@
-// The NodeRouters of all shards but the home one: made when a shard is first used, ended when it is
-// gone from the map or nobody used it for some minutes.
+// The NodeRouters of all shards except the meta shard. A router is created on first use, and
+// destroyed when its shard leaves the map or it has been idle for some minutes.
 //
-// Threads: one reactor. Destruction calls nobody.
+// Threads: one reactor. The destructor runs no callbacks.
 #pragma once
 
 #include "base/prng.h"
@@ -23,16 +23,16 @@ namespace ostraka::router {
 
 struct ShardEntry;
 
-// Of the calls that a branch has had since it last had none.
+// Ordering state for the calls that a channel has carried since it was last empty.
 struct ShardChannelOrder {
-  std::uint64_t refusals = 0;  // of the shard, as far as known before the first of them
+  std::uint64_t refusals = 0;  // the shard's refusal count known before the first call
   KeyBits written = 0;
   KeyBits read = 0;
-  bool has_conflict = false;  // one was turned away: so would be what follows
+  bool has_conflict = false;  // a call was refused, so later calls would be too
 };
 
-// A session with one shard. Has one client connection as long as something of it is in flight there
-// and another one afterwards, so that there are no more of them than calls.
+// A pooled session with one shard. It belongs to a client connection only while that connection has
+// calls in flight there, so there are never more channels than calls.
 struct ShardChannel {
   model::ShardId shard;
   ShardEntry* entry = nullptr;
@@ -44,30 +44,30 @@ struct ShardChannel {
 struct ShardEntry {
   std::unique_ptr<NodeRouter> router;
   std::vector<std::unique_ptr<ShardChannel>> idle;
-  std::size_t taken = 0;                        // branches
-  std::uint64_t refusals = 0;                   // the highest count that the shard has told
-  bool used = false;                            // since the last look
-  base::Instant ends = base::Instant::never();  // the shard is gone from the map
+  std::size_t taken = 0;                        // channels in use
+  std::uint64_t refusals = 0;                   // the highest count that the shard has reported
+  bool used = false;                            // since the last idle check
+  base::Instant ends = base::Instant::never();  // set once the shard has left the map
 };
 
 class ShardRouters {
  public:
-  // `options` are those of the home shard; their bounds are left to the caller.
+  // `options` are those of the meta shard. The caller enforces their limits.
   ShardRouters(port::Executor& executor, ShardAccess& shards, peer::Transport& transport,
                const RouterOptions& options);
 
-  // Null when nobody used it.
+  // Null if the shard has no router.
   [[nodiscard]] NodeRouter* find(model::ShardId shard);
   NodeRouter& at(model::ShardId shard) { return *entry(shard).router; }
   [[nodiscard]] std::unique_ptr<ShardChannel> take_shard_channel(model::ShardId shard);
-  // Requires that nothing of it is in flight.
+  // Requires that the channel has no calls in flight.
   void give_back(std::unique_ptr<ShardChannel> shard_channel);
 
-  // Who has copies, and how reads of them are spread. `now` lives until the next call.
+  // Updates the replica locations and read balancing. `now` must stay valid until the next call.
   void set_replica_map(const ShardMap& now);
-  // Whether a node that is asked for a read by its own copy may have one.
+  // Whether the shard is in the map, so that this node may have a replica for follower reads.
   [[nodiscard]] bool is_known(model::ShardId shard) const { return record_of(shard) != nullptr; }
-  // Calls to shards that are not in it any more have a little time to be answered.
+  // Calls to shards that have left the map get a short grace period to be answered.
   void set_map(const ShardMap& before, const ShardMap& now);
   template <typename Action>
   void for_each(Action action) {
@@ -76,7 +76,7 @@ class ShardRouters {
     }
   }
   void stop();
-  // Adds what these routers did, also those that have ended.
+  // Adds the status of these routers, including the counters of destroyed routers.
   void add_to(RouterStatus& status) const;
 
  private:
@@ -96,7 +96,7 @@ class ShardRouters {
   std::map<model::ShardId, ShardEntry> entries_;
   RouterCounters ended_;
   const ShardMap* map_ = nullptr;
-  base::Instant check_at_ = base::Instant::never();  // for what nobody uses
+  base::Instant check_at_ = base::Instant::never();  // the next idle check
   std::unique_ptr<port::Timer> timer_;
 };
 

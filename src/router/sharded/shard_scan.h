@@ -1,7 +1,7 @@
-// The positions at which to ask, so that every shard of a keyspace is asked. The map may be old:
-// where a shard says that it ends, another one begins.
+// Yields positions that reach every shard of a keyspace, even if the map is stale: the upper bound
+// that a shard reports is the position of the next shard.
 //
-// A value. Threads: one.
+// A value type. Threads: one at a time.
 #pragma once
 
 #include "base/bytes.h"
@@ -24,11 +24,11 @@ class ShardScan {
     }
   }
 
-  // As a shard has answered; empty: it is the last one.
+  // Records the upper bound that a shard has reported. Empty for the last shard.
   void note_end(base::ByteView upper) { add(upper); }
 
   [[nodiscard]] bool has_next() const { return taken_ < positions_.size(); }
-  // Each position once; several may lie in one shard. Requires has_next().
+  // Returns each position once; several may be in the same shard. Requires has_next().
   [[nodiscard]] std::string take() { return positions_.at(taken_++); }
 
  private:
@@ -39,7 +39,7 @@ class ShardScan {
   }
 
   std::set<std::string> known_;
-  std::vector<std::string> positions_;  // the same, as they came
+  std::vector<std::string> positions_;  // the same, in insertion order
   std::size_t taken_ = 0;
 };
 

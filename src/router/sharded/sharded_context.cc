@@ -10,7 +10,7 @@ namespace ostraka::router {
 
 namespace {
 
-// Whether each key is in the same shard by both.
+// Whether both maps assign every key to the same shard.
 bool has_same_boundaries(const ShardMap& a, const ShardMap& b) {
   const model::Directory& one = a.directory();
   const model::Directory& other = b.directory();
@@ -85,7 +85,7 @@ void ShardedContext::look() {
   is_pass_scheduled_ = false;
   const base::Instant now = executor.now();
   base::Instant wake_at = base::Instant::never();
-  // Sessions may come to the list meanwhile, and leave it.
+  // Sessions may be added and removed during the loop.
   for (std::size_t i = 0; i < is_scheduled_.size(); ++i) {
     if (is_scheduled_[i] == nullptr) {
       continue;

@@ -1,5 +1,5 @@
-// What the sessions of a ClusterRouter share: the map, the routers, the bounds, and the attention
-// that calls get which cannot be sent yet.
+// What the sessions of a ClusterRouter share: the shard map, the routers, the limits, and the
+// scheduling of calls that cannot be sent yet.
 //
 // Threads: one reactor.
 #pragma once
@@ -32,13 +32,13 @@ class ShardedContext {
   void set_map(std::shared_ptr<const ShardMap> now);
   [[nodiscard]] const ShardMap& map() const { return *map_; }
   [[nodiscard]] bool has_keyspaces() const { return !map_->directory().keyspaces.empty(); }
-  // One more whenever keys may be elsewhere than before.
+  // Incremented whenever keys may have moved to another shard.
   [[nodiscard]] std::uint64_t map_generation() const { return map_generation_; }
   [[nodiscard]] bool stopped() const { return stopped_; }
-  // Ends everything.
+  // Ends all calls.
   void stop();
 
-  // The session has calls that wait: they are looked at in the end of this turn, and when it says.
+  // The session has waiting calls. It is advanced at the end of this turn, and again when it asks.
   void schedule_session(ShardedSession& session);
   void forget(ShardedSession& session);
 
@@ -50,7 +50,7 @@ class ShardedContext {
   RouterLoad& load;  // of the whole node
   const RouterOptions options;
   RouteFinder finder;
-  RouterCounters counters;  // of calls that no shard has seen
+  RouterCounters counters;  // for calls that reached no shard
 
  private:
   void schedule_pass();
@@ -59,12 +59,12 @@ class ShardedContext {
   std::shared_ptr<const ShardMap> map_ = std::make_shared<const ShardMap>();
   std::uint64_t map_generation_ = 1;
   bool stopped_ = false;
-  std::vector<ShardedSession*> is_scheduled_;  // null: gone
+  std::vector<ShardedSession*> is_scheduled_;  // null: the session was destroyed
   bool is_pass_scheduled_ = false;
   std::unique_ptr<port::Timer> timer_;
   std::deque<RoutedCall> pool_;
   std::vector<RoutedCall*> free_;
-  // Outlived by closures in the executor's queue.
+  // Closures in the executor's queue can outlive this object, and check this pointer.
   std::shared_ptr<ShardedContext*> alive_;
 };
 

@@ -14,9 +14,9 @@ namespace ostraka::router {
 
 namespace {
 
-// A shard that says so twice may be behind the map, not in front of it: it is given more time.
+// A shard that returns a call repeatedly may lag the map rather than lead it, so it gets more time.
 constexpr std::uint32_t kPauseDoublingsMax = 4;
-// Most claims are gone within a round of the log: so often a call is simply sent again.
+// Most locks are released within one replication round, so a call is first just resent this often.
 constexpr std::uint32_t kPlainTries = 2;
 constexpr std::uint32_t kLockBackoffDoublingsMax = 5;
 constexpr base::Duration kLockBackoff = base::Duration::microseconds(500);
@@ -30,8 +30,8 @@ bool may_be_done(const base::Result<base::ByteView>& results) {
          base::certainty_of(results.error().code) == base::Certainty::indefinite;
 }
 
-// Reads that any copy may answer are of no one moment anyway, unless one operation needs several
-// keys, or a session must not see an effect without its cause.
+// Follower reads are not atomic across shards anyway. They need a transaction only if one operation
+// uses several keys, or if a session must not see an effect without its cause.
 bool needs_transaction(const Call& call, const CommandRoute& route) {
   if (route.scans) {
     return route.wants_all ||
@@ -50,8 +50,8 @@ bool needs_transaction(const Call& call, const CommandRoute& route) {
   return false;
 }
 
-// Whether an earlier call that may share a key has come back because its keys moved. A read that
-// was answered meanwhile is repeated behind it; otherwise that call would have to fail.
+// Whether an earlier call that may share a key was returned because its keys moved. A read that was
+// answered meanwhile is repeated after that call, which would otherwise have to fail.
 bool has_passed_returned_call(const RoutedCall& read) {
   for (const RoutedCall* call = read.earlier; call != nullptr; call = call->earlier) {
     if (call->blocks_later_calls() && !call->had_lock_conflict && call->run == nullptr &&
@@ -70,7 +70,7 @@ void record_lock_conflict(ShardCall& part, const codec::LockConflict& refusal) {
     return;
   }
   ++routed.lock_conflicts;
-  // A walk has no keys to queue for. It waits for what was staged before it came, and no longer.
+  // A scan has no keys to lock. It waits only for write intents that existed when it arrived.
   if (!routed.scans) {
     routed.runs_alone = routed.lock_conflicts > kPlainTries;
   } else if (routed.call->read_only && routed.scattered == nullptr &&
@@ -80,7 +80,7 @@ void record_lock_conflict(ShardCall& part, const codec::LockConflict& refusal) {
   }
 }
 
-// Of a read: it is done again behind what it should have seen.
+// Whether a read has overtaken a call in a lock conflict. It is then repeated after that call.
 bool has_overtaken(const RoutedCall& routed) {
   for (const RoutedCall* call = routed.earlier; call != nullptr; call = call->earlier) {
     if (call->had_lock_conflict && call->shard == routed.shard && (call->keys & routed.keys) != 0) {
@@ -151,7 +151,7 @@ bool ShardedSession::begin_commit_wait(RoutedCall& routed) {
   return routed.commit_wait_ends > now;
 }
 
-// Nothing waits, and nothing in flight is where the map would not send it now.
+// No call is waiting, and all calls in flight were routed by the current map.
 bool ShardedSession::is_settled() const {
   return (waiting_ + blocking_calls_ == 0 && map_generation_ == context_.map_generation()) ||
          planted(base::PlantedBug::router_overtake_moved);
@@ -193,7 +193,7 @@ void ShardedSession::start(RoutedCall& routed, bool in_turn) {
   }
 }
 
-// The map does not tell where its keys are: perhaps the next one does.
+// The call could not be routed. If the error is retryable, the next map may locate its keys.
 void ShardedSession::fail(RoutedCall& routed, const base::Error& error) {
   if (base::is_retryable(error.code)) {
     requeue(routed);
@@ -202,7 +202,7 @@ void ShardedSession::fail(RoutedCall& routed, const base::Error& error) {
   }
 }
 
-// May answer at once.
+// May complete synchronously.
 void ShardedSession::ask(ShardCall& part, model::ShardId shard, base::Buffer command) {
   const Call& call = *part.of->call;
   ShardChannel& shard_channel = pipelines_.shard_channel_to(shard);
@@ -210,7 +210,7 @@ void ShardedSession::ask(ShardCall& part, model::ShardId shard, base::Buffer com
   ++shard_channel.calls;
   part.shard_channel = &shard_channel;
   part.read_only = call.read_only;
-  // A copy here that may be old can be older than the cut: the leader knows.
+  // A stale local replica may predate the split, so a returned call goes to the leader.
   part.consistency = part.of->returns == 0 ? call.consistency : Consistency{};
   part.deadline = call.deadline;
   shard_channel.session->submit(part);
@@ -227,7 +227,7 @@ void ShardedSession::wait(RoutedCall& routed) {
   context_.schedule_session(*this);
 }
 
-// The map is old, or the shard is: again by the next map, or after a pause.
+// The map or the shard is stale: retries with the next map, or after a backoff.
 void ShardedSession::requeue(RoutedCall& routed) {
   routed.returned = true;
   const std::int64_t pause = std::int64_t{1} << std::min(routed.returns, kPauseDoublingsMax);
@@ -236,7 +236,7 @@ void ShardedSession::requeue(RoutedCall& routed) {
   wait(routed);
 }
 
-// Certainly not done, and another shard or another router of the same one may do it.
+// The call was certainly not executed, and another shard or a new router may execute it.
 bool ShardedSession::needs_reroute(const base::Result<base::ByteView>& results) const {
   const bool router_ended =
       !results.has_value() && results.error().code == base::ErrorCode::shutting_down;
@@ -276,14 +276,14 @@ void ShardedSession::on_answer(ShardCall& part, const base::Result<base::ByteVie
   }
 }
 
-// The shard got the keys between two calls that were on their way to it: the first one came back,
-// this one, or what it asked of that shard, did not. Done now, the first would come second.
+// The shard received the keys between two calls in flight: it returned the first and executed
+// `done`, or a part of it. Resending the first call now would reverse their order.
 void ShardedSession::mark_overtaken(const RoutedCall& done, base::ByteView command) {
   if (planted(base::PlantedBug::router_overtake_moved)) {
     return;
   }
   for (RoutedCall* call = done.earlier; call != nullptr; call = call->earlier) {
-    // Where nothing has moved, two shards have no key in common that a command names.
+    // Under the same map, calls on different shards have no named key in common.
     const bool is_elsewhere = call->had_lock_conflict &&
                               call->map_generation == done.map_generation &&
                               call->shard != done.shard;
@@ -320,7 +320,7 @@ void ShardedSession::link(RoutedCall& routed, Call& call) {
   context_.load.bytes += size;
 }
 
-// Out of every list, and as new.
+// Removes the call from all lists and resets it.
 void ShardedSession::unlink(RoutedCall& routed) {
   OSTRAKA_ASSERT(!routed.sent, "the command is still in flight on a shard");
   if (scan_ != nullptr && scan_->next == &routed) {
@@ -401,13 +401,13 @@ base::Instant ShardedSession::advance(base::Instant now) {
     if (routed.sent) {
       const bool by_this_map = routed.map_generation == context_.map_generation();
       all_by_this_map &= by_this_map;
-      if (!by_this_map || routed.blocks_later_calls()) {  // it may go again
+      if (!by_this_map || routed.blocks_later_calls()) {  // it may be resent
         scan.blocked |= routed.keys;
       }
       scan.earlier |= routed.keys;
       continue;
     }
-    const KeyBits keys = routed.keys;  // it may be gone in a moment
+    const KeyBits keys = routed.keys;  // copied: the call may be destroyed below
     if (const std::optional<base::Error> reason = abort_reason(routed, now)) {
       end(routed, *reason);
     } else if (now < routed.commit_wait_ends) {
@@ -452,7 +452,8 @@ bool ShardedSession::must_wait(const RoutedCall& routed, base::Instant now) cons
   if ((routed.keys & scan_->blocked) != 0 || is_held_back(routed)) {
     return true;
   }
-  // What was sent behind it is likely to come back, too. If it is done instead, this one must not.
+  // Later calls in flight are likely to be returned too. If one is executed instead, this call must
+  // not be.
   const bool by_same_map = routed.map_generation == context_.map_generation();
   return routed.returned &&
          ((routed.keys & routed.sent_later) != 0 || (by_same_map && now < routed.retry_at));

@@ -1,4 +1,4 @@
-// Calls that several shards have a part in.
+// ShardedSession: calls that are scattered over several shards (scatter.h).
 #include "router/sharded/sharded_session.h"
 
 #include <utility>
@@ -7,7 +7,7 @@ namespace ostraka::router {
 
 base::Status ShardedSession::scatter(RoutedCall& routed) {
   if (routed.scattered != nullptr) {
-    return {};  // goes on with what has no answer yet
+    return {};  // continues with the unanswered operations
   }
   OSTRAKA_ASSIGN(std::unique_ptr<Scatter> scatter,
                  make_scatter(routed.call->command.view(), routed.call->read_only));
@@ -31,12 +31,12 @@ void ShardedSession::send_requests(RoutedCall& routed) {
   scattered.calls.clear();
   scattered.open = pieces->size();
   routed.sent = true;
-  // A shard that turns out to be smaller than the map says is emptied once more, perhaps with keys
-  // that came from its neighbour: nothing of this connection may be there by then.
+  // If a shard is smaller than the map says, the flush is repeated and may hit keys that moved in
+  // from a neighbour. No later write of this connection may have been applied by then.
   if (!routed.call->read_only) {
     block_later_calls(routed);
   }
-  // The last answer may come at once and end the call: nothing of it is used behind that.
+  // The last answer may arrive synchronously and end the call, which must not be used afterwards.
   for (ShardSubrequest& piece : *pieces) {
     ShardCall& part = scattered.calls.emplace_back();
     part.of = &routed;
@@ -100,7 +100,7 @@ void ShardedSession::end_round(RoutedCall& routed) {
   } else if (left->empty()) {
     finish(routed, base::ByteView(scattered.scatter->results()));
   } else {
-    wait(routed);  // in the next turn: many shards may answer at once, each from within the last
+    wait(routed);  // next turn: synchronous answers from many shards would recurse
   }
 }
 

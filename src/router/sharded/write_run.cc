@@ -11,8 +11,8 @@ namespace {
 
 constexpr std::size_t kRunOperationsMax = 1024;
 constexpr std::size_t kRunBytesMax = std::size_t{512} << 10;
-// A transaction takes more log entries than a plain write and blocks its keys for a moment. With
-// fewer changes of shard than this, plain writes one after the other are the better choice.
+// A transaction takes more log entries than a plain write and briefly blocks its keys. With fewer
+// changes of shard than this, sequential plain writes are cheaper.
 constexpr std::size_t kShardChangesForTransaction = 2;
 
 // Whether the result is a number or a status, whatever the key holds.
@@ -38,8 +38,8 @@ struct RunTotals {
   std::size_t bytes = 0;
 };
 
-// False: the call cannot be part of a run in this keyspace. A guard would abort the other commands
-// too, and an operation with several keys cannot be staged shard by shard.
+// Returns false if the call cannot join a run in this keyspace. A read-set check would abort the
+// other commands too, and a multi-key operation cannot be prepared shard by shard.
 bool add_to_run(const Call& call, model::KeyspaceId keyspace, RunTotals& totals) {
   if (call.read_only && call.consistency.kind != ConsistencyKind::linearizable) {
     return false;
@@ -65,12 +65,12 @@ std::size_t length_of_write_run(SessionServices& services, const std::deque<Queu
   ShardedContext& context = services.context;
   const base::ByteView first = queue.front().call->command.view();
   const model::KeyspaceId keyspace = codec::first_keyspace(first);
-  // A full disk still takes removals, unless they are combined with other writes.
+  // A full disk still accepts deletes, unless they are combined with other writes.
   const bool only_removes = codec::only_removes(first);
   RunTotals totals;
   model::ShardId shard;
   std::size_t shard_changes = 0;
-  // Both end with a write: reads behind the last write need no place in the log.
+  // Both lengths end at a write: reads after the last write need not go through the log.
   std::size_t length = 1;
   std::size_t length_in_first_shard = 1;
   for (std::size_t i = 0; i < queue.size() && model::is_partitioned(keyspace); ++i) {
@@ -86,7 +86,7 @@ std::size_t length_of_write_run(SessionServices& services, const std::deque<Queu
       break;
     }
     if (route->several || (i > 0 && route->shard != shard)) {
-      // A shard without a leader must not fail the commands in front of its own.
+      // A shard without a leader must not fail the earlier commands of other shards.
       if (!services.has_transactions() || services.shards.at(route->shard).leader().is_none()) {
         break;
       }

@@ -1,6 +1,5 @@
-// Chooses consecutive pipelined commands that can be committed as one command. They then become
-// visible at the same moment, so none is visible before an earlier one.
-// docs/design/0031-pipeline-order.md.
+// Chooses consecutive pipelined commands that can be committed as one command (a run). They then
+// become visible atomically, so none is visible before an earlier one. Design: docs/design/0031.
 //
 // Threads: one reactor.
 #pragma once

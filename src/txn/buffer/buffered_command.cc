@@ -94,13 +94,15 @@ class BufferedCommand : public std::enable_shared_from_this<BufferedCommand> {
 
   const std::shared_ptr<TxnBuffer> txn_buffer_;
   const base::Buffer command_;
-  std::vector<codec::Operation> operations_;  // of it; guards that were judged are no more
+  // Views into command_; evaluated checks become `touch`.
+  std::vector<codec::Operation> operations_;
   router::OnAnswer done_;
   std::size_t next_ = 0;
   std::string results_;
 };
 
-// Before the first look, not before the commit: meanwhile no key of it is held, or can change.
+// The commit wait runs before the first read instead of before the commit, so that it neither holds
+// keys nor widens the window for conflicts.
 base::Duration commit_wait_left(const TxnBuffer& buffer, base::ByteView command) {
   const TxnBuffer::TxnOptions& txn_options = buffer.txn_options();
   const bool is_at_a_time =
@@ -120,7 +122,7 @@ void execute_in_buffer(const std::shared_ptr<TxnBuffer>& buffer, base::Buffer co
                        router::OnAnswer done) {
   auto operations = codec::operations_of(command.view());
   if (!operations.has_value()) {
-    buffer->fail(operations.error());  // the empty command tells it
+    buffer->fail(operations.error());  // the empty command then reports the error
   }
   const base::Duration wait = commit_wait_left(*buffer, command.view());
   const auto run = std::make_shared<BufferedCommand>(

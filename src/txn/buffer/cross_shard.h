@@ -1,9 +1,10 @@
-// An operation with several keys in a workspace, carried out by operations with one key each. Its
-// answer, its effect and the events of each key are those of one shard that has all of the keys.
+// Runs a multi-key operation in a write buffer, as a sequence of single-key operations. The result,
+// the effect and the keyspace notifications of each key are the same as in one shard that has all
+// the keys.
 //
-// What moves or takes elements looks first and then writes those. What needs whole values fetches
-// them, and has the home shard's copy on this node compute with them.
-// Threads: one reactor.
+// An operation that moves or pops elements reads them first, and then writes only those elements.
+// An operation that needs whole values fetches them and computes on the local replica of the meta
+// shard. Threads: one reactor.
 #pragma once
 
 #include "codec/command/operation.h"
@@ -14,11 +15,11 @@
 
 namespace ostraka::txn {
 
-// Also where it names one key twice.
+// Also true if the operation names the same key twice.
 [[nodiscard]] bool has_several_keys(const codec::Operation& operation);
 
-// What the operation points to is kept by `done`, which is not called from within. Errors: those of
-// the workspace.
+// `done` keeps alive the bytes that the operation points to, and is never called synchronously.
+// Errors: those of the write buffer.
 void perform_cross_shard(std::shared_ptr<TxnBuffer> txn_buffer, const codec::Operation& operation,
                          router::OnAnswer done);
 

@@ -1,5 +1,5 @@
-// Elements that go from one key to another, or are taken from the first key that has any. Nothing
-// else of a collection leaves its shard.
+// Cross-shard operations that move an element between keys, or pop from the first non-empty key.
+// Only the affected elements leave their shard.
 #include "codec/types/collection.h"
 #include "txn/buffer/cross_shard_run.h"
 
@@ -9,7 +9,7 @@
 namespace ostraka::txn {
 namespace {
 
-// Fails where the key has another type.
+// The returned operation fails if the key has another type.
 codec::Operation counting(const codec::Operation& whole, codec::DataType type, base::ByteView key) {
   return {.code = codec::OpCode::element_count,
           .keyspace = whole.keyspace,
@@ -17,8 +17,7 @@ codec::Operation counting(const codec::Operation& whole, codec::DataType type, b
           .key = key};
 }
 
-// The push comes first: a list that is turned must not be gone in between, and its deadline with
-// it.
+// Pushes before it pops. Otherwise rotating a one-element list would delete the key and its TTL.
 void move_item(CrossShardRun& run, const CrossShardRun::Results& seen) {
   const codec::Operation& move = run.operation;
   const codec::ResultValue item = first_value(seen[0]);
@@ -49,7 +48,7 @@ codec::Operation on_member(const codec::Operation& move, codec::OpCode code, bas
           .value = names};
 }
 
-// An absent source hides the type of the destination.
+// If the source does not exist, the type of the destination is not checked.
 void move_member(CrossShardRun& run, const CrossShardRun::Results& seen) {
   const codec::Operation& move = run.operation;
   if (has_failed(seen[0]) || first_value(seen[0]).integer == 0) {

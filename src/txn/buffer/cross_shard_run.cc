@@ -44,7 +44,7 @@ void CrossShardRun::perform(const std::vector<codec::Operation>& operations, The
       });
 }
 
-// The answer depends on the operations alone, so any copy will do, however old it is.
+// The result depends only on the operations, so any replica can compute it, however stale.
 void CrossShardRun::compute(const std::vector<codec::Operation>& operations, Then then) {
   constexpr std::size_t kVersionAndTime = 2;
   codec::CommandBuilder tried;
@@ -77,7 +77,7 @@ void CrossShardRun::compute(const std::vector<codec::Operation>& operations, The
       });
 }
 
-// One of them may have been taken and another one not: then nothing may be committed.
+// If any write fails, others may already be buffered, so the transaction must not commit.
 void CrossShardRun::write(const std::vector<codec::Operation>& writes, std::string results) {
   perform(writes, [kept = std::move(results)](CrossShardRun& run, const Results& written) mutable {
     if (std::ranges::any_of(written, has_failed)) {

@@ -14,21 +14,21 @@
 namespace ostraka::txn {
 namespace {
 
-// What a script computes before it pauses by itself.
+// How long a script computes before it yields.
 constexpr base::Duration kSlice = base::Duration::milliseconds(1);
-// So many commands count as a slice, too: those that this node answers itself take no waiting.
+// This many commands also count as a slice, because commands answered locally never suspend.
 constexpr std::int64_t kCommandsOfSlice = 100;
-// Between two slices, however many scripts compute: the node has other work, too.
+// The pause between two slices, over all scripts, which leaves the node time for other work.
 constexpr base::Duration kBetweenSlices = base::Duration::microseconds(50);
-// SCRIPT KILL is meant for one that hangs, not for those that wait for a shard at that moment.
+// SCRIPT KILL targets a script that hangs, not scripts that happen to be waiting for a shard.
 constexpr base::Duration kKillableAfter = base::Duration::milliseconds(100);
-// An answer that takes longer was held up. Shorter ones are what an endless script consists of.
+// A reply that takes longer counts as a stall. Shorter waits count as running time, because an
+// endless script consists of them.
 constexpr base::Duration kStalledAfter = base::Duration::milliseconds(100);
 
 }  // namespace
 
-// Only its CrossShardScripts keep it alive: a script that has paused must go before its
-// interpreter.
+// Owned only by CrossShardScripts: a suspended script must be destroyed before its interpreter.
 class CrossShardScripts::Run final : public port::ScriptState,
                                      public std::enable_shared_from_this<Run> {
  public:
@@ -76,7 +76,7 @@ class CrossShardScripts::Run final : public port::ScriptState,
       results.append(*results_);
       results_.reset();
     } else if (!std::exchange(is_waiting_, true)) {
-      // Not from here: this is the script's stack, which may be gone before the shard answers.
+      // Deferred: this runs on the script's stack, which may be gone before the shard replies.
       owner_.async_calls_.soon([weak = weak_from_this(), sent = std::string(command)]() mutable {
         if (const std::shared_ptr<Run> self = weak.lock()) {
           self->send(base::Buffer::take(std::move(sent)));
@@ -103,7 +103,7 @@ class CrossShardScripts::Run final : public port::ScriptState,
             return;
           }
           if (!answer.has_value()) {
-            self->end(std::move(answer));  // no pcall may catch it
+            self->end(std::move(answer));  // pcall must not catch this error
             return;
           }
           const base::Duration waited = self->owner_.context_.executor.now() - self->sent_at_;
@@ -133,7 +133,7 @@ class CrossShardScripts::Run final : public port::ScriptState,
     return owner_.async_calls_.abort_reason(txn_buffer_->attempt().deadline);
   }
 
-  // In the simulator no time passes while a script computes.
+  // Also counts slices, because simulated time does not advance while a script computes.
   [[nodiscard]] base::Duration age() const {
     return std::max(owner_.context_.executor.now() - began_, kSlice * slices_);
   }
@@ -145,7 +145,7 @@ class CrossShardScripts::Run final : public port::ScriptState,
     end(std::move(results));
   }
 
-  // Whoever has called holds it.
+  // The caller must hold a reference to this object.
   void end(router::Answer answer) {
     run_.reset();
     owner_.remove(*this);
@@ -164,8 +164,8 @@ class CrossShardScripts::Run final : public port::ScriptState,
   std::int64_t commands_ = 0;
   bool is_waiting_ = false;
   bool is_killed_ = false;
-  std::optional<std::string> results_;    // that it has waited for
-  std::unique_ptr<port::ScriptRun> run_;  // last: it uses the others
+  std::optional<std::string> results_;    // the reply that the script was waiting for
+  std::unique_ptr<port::ScriptRun> run_;  // declared last: it uses the other members
 };
 
 void CrossShardScripts::run(std::shared_ptr<TxnBuffer> txn_buffer, const codec::Operation& script,
@@ -192,7 +192,7 @@ void CrossShardScripts::admit() {
   }
 }
 
-// All that run may be waiting for a key that this one has.
+// Extra slots prevent a deadlock: all running scripts may wait for a key that this script holds.
 bool CrossShardScripts::has_capacity_for(std::int64_t since) const {
   return running_.size() < kRunningMax ||
          (running_.size() < 2 * kRunningMax &&
@@ -222,7 +222,7 @@ void CrossShardScripts::resume_later(std::weak_ptr<Run> run) {
   }
 }
 
-// It keeps its place while it computes, so that the next pause begins behind its slice.
+// The script stays in the queue while it computes, so the next pause starts after its slice.
 void CrossShardScripts::resume_next() {
   if (const std::shared_ptr<Run> run = computing_.front().lock()) {
     run->proceed();

@@ -1,8 +1,8 @@
-// Scripts whose keys lie in several shards, and those of open transactions. They run here, where
-// their client is, and pause while a shard answers a command. Each has an interpreter's machine of
-// its own meanwhile, so the scripts of shards that are led here never wait for them.
+// Runs cross-shard scripts and the scripts of interactive transactions. They run on the client's
+// node and are suspended while a shard executes a command. Each has its own interpreter instance,
+// so they never delay the scripts of shards that this node leads.
 //
-// Threads: one reactor. Destruction calls nobody.
+// Threads: one reactor. The destructor runs no callbacks.
 #pragma once
 
 #include "base/time.h"
@@ -23,8 +23,9 @@ class TxnBuffer;
 
 class CrossShardScripts {
  public:
-  // Each may take the memory that a script is allowed. Others wait for a place, in their order.
-  // Up to as many more run for transactions with locks, each older than all before it.
+  // Each running script may use the full script memory limit; further scripts wait in FIFO order.
+  // Pessimistic transactions get as many extra slots, each for a script older than all running
+  // ones.
   static constexpr std::size_t kRunningMax = 32;
 
   CrossShardScripts(router::ShardedContext& context, router::AsyncCalls& async_calls)
@@ -33,12 +34,12 @@ class CrossShardScripts {
   CrossShardScripts& operator=(const CrossShardScripts&) = delete;
   ~CrossShardScripts() = default;
 
-  // `script` is a run_script whose bytes live as long as `done`, which is not called from within.
-  // The answer counts when the workspace has committed. Failure::script_ended: the workspace has
-  // failed, and never will.
+  // `script` is a run_script operation. `done` keeps its bytes alive and is never called
+  // synchronously. The answer is valid only once the write buffer has committed. After
+  // Failure::script_ended the buffer has failed and will never commit.
   void run(std::shared_ptr<TxnBuffer> txn_buffer, const codec::Operation& script,
            router::OnAnswer done);
-  // Ends those that take long. False: there are none.
+  // Kills long-running scripts. Returns false if there are none.
   bool kill();
 
  private:
@@ -56,7 +57,7 @@ class CrossShardScripts {
   std::vector<std::shared_ptr<Run>> running_;
   std::deque<std::shared_ptr<Run>> waiting_;
   std::multimap<std::int64_t, std::shared_ptr<Run>> waiting_with_locks_;  // by age
-  std::deque<std::weak_ptr<Run>> computing_;  // of those that run: they take turns
+  std::deque<std::weak_ptr<Run>> computing_;  // running scripts, scheduled round-robin
 };
 
 }  // namespace ostraka::txn

@@ -1,4 +1,4 @@
-// Reads of several streams: each is read by itself, and the answers are joined.
+// Cross-shard reads of several streams: each stream is read separately and the results are joined.
 #include "codec/types/collection.h"
 #include "codec/types/stream.h"
 #include "txn/buffer/cross_shard_run.h"
@@ -14,7 +14,7 @@ bool is_read_of_group(const codec::Operation& read) {
          (read.code == codec::OpCode::stream_peek && (read.flags & codec::kStreamOfGroup) != 0);
 }
 
-// `like`, for each key with its own mark.
+// Runs the operation `like` once for each key, with that key's own start position.
 void read_each_stream(CrossShardRun& run, codec::Operation like, CrossShardRun::Then then) {
   const std::vector<base::ByteView> keys = run.keys();
   const std::size_t names = is_read_of_group(run.operation) ? 2 : 0;  // group and consumer
@@ -44,7 +44,7 @@ void read_each_stream(CrossShardRun& run, codec::Operation like, CrossShardRun::
   });
 }
 
-// Of each a key and its entries, or nil.
+// Each result is a key with its entries, or nil.
 void join_entries(CrossShardRun& run, const CrossShardRun::Results& results) {
   std::string served;
   std::uint32_t count = 0;
@@ -68,7 +68,7 @@ bool would_find(base::ByteView peeked) {
   return !parts.empty() && first_value(parts.front()).integer != 0;
 }
 
-// Of each whether it would find something, and its mark.
+// Each result says whether a read would find entries, and gives the stream's start position.
 void join_marks(CrossShardRun& run, const CrossShardRun::Results& results) {
   std::string joined;
   codec::ResultWriter out(joined);
@@ -91,7 +91,7 @@ void deliver_entries(CrossShardRun& run, const CrossShardRun::Results& peeked) {
 
 }  // namespace
 
-// Nothing is handed out to a consumer before it is certain that no stream is in the way.
+// A group read peeks first, so no entry is delivered to a consumer if any stream would fail.
 void read_streams_cross_shard(CrossShardRun& run) {
   codec::Operation read = run.operation;
   if (read.code == codec::OpCode::stream_read_group) {

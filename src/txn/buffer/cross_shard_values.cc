@@ -1,4 +1,4 @@
-// Operations that need whole values, or make one.
+// Cross-shard operations that read or produce whole values, such as RENAME, COPY and set unions.
 #include "codec/types/collection.h"
 #include "txn/buffer/cross_shard_run.h"
 
@@ -9,13 +9,13 @@
 namespace ostraka::txn {
 namespace {
 
-// Of all sources of one operation: they are in one command.
+// Limit for all sources of one operation together, because they travel in one command.
 constexpr std::size_t kSourceBytesMax = std::size_t{96} << 20;
-// Of all sources of a union, intersection or difference. They are built anew on the reactor, which
-// takes about as long as one shard does with five times as many.
+// Limit for all sources of a union, intersection or difference. They are rebuilt on the reactor,
+// which takes about as long as a single shard needs for five times as many elements.
 constexpr std::int64_t kCombinedElementsMax = 200'000;
 
-// An empty value removes the key. The operation that it is part of names its event.
+// An empty value deletes the key. The enclosing operation determines the keyspace notification.
 codec::Operation putting(const codec::Operation& whole, model::KeyspaceId keyspace,
                          base::ByteView key, base::ByteView value) {
   return {.code = codec::OpCode::put_value,
@@ -35,7 +35,7 @@ bool spares_destination(const codec::Operation& transfer) {
                                                 : (transfer.flags & codec::kCopyReplace) == 0;
 }
 
-// RENAME says ok, RENAMENX and COPY whether they did it.
+// RENAME replies ok; RENAMENX and COPY reply whether they took effect.
 std::string outcome_of_transfer(const codec::Operation& transfer, bool is_done) {
   std::string results;
   codec::ResultWriter out(results);
@@ -65,7 +65,8 @@ void transfer_value(CrossShardRun& run, const CrossShardRun::Results& seen) {
   }
 }
 
-// Behind what has made the value, whose answer is that of the whole, comes its value_of.
+// `computed` ends with the result of the operation that built the value, which is the client's
+// result, followed by a value_of for that value.
 void store_computed(CrossShardRun& run, const CrossShardRun::Results& computed) {
   const codec::Operation& whole = run.operation;
   const auto failed = std::ranges::find_if(computed, has_failed);
@@ -103,7 +104,7 @@ void store_members(CrossShardRun& run, const CrossShardRun::Results& range) {
   }
 }
 
-// As the flags of value_of.
+// The accepted source types, encoded as flags of value_of.
 std::uint32_t types_of_sources(codec::OpCode code) {
   const auto bit = [](codec::DataType type) { return 1U << static_cast<unsigned>(type); };
   if (code == codec::OpCode::set_combine || code == codec::OpCode::set_store) {
@@ -115,7 +116,7 @@ std::uint32_t types_of_sources(codec::OpCode code) {
   return bit(codec::DataType::string);
 }
 
-// Each once. What is replaced is none, so that it is not fetched.
+// The distinct source keys. A destination that is only overwritten is omitted and not fetched.
 std::vector<base::ByteView> sources_of(const CrossShardRun& run) {
   std::vector<base::ByteView> keys = run.keys();
   if (!codec::is_read(run.operation.code) && run.operation.code != codec::OpCode::hll_merge) {
@@ -126,8 +127,8 @@ std::vector<base::ByteView> sources_of(const CrossShardRun& run) {
   return keys;
 }
 
-// A list, which no such operation takes, stands in for a source of another type: so the operation
-// itself says which of several faults is told.
+// A source of the wrong type is replaced by a list, which no such operation accepts. The operation
+// itself then decides which of several errors is reported.
 void combine_values(CrossShardRun& run, const CrossShardRun::Results& values) {
   const auto is_other_type = [](base::ByteView value) {
     return codec::is_sole_failure(value, codec::Failure::wrong_type);
@@ -161,7 +162,7 @@ void combine_values(CrossShardRun& run, const CrossShardRun::Results& values) {
   run.compute(steps, store_computed);
 }
 
-// Behind the values of the sources come their sizes, if they are collections.
+// `seen` has the values of the sources, followed by their sizes if they are collections.
 void combine_unless_large(CrossShardRun& run, const CrossShardRun::Results& seen) {
   const auto sizes = seen.begin() + std::ssize(sources_of(run));
   std::int64_t elements = 0;

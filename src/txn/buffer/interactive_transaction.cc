@@ -12,7 +12,7 @@
 namespace ostraka::txn {
 namespace {
 
-// Longer than the keys of a node that died stay staged: its client would only have to begin again.
+// Outlasts the write intents of a failed coordinator. Giving up earlier would only force a retry.
 constexpr base::Duration kInteractiveWaitMax =
     base::Duration::milliseconds(2 * codec::kLockLeaseMs);
 
@@ -93,7 +93,7 @@ class InteractiveTransaction final : public router::Transaction {
     });
   }
 
-  // Who hears of its call may end the transaction: that comes last.
+  // Completes the call last, because its callback may destroy this transaction.
   void end_first(const base::Result<base::ByteView>& results) {
     const Queued ended = queue_.front();
     queue_.pop_front();
@@ -111,11 +111,11 @@ class InteractiveTransaction final : public router::Transaction {
     ended.call->complete(results);
   }
 
-  const std::shared_ptr<router::TxnPriority> txn_priority_;  // both or none
+  const std::shared_ptr<router::TxnPriority> txn_priority_;  // null exactly if locks_ is null
   const std::shared_ptr<KeyLocks> locks_;
   const std::shared_ptr<TxnBuffer> txn_buffer_;
-  std::deque<Queued> queue_;  // the first one is under way
-  // Outlived by the closures of the workspace.
+  std::deque<Queued> queue_;  // the first call is in flight
+  // The write buffer's callbacks can outlive this object, and check this pointer.
   const std::shared_ptr<InteractiveTransaction*> alive_ =
       std::make_shared<InteractiveTransaction*>(this);
 };

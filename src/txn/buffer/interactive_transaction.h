@@ -1,4 +1,5 @@
-// A transaction whose client thinks between its commands (router::Transaction).
+// Interactive transactions (router::Transaction): the client sends commands one by one and then
+// commits. They are optimistic, pessimistic (with key locks), or read from an MVCC snapshot.
 //
 // Threads: one reactor.
 #pragma once

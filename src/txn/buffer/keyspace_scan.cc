@@ -15,10 +15,10 @@
 namespace ostraka::txn {
 namespace {
 
-// What one shard examines at a time.
+// The number of keys that a shard examines in one step.
 constexpr std::int64_t kScanStepKeys = 1000;
 constexpr std::int64_t kCountStepKeys = 100'000;
-// Besides one for each shard. Beyond, the answer says where it would go on, as that of one shard.
+// In addition to one step per shard. At the limit the result carries a cursor, as a shard's does.
 constexpr std::size_t kScanStepsMax = 200;
 
 class BufferedScan : public std::enable_shared_from_this<BufferedScan> {
@@ -160,7 +160,7 @@ class BufferedScan : public std::enable_shared_from_this<BufferedScan> {
     proceed();
   }
 
-  // A key at random is one of the first page that has any, from a shard at random on.
+  // random_key picks from the first non-empty page, starting at a random shard.
   void proceed() {
     const bool wraps = draws() && next_.empty() && !std::exchange(from_, {}).empty();
     if ((wraps || !next_.empty()) && steps_left_ > 0 && (!draws() || keys_.empty())) {
@@ -199,11 +199,11 @@ class BufferedScan : public std::enable_shared_from_this<BufferedScan> {
   model::Partition partition_ = model::Partition::range;
   base::Prng prng_{static_cast<std::uint64_t>(scan_.number)};
   std::size_t steps_left_ = 0;
-  // Positions: where it began, where the last step did, and where the next one does.
+  // Start positions of the whole scan, of the last step and of the next step.
   std::string from_;
   std::string page_from_;
   std::string next_;
-  std::vector<base::ByteView> written_;      // keys of the last step that the workspace has written
+  std::vector<base::ByteView> written_;      // buffered writes in the range of the last step
   std::map<std::string, std::string> keys_;  // by position
   std::int64_t count_ = 0;
 };

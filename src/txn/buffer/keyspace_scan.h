@@ -1,7 +1,8 @@
-// scan, count and random_key in a workspace: what the shards say, put right by what it has written.
+// Runs scan, count and random_key in a write buffer: the shards' results, merged with the
+// transaction's own writes.
 //
-// The keys that the shards have must not change meanwhile: they are sealed, or read as of a moment.
-// Threads: one reactor.
+// The shards' key sets must not change meanwhile, so the shards are locked or read at a snapshot
+// timestamp. Threads: one reactor.
 #pragma once
 
 #include "codec/command/operation.h"
@@ -11,7 +12,7 @@
 
 namespace ostraka::txn {
 
-// What `walk` points to is kept by `done`. Errors: those of the workspace.
+// `done` keeps alive the bytes that `scan` points to. Errors: those of the write buffer.
 void scan_buffered(std::shared_ptr<TxnBuffer> txn_buffer, const codec::Operation& scan,
                    router::OnAnswer done);
 

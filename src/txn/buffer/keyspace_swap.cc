@@ -13,7 +13,7 @@
 namespace ostraka::txn {
 namespace {
 
-// Of both keyspaces together. All of it has to pass the logs while the seals last.
+// Limits for both keyspaces together. All data must be replicated before the shard locks expire.
 constexpr std::size_t kSwappedKeysMax = 20'000;
 constexpr std::size_t kSwappedMegabytesMax = 16;
 constexpr std::size_t kSwappedAtOnce = 1000;
@@ -26,7 +26,7 @@ class Swap : public std::enable_shared_from_this<Swap> {
        router::OnAnswer done)
       : txn_buffer_(std::move(txn_buffer)), sides_(sides), done_(std::move(done)) {}
 
-  // All names first: so a keyspace with too many is refused before any value has travelled.
+  // Lists all keys first, so that an oversized keyspace is refused before any value is fetched.
   void list_keys() {
     perform_on_keyspace(txn_buffer_,
                         {.code = codec::OpCode::scan,
@@ -86,7 +86,7 @@ class Swap : public std::enable_shared_from_this<Swap> {
   void write() {
     std::vector<codec::Operation> writes;
     for (std::size_t i = 0; i < keys_.size(); ++i) {
-      if (!values_[i].empty()) {  // else it has expired meanwhile
+      if (!values_[i].empty()) {  // empty: the key has expired since it was listed
         writes.push_back({.code = codec::OpCode::put_value,
                           .keyspace = keys_[i].keyspace == sides_[0] ? sides_[1] : sides_[0],
                           .number = static_cast<std::int64_t>(codec::OpCode::swap_keyspaces),
@@ -115,10 +115,10 @@ class Swap : public std::enable_shared_from_this<Swap> {
   const std::shared_ptr<TxnBuffer> txn_buffer_;
   const std::array<model::KeyspaceId, 2> sides_;
   router::OnAnswer done_;
-  std::size_t side_ = 0;  // that is being listed
-  std::string position_;  // in it
+  std::size_t side_ = 0;  // the keyspace being listed
+  std::string position_;  // scan cursor in that keyspace
   std::vector<codec::QualifiedKey> keys_;
-  std::vector<std::string> values_;  // of the first keys
+  std::vector<std::string> values_;  // for the keys fetched so far
   std::size_t bytes_ = 0;
 };
 

@@ -1,5 +1,5 @@
-// Two keyspaces of which one is cut exchange their keys: both are read, emptied and written in one
-// transaction. Each keeps its shards and its policy.
+// SWAPDB when at least one keyspace is sharded: both are read, flushed and rewritten in one
+// transaction. Each keyspace keeps its shards and its policy.
 //
 // Threads: one reactor.
 #pragma once
@@ -12,7 +12,7 @@
 
 namespace ostraka::txn {
 
-// `done` is not called from within. Errors: too_large; those of the workspace.
+// `done` is never called synchronously. Errors: too_large; those of the write buffer.
 void swap_buffered(std::shared_ptr<TxnBuffer> txn_buffer, model::KeyspaceId one,
                    model::KeyspaceId other, router::OnAnswer done);
 

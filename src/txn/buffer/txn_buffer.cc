@@ -1,4 +1,5 @@
-// Looking at keys, and at what writes would do to them.
+// TxnBuffer: reads, and the evaluation and buffering of writes. The commit is in
+// txn_buffer_commit.cc.
 #include "txn/buffer/txn_buffer.h"
 
 #include "codec/command/result_value.h"
@@ -17,26 +18,26 @@ using codec::OpCode;
 
 namespace {
 
-// What a key or a write is counted as, besides its bytes.
+// Memory overhead charged for each buffered key or write.
 constexpr std::size_t kKeptBytes = 160;
 constexpr base::Duration kRereadsMax = base::Duration::milliseconds(16);
 
 }  // namespace
 
-// The operations of a look on one key.
+// The operations of one BufferedRead that concern the same key.
 struct TxnBuffer::Part {
   Keys::value_type* key = nullptr;
   std::vector<std::size_t> operations;
-  std::optional<std::size_t> requested_at;  // in the request; none: nobody has to be asked
+  std::optional<std::size_t> requested_at;  // index in `request`; unset: no read is needed
   bool is_view = false;
 };
 
 struct TxnBuffer::BufferedRead {
   std::string command;
-  std::vector<codec::Operation> operations;  // of it
+  std::vector<codec::Operation> operations;  // views into `command`
   std::vector<std::string> answers;
   std::vector<Part> parts;
-  bool ignores_own_writes = false;  // the request is the command
+  bool ignores_own_writes = false;  // the command is sent unchanged
   std::deque<std::string> views;
   std::vector<codec::Operation> request;
   base::Instant wait_deadline;
@@ -82,7 +83,7 @@ void TxnBuffer::perform(const std::vector<codec::Operation>& operations, OnAnswe
 std::set<codec::QualifiedKey> TxnBuffer::unlocked_keys(const BufferedRead& read_op) const {
   std::set<codec::QualifiedKey> keys;
   for (const Part& part : read_op.parts) {
-    // Scripts and functions lie in keyspaces of the system, and their guards are enough.
+    // Scripts and functions are in system keyspaces, where read-set checks are sufficient.
     if (txn_options_.locks != nullptr && part.key->first.keyspace < model::kPartitionedEnd &&
         !txn_options_.locks->has(part.key->first)) {
       keys.insert(part.key->first);
@@ -136,7 +137,7 @@ base::Status TxnBuffer::plan(BufferedRead& read_op) {
     codec::ResultWriter answer(read_op.answers[i]);
     if (operation.code == OpCode::log_time && !last.has_value()) {
       answer.integer(coordinator_.log_time_ms());
-    } else if (operation.code == OpCode::log_time) {  // of the shard of the key before it
+    } else if (operation.code == OpCode::log_time) {  // asks the shard of the preceding key
       read_op.parts[*last].operations.push_back(i);
     } else if (codec::has_no_key(operation.code)) {
       answer.nil();
@@ -229,7 +230,8 @@ void TxnBuffer::send(std::shared_ptr<BufferedRead> read_op) {
   }
 }
 
-// Who has staged something waits for nobody, so it is soon gone, unless its node is.
+// Retries a read that met a write intent. A prepared transaction waits for no other transaction, so
+// its intents are resolved soon unless its coordinator has failed.
 void TxnBuffer::on_buffered_read(const std::shared_ptr<BufferedRead>& read_op,
                                  RoundOutcome outcome) {
   const base::Instant until = std::min(read_op->wait_deadline, attempt_->deadline);
@@ -313,12 +315,14 @@ base::Status TxnBuffer::record_read_version(Key& key, base::ByteView observed_ve
   return {};
 }
 
-// It will be done at the time at which it was looked at, so it does what the client was told.
+// The write will be applied at the log time of its evaluation, so its effect matches the result
+// that the client received.
 void TxnBuffer::add_write(Keys::value_type& key, const codec::Operation& operation,
                           std::int64_t time_ms) {
   codec::Operation step{.keyspace = key.first.keyspace, .key = key.first.key};
   codec::CommandBuilder write;
-  // A key that came and expired since then counts as unchanged, and would be alive at that time.
+  // A key that was created and has expired since the read passes validation as still absent, but
+  // would be live at the write's log time. Remove it first.
   if (key.second.writes.empty() && key.second.observed_version.value_or(1) <= 0) {
     step.code = OpCode::remove_expired;
     write.add(step);
@@ -343,7 +347,7 @@ void TxnBuffer::end(BufferedRead& read_op, const base::Status& status) {
   }
 }
 
-// Each key begins with its removal from here on, so that a look at it needs nothing else.
+// From now on the buffered writes of each key start with a delete, so reads need no special case.
 void TxnBuffer::flush_keyspace(model::KeyspaceId keyspace) {
   flushed_.insert(keyspace);
   has_written_ = true;
@@ -356,7 +360,7 @@ void TxnBuffer::flush_keyspace(model::KeyspaceId keyspace) {
 }
 
 void TxnBuffer::add_range_check(const codec::Operation& check, std::int64_t records) {
-  // The commit walks all of it again, in one entry: more would hold up the home shard.
+  // The commit repeats all scans in one log entry; a higher limit would stall the meta shard.
   constexpr std::int64_t kScannedRecordsMax = 200'000;
   if (txn_options_.snapshot != nullptr || model::is_partitioned(check.keyspace)) {
     return;

@@ -1,9 +1,13 @@
-// A transaction that looks before it writes. Its writes stay here until the commit; to read a key
-// that it has written, the shard is shown those writes. It need hold nothing meanwhile: it commits
-// only if no key that it has looked at has changed.
+// The write buffer and read set of a transaction that reads before it writes (optimistic
+// concurrency control). Writes stay here until the commit. To read a key that it has written, the
+// transaction sends those writes along, and the shard evaluates them without storing them.
 //
-// One call at a time. After an error every later call has the same one, and nothing was done.
-// Threads: one reactor. Lives in a shared_ptr; destruction asks nobody for anything.
+// Invariant: the transaction commits only if every key in its read set still has the version that
+// it read, so it needs no locks before the commit. A snapshot transaction validates only the keys
+// that it writes. A changed version fails with `conflict`.
+//
+// One call at a time. After an error, nothing has been written and every later call returns the
+// same error. Threads: one reactor. Owned by a shared_ptr; the destructor sends no requests.
 #pragma once
 
 #include "base/bytes.h"
@@ -27,28 +31,28 @@
 
 namespace ostraka::txn {
 
-class KeyLocks;  // key_locks.h
-class Snapshot;  // snapshot.h
+class KeyLocks;  // txn/locks/key_locks.h
+class Snapshot;  // txn/snapshot/snapshot.h
 
-// By operation.
+// One result per operation.
 using Answers = base::Result<std::vector<std::string>>;
 using OnAnswers = std::move_only_function<void(Answers)>;
 
 class TxnBuffer : public std::enable_shared_from_this<TxnBuffer> {
  public:
-  // Of one key, between which its value is looked at: each look does the earlier ones again.
+  // Limit for a key that is read between its writes, because each read replays the earlier writes.
   static constexpr std::size_t kWritesOfKeyMax = 1000;
 
   struct TxnOptions {
-    // For how long a read waits for writes that another transaction has staged.
+    // How long a read waits for the write intents of another transaction.
     base::Duration wait_timeout;
-    // It reads as of that, and only keys that it writes must not have changed.
+    // If set, reads use this snapshot, and only written keys are validated at the commit.
     std::shared_ptr<Snapshot> snapshot = nullptr;
-    // It waits for each key before it uses it.
+    // If set, each key is locked before its first use (pessimistic transaction).
     std::shared_ptr<KeyLocks> locks = nullptr;
-    // It waits for no client, so it may have whole keyspaces to itself.
+    // The transaction never waits for its client, so it may lock whole keyspaces.
     bool may_lock_shards = false;
-    // It uses a keyspace when the commit wait of that has passed since. None: it needs no moment.
+    // A keyspace is first used when its commit wait has passed since this time. Unset: no wait.
     std::optional<base::Instant> began = std::nullopt;
   };
 
@@ -57,42 +61,42 @@ class TxnBuffer : public std::enable_shared_from_this<TxnBuffer> {
   TxnBuffer& operator=(const TxnBuffer&) = delete;
   ~TxnBuffer();
 
-  // Operations with one key each, all shards at once. What they point to may go when it returns.
+  // Runs single-key operations, on all shards in parallel. Copies the bytes that they point to.
   void perform(const std::vector<codec::Operation>& operations, OnAnswers done);
-  // Reads, as the shards answer them; nothing is remembered.
+  // Reads directly from the shards, and adds nothing to the read set.
   void read_ignoring_own_writes(const std::vector<codec::Operation>& operations, OnAnswers done);
-  // Takes the shard locks of those of the two keyspaces that need them, if the terms allow it.
+  // Locks the shards of the two keyspaces, if they are sharded and TxnOptions allows it.
   void lock_keyspaces(model::KeyspaceId first, model::KeyspaceId second,
                       std::move_only_function<void(base::Status)> done);
-  // Of a keyspace that it has walked over: no key of it counts any more.
+  // Buffers a flush: all keys count as deleted from now on. Call lock_keyspaces() first.
   void flush_keyspace(model::KeyspaceId keyspace);
-  // A check_keys for what a walk has seen: the home shard has no seals. `records`: at most so many
-  // were looked at.
+  // Records a check_keys operation that validates a scan at the commit, because the meta shard has
+  // no shard locks. `records` is an upper bound on the records that the scan examined.
   void add_range_check(const codec::Operation& check, std::int64_t records);
-  // Releases the claims of the attempt. Errors: those of execute_in_buffer(); unknown_outcome.
+  // Also releases the attempt's locks. Errors: those of execute_in_buffer(); unknown_outcome.
   void commit(std::move_only_function<void(base::Status)> done);
-  // Of what cannot go on: nothing of it will be committed.
+  // Marks the transaction as failed: none of its writes will be committed.
   void fail(const base::Error& error) { failure_ = failure_.value_or(error); }
 
   [[nodiscard]] bool has_written() const { return has_written_; }
   [[nodiscard]] bool has_flushed(model::KeyspaceId keyspace) const {
     return flushed_.contains(keyspace);
   }
-  // The views last as long as it does.
+  // The views are valid as long as this buffer.
   [[nodiscard]] std::vector<base::ByteView> written_in(model::KeyspaceId keyspace) const;
-  // All that it has used, or tried to.
+  // Adds every key that the transaction has used or tried to use.
   void add_keys_to(std::set<codec::QualifiedKey>& keys) const;
   [[nodiscard]] Coordinator& coordinator() const { return coordinator_; }
   [[nodiscard]] const TxnOptions& txn_options() const { return txn_options_; }
-  // Null: it takes none.
+  // Null for a transaction that takes no key locks.
   [[nodiscard]] const KeyLocks* locks() const { return txn_options_.locks.get(); }
   [[nodiscard]] TxnAttempt& attempt() const { return *attempt_; }
 
  private:
   struct Key {
-    std::optional<std::int64_t> observed_version;  // when it was first looked at
-    std::vector<std::string> writes;               // commands
-    // Its first write has replaced it unseen: it does not matter what others do to it.
+    std::optional<std::int64_t> observed_version;  // at the first read
+    std::vector<std::string> writes;               // encoded commands
+    // The first access was a blind write, so concurrent changes to the key do not conflict.
     [[nodiscard]] bool is_replaced() const {
       return !observed_version.has_value() && !writes.empty();
     }
@@ -124,16 +128,16 @@ class TxnBuffer : public std::enable_shared_from_this<TxnBuffer> {
   void commit_writes(std::move_only_function<void(base::Status)> done);
 
   Coordinator& coordinator_;
-  router::RouterLoad& load_;  // for the destructor, which may run after the coordinator's
+  router::RouterLoad& load_;  // for the destructor, which may outlive the coordinator
   const std::shared_ptr<TxnAttempt> attempt_;
   const TxnOptions txn_options_;
   KeyspaceLocks keyspace_locks_{coordinator_, attempt_};
   std::set<model::KeyspaceId> flushed_;
   Keys keys_;
-  std::vector<std::string> scanned_;  // commands of add_range_check()
+  std::vector<std::string> scanned_;  // commands from add_range_check()
   std::int64_t scanned_records_ = 0;
-  std::size_t bytes_ = 0;       // counted in the load of the node
-  std::size_t timestamps_ = 0;  // at which shards were read
+  std::size_t bytes_ = 0;       // charged to the node's RouterLoad
+  std::size_t timestamps_ = 0;  // number of separate shard reads
   bool has_written_ = false;
   std::optional<base::Error> failure_;
 };

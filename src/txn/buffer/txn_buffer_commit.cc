@@ -1,4 +1,4 @@
-// The end of a transaction that has looked before it wrote.
+// TxnBuffer: read-set validation and commit.
 #include "base/planted_bug.h"
 #include "codec/command/result_value.h"
 #include "txn/buffer/txn_buffer.h"
@@ -21,14 +21,14 @@ void TxnBuffer::commit(std::move_only_function<void(base::Status)> done) {
   const bool is_unchecked =
       txn_options_.snapshot != nullptr || planted(base::PlantedBug::router_reads_unchecked);
   if (!failure_.has_value() &&
-      attempt_->shard_lock_meta.has_value()) {  // a seal may have been given up
+      attempt_->shard_lock_meta.has_value()) {  // a shard lock may have expired
     lock_all_shards([self = shared_from_this(),
                      then = std::move(end)](const base::Status& shard_locks) mutable {
       shard_locks.has_value() ? self->commit_writes(std::move(then)) : then(shard_locks);
     });
     return;
   }
-  // What one shard has answered at once is of one moment.
+  // A single reply from one shard is already atomic and needs no validation.
   if (failure_.has_value() || (!has_written_ && (timestamps_ <= 1 || is_unchecked))) {
     coordinator_.async_calls.soon([then = std::move(end), failure = failure_]() mutable {
       then(failure.has_value() ? std::unexpected(*failure) : base::Status());
@@ -40,7 +40,8 @@ void TxnBuffer::commit(std::move_only_function<void(base::Status)> done) {
   }
 }
 
-// What it stages ends with the seal of its shard: behind a flush there, and by whoever ends that.
+// Locks every keyspace that the transaction uses. Its write intents are resolved together with the
+// shard lock: after the shard's flush, and by whichever node ends that lock.
 void TxnBuffer::lock_all_shards(std::move_only_function<void(base::Status)> done) {
   std::set<model::KeyspaceId> keyspaces = flushed_;
   for (const auto& [name, key] : keys_) {
@@ -52,8 +53,8 @@ void TxnBuffer::lock_all_shards(std::move_only_function<void(base::Status)> done
   shard_lock(std::move(keyspaces), flushed_, std::move(done));
 }
 
-// Each key was as it was read from then until now, so all of them were when the last one was read.
-// That takes no entry, and keeps no writer waiting.
+// Validates a read-only transaction. If no version has changed, all keys had the observed values at
+// the time of the last read. This needs no log entry and blocks no writer.
 void TxnBuffer::check_reads(std::move_only_function<void(base::Status)> done) {
   RoundRequest request{.read_only = true, .deadline = attempt_->deadline};
   for (const auto& [name, key] : keys_) {
@@ -79,8 +80,8 @@ void TxnBuffer::check_reads(std::move_only_function<void(base::Status)> done) {
                 }
                 is_certain = is_certain && now.integer == before;
               }
-              // A key that is absent may have been there in between, or only others have been
-              // removed. Staged, all keys are held at one moment.
+              // An absent key may have existed in between, or only other keys of its group were
+              // deleted. Preparing the keys settles this, because it holds them all at once.
               is_certain ? then({}) : self->commit_writes(std::move(then));
             });
 }
@@ -88,7 +89,8 @@ void TxnBuffer::check_reads(std::move_only_function<void(base::Status)> done) {
 void TxnBuffer::commit_writes(std::move_only_function<void(base::Status)> done) {
   std::vector<codec::Operation> operations;
   for (const std::string& check : scanned_) {
-    static_cast<void>(codec::CommandReader(check).next(operations.emplace_back()));  // made here
+    // Encoded locally.
+    static_cast<void>(codec::CommandReader(check).next(operations.emplace_back()));
   }
   for (const model::KeyspaceId keyspace : flushed_) {
     if (!model::is_partitioned(keyspace)) {

@@ -12,13 +12,14 @@
 namespace ostraka::txn {
 namespace {
 
-// The more keys a bundle has, the likelier one of them is claimed, and all begin again.
+// A larger batch is more likely to meet a lock, and then all of its members must retry.
 constexpr std::size_t kCommitBatchCommandsMax = 32;
 constexpr std::size_t kCommitBatchBytesMax = std::size_t{64} << 10;
-// Each is looked at for each command of the turn.
+// Every command searches the open batches linearly.
 constexpr std::size_t kOpenCommitBatchesMax = 64;
 
-// A guard would speak for the others, and what has no key is about its command as a whole.
+// A read-set check would abort the other members, and a keyless operation applies to its whole
+// command.
 bool uses_only_named_keys(const codec::Operation& operation) {
   return !codec::is_read_set_check(operation.code) && !codec::has_no_key(operation.code) &&
          !codec::is_range_operation(operation.code);
@@ -87,7 +88,7 @@ void CommitBatcher::distribute_results(std::vector<Member>& members,
                                        const base::Result<CommitResult>& outcome) {
   if (!outcome.has_value()) {
     const base::ErrorCode code = outcome.error().code;
-    // What has kept all from being done may be the fault of one.
+    // A permanent, definite error may be caused by one member, so each member retries alone.
     const bool is_batchable =
         base::certainty_of(code) == base::Certainty::definite && !base::is_retryable(code);
     for (Member& member : members) {

@@ -1,8 +1,8 @@
-// Small commands over the same shards that begin in one turn are one transaction: they share its
-// entries, its record and its release. None was answered before another was asked, so any order of
-// them is right. Nothing waits for a bundle to fill.
+// Commit batching: small commands that need the same shards and start in the same reactor turn form
+// one transaction, and share its log entries, record and resolution. The commands are concurrent,
+// so any order among them is valid. A batch never waits to fill up.
 //
-// Threads: one reactor. Destruction calls nobody.
+// Threads: one reactor. The destructor runs no callbacks.
 #pragma once
 
 #include "base/bytes.h"
@@ -22,8 +22,8 @@ class Coordinator;
 struct TxnAttempt;
 
 struct CommitResult {
-  bool checks_passed = true;  // else nothing was done
-  std::string results;        // as of one command with these operations
+  bool checks_passed = true;  // false: a condition failed and nothing was written
+  std::string results;        // encoded as the results of one command
 };
 using OnCommitted = std::move_only_function<void(base::Result<CommitResult>)>;
 
@@ -31,7 +31,8 @@ class CommitBatcher {
  public:
   explicit CommitBatcher(Coordinator& coordinator) : coordinator_(coordinator) {}
 
-  // As commit_parallel_or_two_phase(). `operations` are those of `command`; `done` keeps both.
+  // Like commit_parallel_or_two_phase(). `operations` point into `command`; `done` keeps both
+  // alive.
   void commit(std::shared_ptr<TxnAttempt> attempt, base::ByteView command,
               const std::vector<codec::Operation>& operations, OnCommitted done);
 
@@ -42,9 +43,9 @@ class CommitBatcher {
     OnCommitted done;
   };
   struct CommitBatch {
-    // The same for all, so that none fails for a shard that it does not need.
+    // The same for all members, so that no member fails because of a shard that it does not need.
     std::vector<model::ShardId> shards;
-    bool only_removes = false;  // a full disk takes it
+    bool only_removes = false;  // accepted even if a disk is full
     std::size_t bytes = 0;
     std::vector<Member> members = {};
   };
@@ -54,7 +55,7 @@ class CommitBatcher {
   void distribute_results(std::vector<Member>& members, const base::Result<CommitResult>& outcome);
 
   Coordinator& coordinator_;
-  std::vector<CommitBatch> open_;  // of this turn
+  std::vector<CommitBatch> open_;  // batches of the current turn
 };
 
 }  // namespace ostraka::txn

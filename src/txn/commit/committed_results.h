@@ -1,9 +1,9 @@
-// Reads what the shards of a committed transaction have answered.
+// Parses the shards' replies for a committed transaction.
 //
-// A shard that stages or commits writes `ok`, a timestamp, and one result per operation. If one is
-// missing, a default would release writes at the wrong timestamp or give a client the result of
-// another operation, so the process stops instead. The shards' leaders finish the transaction.
-// Threads: pure functions.
+// A shard that prepares or commits replies with `ok`, a timestamp, and one result per operation. If
+// a value is missing, a default would resolve writes at the wrong timestamp or give a client the
+// result of another operation, so the process stops instead. Recovery then finishes the
+// transaction. Threads: pure functions.
 #pragma once
 
 #include "base/assert.h"
@@ -16,7 +16,7 @@
 
 namespace ostraka::txn {
 
-// Whether a shard has accepted a stage or a commit.
+// Whether a shard has accepted a prepare or a commit.
 [[nodiscard]] inline bool is_accepted(base::ByteView results) {
   return results.starts_with(static_cast<char>(codec::ValueKind::ok));
 }

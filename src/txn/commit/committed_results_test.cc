@@ -1,3 +1,4 @@
+// Tests the parsing of the shards' replies for a committed transaction.
 #include "txn/commit/committed_results.h"
 
 #include <gtest/gtest.h>

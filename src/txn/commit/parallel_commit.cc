@@ -14,13 +14,13 @@
 namespace ostraka::txn {
 namespace {
 
-// Each claim has the witnesses, and each shard a list of all keys. And the more shards, the
-// likelier one is lost while all others have to wait for it.
+// Every write intent stores the participant keys, and every shard stores a list of all keys. More
+// shards also make it more likely that one is unavailable and blocks the others.
 constexpr std::size_t kPartsMax = 8;
 constexpr std::size_t kParticipantKeyBytesMax = 256;
 constexpr std::size_t kKeyListBytesMax = std::size_t{16} << 10;
 
-// What one shard stages.
+// The operations that one shard prepares.
 struct Part {
   model::ShardId shard;
   std::vector<std::size_t> operations = {};
@@ -28,12 +28,13 @@ struct Part {
 
 struct Plan {
   std::vector<Part> parts = {};
-  std::vector<std::string> participant_keys = {};  // by part
+  std::vector<std::string> participant_keys = {};  // one per part
   std::vector<codec::QualifiedKey> keys = {};
   std::string key_list = {};
 };
 
-// Of one keyspace: were another one dropped, nobody could tell whether its shard had staged.
+// Returns nullopt if parallel commit does not apply. It requires a single keyspace: if a second
+// keyspace were dropped, recovery could not tell whether its shard had prepared.
 std::optional<Plan> plan_parallel_commit(Coordinator& coordinator,
                                          const std::vector<codec::Operation>& operations) {
   const auto shards = shards_of(coordinator.context, operations);
@@ -64,7 +65,7 @@ std::optional<Plan> plan_parallel_commit(Coordinator& coordinator,
       return std::nullopt;
     }
   }
-  // Keys that are staged beside a shard without a leader would wait for it.
+  // If a shard has no leader, the write intents in the other shards would block their keys.
   const bool have_leaders = std::ranges::all_of(plan.parts, [&coordinator](const Part& part) {
     return !coordinator.shards.at(part.shard).leader().is_none();
   });
@@ -135,10 +136,10 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
     }
   }
 
-  // A guard that does not hold ends the command; a claim only puts it off.
+  // A failed condition is final and takes precedence; a lock conflict only causes a retry.
   void record_lock_conflict(base::Result<CommitResult> outcome) {
     if (!refusal_.has_value()) {
-      resolve();  // at once: another shard may take long to answer
+      resolve();  // abort at once: other shards may be slow to reply
     }
     if (!refusal_.has_value() || outcome.has_value()) {
       refusal_ = std::move(outcome);
@@ -149,8 +150,7 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
     if (refusal_.has_value()) {
       done_(*std::move(refusal_));
     } else if (ambiguous_error_.has_value()) {
-      done_(std::unexpected(
-          *std::move(ambiguous_error_)));  // the shards' leaders will ask each other
+      done_(std::unexpected(*std::move(ambiguous_error_)));  // recovery decides the outcome
     } else if (const std::optional<codec::Timestamp> timestamp =
                    timestamps_.parallel_commit_timestamp()) {
       commit(*timestamp);
@@ -160,7 +160,7 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
     }
   }
 
-  // The releases leave before the answer: the client's next write comes behind them in each log.
+  // Resolves before replying, so the client's next write follows the resolution in each log.
   void commit(codec::Timestamp timestamp) {
     OSTRAKA_ASSERT(open_ == 0 && !is_resolved_,
                    "a transaction commits only when every shard has prepared");
@@ -181,7 +181,7 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
     done_(std::move(committed));
   }
 
-  // Aborts it. Whoever asks the witnesses comes to the same end.
+  // Aborts the transaction. A status check of the participant keys reaches the same outcome.
   void resolve() {
     OSTRAKA_ASSERT(!is_resolved_, "a transaction is aborted once");
     is_resolved_ = true;
@@ -195,13 +195,13 @@ class ParallelCommit : public std::enable_shared_from_this<ParallelCommit> {
   std::vector<codec::QualifiedKey> keys_;
   const std::string key_list_;
   codec::TxnMeta name_;
-  std::vector<std::string> answers_;  // by part
+  std::vector<std::string> answers_;  // one per part
   std::size_t open_;
   std::size_t operation_count_ = 0;
   bool is_resolved_ = false;
   PrepareTimestamps timestamps_;
-  std::optional<base::Result<CommitResult>> refusal_;  // of a part that will never be staged
-  std::optional<base::Error> ambiguous_error_;         // whether one is
+  std::optional<base::Result<CommitResult>> refusal_;  // a part will never be prepared
+  std::optional<base::Error> ambiguous_error_;         // a part may or may not be prepared
 };
 
 }  // namespace

@@ -34,7 +34,7 @@
 // Two-phase commit is used instead if a shard has no known leader, if the transaction is large, or
 // if it spans keyspaces: dropping a keyspace would remove the evidence that its part was prepared.
 //
-// Design: docs/design/0017-transactions.md. Threads: one reactor.
+// Design: docs/design/0017. Threads: one reactor.
 #pragma once
 
 #include "codec/command/operation.h"
@@ -46,8 +46,8 @@
 
 namespace ostraka::txn {
 
-// As commit_two_phase(), which it uses where one round would be wrong or unwise. For an attempt
-// that has claimed nothing, and whose command is tried again after a conflict.
+// Like commit_two_phase(), to which it falls back in the cases listed above. The attempt must hold
+// no locks, and the caller must retry after a conflict.
 void commit_parallel_or_two_phase(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
                                   std::vector<codec::Operation> operations, OnCommitted done);
 

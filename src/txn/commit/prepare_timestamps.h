@@ -1,4 +1,5 @@
-// The moments at which the shards of a transaction have staged or sealed, for its commit. A value.
+// Collects the timestamps at which a transaction's shards were prepared or locked, from which the
+// commit timestamp is derived. A value type.
 #pragma once
 
 #include "codec/command/result_value.h"
@@ -13,8 +14,8 @@ namespace ostraka::txn {
 
 struct PrepareTimestamps {
   codec::Timestamp latest = 0;
-  codec::Timestamp earliest = 0;  // 0: nothing is staged
-  bool retains_history = false;   // by any of them
+  codec::Timestamp earliest = 0;  // 0: nothing is prepared
+  bool retains_history = false;   // at least one shard retains old versions
 
   void note(codec::PrepareTimestamp prepared) {
     add({.latest = prepared.timestamp,
@@ -28,8 +29,8 @@ struct PrepareTimestamps {
     }
     retains_history = retains_history || other.retains_history;
   }
-  // Of a transaction whose shards have all staged at the same time. None: it is aborted, since no
-  // shard may reach a moment that far ahead.
+  // The commit timestamp once all shards have prepared. nullopt: the transaction is aborted,
+  // because no shard may advance its clock that far.
   [[nodiscard]] std::optional<codec::Timestamp> parallel_commit_timestamp() const {
     return latest - earliest > codec::kTimestampSkewMax ? std::nullopt : std::optional(latest);
   }
@@ -40,7 +41,7 @@ struct PrepareTimestamps {
   }
 };
 
-// Takes `ok` and the moment from what a stage or a commit has answered. None: it was refused.
+// Consumes `ok` and the timestamp from the reply to a prepare or commit. nullopt: it was refused.
 [[nodiscard]] inline std::optional<std::int64_t> take_timestamp(base::ByteView& results) {
   codec::ResultReader reader(results);
   codec::ResultValue value;

@@ -12,7 +12,7 @@
 namespace ostraka::txn {
 namespace {
 
-// Of operations that do not belong together: a command of a million would be refused for its size.
+// Cleanup operations are independent and are split into batches, so that no command is too large.
 constexpr std::size_t kCleanupBatch = 1000;
 
 class Round : public std::enable_shared_from_this<Round> {
@@ -93,7 +93,7 @@ class Round : public std::enable_shared_from_this<Round> {
       outcome_.error = outcome_.error.value_or(answer.error());
       return;
     }
-    // Each shard bounds its own part; a thousand of them would fill the memory.
+    // Each shard limits only its own reply; the replies of many shards could exhaust memory.
     bytes_ += answer->size();
     if (bytes_ > coordinator_.context.options.node_bytes_max) {
       outcome_.error = {base::ErrorCode::too_large, "the answer to one command"};
@@ -106,7 +106,7 @@ class Round : public std::enable_shared_from_this<Round> {
                                 ? !results.starts_with(static_cast<char>(codec::ValueKind::ok))
                                 : codec::is_sole_failure(results, codec::Failure::locked);
     if (is_refused) {
-      // A guard that does not hold ends the command; a claim only puts it off.
+      // A failed condition is final and takes precedence; a lock conflict only causes a retry.
       if (!outcome_.refusal.has_value() || !codec::sole_failure(results).has_value()) {
         outcome_.refusal = *answer;
       }
@@ -152,9 +152,9 @@ class Round : public std::enable_shared_from_this<Round> {
   const RoundRequest request_;
   std::move_only_function<void(RoundOutcome)> done_;
   RoundOutcome outcome_;
-  std::vector<std::size_t> left_;  // without an answer, and not under way
+  std::vector<std::size_t> left_;  // operations with no result and not in flight
   std::size_t open_ = 0;
-  std::size_t bytes_ = 0;  // of answers
+  std::size_t bytes_ = 0;  // total size of the replies
   unsigned moves_ = 0;
 };
 

@@ -1,5 +1,5 @@
-// Operations with one key each, asked of the shards that have the keys: all at once, and again
-// where keys have moved, until each has an answer or something has gone wrong.
+// A round: sends single-key operations to their shards in parallel, and resends those whose keys
+// have moved, until every operation has a result or the round fails.
 //
 // Threads: one reactor.
 #pragma once
@@ -19,34 +19,34 @@
 namespace ostraka::txn {
 
 struct RoundRequest {
-  // In front of each shard's part; it answers `ok`, or for all of the part; scan_horizon nothing.
+  // Prepended to each shard's part. Its result is `ok`, or a refusal of the whole part.
+  // scan_horizon has no result.
   std::optional<codec::Operation> first = {};
-  // What they point to is kept by the closure. One without a key goes with the one before it.
+  // `done` keeps their bytes alive. A keyless operation goes to the shard of the preceding one.
   std::vector<codec::Operation> operations = {};
   bool read_only = false;
   base::Instant deadline;
-  // Nobody waits for it: it goes again when a shard is busy, and leaves out keyspaces that were
-  // dropped.
+  // No client waits for the round: it retries when a shard is busy, and skips dropped keyspaces.
   bool is_background_cleanup = false;
 };
 
 struct RoundOutcome {
-  std::vector<std::string> answers;  // by operation; empty: it has none
-  std::size_t commands = 0;          // that shards have answered
+  std::vector<std::string> answers;  // one per operation; empty: no result
+  std::size_t commands = 0;          // number of successful shard replies
   std::optional<base::Error> error;
-  // What a shard answered to all of its part: a claim or a guard was in the way.
+  // A shard's reply that refuses its whole part: a lock conflict or a failed condition.
   std::optional<std::string> refusal;
-  std::vector<model::ShardId> refusing;  // all that have refused
-  PrepareTimestamps timestamps;          // of stages
+  std::vector<model::ShardId> refusing;  // all shards that refused
+  PrepareTimestamps timestamps;          // from prepare replies
 
   [[nodiscard]] bool is_complete() const { return !error.has_value() && !refusal.has_value(); }
 };
 
-// `done` is called when nothing of it is under way any more.
+// Calls `done` when no request of the round is in flight any more.
 void run_round(Coordinator& coordinator, RoundRequest request,
                std::move_only_function<void(RoundOutcome)> done);
 
-// The shard of each operation by the present map. Errors: those of RouteFinder.
+// The shard of each operation according to the current map. Errors: those of RouteFinder.
 [[nodiscard]] base::Result<std::vector<model::ShardId>> shards_of(
     router::ShardedContext& context, const std::vector<codec::Operation>& operations);
 

@@ -16,7 +16,7 @@
 namespace ostraka::txn {
 namespace {
 
-// The home shard has no claims, so it decides whenever it takes part.
+// The meta shard has no locks, so it is the primary shard whenever it takes part.
 codec::QualifiedKey primary_key_of(const std::vector<codec::Operation>& operations) {
   OSTRAKA_ASSERT(!operations.empty(), "a transaction has an operation");
   const auto rank = [](const codec::Operation& operation) {
@@ -48,7 +48,7 @@ class TwoPhaseCommit : public std::enable_shared_from_this<TwoPhaseCommit> {
     std::iota(left_.begin(), left_.end(), 0);
   }
 
-  // Stages what does not lie with the anchor: after a split there may be more of that.
+  // Prepares the operations outside the primary shard. A split can make another pass necessary.
   void proceed() {
     if (const auto reason = coordinator_.async_calls.abort_reason(attempt_->deadline)) {
       abort(std::unexpected(*reason));
@@ -86,7 +86,7 @@ class TwoPhaseCommit : public std::enable_shared_from_this<TwoPhaseCommit> {
             .results_were_seen = attempt_->has_returned_results};
   }
 
-  // Who has to hear of the decision. What is staged in a sealed shard ends with the seal.
+  // The keys to resolve. Write intents in a locked shard are resolved with the shard lock.
   [[nodiscard]] const std::set<codec::QualifiedKey>& participants() const {
     return name_.locks_shards ? attempt_->shard_locks : prepared_;
   }
@@ -157,7 +157,7 @@ class TwoPhaseCommit : public std::enable_shared_from_this<TwoPhaseCommit> {
     } else if (base::certainty_of(answer.error().code) == base::Certainty::definite) {
       abort(std::unexpected(answer.error()));
     } else {
-      // Only the record knows. The leaders of the other shards will ask it.
+      // Only the transaction record has the outcome. Recovery in the other shards will check it.
       end_once();
       attempt_->locked.clear();
       attempt_->shard_locks.clear();
@@ -165,7 +165,7 @@ class TwoPhaseCommit : public std::enable_shared_from_this<TwoPhaseCommit> {
     }
   }
 
-  // The releases leave before the answer: the client's next write comes behind them in each log.
+  // Resolves before replying, so the client's next write follows the resolution in each log.
   void on_committed(base::ByteView results) {
     end_once();
     const codec::Timestamp timestamp = take_commit_timestamp(results);
@@ -199,7 +199,7 @@ class TwoPhaseCommit : public std::enable_shared_from_this<TwoPhaseCommit> {
     abort(outcome_of_rejection(coordinator_, *attempt_, results));
   }
 
-  // No commit of it is on its way, and none will be: that needs no record.
+  // No commit is in flight and none will be sent, so the abort needs no record.
   void abort(base::Result<CommitResult> outcome) {
     end_once();
     attempt_->locked.merge(prepared_);
@@ -223,9 +223,9 @@ class TwoPhaseCommit : public std::enable_shared_from_this<TwoPhaseCommit> {
   OnCommitted done_;
   const codec::TxnMeta name_;
   const std::string encoded_txn_meta_;
-  std::vector<std::string> answers_;        // by operation
-  std::vector<std::size_t> left_;           // operations that are not staged
-  std::set<codec::QualifiedKey> prepared_;  // or perhaps
+  std::vector<std::string> answers_;        // one per operation
+  std::vector<std::size_t> left_;           // operations that are not prepared
+  std::set<codec::QualifiedKey> prepared_;  // keys that may have write intents
   PrepareTimestamps timestamps_;
   unsigned moves_ = 0;
   bool has_ended_ = false;
@@ -260,7 +260,7 @@ base::Result<CommitResult> outcome_of_rejection(Coordinator& coordinator, TxnAtt
     return failure->integer == static_cast<std::int64_t>(kind);
   };
   if (is(codec::Failure::too_late)) {
-    attempt.extra_lease_ms += codec::kLockLeaseMs;  // its shards may be that slow each time
+    attempt.extra_lease_ms += codec::kLockLeaseMs;  // every attempt may be this slow
     coordinator.note_log_time(base::Reader(failure->bytes).i64());
   }
   if (is(codec::Failure::too_late) || is(codec::Failure::locked)) {
@@ -282,7 +282,7 @@ base::Error not_committed(const base::Error& error) {
   if (base::certainty_of(error.code) == base::Certainty::definite) {
     return error;
   }
-  // Without the text of the step's error, which may say that the outcome is unknown.
+  // Drops the text of the step's error, which may say that the outcome is unknown.
   return {base::ErrorCode::no_quorum, "one of its shards did not answer, and nothing was done"};
 }
 

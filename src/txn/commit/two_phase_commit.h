@@ -32,7 +32,7 @@
 //   old versions. Otherwise the transaction commits without a timestamp
 //   (codec::kUnorderedTimestamp).
 //
-// Design: docs/design/0017-transactions.md. Threads: one reactor.
+// Design: docs/design/0017. Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -47,20 +47,20 @@
 
 namespace ostraka::txn {
 
-// What the operations point to is kept by `done`. All claims of the attempt are released.
-// Errors: conflict and other definite ones; unknown_outcome.
+// `done` keeps alive the bytes that the operations point to. Releases all locks of the attempt.
+// Errors: conflict and other definite errors; unknown_outcome.
 void commit_two_phase(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
                       std::vector<codec::Operation> operations, OnCommitted done);
 
-// Else a large transaction would be given up on every way through the logs.
+// Extra lease by size. Without it, recovery would abort a large transaction on every attempt.
 [[nodiscard]] std::int64_t lease_for_size_ms(const std::vector<codec::Operation>& operations);
 
-// Of an attempt whose stage or commit a shard has refused with these results.
+// Interprets the `results` with which a shard has refused a prepare or a commit.
 [[nodiscard]] base::Result<CommitResult> outcome_of_rejection(Coordinator& coordinator,
                                                               TxnAttempt& attempt,
                                                               const std::string& results);
 
-// Of a step before the commit: whatever became of that, the transaction was not done.
+// Makes the error of a step before the commit definite: the transaction did not take effect.
 [[nodiscard]] base::Error not_committed(const base::Error& error);
 
 }  // namespace ostraka::txn

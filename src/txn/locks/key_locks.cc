@@ -10,9 +10,9 @@
 namespace ostraka::txn {
 namespace {
 
-// Each is written to its shard's log again with every renewal.
+// Every renewal writes each lock to its shard's log again.
 constexpr std::size_t kLocksMax = 10'000;
-// With the lease behind it still less than a command waits: a client that hangs makes none fail.
+// This time plus the lease is below the command timeout, so a hung client fails no other command.
 constexpr base::Duration kIdleLockTimeMax = base::Duration::seconds(3);
 
 }  // namespace
@@ -24,7 +24,7 @@ KeyLocks::KeyLocks(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt
 void KeyLocks::take(const std::set<codec::QualifiedKey>& keys,
                     std::move_only_function<void(base::Status)> done) {
   base::Status refusal;
-  if (has_ended_) {  // a script goes on after its client has left
+  if (has_ended_) {  // a script can keep running after its client has left
     refusal = base::fail(base::ErrorCode::cancelled);
   } else if (!std::ranges::all_of(keys, model::is_partitioned, &codec::QualifiedKey::keyspace)) {
     refusal = base::fail(base::ErrorCode::invalid_argument,
@@ -47,7 +47,7 @@ void KeyLocks::take(const std::set<codec::QualifiedKey>& keys,
 void KeyLocks::on_command_begun() {
   renewed_until_ = base::Instant::never();
   if (!is_due_) {
-    renew();  // after a silence
+    renew();  // renewal had stopped while the client was idle
   }
 }
 
@@ -55,7 +55,7 @@ void KeyLocks::on_command_ended() {
   renewed_until_ = coordinator_.context.executor.now() + kIdleLockTimeMax;
 }
 
-// Not from within: whoever ends a transaction may be ending the node.
+// Deferred, because the caller may be shutting down the node.
 void KeyLocks::release() {
   if (!std::exchange(has_ended_, true) && !attempt_->locked.empty()) {
     coordinator_.async_calls.soon(

@@ -1,8 +1,8 @@
-// The locks of a transaction that takes each key before it uses it: places in the keys' queues
-// (claiming.h), which are renewed while its client is heard of.
+// The key locks of a pessimistic transaction, which locks each key before using it. A lock is a
+// position in the key's queue (lock_acquisition.h), and is renewed while the client is active.
 //
-// They only make others wait. An older transaction goes in front of them and they may lapse, so the
-// commit checks all that was read, as that of any other. Threads: one reactor. Lives in a
+// The locks only make other transactions wait. An older transaction can overtake them (wound-wait)
+// and they can expire, so the commit still validates the read set. Threads: one reactor. Owned by a
 // shared_ptr.
 #pragma once
 
@@ -20,23 +20,24 @@ namespace ostraka::txn {
 
 class KeyLocks : public std::enable_shared_from_this<KeyLocks> {
  public:
-  // `since`: its rank in the queues.
+  // `since` is the transaction's priority in the lock queues.
   KeyLocks(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt, std::int64_t since);
 
   [[nodiscard]] std::int64_t since() const { return since_; }
   [[nodiscard]] bool has(const codec::QualifiedKey& key) const {
     return attempt_->locked.contains(key);
   }
-  // Of keys that it does not have. Errors, all definite: invalid_argument (a key of a database that
-  // is whole), too_large, conflict (not before the attempt's deadline), those of shards.
+  // Locks keys that are not yet held. All errors are definite: invalid_argument (a key of an
+  // unsharded database), too_large, conflict (not granted before the attempt's deadline), and
+  // errors of the shards.
   void take(const std::set<codec::QualifiedKey>& keys,
             std::move_only_function<void(base::Status)> done);
 
   void on_command_begun();
   void on_command_ended();
-  // From here on the commit sees to them: a release would abort what that has staged.
+  // Hands the locks over to the commit. Releasing them later would abort its write intents.
   void leave_to_commit() { has_ended_ = true; }
-  // Unless they were left to the commit.
+  // Does nothing after leave_to_commit().
   void release();
 
  private:
@@ -47,8 +48,8 @@ class KeyLocks : public std::enable_shared_from_this<KeyLocks> {
   const std::shared_ptr<TxnAttempt> attempt_;
   const std::int64_t since_;
   base::Instant renewed_until_;
-  bool is_due_ = false;       // renew() will be called
-  bool is_renewing_ = false;  // the shards have not answered the last one
+  bool is_due_ = false;       // a call of renew() is scheduled
+  bool is_renewing_ = false;  // a renewal is in flight
   bool has_ended_ = false;
 };
 

@@ -41,7 +41,7 @@ class KeyspaceFlush : public std::enable_shared_from_this<KeyspaceFlush> {
   }
 
  private:
-  // Keyspaces of the home shard are emptied by the same entry.
+  // The commit entry also flushes the keyspaces that are in the meta shard.
   void commit() {
     std::string shards;
     for (const codec::QualifiedKey& shard : shard_locks_.shards) {
@@ -78,7 +78,7 @@ class KeyspaceFlush : public std::enable_shared_from_this<KeyspaceFlush> {
       return;
     }
     ++coordinator_.context.counters.transactions;
-    // Answered before, the client's next commands would only be turned away.
+    // Replies only after the unlock; until then the shards would refuse the client's next commands.
     coordinator_.finish(
         name_, shard_locks_.shards, take_commit_timestamp(results), [self = shared_from_this()] {
           self->done_(std::string(self->flushes_.size(), static_cast<char>(codec::ValueKind::ok)));

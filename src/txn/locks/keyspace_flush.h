@@ -1,6 +1,6 @@
-// Empties keyspaces that are cut into shards, at one moment. Each shard is sealed: it turns every
-// command away and is neither split nor merged. When no transaction has anything staged in any of
-// them, the home shard records the decision, and the seals go with the keys.
+// Flushes sharded keyspaces atomically. All their shards are locked (shard_lock.h, which also
+// describes the failures). When no write intent is left in them, the meta shard records the commit,
+// and each shard deletes its keys as it is unlocked.
 //
 // Threads: one reactor.
 #pragma once
@@ -13,10 +13,10 @@
 
 namespace ostraka::txn {
 
-// Whether the operations are flushes and nothing else, but for a touch that says who writes.
+// Whether all operations are flushes, except for a final `touch` that identifies the writer.
 [[nodiscard]] bool only_flushes(const std::vector<codec::Operation>& operations);
 
-// Errors: conflict and other definite ones; unknown_outcome.
+// Errors: conflict and other definite errors; unknown_outcome.
 void flush_keyspaces(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
                      std::vector<codec::Operation> flushes, router::OnAnswer done);
 

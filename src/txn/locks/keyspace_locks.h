@@ -1,5 +1,5 @@
 // The keyspaces that one attempt has locked with shard locks (shard_lock.h). The locked shards are
-// recorded in the Attempt, so they are unlocked when it commits or aborts.
+// recorded in the TxnAttempt, so they are unlocked when it commits or aborts.
 //
 // Threads: one reactor.
 #pragma once

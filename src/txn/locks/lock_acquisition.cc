@@ -13,7 +13,7 @@
 namespace ostraka::txn {
 namespace {
 
-// It points to `keys` and `id`.
+// The request points into `keys` and `id`.
 RoundRequest request_for(const std::vector<codec::QualifiedKey>& keys, base::ByteView id,
                          LockRequester requester, base::Instant deadline) {
   RoundRequest request{.deadline = deadline};
@@ -94,7 +94,7 @@ class LockAcquisition : public std::enable_shared_from_this<LockAcquisition> {
   const std::vector<codec::QualifiedKey> keys_;
   const LockRequester requester_;
   std::move_only_function<void(base::Status)> done_;
-  std::vector<std::size_t> waits_for_;  // of the keys
+  std::vector<std::size_t> waits_for_;  // indexes into keys_
   base::Instant renew_at_;
 };
 
@@ -121,7 +121,7 @@ void renew_locks(Coordinator& coordinator, const TxnAttempt& attempt, LockReques
   };
   auto kept = std::make_unique<Kept>(
       Kept{.id = attempt.id, .keys = {attempt.locked.begin(), attempt.locked.end()}});
-  // Later it would be of no use, and could come behind the release.
+  // A short deadline: a later renewal would be useless, and could arrive after the release.
   RoundRequest request = request_for(kept->keys, kept->id, requester,
                                      coordinator.context.executor.now() + kLockRenewalInterval);
   run_round(

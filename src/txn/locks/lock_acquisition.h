@@ -1,9 +1,12 @@
-// Takes a place in the queues of keys, all at once, and waits for its turn at each. Every queue is
-// in the order of age, so whoever waits, waits for somebody older or for one that is staged, which
-// waits for nobody: no circle can form, and the oldest is never kept from its keys.
+// Lock acquisition: joins the lock queues of all keys at once, and waits until each lock is
+// granted.
 //
-// That is for fairness only: a claim that has lapsed, or was passed by an older one that came late,
-// makes its transaction begin again, and nothing worse. Threads: one reactor.
+// Invariant: every queue is ordered by age. A transaction waits only for an older transaction or
+// for a prepared one, which waits for nothing. So no deadlock can form, and the oldest transaction
+// always makes progress.
+//
+// The queues provide fairness, not safety. If a lock expires or an older transaction overtakes it,
+// its transaction only has to retry. Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -18,21 +21,21 @@
 
 namespace ostraka::txn {
 
-// Claims are made again so often while they are wanted, well within their lease.
+// Locks are renewed at this interval, well within their lease.
 inline constexpr base::Duration kLockRenewalInterval =
     base::Duration::milliseconds(codec::kLockLeaseMs * 2 / 5);
 
 struct LockRequester {
-  std::int64_t since = 0;  // Coordinator::next_priority(); the same for all attempts of a command
+  std::int64_t since = 0;  // Coordinator::next_priority(); the same for all attempts
   bool is_non_blocking = false;
-  base::Instant waits_until = base::Instant::never();  // then it goes on without its turn
+  base::Instant waits_until = base::Instant::never();  // then it proceeds without the locks
 };
 
-// Keys of whole keyspaces are left out. Whatever the end, the attempt knows what it has to release.
+// Skips keys of unsharded keyspaces. Whatever the outcome, the attempt records the keys to release.
 void lock_keys(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
                const std::set<codec::QualifiedKey>& keys, LockRequester requester,
                std::move_only_function<void(base::Status)> done);
-// All that the attempt has, whatever the shards say.
+// Renews all locks of the attempt, and ignores the replies.
 void renew_locks(Coordinator& coordinator, const TxnAttempt& attempt, LockRequester requester,
                  port::Closure done);
 

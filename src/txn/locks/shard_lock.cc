@@ -38,7 +38,7 @@ class ShardLockAcquisition : public std::enable_shared_from_this<ShardLockAcquis
       succeed();
       return;
     }
-    // The first shard alone: of two that come together one gets all, and not each a half.
+    // Locks the first shard alone, so that two competing transactions do not each get some shards.
     if (shard_locks_.empty()) {
       open.erase(std::next(open.begin()), open.end());
     }
@@ -145,8 +145,8 @@ class ShardLockAcquisition : public std::enable_shared_from_this<ShardLockAcquis
   const ShardLockRequest request_;
   std::move_only_function<void(base::Result<LockedShards>)> done_;
   const std::string encoded_txn_meta_;
-  std::set<codec::QualifiedKey> asked_;               // positions
-  std::map<codec::QualifiedKey, Shard> shard_locks_;  // by where they begin
+  std::set<codec::QualifiedKey> asked_;               // positions to which a lock request was sent
+  std::map<codec::QualifiedKey, Shard> shard_locks_;  // by lower bound
   unsigned pauses_ = 0;
 };
 

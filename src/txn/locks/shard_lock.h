@@ -23,7 +23,7 @@
 //   so it cannot commit after losing a lock.
 // - A leader changes: the lock is replicated state and stays.
 //
-// Design: docs/design/0017-transactions.md. Threads: one reactor.
+// Design: docs/design/0017. Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -41,21 +41,21 @@ namespace ostraka::txn {
 
 struct ShardLockRequest {
   codec::TxnMeta name;
-  std::set<model::KeyspaceId> keyspaces;     // that are cut
-  std::set<model::KeyspaceId> flushed = {};  // by its commit
+  std::set<model::KeyspaceId> keyspaces;     // sharded keyspaces only
+  std::set<model::KeyspaceId> flushed = {};  // keyspaces that the commit flushes
   base::Instant deadline;
 };
 
 struct LockedShards {
-  std::vector<codec::QualifiedKey> shards;  // by where they begin
+  std::vector<codec::QualifiedKey> shards;  // identified by their lower bounds
   PrepareTimestamps timestamps;
 };
 
-// Of an attempt that seals: the home shard decides it.
+// The metadata of an attempt that takes shard locks. Its record is in the meta shard.
 [[nodiscard]] codec::TxnMeta make_shard_lock_meta(Coordinator& coordinator,
                                                   const TxnAttempt& attempt);
 
-// Errors, all definite: nothing stays sealed.
+// All errors are definite, and the shards are unlocked again.
 void lock_keyspaces(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
                     ShardLockRequest request,
                     std::move_only_function<void(base::Result<LockedShards>)> done);

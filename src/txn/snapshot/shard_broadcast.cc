@@ -71,8 +71,8 @@ class ShardBroadcast : public std::enable_shared_from_this<ShardBroadcast> {
   const base::Instant deadline_;
   std::move_only_function<void(base::Result<MvccStatuses>)> done_;
   MvccStatuses statuses_;
-  std::vector<router::ShardScan> scans_;  // by question
-  std::deque<std::string> positions_;     // that operations point to
+  std::vector<router::ShardScan> scans_;  // one per request
+  std::deque<std::string> positions_;     // the operations point into these strings
 };
 
 }  // namespace

@@ -1,4 +1,4 @@
-// mvcc_status or retain_history, asked of every shard of a keyspace, whatever the map says.
+// Sends mvcc_status or retain_history to every shard of a keyspace, even if the shard map is stale.
 //
 // Threads: one reactor.
 #pragma once
@@ -14,11 +14,11 @@
 
 namespace ostraka::txn {
 
-// By question; each has at least one.
+// The shards' statuses for each request. No inner list is empty.
 using MvccStatuses = std::vector<std::vector<codec::MvccStatus>>;
 
-// `questions` have no key, and are all reads or all writes. Errors are definite: to keep a past
-// twice does no harm.
+// `requests` have no key, and are all reads or all writes. Errors are reported as definite, because
+// retaining history is idempotent.
 void broadcast_to_shards(Coordinator& coordinator, std::vector<codec::Operation> requests,
                          base::Instant deadline,
                          std::move_only_function<void(base::Result<MvccStatuses>)> done);

@@ -10,7 +10,7 @@
 namespace ostraka::txn {
 namespace {
 
-// Texts of scripts, cursors, what is only computed: no data of clients.
+// Script sources, cursors and scratch computations are not client data and have no old versions.
 bool has_no_history(const codec::Operation& operation) {
   return codec::has_no_key(operation.code) || operation.keyspace >= model::kPartitionedEnd;
 }
@@ -52,7 +52,7 @@ void Snapshot::visit(std::vector<codec::Operation> requests) {
   broadcast_to_shards(coordinator_, std::move(requests), request_.deadline, std::move(then));
 }
 
-// For twice as long as it needs: most transactions that come meanwhile write no entry for that.
+// Requests twice the needed retention, so that most later snapshots need no log entry for it.
 void Snapshot::on_visited(const std::vector<codec::Operation>& requests,
                           const MvccStatuses& statuses) {
   std::vector<codec::Operation> holds;
@@ -73,12 +73,12 @@ void Snapshot::on_visited(const std::vector<codec::Operation>& requests,
     visit(std::move(holds));
     return;
   }
-  // By the clock, too: where nobody writes, the shards' moments may be long ago, and keyspaces that
-  // it reads later would be as old.
+  // Also uses the node's clock: idle shards may have old timestamps, and keyspaces that are read
+  // later would then be equally stale.
   if (!std::exchange(is_chosen_, true)) {
     log_time_ms_ = coordinator_.log_time_ms();
     timestamp_ = std::max(timestamp_, log_time_ms_ * codec::kTimestampsPerMs);
-    // Its client's last transaction may have its moment from the shard of another keyspace.
+    // Read-your-writes: the client's last commit timestamp may come from another keyspace.
     const codec::Timestamp committed = coordinator_.last_timestamp();
     timestamp_ = committed - timestamp_ <= codec::kTimestampSkewMax / 2
                      ? std::max(timestamp_, committed)
@@ -116,7 +116,7 @@ void Snapshot::on_answered(RoundOutcome outcome) {
   }
 }
 
-// Through their logs: so no leader, now or later, gives a write that moment.
+// Closes the timestamp through the shards' logs, so no present or future leader writes at it.
 void Snapshot::close(const std::vector<model::ShardId>& shards) {
   if (const auto reason = coordinator_.async_calls.abort_reason(request_.deadline)) {
     fail(*reason);
@@ -146,7 +146,7 @@ void Snapshot::close(const std::vector<model::ShardId>& shards) {
                 self->fail(not_committed(*outcome.error));
               } else if (self->closings_++ == 0) {
                 self->send();
-              } else {  // the map is old
+              } else {  // the shard map is stale
                 self->coordinator_.async_calls.after(
                     router::AsyncCalls::backoff_after_moves(self->closings_ - 2),
                     [self] { self->send(); });

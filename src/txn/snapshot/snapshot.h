@@ -1,8 +1,20 @@
-// The moment as of which a transaction reads, and its rounds of reads.
+// Snapshot reads: a transaction reads all shards at one MVCC timestamp.
 //
-// Without a time of the client's, the first round chooses it: not before anything that the shards
-// of its keyspaces have written. Each keyspace is asked to keep its past when it is first read. One
-// round at a time. Threads: one reactor. Lives in a shared_ptr.
+// Unless the client gives a time, the first round chooses a timestamp that is no earlier than any
+// write in the shards of the keyspaces that it reads. Each keyspace is asked to retain old versions
+// when it is first read.
+//
+// Invariant: a shard serves the read only when the timestamp is closed there and no write intent
+// can still commit at or below it. Repeated reads therefore return the same data.
+//
+// Failures:
+// - The timestamp is not closed in a shard: it is closed through the shard's log, so that it
+//   survives a leader change, and the read is sent again.
+// - A write intent is in the way: the round reports a refusal, and the caller retries.
+// - The old versions are gone: past_is_gone for a client's timestamp, otherwise conflict.
+// - The timestamp is too far ahead of a shard's clock: clocks_differ.
+//
+// Design: docs/design/0018. One round at a time. Threads: one reactor. Owned by a shared_ptr.
 #pragma once
 
 #include "base/time.h"
@@ -24,10 +36,10 @@ class Snapshot : public std::enable_shared_from_this<Snapshot> {
  public:
   using OnOutcome = std::move_only_function<void(RoundOutcome)>;
 
-  // As Router::begin_snapshot().
+  // See Router::begin_snapshot().
   Snapshot(Coordinator& coordinator, std::optional<base::WallTime> at, base::Duration time_max);
 
-  // As run_round(). The refusal is that of a claim. Errors also: past_is_gone, clocks_differ.
+  // Like run_round(). A refusal is a lock conflict. Additional errors: past_is_gone, clocks_differ.
   void read(RoundRequest request, OnOutcome done);
   [[nodiscard]] bool has_client_timestamp() const { return has_client_timestamp_; }
 
@@ -41,13 +53,13 @@ class Snapshot : public std::enable_shared_from_this<Snapshot> {
   void fail(const base::Error& error);
 
   Coordinator& coordinator_;
-  const bool has_client_timestamp_;  // the moment is
+  const bool has_client_timestamp_;
   const std::int64_t time_max_ms_;
   codec::Timestamp timestamp_ = 0;
-  std::int64_t log_time_ms_ = 0;  // by which keys have expired
+  std::int64_t log_time_ms_ = 0;  // the time at which expiry is evaluated
   bool is_chosen_ = false;
-  std::set<model::KeyspaceId> visited_;  // none stands for the home shard
-  // Of the round that is under way:
+  std::set<model::KeyspaceId> visited_;  // the null identifier means the meta shard
+  // State of the round in flight.
   RoundRequest request_;
   OnOutcome done_;
   unsigned closings_ = 0;

@@ -15,7 +15,7 @@
 namespace ostraka::txn {
 namespace {
 
-// Clients wait meanwhile: a shard that has just lost its leader must not hold up all others.
+// Clients are blocked meanwhile, so a shard that has lost its leader must not stall the others.
 constexpr base::Duration kShardLockTimeMax = base::Duration::milliseconds(500);
 constexpr base::Duration kShardLockTimePerShard = base::Duration::milliseconds(1);
 
@@ -86,14 +86,14 @@ class SnapshotTimestampRun : public std::enable_shared_from_this<SnapshotTimesta
                    });
   }
 
-  // A shard that is taken along stands at the moment until its log time has caught up: its history
-  // would have no time for all that is written meanwhile.
+  // A shard whose clock is pushed forward stays at that timestamp until its log time catches up.
+  // Its history could not distinguish the writes of that period by time.
   base::Status check_clocks(const MvccStatuses& statuses) {
     if ((operations_.front().flags & codec::kRetainAnySkew) != 0) {
       return {};
     }
     Clock latest{.now = 0};
-    Clock earliest{.now = kNoBound};  // of those with a history
+    Clock earliest{.now = kNoBound};  // among the shards that retain history
     for (std::size_t i = 0; i < operations_.size(); ++i) {
       for (const codec::MvccStatus& status : statuses[i]) {
         const Clock clock{.now = status.now, .keyspace = operations_[i].keyspace};
@@ -122,7 +122,7 @@ class SnapshotTimestampRun : public std::enable_shared_from_this<SnapshotTimesta
   void on_shards_locked(LockedShards shard_locks) {
     shards_ = std::move(shard_locks.shards);
     timestamp_ = shard_locks.timestamps.latest;
-    if (timestamp_ > timestamp_max_) {  // a clock has jumped just now: the next try says which
+    if (timestamp_ > timestamp_max_) {  // a clock just jumped; the retry reports which
       coordinator_.resolve(name_, shards_, {});
       done_(base::fail(base::ErrorCode::conflict));
       return;
@@ -154,7 +154,8 @@ class SnapshotTimestampRun : public std::enable_shared_from_this<SnapshotTimesta
     unlock_shards();
   }
 
-  // A shard whose seal was given up meanwhile may have written at that moment, behind others.
+  // Fails if a lock has expired: that shard may have written at the timestamp after other shards
+  // wrote above it.
   void unlock_shards() {
     RoundRequest request{.deadline = coordinator_.background_deadline(),
                          .is_background_cleanup = true};
@@ -175,7 +176,7 @@ class SnapshotTimestampRun : public std::enable_shared_from_this<SnapshotTimesta
               });
   }
 
-  // What has failed for the short time that it had gets another try.
+  // A failure caused by the short lock deadline becomes `conflict`, so that the caller retries.
   void give_up(const base::Error& error) {
     const bool is_late = coordinator_.context.executor.now() >= unlock_at_;
     done_(is_late ? base::fail(base::ErrorCode::conflict) : std::unexpected(not_committed(error)));
@@ -196,8 +197,8 @@ class SnapshotTimestampRun : public std::enable_shared_from_this<SnapshotTimesta
   router::OnAnswer done_;
   const codec::TxnMeta name_;
   const std::string encoded_txn_meta_;
-  std::vector<codec::Timestamp> since_;      // by operation
-  std::vector<codec::QualifiedKey> shards_;  // that are sealed
+  std::vector<codec::Timestamp> since_;      // one per operation
+  std::vector<codec::QualifiedKey> shards_;  // the locked shards
   base::Instant unlock_at_;
   codec::Timestamp timestamp_ = 0;
   codec::Timestamp timestamp_max_ = kNoBound;

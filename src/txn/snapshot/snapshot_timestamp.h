@@ -21,7 +21,7 @@
 //   request has codec::kRetainAnySkew.
 // - The coordinator fails: recovery (txn/recovery.h) ends the locks, and the retention expires.
 //
-// Design: docs/design/0018-the-past.md. Threads: one reactor.
+// Design: docs/design/0018. Threads: one reactor.
 #pragma once
 
 #include "codec/command/operation.h"
@@ -34,8 +34,8 @@ namespace ostraka::txn {
 
 [[nodiscard]] bool only_chooses_snapshot_timestamp(const std::vector<codec::Operation>& operations);
 
-// Errors are definite; conflict: another try may do. clocks_differ, unless kRetainAnySkew: it
-// would be far ahead of a shard that keeps history.
+// All errors are definite, and a retry may succeed after `conflict`. clocks_differ: the timestamp
+// would be far ahead of a shard that retains history, and kRetainAnySkew is not set.
 void choose_snapshot_timestamp(Coordinator& coordinator, std::shared_ptr<TxnAttempt> attempt,
                                std::vector<codec::Operation> operations, router::OnAnswer done);
 
