@@ -25,8 +25,9 @@ using Json = nlohmann::ordered_json;
 
 }  // namespace
 
-std::string ShardRequests::doing(model::ShardId shard, const model::Directory& directory) const {
-  if (std::string merge = parts_.merge_controller.doing(shard); !merge.empty()) {
+std::string ShardRequests::activity_of(model::ShardId shard,
+                                       const model::Directory& directory) const {
+  if (std::string merge = parts_.merge_controller.activity_of(shard); !merge.empty()) {
     return merge;
   }
   std::string text = parts_.orders.text_of(directory, shard);
@@ -72,7 +73,7 @@ void ShardRequests::list_shards(const std::string& /*body*/, cluster::ReadDirect
          {"bytes", has_report ? Json(heard->report.bytes) : Json()},
          {"hot_key", is_hot ? Json(cluster::printable(leader->hot_keys.at(shard.id))) : Json()},
          {"pinned", cluster::ManualPlacement::is_pinned(now.directory, shard.id)},
-         {"doing", doing(shard.id, now.directory)}});
+         {"doing", activity_of(shard.id, now.directory)}});
     if (std::string failure = cluster::ManualPlacement::failure_of(now.directory, shard.id);
         !failure.empty()) {
       list.back()["failure"] = std::move(failure);

@@ -33,7 +33,8 @@ class ShardRequests {
   void keep(const model::ManualPlacementRecord& order, const cluster::ReadDirectory& now,
             std::string answer, OnReply on_reply);
   // The operation in progress on the shard, as text for operators; empty if there is none.
-  [[nodiscard]] std::string doing(model::ShardId shard, const model::Directory& directory) const;
+  [[nodiscard]] std::string activity_of(model::ShardId shard,
+                                        const model::Directory& directory) const;
 
   RequestContext& context_;
   const RequestContext::Parts& parts_;

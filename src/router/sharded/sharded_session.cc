@@ -351,7 +351,7 @@ bool ShardedSession::has_lock_conflict(ShardCall& part,
   } else {
     return routed.call->read_only && waiting_ + blocking_calls_ > 0 && has_overtaken(routed);
   }
-  ++context_.counters.is_lock_conflict;
+  ++context_.counters.lock_conflict_retries;
   pipelines_.on_refusal(*part.shard_channel);
   return true;
 }
