@@ -288,7 +288,7 @@ TEST_F(Points, ABreakAtAnyAnswerCostsOnlyTheLastFile) {
   }
 }
 
-TEST_F(Points, ASlowOneGoesOnBehindABreakThoughItHasFilledNoFile) {
+TEST_F(Points, ASlowBackupResumesAfterAnInterruptionWithoutAFullFile) {
   change(200);
   options_.file_bytes = 1U << 20U;
   cluster_.pace_ms = options_.lease_ms / 5;
@@ -300,7 +300,7 @@ TEST_F(Points, ASlowOneGoesOnBehindABreakThoughItHasFilledNoFile) {
   expect_point(1);
 }
 
-TEST_F(Points, ALossOfPowerAtAnyStepLeavesEarlierOnesWholeAndIsMadeGood) {
+TEST_F(Points, APowerLossAtAnyStepLeavesEarlierBackupsIntactAndIsRecoverable) {
   change(10);
   ASSERT_TRUE(make().has_value());
   options_.file_bytes = 400;
@@ -326,7 +326,7 @@ TEST_F(Points, ALossOfPowerAtAnyStepLeavesEarlierOnesWholeAndIsMadeGood) {
   }
 }
 
-TEST_F(Points, ATimestampThatIsGoneOrOldIsGivenUp) {
+TEST_F(Points, AnUnavailableOrOldTimestampIsAbandoned) {
   const std::map<std::string, std::function<void()>> reasons = {
       {"too long ago", [this] { cluster_.clock_ms += options_.lease_ms + 1; }},
       {"no longer", [this] { cluster_.since = cluster_.timestamp + 1; }},
@@ -362,7 +362,7 @@ TEST_F(Points, KeyspacesThatComeOrGoAreNoticed) {
               ElementsAre(HasSubstr("created or dropped"), HasSubstr("restarting the backup")));
 }
 
-TEST_F(Points, WindowsReachBackToThePointBeforeWhereThereIsAPolicy) {
+TEST_F(Points, WindowsReachBackToThePreviousBackupWhereThereIsAPolicy) {
   const auto windows = [this] {
     const Manifest point = make().value();
     std::vector<codec::Timestamp> seconds;

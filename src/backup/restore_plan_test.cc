@@ -40,7 +40,7 @@ class Plans : public ::testing::Test {
   model::Directory directory_;
 };
 
-TEST_F(Plans, ATimeBelongsToTheFirstPointThatIsNotEarlier) {
+TEST_F(Plans, ATimeBelongsToTheFirstBackupThatIsNotEarlier) {
   Folder folder;
   EXPECT_EQ(choose_point(folder, {}).error().code, base::ErrorCode::not_found);
   folder.points[1] = point_;
@@ -55,7 +55,7 @@ TEST_F(Plans, ATimeBelongsToTheFirstPointThatIsNotEarlier) {
   EXPECT_EQ(choose_point(folder, {}), 3U);  // no silent fallback to an older point
 }
 
-TEST_F(Plans, ATimeBehindThePointThatWasChosenIsRefused) {
+TEST_F(Plans, ATimeAfterTheChosenBackupIsRefused) {
   EXPECT_THAT(refusal({.point = 1, .at_ms = kNoonMs + 1}), HasSubstr("later than point 1"));
 }
 
@@ -78,7 +78,7 @@ TEST_F(Plans, WhatHasNoHistoryThenIsNamedUnlessItIsLeftOut) {
   EXPECT_THAT(refusal({.databases = {16}}), HasSubstr("database 16 did not exist"));
 }
 
-TEST_F(Plans, ALeaderlessKeyspaceIsAsOfNoTimeNotEvenThatOfItsPoint) {
+TEST_F(Plans, ALeaderlessKeyspaceHasNoRestoreTimeNotEvenThatOfItsBackup) {
   add("carts", 23, kNoonMs).replication.kind = model::ReplicationKind::leaderless;
   point_.parts.back().keyspace = directory_.keyspaces.back();
   EXPECT_EQ(plan_restore(point_, directory_, {})->back().database, 23U);
@@ -103,7 +103,7 @@ TEST_F(Plans, ADatabaseThatMovesIsTakenFromWhereClientsUsedIt) {
   }
 }
 
-TEST_F(Plans, CutsArePlainLettersAndPartNoTag) {
+TEST_F(Plans, SplitPointsArePlainLettersAndSplitNoHashTag) {
   const model::KeyspaceId id = add("orders", 17, kNoonMs).id;
   const auto cut_at = [&](std::string lower) {
     model::ShardBounds& bounds = directory_.shards.emplace_back().bounds;

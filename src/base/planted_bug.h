@@ -11,21 +11,21 @@
 // X(family, name, description). Scenarios and the command line refer to a bug as FAMILY:NAME.
 #define OSTRAKA_PLANTED_BUGS(X)                                                                    \
   X(raft, commit_any_term, "counts replicas of old terms' entries (Figure 8)")                     \
-  X(raft, vote_before_durable, "a grant leaves before it is on disk")                              \
+  X(raft, vote_before_durable, "a vote is sent before it is on disk")                              \
   X(raft, ack_before_durable, "an acknowledgement leaves before its entries are on disk")          \
   X(raft, no_config_guard, "changes its members before an entry of its own term is committed")     \
-  X(raft, lease_kept_in_transfer, "reads by its lease after it has told another to take over")     \
+  X(raft, lease_kept_in_transfer, "serves lease reads after starting a leadership transfer")       \
   X(raft, vote_within_promise_on_reset, "a broken connection ends the promise to the leader")      \
   X(raft, vote_after_restart_within_promise, "a restarted voter forgets its promise")              \
   X(raft, read_without_own_term_commit, "a fresh leader serves its old commit index")              \
-  X(raft, prevote_silent, "a refused pre-vote does not tell the term")                             \
+  X(raft, prevote_silent, "a refused pre-vote does not carry the term")                            \
   X(raft, vote_twice, "does not look at its earlier vote of the term")                             \
   X(raft, lease_from_receipt, "the lease counts from the answer's arrival, without drift bound")   \
   X(raft, resend_window, "a window without progress is sent again, not asked about")               \
   X(raft, leader_kept_in_prevote, "a pre-candidate does not forget its leader")                    \
   X(raft, no_prevote, "stands for election without asking first")                                  \
-  X(raft, no_check_quorum, "a leader that nobody answers stays")                                   \
-  X(raft, quorum_not_heard, "a leader takes answers for silence, and gives way")                   \
+  X(raft, no_check_quorum, "a leader without a quorum does not step down")                         \
+  X(raft, quorum_not_heard, "a leader ignores replies and steps down")                             \
   X(raft, restart_promise_for_ever, "leadership is never handed to a node that restarted")         \
   X(paxos, promise_before_durable, "a promise leaves before it is on disk")                        \
   X(paxos, ballot_not_durable, "a ballot is used before it is on disk")                            \
@@ -37,7 +37,7 @@
   X(paxos, chosen_over_gap, "the chosen prefix runs over slots that are not chosen")               \
   X(paxos, trim_early, "drops slots before a quorum has applied them")                             \
   X(paxos, configuration_at_once, "new members decide at once, not alpha slots later")             \
-  X(paxos, lease_kept_in_transfer, "reads by its lease after it has told another to take over")    \
+  X(paxos, lease_kept_in_transfer, "serves lease reads after starting a leadership transfer")      \
   X(paxos, promise_broken_on_reset, "a broken connection ends the promise to the leader")          \
   X(paxos, promise_forgotten_on_restart, "a restarted acceptor forgets its promise to the leader") \
   X(paxos, read_before_recovery, "reads before what may have been chosen is chosen again")         \
@@ -45,7 +45,7 @@
   X(paxos, no_pre_prepare, "stands for election without asking first")                             \
   X(zab, ack_new_leader_before_durable, "acknowledges history and epoch before they are on disk")  \
   X(zab, epoch_before_history, "adopts the epoch when it accepts it")                              \
-  X(zab, keep_foreign_suffix, "synchronises without cutting what the leader does not have")        \
+  X(zab, keep_foreign_suffix, "synchronises without truncating entries that the leader lacks")     \
   X(zab, accept_old_epoch, "takes a proposal of an epoch before the accepted one")                 \
   X(zab, accept_epoch_twice, "acknowledges one epoch to two leaders")                              \
   X(zab, elect_by_counter, "votes and leads by the length of the history only")                    \
@@ -60,7 +60,7 @@
   X(zab, no_config_guard, "changes its members before the last change is committed")               \
   X(wal, no_generation, "old batches of a recycled segment pass for valid ones")                   \
   X(wal, vote_collected_with_segment, "new segments do not carry the hard states")                 \
-  X(wal, stop_at_first_bad_record_always, "damage in the middle is cut like a torn tail")          \
+  X(wal, stop_at_first_bad_record_always, "damage in the middle is truncated like a torn tail")    \
   X(wal, sync_error_ignored, "a failed sync passes for a good one")                                \
   X(kv, memory_only_dedup, "a restart or a snapshot forgets the sessions")                         \
   X(kv, expiry_by_local_clock, "keys expire by the clock of each replica, not by log time")        \
@@ -68,78 +68,77 @@
   X(kv, cache_keeps_old, "a write leaves what the cache has of its key")                           \
   X(kv, version_of_first_write, "a write that the engine has not taken keeps its version")         \
   X(kv, flush_seen_late, "a flushed shard shows its keys until the engine has removed them")       \
-  X(kv, judges_first_only, "only a command's first operation is asked whether it belongs here")    \
-  X(kv, walk_ends_with_shard, "a walk takes the end of the shard for that of the keyspace")        \
-  X(kv, lower_bound_only, "asks only whether a key lies behind the beginning of its shard")        \
-  X(kv, done_again_behind_split, "a shard that was split does again what is sent again")           \
-  X(kv, given_not_pending, "forgets what a consumer of a group was given")                         \
-  X(leaderless, repair_after_reply, "a read answers before the copies have what it shows")         \
+  X(kv, judges_first_only, "only a command's first operation is checked against the shard bounds") \
+  X(kv, walk_ends_with_shard, "a scan treats the end of the shard as the end of the keyspace")     \
+  X(kv, lower_bound_only, "checks a key only against the lower bound of its shard")                \
+  X(kv, done_again_behind_split, "a shard executes a retried command again after a split")         \
+  X(kv, given_not_pending, "entries delivered to a group's consumer are not marked pending")       \
+  X(leaderless, repair_after_reply, "a read replies before the replicas have its result")          \
   X(leaderless, old_owners_only, "new owners take over without waiting for writes or data")        \
-  X(leaderless, ack_before_durable, "a copy answers before a record is on its disk")               \
+  X(leaderless, ack_before_durable, "a replica replies before a record is on its disk")            \
   X(leaderless, actor_reused, "a node that may have lost its writes goes on as the same actor")    \
   X(leaderless, prunes_in_repair, "a merge forgets actors, and takes their writes for seen")       \
-  X(leaderless, collects_early, "tombstones go after a time, whoever has missed them")             \
-  X(kv, decided_twice, "commits a transaction that somebody has aborted")                          \
-  X(kv, claims_lost_in_split, "what transactions have staged stays behind when its key moves")     \
+  X(leaderless, collects_early, "tombstones are collected by age, even if a replica missed them")  \
+  X(kv, decided_twice, "commits a transaction that was already aborted")                           \
+  X(kv, claims_lost_in_split, "write intents do not move with their keys in a split")              \
   X(kv, reads_past_staged, "reads a key whose transaction may have committed elsewhere")           \
-  X(kv, read_time_forgotten,                                                                       \
-    "only its leader knows that a moment was read: the next one does not")                         \
+  X(kv, read_time_forgotten, "a read timestamp is lost when the leader changes")                   \
   X(kv, moment_lost_in_split, "a shard that is split off begins its hybrid clock anew")            \
-  X(kv, release_at_own_moment, "each shard gives a transaction a moment of its own")               \
-  X(kv, merges_any_moment, "takes over a moment however far it is ahead")                          \
-  X(kv, past_ignores_staged, "reads a moment at which a staged transaction may yet commit")        \
-  X(kv, change_unmarked, "a key that is removed while its database moves comes back")              \
-  X(kv, gate_lets_in, "a database that has moved takes writes in its old place")                   \
-  X(kv, follower_overtakes, "does what follows a command that was turned away by a claim")         \
+  X(kv, release_at_own_moment, "each shard commits a transaction at its own timestamp")            \
+  X(kv, merges_any_moment, "adopts a timestamp however far ahead it is")                           \
+  X(kv, past_ignores_staged, "reads at a timestamp at which a prepared transaction may commit")    \
+  X(kv, change_unmarked, "a key that is removed during resharding comes back")                     \
+  X(kv, gate_lets_in, "the source of a migration accepts writes after the fence closes")           \
+  X(kv, follower_overtakes, "executes commands that follow a command with a lock conflict")        \
   X(replica, lease_by_cached_clock, "compares the lease with the clock as of the read before")     \
   X(replica, log_time_follows_step, "log time follows any step of the leader's wall clock")        \
   X(replica, log_time_waits, "log time stands still while the leader's clock is behind it")        \
-  X(replica, late_expiry, "a key is shown until some entry happens to end its time")               \
+  X(replica, late_expiry, "an expired key is visible until an entry advances log time")            \
   X(replica, clock_rates_ignored, "a promise counts however fast the voter's clock runs")          \
   X(replica, fence_misses_step, "a wall clock that makes a step is followed until others answer")  \
   X(replica, clock_gap_ignored, "a lease goes on where it was when the machine was suspended")     \
-  X(replica, sleeper_speaks, "a replica that slept helps a new leader within its node's promise")  \
-  X(replica, full_for_ever, "a disk that was full once stays so")                                  \
-  X(replica, no_removals_when_full, "the reserve of a full disk is there for nobody")              \
-  X(replica, install_resets_slots, "a snapshot takes away what was accepted behind it")            \
+  X(replica, sleeper_speaks, "a quiesced replica helps a new leader within its node's promise")    \
+  X(replica, full_for_ever, "a disk that was full once is treated as full forever")                \
+  X(replica, no_removals_when_full, "removals cannot use the reserve of a full disk")              \
+  X(replica, install_resets_slots, "a snapshot discards the slots accepted after it")              \
   X(replica, unfit_leader_stays, "leads on with a log that hangs, or with damaged data")           \
-  X(replica, script_unsettled, "runs scripts on a state that lacks what was proposed before")      \
-  X(replica, scripts_stacked, "entries of scripts stand on others that may yet be lost")           \
-  X(replica, hands_to_anybody, "an unfit leader gives way to whoever is there, unfit or not")      \
+  X(replica, script_unsettled, "runs scripts on a state that lacks earlier proposals")             \
+  X(replica, scripts_stacked, "script entries depend on entries that may yet be lost")             \
+  X(replica, hands_to_anybody, "an unhealthy leader transfers to any replica, healthy or not")     \
   X(store, newest_members_only, "talks only to members of the newest configuration in its log")    \
   X(store, child_before_state, "opens a child before its first state is in the engine")            \
-  X(router, retry_alone, "the first of what is sent again gets a new serial, behind the others")   \
-  X(router, redo_expired, "what was sent under a session that expired is done again in the next")  \
+  X(router, retry_alone, "the first retried command gets a new serial, after the others")          \
+  X(router, redo_expired, "a command of an expired session is executed again in the next")         \
   X(router, unbounded_queue_time, "takes writes however long those before them wait")              \
-  X(router, session_in_any_copy, "a session reads on in a copy that is behind the one before")     \
-  X(router, session_of_one_shard, "what a session saw in one shard asks nothing of the others")    \
-  X(leaderless, session_ignored, "a session waits for no more copies than any client")             \
+  X(router, session_in_any_copy, "a session reads from a replica that lags the previous replica")  \
+  X(router, session_of_one_shard, "a session's reads in one shard do not constrain other shards")  \
+  X(leaderless, session_ignored, "a session waits for no more replicas than any client")           \
   X(leaderless, slow_clocks_unseen, "the loss window leaves out clocks that are behind")           \
-  X(router, overtake_moved, "a command whose keys moved is overtaken by those behind it")          \
-  X(router, cleans_unasked, "what is staged is dropped after its lease, whatever was decided")     \
+  X(router, overtake_moved, "a command whose keys moved is overtaken by later commands")           \
+  X(router, cleans_unasked, "write intents are dropped after their lease, whatever the outcome")   \
   X(router, forgets_early, "a decision is forgotten before all shards have heard of it")           \
-  X(router, reads_unchecked, "what a transaction has read is not looked at again when it ends")    \
-  X(router, snapshot_overwrites, "a transaction on a snapshot writes over what came since")        \
+  X(router, reads_unchecked, "a transaction's read set is not checked at commit")                  \
+  X(router, snapshot_overwrites, "a snapshot transaction overwrites later writes")                 \
   X(router, write_does_not_wait, "a command is sent before the commit wait has passed")            \
   X(router, transaction_does_not_wait, "a transaction begins before the commit wait has passed")   \
   X(router, flush_by_shard, "a keyspace is emptied shard by shard, while others write")            \
   X(peer, one_connection, "heartbeats wait behind bulk data")                                      \
-  X(node, wiped_voter_votes, "all disks have one identity: a wiped one passes for that before")    \
-  X(node, thaws_unasked, "a shard that is being merged serves again, whoever has its keys")        \
-  X(node, copies_count_at_once, "a copy counts as complete before it has anything")                \
-  X(node, old_copies_stay, "does not delete the copies that others hold now")                      \
-  X(node, steps_without_epoch, "carries out a step whoever ordered it, and by whatever members")   \
-  X(placement, remove_first, "a copy leaves before another one votes in its place")                \
+  X(node, wiped_voter_votes, "all disks have one identity, so a wiped disk is not detected")       \
+  X(node, thaws_unasked, "a merging shard serves again, even if another shard has its keys")       \
+  X(node, copies_count_at_once, "a replica counts as complete before it has any data")             \
+  X(node, old_copies_stay, "does not delete replicas that have moved to other nodes")              \
+  X(node, steps_without_epoch, "executes a step without checking its sender or the members")       \
+  X(placement, remove_first, "a replica is removed before its replacement is a voter")             \
   X(engine, rename_before_sync, "a new image has its name before it is durable")                   \
-  X(appointed, anybody_takes_over, "a backup that does not count takes over")                      \
-  X(appointed, leads_within_promise, "a backup takes over while the lease stands on it")           \
-  X(appointed, alone_unrecorded, "waits for a backup no more before that is recorded")             \
-  X(appointed, counts_at_once, "a backup counts before it has caught up")                          \
+  X(appointed, anybody_takes_over, "fails over to a backup that is not in sync")                   \
+  X(appointed, leads_within_promise, "a backup takes over while the lease still depends on it")    \
+  X(appointed, alone_unrecorded, "stops waiting for a backup before that is recorded")             \
+  X(appointed, counts_at_once, "a backup is marked in sync before it has caught up")               \
   X(appointed, asked_not_awaited, "a new backup is waited for only once the answer has come")      \
   X(appointed, passed_on_before_durable, "a link passes on what is not on its disk yet")           \
   X(appointed, tail_dropped_within_lease, "the chain closes while its tail may still read")        \
-  X(appointed, parted_stays, "a copy goes on with writes that a takeover has lost")                \
-  X(appointed, steps_ahead, "steps of transactions are answered ahead of the backups")             \
+  X(appointed, parted_stays, "a diverged replica keeps writes that a failover has lost")           \
+  X(appointed, steps_ahead, "transaction steps are acknowledged before the backups have them")     \
   X(sim, seed_by_address, "runs of one seed differ from process to process")                       \
   X(sim, next_version, "no bug: a node of the next version, with an entry type that others lack")
 

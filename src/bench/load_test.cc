@@ -226,7 +226,7 @@ TEST(Load, BusyIsNoError) {
   EXPECT_EQ(report->per_second.size(), 1U);
 }
 
-TEST(Load, EndsWithTheServersWordsWhenThereIsNoSuchDatabase) {
+TEST(Load, EndsWithTheServersErrorWhenThereIsNoSuchDatabase) {
   ForgetfulRedis server(0, 0);
   LoadOptions options = small(server);
   options.database = 18;

@@ -135,7 +135,7 @@ TEST(Sessions, FinalReadsMustAgree) {
   EXPECT_FALSE(check_sessions(Level::eventual, sessions("wx1 fx1 wx2")).has_value());
 }
 
-TEST(Sessions, WritesThatCannotBeToldApartAreRefused) {
+TEST(Sessions, IndistinguishableWritesAreRefused) {
   const auto twice = check_sessions(Level::causal, sessions("wx1 | wx1"));
   ASSERT_FALSE(twice.has_value());
   EXPECT_TRUE(twice.error().context.starts_with("line 2"));

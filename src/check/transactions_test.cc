@@ -208,7 +208,7 @@ TEST_F(Transactions, BeyondTheBudgetAreUndecided) {
 }
 
 // The limits that README.md states.
-TEST_F(Transactions, PassWhereOnlyASearchOverOrdersOfWritesWouldTell) {
+TEST_F(Transactions, PassWhereOnlyASearchOverWriteOrdersWouldFindTheAnomaly) {
   EXPECT_EQ(judged({ok({r(kX, {}), a(kY, 1), a(kZ, 1)}), ok({r(kY, {}), a(kX, 1), a(kZ, 2)})}),
             "serializable: G2-item");
   EXPECT_EQ(judged({ok({w(kX, 1), w(kY, 1)}), ok({r(kY, {1}), w(kZ, 1)}),

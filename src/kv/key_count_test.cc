@@ -55,7 +55,7 @@ TEST_F(KeyCountTest, SmallKeyspacesAreCountedWhenAsked) {
   EXPECT_EQ(counter.counts()[0].keys, 9U);
 }
 
-TEST_F(KeyCountTest, PartsOfAKeyspaceAreCountedApart) {
+TEST_F(KeyCountTest, PartsOfAKeyspaceAreCountedSeparately) {
   fill(30);
   KeyCounter parts(executor,
                    {{.keyspace = kSpace, .lower = "key:1", .upper = "key:2"},

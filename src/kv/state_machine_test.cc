@@ -416,7 +416,7 @@ TEST_F(WriteBehind, AnEngineThatStallsHoldsBackNewEntriesAndLosesNothing) {
   EXPECT_EQ(in_engine(), 3U);
 }
 
-TEST_F(WriteBehind, WhatChangesBehindARefusedWriteIsWrittenAsItIsInTheEnd) {
+TEST_F(WriteBehind, ChangesAfterARefusedWriteAreWrittenInTheirFinalState) {
   engine.error = base::ErrorCode::busy;
   ASSERT_TRUE(apply({set("a", "1", 2'000'000), set("b", "1", 2'000'000), set("c", "1")}));
   EXPECT_FALSE(machine.write_out().has_value());
@@ -542,7 +542,7 @@ TEST_F(BesideTheReactor, WhatIsOnItsWayWhenTheStateIsLoadedIsTakenBack) {
   EXPECT_EQ(read(op(OpCode::count)), "2");
 }
 
-TEST_F(BesideTheReactor, NothingIsOnItsWayAfterSettling) {
+TEST_F(BesideTheReactor, NoWriteIsInFlightAfterWaitingForIt) {
   ASSERT_TRUE(apply({set("a", "1")}).has_value());
   ASSERT_TRUE(fill().has_value());
   machine.wait_for_write();
@@ -567,7 +567,7 @@ TEST_F(BesideTheReactor, OneThatIsRefusedGoesBeforeTheNext) {
 }
 
 // Collected generations stay empty.
-TEST_F(WriteBehind, KeysOfAnOldGenerationDoNotComeBehindItsCollection) {
+TEST_F(WriteBehind, KeysOfAnOldGenerationAreNotWrittenAfterItsGarbageCollection) {
   ASSERT_TRUE(apply({set("a", "1"), command({op(OpCode::flush_keyspace)})}).has_value());
   EXPECT_FALSE(machine.collect_garbage(100));
   ASSERT_TRUE(machine.write_out().has_value());

@@ -196,7 +196,7 @@ TEST_F(LeaderlessPair, AValueSurvivesARemovalThatHasNotSeenIt) {
   EXPECT_THAT(b_.siblings(), ElementsAre("new"));
 }
 
-TEST_F(LeaderlessPair, TheLastWriterWinsByStampThenByNodeAndTheLossIsCounted) {
+TEST_F(LeaderlessPair, TheLastWriterWinsByTimestampThenByNodeAndTheLossIsCounted) {
   a_.rule = b_.rule = ConflictRule::last_writer_wins;
   a_.set("a");
   b_.set("b");

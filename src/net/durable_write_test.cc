@@ -175,7 +175,7 @@ class Silent final : public port::StreamHandler {
 };
 
 // "peer" must reach the kernel before the disk write starts, and "client" after it.
-TEST_F(RingTest, AWriteBeginsBehindWhatIsSentFirst) {
+TEST_F(RingTest, AWriteBeginsAfterEarlierSends) {
   const std::unique_ptr<port::Network> network = make_network(*reactor);
   std::vector<std::unique_ptr<port::Stream>> accepted;
   const auto listener =

@@ -341,7 +341,7 @@ struct ManyRequests final : port::StreamHandler {
   int reads = 0;
 };
 
-TEST_F(NetTest, AStreamOfSmallRequestsIsReadInLargePieces) {
+TEST_F(NetTest, AStreamOfSmallRequestsIsReadInLargeChunks) {
   constexpr std::size_t kRequests = 10'000;
   ManyRequests many;
   const auto stream = connect_to(many);

@@ -77,7 +77,7 @@ TEST_F(SocketBatchTest, EndAndErrorAreResultsToo) {
   EXPECT_FALSE(batch->is_refused());
 }
 
-TEST_F(SocketBatchTest, EachCallHasAPlaceForOnePiece) {
+TEST_F(SocketBatchTest, EachCallHasRoomForOneChunk) {
   const std::vector<std::string_view> texts(batch->pieces().size(), "x");
   send(ends[0], texts);
   std::vector<int> expected = {static_cast<int>(texts.size())};

@@ -153,7 +153,7 @@ TEST_F(TransportSimTest, APeerThatMovedIsFoundWhereItMayBeAndKeptWhenItsMemberFo
   EXPECT_EQ(a->seen.log, "+2x2+2") << "a link that works is not broken for it";
 }
 
-TEST_F(TransportSimTest, AnAddressWhereSomebodyElseAnswersIsNotBelieved) {
+TEST_F(TransportSimTest, AnAddressWhereAnotherNodeAnswersIsNotTrusted) {
   connect_pair();
   b.reset();
   a->transport->try_address(NodeId(2), "n1:1");  // itself
@@ -164,7 +164,7 @@ TEST_F(TransportSimTest, AnAddressWhereSomebodyElseAnswersIsNotBelieved) {
   EXPECT_EQ(a->transport->status()[0].address, "n2:1");
 }
 
-TEST_F(TransportSimTest, OneWayCutsAreFoundToo) {
+TEST_F(TransportSimTest, OneWayPartitionsAreDetectedToo) {
   connect_pair();
   fabric.partition_one_way("n2", "n1");
   ASSERT_TRUE(run_until([&] { return a->seen.log == "+2-2" && b->seen.log == "+1-1"; }))
@@ -220,7 +220,7 @@ TEST_F(TransportSimTest, AMessageWithoutEntriesOvertakesThemUnlessItAsksNotTo) {
 }
 
 // Whatever happens to the connections, frames arrive in order and at most once.
-TEST_F(TransportSimTest, OrderHoldsOverResetsCutsAndRestarts) {
+TEST_F(TransportSimTest, OrderHoldsAcrossResetsPartitionsAndRestarts) {
   connect_pair();
   base::Prng prng(5);
   std::uint64_t next = 1;

@@ -141,7 +141,7 @@ TEST_F(TransportTest, MessagesFramesAndPayloadsArrive) {
   EXPECT_EQ(a->seen.last_shard, model::ShardId(9));
 }
 
-TEST_F(TransportTest, ADeadProcessIsToldAsRefusedAtOnceAndComesBack) {
+TEST_F(TransportTest, ADeadProcessIsReportedAsRefusedAtOnceAndComesBack) {
   connect_pair();
   const base::Instant killed = reactor.now();
   b.reset();  // like a killed process: the sockets and the listener close
@@ -154,7 +154,7 @@ TEST_F(TransportTest, ADeadProcessIsToldAsRefusedAtOnceAndComesBack) {
 
 // A killed process's sockets close one by one, so an attempt may find its listener still open.
 // Reporting "not refused" would cost the followers half a second, as they could not campaign early.
-TEST_F(TransportTest, AProcessWhoseListenerClosesLastIsToldAsRefusedToo) {
+TEST_F(TransportTest, AProcessWhoseListenerClosesLastIsReportedAsRefusedToo) {
   connect_pair();
   b.reset();
   int accepted = 0;
@@ -170,7 +170,7 @@ TEST_F(TransportTest, AProcessWhoseListenerClosesLastIsToldAsRefusedToo) {
   EXPECT_GE(accepted, 1);
 }
 
-TEST_F(TransportTest, ABreakIsToldThoughTheNewConnectionsGoOnBreaking) {
+TEST_F(TransportTest, ADisconnectIsReportedThoughNewConnectionsKeepBreaking) {
   connect_pair();
   b.reset();
   auto listener = network->listen(addresses[1], [](std::unique_ptr<port::Stream>) {});

@@ -69,7 +69,7 @@ TEST(Plan, AShardShrinksToOneReplicaThoughItsLearnerHasTheBestPlace) {
   EXPECT_EQ(cluster.violation(), "");
 }
 
-TEST(Plan, ALostNodeIsMadeGood) {
+TEST(Plan, ALostNodeIsReReplicated) {
   PlacementSimulator cluster(new_cluster(5, 90, orders(3)), kSpeed);
   lose(cluster, 2);
   settle(cluster, 500);

@@ -153,7 +153,7 @@ TEST(Planning, MovesLittleMoreThanItMust) {
   }
 }
 
-TEST(Planning, ALostNodeIsMadeGoodTheSoonerTheMoreThereAre) {
+TEST(Planning, ALostNodeIsReReplicatedSoonerInALargerCluster) {
   const auto turns_with = [](std::uint32_t nodes) {
     constexpr std::uint32_t kShardsOfEach = 100;
     PlacementSimulator cluster(

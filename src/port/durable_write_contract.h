@@ -135,7 +135,7 @@ TEST_P(DurableWriteContract, AnyOffsetAndSizeWillDo) {
   EXPECT_EQ(job->file->size().value_or(0), kFileBytes);
 }
 
-TEST_P(DurableWriteContract, AnErrorIsToldAndTheNextWriteIsJudgedAnew) {
+TEST_P(DurableWriteContract, AnErrorIsReportedAndTheNextWriteIsIndependent) {
   const auto writer = make_job("f");
   auto job = std::make_shared<Job>();
   job->file = harness_->files().open("f", OpenMode::read_only).value();

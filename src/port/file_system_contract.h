@@ -45,7 +45,7 @@ class FileSystemContract : public ::testing::Test {
 
 TYPED_TEST_SUITE_P(FileSystemContract);
 
-TYPED_TEST_P(FileSystemContract, WritesAndReadsPieces) {
+TYPED_TEST_P(FileSystemContract, WritesAndReadsChunks) {
   auto file = this->files_->open("f", OpenMode::create_new);
   ASSERT_TRUE(file.has_value());
   std::vector<base::ByteView> pieces(600, "ab");
@@ -178,7 +178,7 @@ TYPED_TEST_P(FileSystemContract, WholeFiles) {
   EXPECT_GT(files.free_bytes().value(), 0U);
 }
 
-REGISTER_TYPED_TEST_SUITE_P(FileSystemContract, WritesAndReadsPieces,
+REGISTER_TYPED_TEST_SUITE_P(FileSystemContract, WritesAndReadsChunks,
                             DurableWritesAreReadBackWhateverTheirAlignment, OpenModes,
                             PreallocateAndTruncate, FoldersRenameRemove, RefusesPathsOutside,
                             LockIsExclusiveAndEndsWithItsHolder, WholeFiles);

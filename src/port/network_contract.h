@@ -237,7 +237,7 @@ TEST_P(NetworkContract, AReaderThatStopsHoldsTheSenderAndDrainsLater) {
   EXPECT_EQ(dialled->pending_bytes(), 0U);
 }
 
-TEST_P(NetworkContract, CloseSendsWhatIsQueuedAndTellsThePeerOnce) {
+TEST_P(NetworkContract, CloseSendsWhatIsQueuedAndNotifiesThePeerOnce) {
   connect_pair();
   const std::string much(4U << 20, 'y');
   dialled->write(base::ByteView(much));

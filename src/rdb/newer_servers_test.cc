@@ -88,7 +88,7 @@ TEST(NewerServers, FieldsOfValkeyThatExpire) {
   EXPECT_FALSE(rewrite_hash_with_expiries(piece.form, piece.value, Dialect::redis, kBytesMax));
 }
 
-TEST(NewerServers, PayloadsTellTheirDialect) {
+TEST(NewerServers, PayloadsIdentifyTheirDialect) {
   std::string payload = "x";
   append_footer(payload, kVersionOfValkey);
   EXPECT_EQ(read_footer(payload), "x");

@@ -134,7 +134,7 @@ TEST(LogClock, AnUndecidedMajorityLeavesTheAnchorWhereItIs) {
 }
 
 // The former leader's clock and this leader's are an hour ahead; the third has not answered.
-TEST(LogClock, WhatAFormerLeaderWasAheadIsNotGoneBeyond) {
+TEST(LogClock, LogTimeDoesNotGoBeyondAPreviousLeadersTimeThatWasAhead) {
   LogClock clock(kStep);
   clock.observe(wall(10'500), at(0));
   clock.begin_leadership();

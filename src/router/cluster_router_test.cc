@@ -271,7 +271,7 @@ TEST_F(ClusterRouterTest, AReadOfSeveralShardsIsCompleteWhenAllHaveAnswered) {
 
 // One shard returned its part and then received the keys; the other has not answered. A later read
 // of the same keys that completes meanwhile must not show an older state than the first.
-TEST_F(ClusterRouterTest, AReadThatOvertookAReturnedPartIsRepeatedBehindIt) {
+TEST_F(ClusterRouterTest, AReadThatOvertookAReturnedPartIsRepeatedAfterIt) {
   for (const std::uint64_t shard : {2U, 3U}) {
     shards_[shard].answer_reads = false;
   }
@@ -295,7 +295,7 @@ TEST_F(ClusterRouterTest, AReadThatOvertookAReturnedPartIsRepeatedBehindIt) {
 }
 
 // The write was returned, and that shard answered the later read without it.
-TEST_F(ClusterRouterTest, AReadThatOvertookAReturnedWriteIsRepeatedBehindIt) {
+TEST_F(ClusterRouterTest, AReadThatOvertookAReturnedWriteIsRepeatedAfterIt) {
   for (const std::uint64_t shard : {2U, 3U}) {
     shards_[shard].answer_reads = false;
   }
@@ -369,7 +369,7 @@ TEST_F(ClusterRouterTest, AFlushThatReachedSomeShardsOnlyIsUnknown) {
   EXPECT_EQ(given(2).size(), 1U) << "once";
 }
 
-TEST_F(ClusterRouterTest, WhoAsksForAShardThatIsNotHereIsToldAtOnce) {
+TEST_F(ClusterRouterTest, ARequestForAShardThatIsNotHereIsAnsweredAtOnce) {
   std::string reads;
   begin_reads(reads);
   add_read(reads, 5, get("a"));

@@ -383,7 +383,7 @@ TEST_F(RouterTest, ForwardsWhenAnotherNodeLeadsAndTakesItsReplies) {
   EXPECT_EQ(far_shard.batches.back().commands, (std::vector<std::string>{touch()}));
 }
 
-TEST_F(RouterTest, StoppingTellsWhatIsCertain) {
+TEST_F(RouterTest, StoppingReportsWhatIsCertain) {
   register_node();
   Session& session = open();
   TestCall& sent = submit(session, "w");

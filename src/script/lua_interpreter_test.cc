@@ -111,7 +111,7 @@ TEST_F(Scripts, RepliesBecomeValues) {
   EXPECT_EQ(value("=7\r\ntxt:abc\r\n", "v.verbatim_string.string"), "$3\r\nabc\r\n");
 }
 
-TEST_F(Scripts, CommandsGetWords) {
+TEST_F(Scripts, CommandsGetArguments) {
   run("redis.call('ECHO', KEYS[1], ARGV[1], 3, 0.1, 1e17)", {"k"}, {std::string("\0x", 2)});
   ASSERT_EQ(host.calls.size(), 1U);
   EXPECT_EQ(host.calls[0], (std::vector<std::string>{"ECHO", "k", std::string("\0x", 2), "3",

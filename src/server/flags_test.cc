@@ -126,7 +126,7 @@ TEST(Flags, CertificatesAreRequiredWhenACaIsGiven) {
 }
 
 // A listener that requires client certificates needs no other secret for remote clients.
-TEST(Flags, CertificatesGuardAddressesBeyondThisMachine) {
+TEST(Flags, CertificatesProtectAddressesBeyondThisMachine) {
   Flags flags{.peer = "10.0.0.1:1",
               .redis_tls = "10.0.0.1:2",
               .tls_cert_file = "c",
@@ -141,7 +141,7 @@ TEST(Flags, CertificatesGuardAddressesBeyondThisMachine) {
   EXPECT_NE(refusal(flags).find("--peer 10.0.0.1:1 can be reached"), std::string::npos);
 }
 
-TEST(Flags, WordsMayBeInCapitals) {
+TEST(Flags, ValuesMayBeInUpperCase) {
   EXPECT_EQ(resolve_flags({.log_level = "INFO"})->log_level, "info");
   EXPECT_EQ(resolve_flags({.log_io = "Thread"})->log_io, "thread");
   EXPECT_EQ(resolve_flags({.engine = "Raft"})->engine, "raft");

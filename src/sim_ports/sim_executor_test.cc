@@ -21,7 +21,7 @@ class SimExecutorTest : public ::testing::Test {
   std::string log;
 };
 
-TEST_F(SimExecutorTest, PostedWorkRunsInOrderAndEndOfTurnWorkBehindIt) {
+TEST_F(SimExecutorTest, PostedWorkRunsInOrderAndEndOfTurnWorkAfterIt) {
   executor->post_end_of_turn([this] { log += "e"; });
   executor->post([this] {
     log += "a";

@@ -155,7 +155,7 @@ TEST(StoreCluster, ASnapshotArrivesWhoseExportTakesLongerThanAReceiverMayBeSilen
 }
 
 // Engine writes in flight belong to the old state that the snapshot replaces.
-TEST(StoreCluster, ASnapshotIsInstalledBehindTheWritesThatWereUnderWay) {
+TEST(StoreCluster, ASnapshotIsInstalledAfterTheWritesInFlight) {
   ClusterOptions options = small_log();
   options.store.checkpoint_log_bytes = 64U << 10;
   // expiry uses the engine too

@@ -116,7 +116,7 @@ TEST(Bootstrap, WhatWasSplitOffBeginsAgainWithoutTheLeader) {
 
 // An aborted merge blocks nothing. A merge that must be replayed has to wait for the right shard,
 // which is opened later.
-TEST(Bootstrap, WhatWasSplitOffBeginsAgainBehindAMergeThatIsOver) {
+TEST(Bootstrap, AShardThatWasSplitOffBeginsAgainAfterACompletedMerge) {
   auto initial = std::make_shared<model::Configuration>();
   initial->voters = {{.id = model::NodeId(1), .incarnation = {}, .name = {}, .peer_address = {}}};
   const model::ShardBounds bounds{

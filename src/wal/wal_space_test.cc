@@ -157,7 +157,7 @@ std::string newest_segment(const sim_ports::SimDisk& disk) {
 }
 
 // A batch after the damaged batch freed the older segments, whose files are now gone.
-TEST(WalSpace, DamageIsToldByItsPlaceAlsoWhenItHidesTheFloor) {
+TEST(WalSpace, DamageIsRecognizedByItsPositionEvenWhenItHidesTheFloor) {
   int refused = 0;
   for (std::uint64_t count = 60; count < 100; ++count) {
     World world(small_options());
@@ -208,7 +208,7 @@ TEST(WalSpace, AVoteOutlivesItsSegment) {
   EXPECT_NE(text(vote_then_churn()), "ok");
 }
 
-TEST(WalSpace, AFullDiskIsToldAndEndsByItself) {
+TEST(WalSpace, AFullDiskIsReportedAndEndsByItself) {
   World world(small_options(), 80'000);
   ASSERT_EQ(text(world.start()), "ok");
   world.use(kBusy);

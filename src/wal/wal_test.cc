@@ -83,7 +83,7 @@ TEST_F(WalTest, ANewOwnerMayUseTheCookiesOfTheOneBefore) {
   EXPECT_EQ(first.told.size(), 1U);
 }
 
-TEST_F(WalTest, ARemovedListenerIsToldNothing) {
+TEST_F(WalTest, ARemovedListenerIsNotNotified) {
   Owner owner;
   world_.wal().attach(kA, owner);
   world_.wal().reset(kA, 9, {}, {}, {});
@@ -162,7 +162,7 @@ TEST_F(WalTest, CompactionAndReset) {
 }
 
 // A slot-based engine installs a snapshot; the slots that it accepted after it survive.
-TEST_F(WalTest, StartsBehindASnapshotAndKeepsTheSlotsBehindIt) {
+TEST_F(WalTest, StartsAfterASnapshotAndKeepsTheLaterSlots) {
   world_.append(kA, World::entries(1, {"1", "2"}));
   world_.append(kA, World::entries(12, {"12", "13"}, 4));
   world_.start_after(kA, LogIndex{10}, Term{3});
@@ -230,7 +230,7 @@ TEST_F(WalTest, HardStateOvertakesOtherShardsEntries) {
   EXPECT_TRUE(world_.model(kA).all_durable());
 }
 
-TEST_F(WalTest, HardStateKeepsItsPlaceBehindItsOwnShardsEntries) {
+TEST_F(WalTest, HardStateStaysOrderedAfterItsOwnShardsEntries) {
   for (std::uint64_t i = 1; i <= 10; ++i) {
     world_.append(kA, World::entries(i, {std::string(4000, 'x')}));
   }

@@ -140,7 +140,7 @@ TEST_P(EngineContract, ABatchThatIsRefusedIsRefusedBesideTheReactorToo) {
   EXPECT_EQ(engine().begin_write(*batch)->finish().error().code, base::ErrorCode::invalid_argument);
 }
 
-TEST_P(EngineContract, TellsAboutHowLargeARangeIs) {
+TEST_P(EngineContract, EstimatesTheSizeOfARange) {
   const auto batch = engine().new_batch();
   for (int i = 0; i < 200; ++i) {
     batch->put(Family::data, "a" + std::to_string(i), std::string(1000, static_cast<char>(i)));
@@ -219,7 +219,7 @@ TEST_P(EngineContract, RangesAreHalfOpenAndAnEmptyUpperIsTheEnd) {
   EXPECT_EQ(forward({.family = Family::expiry, .lower = {}, .upper = {}}).size(), 5U);
 }
 
-TEST_P(EngineContract, KeysBehindTheEndAreRefused) {
+TEST_P(EngineContract, KeysBeyondTheEndAreRefused) {
   const std::string end(port::kKeyEndBytes, '\xff');
   const std::string last = end.substr(1);
   put(Family::data, last, "last");
@@ -369,7 +369,7 @@ TEST_P(EngineContract, ACrashDuringAFlushDropsItsCallback) {
   EXPECT_EQ(get(Family::data, "a"), "(absent)");
 }
 
-TEST_P(EngineContract, StatsTellWhatWaits) {
+TEST_P(EngineContract, StatsReportPendingWork) {
   const std::uint64_t before = engine().stats().memory_bytes;
   put(Family::data, "a", std::string(400'000, 'x'));
   EXPECT_GE(engine().stats().memory_bytes, before + 400'000);

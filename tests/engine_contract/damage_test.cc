@@ -101,7 +101,7 @@ TEST_F(DamageTest, MetByAMergeEndsNothingButMerging) {
 }
 
 // RocksDB does not open with a table whose end is damaged; what the others hold is needed.
-TEST_F(DamageTest, ATableThatCannotBeOpenedIsToldOf) {
+TEST_F(DamageTest, ATableThatCannotBeOpenedIsReported) {
   write("k", "v");
   flush();  // its table is the first: which one of a common flush is depends on RocksDB's version
   const auto batch = engine_->new_batch();

@@ -21,7 +21,7 @@
 namespace ostraka::engine_test {
 namespace {
 
-TEST(EnvironmentTest, OnlyLargeValuesGoPastThePageCache) {
+TEST(EnvironmentTest, OnlyLargeValuesBypassThePageCache) {
   std::string folder = testing::TempDir() + "environment_XXXXXX";
   ASSERT_NE(::mkdtemp(folder.data()), nullptr);
   const std::string plain = folder + "/plain";

@@ -88,7 +88,7 @@ TEST_P(EngineReplace, IsAllOrNothingWhenThePowerGoes) {
 }
 
 // Piece by piece, everything that there is and nothing twice.
-TEST_P(EngineReplace, VerifiesInPieces) {
+TEST_P(EngineReplace, VerifiesInChunks) {
   const auto whole = rig_->engine().verify({}, UINT64_MAX);
   ASSERT_TRUE(whole.has_value());
   EXPECT_FALSE(whole->next.has_value());

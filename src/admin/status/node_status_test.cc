@@ -14,7 +14,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-TEST(ClusterStatus, ShowsWhatNodesTell) {
+TEST(ClusterStatus, ShowsWhatNodesReport) {
   std::vector<NodeAnswer> answers(1);
   answers[0].json = R"({"name":"n2","commit":9,"applied":7,"engine":"raft"})";
   const std::string text = cluster_status_json("n2", answers);

@@ -70,7 +70,7 @@ TEST(Sha256, ConstantTimeComparison) {
   EXPECT_FALSE(equal_in_constant_time("abc", "ab"));
 }
 
-TEST(Hasher, PiecesGiveTheHashOfTheWhole) {
+TEST(Hasher, ChunkedInputGivesTheSameHash) {
   const std::string text(1000, 'h');
   Hasher hasher;
   for (std::size_t cut = 0; cut < text.size(); cut += 37) {

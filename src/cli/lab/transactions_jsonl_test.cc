@@ -92,7 +92,7 @@ TEST(TransactionsJsonl, LinesThatContradictEachOtherAreBothNamed) {
             "line 2: the time precedes the invocation in line 1");
 }
 
-TEST(TransactionsJsonl, TheCommandTellsTheVerdictAndExitsByIt) {
+TEST(TransactionsJsonl, TheCommandPrintsTheVerdictAndSetsTheExitCode) {
   const std::string skew = "testdata/fuzz_corpus/transactions_fuzz/lists";
   const auto run = [](const CheckArguments& arguments) {
     ::testing::internal::CaptureStdout();

@@ -18,7 +18,7 @@ model::ShardRecord record(std::uint64_t id, const char* lower, const char* upper
 }
 
 // Otherwise the shard would stay expected forever, without a parent, and its keys be unreachable.
-TEST(ReportedBounds, WhatWasSplitOffBeforeAMergeIsFoundBehindAnOldRecordOfTheSameKeys) {
+TEST(ReportedBounds, AShardSplitOffBeforeAMergeIsFoundDespiteAnOldRecordOfTheSameKeys) {
   std::vector shards{record(2, "", "f"), record(4, "f", ""), record(3, "m", ""),
                      record(5, "m", "")};
   shards[2].merged = true;

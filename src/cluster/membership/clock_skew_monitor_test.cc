@@ -31,7 +31,7 @@ class ClockSkewMonitorTest : public ::testing::Test {
   replica::Status status;
 };
 
-TEST_F(ClockSkewMonitorTest, ALogTimeThatIsAheadIsToldOnceAndWhenItIsOver) {
+TEST_F(ClockSkewMonitorTest, ALogTimeThatIsAheadIsReportedOnceAndWhenItIsOver) {
   EXPECT_THAT(tick(), IsEmpty());
   status.log_time_ahead = base::Duration::seconds(3600);
   EXPECT_THAT(tick(), ElementsAre(HasSubstr("3600.0 s behind log time")));
@@ -42,7 +42,7 @@ TEST_F(ClockSkewMonitorTest, ALogTimeThatIsAheadIsToldOnceAndWhenItIsOver) {
   EXPECT_THAT(tick(), IsEmpty());
 }
 
-TEST_F(ClockSkewMonitorTest, AFenceIsToldOnceAndWhenItIsOver) {
+TEST_F(ClockSkewMonitorTest, AFenceIsReportedOnceAndWhenItIsOver) {
   const auto look_at = [this](replica::ClockTrust trust, std::int64_t correction_ms) {
     report.tick(replica::ClockFenceStatus{.trust = trust, .correction_ms = correction_ms});
     return std::exchange(lines.told, {});
@@ -55,7 +55,7 @@ TEST_F(ClockSkewMonitorTest, AFenceIsToldOnceAndWhenItIsOver) {
   EXPECT_THAT(look_at(suspect, 7000), ElementsAre(HasSubstr("7.0 s behind the time before")));
 }
 
-TEST_F(ClockSkewMonitorTest, AClockAheadOfTheOthersIsTold) {
+TEST_F(ClockSkewMonitorTest, AClockAheadOfTheOthersIsReported) {
   status.log_time_ahead = base::Duration::milliseconds(-20'000);
   status.protocol.leader = model::NodeId(2);
   for (int i = 0; i < 5; ++i) {

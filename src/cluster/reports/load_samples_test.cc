@@ -53,7 +53,7 @@ TEST(LoadSample, CountsEveryKeyOfARunOfWrites) {
   EXPECT_EQ(sample.take_extra_key_count(), 0U);
 }
 
-TEST(LoadSample, SeesTheKeyBehindWhatRoutersPutInFront) {
+TEST(LoadSample, SeesTheKeyAfterTheRoutersPrefix) {
   LoadSample sample;
   for (const codec::OpCode first : {codec::OpCode::follows, codec::OpCode::prepare}) {
     codec::CommandBuilder builder;

@@ -294,7 +294,7 @@ TEST(Entry, UnknownFormatsStopAndDamageIsNamed) {
   EXPECT_EQ(trailing.next(command).error().code, ErrorCode::malformed);
 }
 
-TEST(Commands, TheFirstKeyspaceIsFoundWhateverComesBehindIt) {
+TEST(Commands, TheFirstKeyspaceIsFoundWhateverFollowsIt) {
   for (const std::uint32_t keyspace : {1U, 0x1'0000U, 0xffff'0002U}) {
     for (const int operations : {1, 200}) {
       CommandBuilder builder;

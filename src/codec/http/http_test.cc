@@ -51,7 +51,7 @@ Outcome parse_every_way(const std::string& text, HttpLimits limits = {}) {
   return whole;
 }
 
-TEST(HttpParser, RequestsOneBehindTheOther) {
+TEST(HttpParser, PipelinedRequests) {
   const Outcome outcome = parse_every_way(
       "GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n"
       "\r\nPOST /admin/transfer?to=n2 HTTP/1.1\r\nhost:x\r\ncontent-LENGTH: 5 \r\n\r\nhello"

@@ -298,7 +298,7 @@ TEST(PeerGreeting, HasAnEngineUnlessItIsRaft) {
 
 // A version 1 binary sends the same bytes as before cluster versions existed. Later versions differ
 // only in feature bits that were always present.
-TEST(PeerGreeting, TellsTheClusterVersionInItsFeatures) {
+TEST(PeerGreeting, ReportsTheClusterVersionInItsFeatures) {
   PeerHello hello;
   hello.features = 4;
   hello.engine = 3;

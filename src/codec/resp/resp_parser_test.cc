@@ -115,7 +115,7 @@ TEST(RespParser, NestedArraysAreErrorsAtOnce) {
   EXPECT_EQ(error_of(nested), "Protocol error: expected '$', got '*'");
 }
 
-TEST(RespParser, MissingLineEndBehindBulkIsAnError) {
+TEST(RespParser, MissingLineEndAfterBulkIsAnError) {
   EXPECT_EQ(error_of("*1\r\n$1\r\nkxx"), "Protocol error: expected CRLF behind a bulk string");
   EXPECT_EQ(error_of("*1\r\n$1\r\nk\rx"), "Protocol error: expected CRLF behind a bulk string");
 }

@@ -65,7 +65,7 @@ TEST_F(Operations, SetIfAbsentAndIfPresent) {
   EXPECT_EQ(get("a"), "\"3\"");
 }
 
-TEST_F(Operations, SetGetTellsTheOldValue) {
+TEST_F(Operations, SetGetReturnsTheOldValue) {
   EXPECT_EQ(set("a", "1", 0, codec::kSetGet), "nil");
   EXPECT_EQ(set("a", "2", 0, codec::kSetGet), "\"1\"");
   EXPECT_EQ(set("a", "3", 0, codec::kSetGet | codec::kSetIfAbsent), "\"2\"");
@@ -363,7 +363,7 @@ TEST_F(Operations, WhatFailsInACommandLeavesTheOtherOperationsTheirEffect) {
   EXPECT_EQ(get("a"), "\"xy\"");
 }
 
-TEST_F(Operations, VersionsAreIndexesAndGuardTheWholeCommand) {
+TEST_F(Operations, VersionsAreIndexesAndAFailedCheckAbortsTheWholeCommand) {
   set("a", "1");
   const std::string version = replica.read(op(OpCode::key_version, "a"));
   EXPECT_EQ(version, std::to_string(replica.last().value()));
@@ -402,7 +402,7 @@ TEST_F(Operations, ReadsRefuseWrites) {
   EXPECT_EQ(results, "kept");
 }
 
-TEST_F(Operations, ACommandThatCannotBeDecodedDoesNothingAndIsToldSo) {
+TEST_F(Operations, AnUndecodableCommandDoesNothingAndReportsAnError) {
   const auto told = replica.apply({}, {command({op(OpCode::set, "a", "1")}), "\x01\x07", "",
                                        command({op(OpCode::set, "b", "1")})});
   EXPECT_EQ(told, (std::vector<std::string>{"ok", "error malformed", "error malformed", "ok"}));

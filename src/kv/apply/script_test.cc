@@ -46,7 +46,7 @@ TEST_F(ScriptDone, DoesEachCommandByItselfAndGivesTheAnswer) {
 
 TEST_F(ScriptDone, MayHaveDoneNothing) { EXPECT_EQ(replica.run(op(OpCode::script_done)), "\"\""); }
 
-TEST_F(ScriptDone, TellsWhyAScriptWasEnded) {
+TEST_F(ScriptDone, ReportsWhyAScriptWasEnded) {
   Operation ended = op(OpCode::script_done, "it was killed");
   ended.flags = codec::kScriptEnded;
   EXPECT_EQ(replica.run(ended), "!script_ended");

@@ -49,7 +49,7 @@ TEST_F(Session, MustBeRegistered) {
   EXPECT_EQ(replica.told.serials, (std::vector<std::uint64_t>{1, 2}));
 }
 
-TEST_F(Session, ARetryIsToldTheStoredReplyAndNotExecuted) {
+TEST_F(Session, ARetryGetsTheStoredReplyAndIsNotExecuted) {
   replica.register_session(5);
   replica.run_in(5, 1, {increment(), increment()});
   EXPECT_EQ(replica.run_in(5, 2, {increment()}), Texts{"2"});

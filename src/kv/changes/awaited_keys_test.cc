@@ -33,7 +33,7 @@ class Awaited : public ::testing::Test {
   Replica replica_{world_, model::ShardId(1)};
 };
 
-TEST_F(Awaited, EveryWriteOfTheKeyIsToldAndNoOther) {
+TEST_F(Awaited, EveryWriteOfTheKeyIsReportedAndNoOther) {
   push("k");
   EXPECT_EQ(told(), Keys());
   const std::uint64_t number = await("k");
@@ -65,7 +65,7 @@ TEST_F(Awaited, AKeyIsAwaitedOnAfterItsKeyspaceWasEmptied) {
   EXPECT_EQ(told(), Keys{number});
 }
 
-TEST_F(Awaited, ManyFlushesOfOneCommandAreToldOnce) {
+TEST_F(Awaited, ManyFlushesOfOneCommandAreReportedOnce) {
   const std::uint64_t number = await("k");
   const Operation flush = op(OpCode::flush_keyspace);
   replica_.run({flush, flush, flush});

@@ -60,12 +60,12 @@ class Watched : public ::testing::Test {
   Replica replica_{world_, model::ShardId(1), {}, watched_by(listener_)};
 };
 
-TEST_F(Watched, NothingIsToldUntilSomebodyAsks) {
+TEST_F(Watched, NothingIsReportedUntilAListenerAsks) {
   EXPECT_EQ(events(op(OpCode::set, "k", "1")), "");
   EXPECT_EQ(events(op(OpCode::flush_keyspace)), "");
 }
 
-TEST_F(Watched, EveryChangeOfAKeyIsToldOnceForItsOperation) {
+TEST_F(Watched, EveryChangeOfAKeyIsReportedOnceForItsOperation) {
   listener_.wanted.changes = true;
   EXPECT_EQ(events(op(OpCode::set, "k", "1")), "k ");
   EXPECT_EQ(events(op(OpCode::get, "k")), "");
@@ -81,7 +81,7 @@ TEST_F(Watched, EveryChangeOfAKeyIsToldOnceForItsOperation) {
   EXPECT_EQ(listener_.take(), "a/7 b/7 ");
 }
 
-TEST_F(Watched, WhatIsAppliedAgainIsNotToldAgainButThatAnythingMayHaveChanged) {
+TEST_F(Watched, ReappliedEntriesReportOnlyThatAnyKeyMayHaveChanged) {
   listener_.wanted = {.changes = true, .events = kAllKinds};
   EXPECT_EQ(events(op(OpCode::set, "k", "1")), "k new:k set:k ");
   ASSERT_TRUE(replica_.machine().reload().has_value());
@@ -125,7 +125,7 @@ TEST_F(Watched, EventsHaveTheNamesOfRedis) {
   EXPECT_EQ(events(put), "new:f incrbyfloat:f ");
 }
 
-TEST_F(Watched, AKeyThatHasExpiredIsToldOfWhoeverRemovesIt) {
+TEST_F(Watched, AnExpiredKeyIsReportedWhicheverOperationRemovesIt) {
   listener_.wanted.events = kAllKinds;
   Operation brief = op(OpCode::set, "k", "1");
   brief.expiry_ms = replica_.now_ms + 10;
@@ -140,7 +140,7 @@ TEST_F(Watched, AKeyThatHasExpiredIsToldOfWhoeverRemovesIt) {
   EXPECT_EQ(events(op(OpCode::set, "k", "2")), "expired:k new:k set:k ");
 }
 
-TEST_F(Watched, OnlyTheWantedKindsAreTold) {
+TEST_F(Watched, OnlyTheRequestedKindsAreReported) {
   listener_.wanted.events = static_cast<std::uint16_t>(EventKind::expired);
   Operation brief = op(OpCode::set, "k", "1");
   brief.expiry_ms = replica_.now_ms + 10;
@@ -149,7 +149,7 @@ TEST_F(Watched, OnlyTheWantedKindsAreTold) {
   EXPECT_EQ(events(op(OpCode::set, "k", "2")), "expired:k ");
 }
 
-TEST_F(Watched, FieldsThatHaveExpiredAreToldByWhoeverRemovesThem) {
+TEST_F(Watched, ExpiredFieldsAreReportedByTheOperationThatRemovesThem) {
   const auto put = [&](base::ByteView name, std::int64_t for_ms) {
     return events({.code = OpCode::field_put,
                    .keyspace = kSpace,

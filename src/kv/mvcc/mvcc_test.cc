@@ -124,7 +124,7 @@ TEST_F(MvccTest, ATransactionIsSeenFromItsTimestampOnAndAwaitedUntilThatIsKnown)
 
 // Both values have the entry's version. A transaction whose snapshot lies between them must not
 // overwrite the second value, which it has not seen.
-TEST_F(MvccTest, WhatAnEntryMakesAndReplacesAtALaterTimestampPassesNoGuard) {
+TEST_F(MvccTest, AKeyCreatedAndReplacedByOneEntryAtALaterTimestampFailsTheReadSetCheck) {
   const std::unique_ptr<Replica> origin_position = open_shard(world, 1);
   set_retention(*origin_position, kHourMs);
   const model::KeyspaceId other(2);
@@ -151,7 +151,7 @@ TEST_F(MvccTest, WhatAnEntryMakesAndReplacesAtALaterTimestampPassesNoGuard) {
   }
 }
 
-TEST_F(MvccTest, WritesBehindATransactionHaveNoEarlierTimestamp) {
+TEST_F(MvccTest, WritesAfterATransactionHaveNoEarlierTimestamp) {
   set_retention(*shard, kHourMs);
   prepare("k", "staged");
   const codec::Timestamp ahead = now() + 2'000'000;

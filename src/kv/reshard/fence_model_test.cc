@@ -233,7 +233,7 @@ class FenceModel : public ::testing::TestWithParam<std::uint64_t> {
   std::uint64_t writes_ = 0;
 };
 
-TEST_P(FenceModel, TheCopyHoldsWhatTheSourceHolds) {
+TEST_P(FenceModel, TheTargetHoldsWhatTheSourceHolds) {
   for (int way = 0; way < 2; ++way) {
     for (int i = 0; i < 40; ++i) {
       change();

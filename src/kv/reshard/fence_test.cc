@@ -76,7 +76,7 @@ TEST_F(FenceStates, TheMetaShardDecidesTransactionsWithoutDatabaseZero) {
       StartsWith("ok"));
 }
 
-TEST_F(FenceStates, WhatIsPreparedEndsBehindItAndIsMarked) {
+TEST_F(FenceStates, APreparedTransactionEndsAfterTheFenceClosesAndIsMarked) {
   const std::string name = name_at(kSpace, "");
   const Operation prepare{.code = OpCode::prepare, .keyspace = kFenced, .key2 = name};
   const Operation write{.code = OpCode::set, .keyspace = kFenced, .key = "k", .value = "v"};
@@ -102,7 +102,7 @@ TEST_F(FenceStates, IsNotDrainedWhileOthersMayAskForACommit) {
   EXPECT_THAT(sharded_.set(order(FenceState::closed)), HasSubstr("2, 1, 0, 1,"));
 }
 
-TEST_F(FenceStates, OneThatLeavesTellsOfTransactionsOnlyWhenTheyAreOverdue) {
+TEST_F(FenceStates, ALeavingFenceReportsTransactionsOnlyWhenTheyAreOverdue) {
   const std::string name = name_at(kSpace, "");
   shard_.run({{.code = OpCode::prepare, .keyspace = kFenced, .key2 = name},
               {.code = OpCode::set, .keyspace = kFenced, .key = "k"}});
@@ -120,7 +120,7 @@ TEST_F(FenceStates, ATargetThatDoesNotKnowTheAttemptWhoseChunksItWasSentIsInvali
               HasSubstr("4, 0, 0, 1,"));
 }
 
-TEST_F(FenceStates, TheTargetOpensBehindTheTimestampOfTheSource) {
+TEST_F(FenceStates, TheTargetOpensAfterTheTimestampOfTheSource) {
   ASSERT_THAT(
       sharded_.run(
           {.code = OpCode::retain_history, .flags = codec::kRetainByPolicy, .number = 60'000}),

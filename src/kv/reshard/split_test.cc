@@ -142,7 +142,7 @@ TEST_F(Split, APositionThatIsNotInsideAnyMoreChangesNothing) {
 }
 
 // The child's keys are still buffered when the parent flushes its own range.
-TEST_F(Split, AFlushBehindTheSplitLeavesTheOtherPart) {
+TEST_F(Split, AFlushAfterTheSplitLeavesTheOtherPart) {
   parent->split(kChild, "m");
   parent->run(at(OpCode::flush_keyspace));
   write_out(*parent);

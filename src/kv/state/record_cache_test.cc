@@ -205,7 +205,7 @@ TEST(RecordCache, SaysNothingOld) {
   }
 }
 
-TEST(RecordCache, APlantedBugThatKeepsWhatWasReadAnswersFromThePast) {
+TEST(RecordCache, APlantedBugThatKeepsCachedRecordsReturnsStaleValues) {
   for (const base::PlantedBug bug :
        {base::PlantedBug::none, base::PlantedBug::kv_cache_keeps_old}) {
     const base::PlantBug planted(bug);

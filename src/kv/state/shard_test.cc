@@ -157,7 +157,7 @@ TEST_F(Shard, ACommandThatIsElsewhereInPartDoesNothing) {
   }
 }
 
-TEST_F(Shard, EveryKeyOfAnOperationAndEveryGuardIsJudged) {
+TEST_F(Shard, EveryKeyOfAnOperationAndEveryReadSetCheckIsCheckedAgainstTheBounds) {
   replica.define(between("", "m"));
   replica.run(at(OpCode::set, "a", "1"));
   for (const OpCode code : {OpCode::rename, OpCode::copy}) {
@@ -188,7 +188,7 @@ TEST_F(Shard, KeysAreStoredInTheOrderOfTheirSlots) {
 }
 
 // The caller continues in the next shard without knowing the shard boundaries.
-TEST_F(Shard, AScanGoesOnBehindTheShardUntilItsEndIsReached) {
+TEST_F(Shard, AScanContinuesAfterTheShardUntilItsEndIsReached) {
   replica.define(between("c", "m"));
   replica.run({at(OpCode::set, "c", "1"), at(OpCode::set, "d", "1"), at(OpCode::set, "e", "1")});
   EXPECT_EQ(read({iter(OpCode::scan, "c")}), "[\"m\", [\"c\", \"d\", \"e\"]]");

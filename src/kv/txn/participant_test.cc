@@ -182,7 +182,7 @@ TEST_F(StepsTest, WritesThatWereViewedAreDoneAllOrNotAtAll) {
   }
 }
 
-TEST_F(StepsTest, AGuardThatFailsPreparesNothing) {
+TEST_F(StepsTest, AFailedReadSetCheckPreparesNothing) {
   shard->run(on(OpCode::set, "k", "1"));
   EXPECT_EQ(shard->run({prepare(one), on(OpCode::set, "j", "1"), on(OpCode::check_version, "k")}),
             "aborted");
@@ -229,7 +229,7 @@ TEST_F(StepsTest, TheFirstDecisionStands) {
   EXPECT_EQ(shard->run(named(OpCode::check_status, one)), "1000000000");
 }
 
-TEST_F(StepsTest, BehindItsDeadlineNothingCommitsAndNoRecordIsNeeded) {
+TEST_F(StepsTest, AfterItsDeadlineNothingCommitsAndNoRecordIsNeeded) {
   shard->run(named(OpCode::check_status, two));
   shard->advance_time(10'001);
   EXPECT_EQ(unresolved_txns().aborted, std::vector{two.name});
@@ -341,7 +341,7 @@ TEST_F(StepsTest, AScanWaitsOnlyForWhatWasPreparedBeforeItCame) {
   EXPECT_EQ(read_all({mvcc, on(OpCode::count, {})}), "1");
 }
 
-TEST_F(StepsTest, TheReadVersionOfAnAbsentKeyTellsThatItWasThere) {
+TEST_F(StepsTest, TheReadVersionOfAnAbsentKeyShowsThatItExisted) {
   const auto observed_version = [this] {
     return std::stoll(shard->read(on(OpCode::key_read_version, "k")));
   };
@@ -379,7 +379,7 @@ TEST_F(StepsTest, AViewShowsWhatWritesWouldDoAndLeavesNothing) {
   EXPECT_EQ(shard->hash(), before);
 }
 
-TEST_F(StepsTest, StepsOutOfTheirPlacesDoNothing) {
+TEST_F(StepsTest, MisplacedStepsDoNothing) {
   Operation rename = on(OpCode::rename, "a");
   rename.key2 = "b";
   EXPECT_EQ(shard->run({prepare(one), rename}), "!bad_arguments");
@@ -414,7 +414,7 @@ class ParticipantKeyTest : public StepsTest {
   const Who right{'4', "y", false, {"b", "y"}};
 };
 
-TEST_F(ParticipantKeyTest, ItTellsThatItIsPreparedAndThenThatItHasCommitted) {
+TEST_F(ParticipantKeyTest, ReportsPreparedAndThenCommitted) {
   EXPECT_EQ(prepare_part(left, "b"), "ok -1000000000 ok");
   restart_from_engine();
   EXPECT_EQ(ask(left), "-1000000000");
@@ -551,7 +551,7 @@ TEST_F(StepsTest, AShardLockRejectsAllLetsWhatIsPreparedEndAndKeepsTheBounds) {
 
 // The unlock step carries only the lock's name, as when the leader recovers a dead coordinator's
 // transaction.
-TEST_F(StepsTest, WhatIsPreparedUnderAShardLockEndsWithItBehindTheFlush) {
+TEST_F(StepsTest, ATransactionPreparedUnderAShardLockEndsWithTheLockAfterTheFlush) {
   const Who owner('o', "", true);
   shard->run({on(OpCode::set, "k", "old"), on(OpCode::set, "other", "old")});
   EXPECT_THAT(shard->run({prepare(owner), on(OpCode::set, "k", "new")}), StartsWith("!too_late"));

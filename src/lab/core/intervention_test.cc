@@ -15,7 +15,7 @@ std::string round_trip(std::string_view text) {
   return what.has_value() ? render(*what) : what.error().context;
 }
 
-TEST(LabIntervention, IsReadAndWrittenInTheSameWords) {
+TEST(LabIntervention, IsParsedAndPrintedInTheSameSyntax) {
   for (const char* text :
        {"drop p1.a2.accept.1", "delay p1.a2.accept.1+1 50ms", "duplicate p1.a2.accept.1",
         "duplicate p1.a2.accept.1 7ms", "crash p1 at 120ms", "restart p1 at 1500us",

@@ -173,7 +173,7 @@ TEST(LabWorld, FifoKeepsTheOrderOfALink) {
   EXPECT_TRUE(is_in_order(fifo));
 }
 
-TEST(LabWorld, TellsOfInterventionsThatDidNotAct) {
+TEST(LabWorld, ReportsInterventionsThatHadNoEffect) {
   const Record record =
       run_with({"drop a.b.item.99", "restart a at 5ms", "crash a at 20s", "delay a.b.item.1 1ms"});
   EXPECT_EQ(record.interventions[0].remark, "no such message in this run");

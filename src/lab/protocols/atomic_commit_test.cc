@@ -199,7 +199,7 @@ std::int64_t delays(const Declaration& protocol) {
   return (last->at - base::Instant()).as_microseconds() / 10'000;
 }
 
-TEST(CommitCosts, AreTheMessageDelaysThatThePagesTell) {
+TEST(CommitCosts, AreTheMessageDelaysThatThePagesState) {
   EXPECT_EQ(delays(two_phase_commit()), 3);
   EXPECT_EQ(delays(paxos_commit()), 4);
   EXPECT_EQ(delays(three_phase_commit()), 5);

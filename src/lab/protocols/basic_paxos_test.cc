@@ -23,7 +23,7 @@ std::string listing_of(const std::string& scenario) {
 class WorkedExample : public testing::TestWithParam<const char*> {};
 
 // OSTRAKA_GOLDEN=update writes the files anew.
-TEST_P(WorkedExample, GoesAsItIsTold) {
+TEST_P(WorkedExample, RunsAsDescribed) {
   const std::string path = std::string("testdata/basic_paxos_") + GetParam() + ".txt";
   const std::string listing = listing_of(GetParam());
   if (const char* golden = std::getenv("OSTRAKA_GOLDEN");

@@ -81,7 +81,7 @@ TEST(EngineLogs, ShowTheSuffixThatADeposedLeaderLoses) {
   EXPECT_EQ(logs.back().truncated_from, 0U);
 }
 
-TEST(EngineLogs, ShowGapsAndBeginBehindASnapshot) {
+TEST(EngineLogs, ShowGapsAndBeginAfterASnapshot) {
   const auto slots = logs_in(played("multi_paxos", "out_of_order"), ProcessId{2});
   EXPECT_TRUE(std::ranges::any_of(slots, [](const LogView& log) {
     return std::ranges::find(log.cells, LogView::Cell{}) != log.cells.end();

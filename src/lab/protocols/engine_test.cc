@@ -65,7 +65,7 @@ TEST_P(Wire, KeepsEveryField) {
   EXPECT_EQ(arrived, (Payloads{{{model::LogIndex{5}, model::Term{2 << 16 | 2}}, "blue"}}));
 }
 
-TEST_P(Wire, TellsTermsAsThePageDoes) {
+TEST_P(Wire, ShowsTermsAsThePageDoes) {
   const Message told =
       to_lab(spec_, whole_message(), {{{model::LogIndex{5}, model::Term{2 << 16 | 2}}, "blue"}});
   EXPECT_EQ(told.fields["term"].render(), GetParam() == 0 ? "196609" : "3.1");

@@ -100,7 +100,7 @@ INSTANTIATE_TEST_SUITE_P(
 
 // For every split of a classic quorum between two values: where n > 2e + f at most one of them may
 // be chosen, and that one is picked; elsewhere some split leaves both.
-TEST(FastQuorums, TellTwoValuesApartJustWhereTheyAreLargeEnough) {
+TEST(FastQuorums, DistinguishTwoValuesExactlyWhenTheyAreLargeEnough) {
   for (std::uint32_t n = 1; n <= 9; ++n) {
     for (std::uint32_t f = 0; 2 * f < n && f <= 4; ++f) {
       for (std::uint32_t e = 0; e <= f; ++e) {

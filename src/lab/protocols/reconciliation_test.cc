@@ -56,7 +56,7 @@ TEST(Reconciliation, BreadthTakesOneOfEachOwnerInTurn) {
   EXPECT_TRUE(is_first[0] && is_first[1]);
 }
 
-TEST(Reconciliation, ADigestTellsWhatIsMissing) {
+TEST(Reconciliation, ADigestShowsWhatIsMissing) {
   KnownEntries store(3, 2);
   store.update(1, 1, 0);
   store.update(1, 2, 0);

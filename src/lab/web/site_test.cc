@@ -72,7 +72,7 @@ TEST_F(LabSite, ServesTheViewerAndItsFiles) {
   EXPECT_THAT(get("/static/../main.js"), HasSubstr("404"));
 }
 
-TEST_F(LabSite, TellsProtocolsAndRuns) {
+TEST_F(LabSite, ServesProtocolsAndRuns) {
   const auto protocols = get_json("/api/protocols");
   EXPECT_GE(protocols["protocols"].size(), 2U);
   const auto paxos = get_json("/api/protocol?name=basic_paxos");

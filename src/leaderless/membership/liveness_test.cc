@@ -46,7 +46,7 @@ TEST_F(LivenessTest, WhoLeavesOneQuestionOpenIsPingedAndThenPassedOver) {
   EXPECT_TRUE(liveness_.is_live(kPeer));
 }
 
-TEST_F(LivenessTest, ASuspicionIsLookedIntoAtOnceButNotBelieved) {
+TEST_F(LivenessTest, ASuspicionIsCheckedAtOnceButNotTrusted) {
   liveness_.on_suspected(kPeer);
   EXPECT_EQ(pings_in(1), 1U);
   EXPECT_TRUE(liveness_.is_live(kPeer));

@@ -45,7 +45,7 @@ TEST_F(LeaderlessClocks, ASlowAnswerWidensIt) {
   EXPECT_EQ(window_at(0).ms, 40 + kRoundingMs);
 }
 
-TEST_F(LeaderlessClocks, StampsThatAreAheadOfAllClocksCountUntilThoseHavePassedThem) {
+TEST_F(LeaderlessClocks, TimestampsAheadOfAllClocksCountUntilTheClocksHavePassedThem) {
   clocks_.add(model::NodeId(2), {.wall_ms = kWallMs, .last = (kWallMs + 900) * kTimestampsPerMs},
               at(0), at(0));
   EXPECT_EQ(window_at(0).ms, 901);

@@ -38,7 +38,7 @@ TEST(PeerStability, AHintThatCameAndWentBetweenTwoPingsIsDetected) {
   EXPECT_FALSE(witness.has_no_hints(second(131)));
 }
 
-TEST(PeerStability, AMachineThatWasSuspendedIsNotBelieved) {
+TEST(PeerStability, AMachineThatWasSuspendedIsNotTrusted) {
   for (const std::int64_t asked : {101, 160}) {  // whether or not the ping waited for the member
     PeerStability witness;
     witness.add(stable(100, 100, 90));

@@ -73,7 +73,7 @@ TEST_F(LeaderlessKeyCommands, AContextIsNoFurtherAheadThanAClockOrTheRecord) {
   EXPECT_EQ(put(here_, context(here_)), "");
 }
 
-TEST_F(LeaderlessKeyCommands, AContextPutsNoShareBehindTheNextIncrement) {
+TEST_F(LeaderlessKeyCommands, AContextCannotAddACounterShareThatOutranksTheNextIncrement) {
   there_.tallies.push_back({.first = {2 * clock(), Actor(2)}, .counted = {1, 1}});
   EXPECT_THAT(put(here_, context(there_)), HasSubstr("counter"));
   add(here_, 1);

@@ -52,7 +52,7 @@ TEST(LeaderlessQuorum, OldAndNewOwnersEachHaveTheirs) {
   EXPECT_TRUE(is_enough(quorum, 4));
 }
 
-TEST(LeaderlessQuorum, AStandInCountsOnlyForAnOwnerWhoCannotAnswer) {
+TEST(LeaderlessQuorum, AFallbackReplicaCountsOnlyForAnOwnerThatCannotAnswer) {
   for (const ConsistencyLevel level : {ConsistencyLevel::usual, ConsistencyLevel::quorum}) {
     Quorum quorum = quorum_of(level);
     quorum.add_fallback_replica(NodeId(9));

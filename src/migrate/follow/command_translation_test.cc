@@ -103,7 +103,7 @@ TEST(CommandTranslation, HoldsTheExpiriesInAPayload) {
   EXPECT_TRUE(held.of_fields);
 }
 
-TEST(CommandTranslation, TellsWhatIsNotExact) {
+TEST(CommandTranslation, ReportsInexactTranslations) {
   DeferredExpiries held;
   for (const char* line : {"EVAL x 0", "SETEX k 1 v", "XADD s IDMPAUTO p 1-1 f v"}) {
     EXPECT_NE(translate_command(words_of(line), kNowMs, held).caveat, "") << line;

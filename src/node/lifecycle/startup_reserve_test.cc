@@ -9,7 +9,7 @@
 namespace ostraka::node {
 namespace {
 
-TEST(BallastFile, IsKeptWhereThereIsPlentyAndGivenUpByAStartOnAFullDisk) {
+TEST(BallastFile, IsKeptWhenSpaceIsPlentifulAndReleasedByAStartOnAFullDisk) {
   sim_ports::SimDisk disk;
   auto files = disk.open_process();
   EXPECT_FALSE(ensure_ballast_file(*files).value());

@@ -32,7 +32,7 @@ TEST(Wait, NamesWhoIsMissingWithAddressAndReason) {
             "c:3 (no answer)");
 }
 
-TEST(Wait, TellsAnElectionFromAMissingMajority) {
+TEST(Wait, DistinguishesAnElectionFromAMissingMajority) {
   const Wait wait = awaited_members(three(), model::NodeId(1),
                                     {peer_of(2, true, false), peer_of(3, false, false)});
   EXPECT_FALSE(wait.majority_missing);
@@ -41,7 +41,7 @@ TEST(Wait, TellsAnElectionFromAMissingMajority) {
             "at c:3 (no answer); no other member has a connection to this node");
 }
 
-TEST(Wait, OfTwoMajoritiesTheOneThatLacksMoreIsTold) {
+TEST(Wait, OfTwoMajoritiesTheOneMissingMoreNodesIsReported) {
   model::Configuration joint = three();
   joint.voters_outgoing = joint.voters;
   joint.voters = {joint.voters.front()};

@@ -23,7 +23,7 @@ TEST(HybridClock, FollowsTheWallAndCountsWithin) {
   EXPECT_EQ(clock.tick(wall(11)), (HybridTimestamp{11, 0}));
 }
 
-TEST(HybridClock, ReceptionIsBehindSending) {
+TEST(HybridClock, ReceptionIsAfterSending) {
   HybridClock behind(kBound);
   const auto received = behind.receive({100, 3}, wall(20));
   ASSERT_TRUE(received.has_value());

@@ -24,7 +24,7 @@ TEST(LamportClock, OrdersTheWorkedExample) {
   EXPECT_LT(c, d);
 }
 
-TEST(LamportClock, ReceptionIsBehindBothClocks) {
+TEST(LamportClock, ReceptionIsAfterBothClocks) {
   LamportClock clock(10);
   EXPECT_EQ(clock.receive(3), 11U);
   EXPECT_EQ(clock.receive(20), 21U);

@@ -55,7 +55,7 @@ Peer near(std::int64_t rate) {
           .delay_max = Duration::microseconds(200)};
 }
 
-TEST(RateEstimator, TwoHeartbeatsTellInANearNetwork) {
+TEST(RateEstimator, TwoHeartbeatsSufficeInALowLatencyNetwork) {
   for (const std::int64_t rate : {995, 1000, 1005}) {
     RateEstimator estimator;
     Peer peer = near(rate);

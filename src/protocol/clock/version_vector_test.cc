@@ -83,7 +83,7 @@ RC_GTEST_PROP(VersionVector, ComparisonTurnsRound, ()) {
 
 // Two clients write concurrently through server 1. With plain vectors the second write appears to
 // have seen the first.
-TEST(DottedVersion, TellsConcurrentWritesOfOneServerApart) {
+TEST(DottedVersion, DistinguishesConcurrentWritesOfOneServer) {
   const DottedVersion first{.dot = {ActorId{1}, 1}, .past = {}};
   const DottedVersion second{.dot = {ActorId{1}, 2}, .past = {}};
   EXPECT_EQ(first.compare(second), Causality::concurrent);
@@ -97,7 +97,7 @@ TEST(DottedVersion, TellsConcurrentWritesOfOneServerApart) {
   EXPECT_EQ(vector({{1, 1}}).compare(vector({{1, 2}})), Causality::before);
 }
 
-TEST(DottedVersion, AddsItsPastToAContext) {
+TEST(DottedVersion, AddsItsCausalHistoryToAContext) {
   VersionVector context = vector({{2, 5}});
   DottedVersion{.dot = {ActorId{1}, 4}, .past = vector({{1, 2}, {2, 3}, {3, 1}})}.add_to(context);
   EXPECT_EQ(context, vector({{1, 4}, {2, 5}, {3, 1}}));

@@ -69,7 +69,7 @@ TEST(Tuning, FlexibleQuorumsKeepTheInvariants) {
   }
 }
 
-TEST(Phase1, ReportsComeInPieces) {
+TEST(Phase1, ReportsComeInChunks) {
   SingleNodeHarness node({.log = {b(1, 2), b(1, 2), 0, b(1, 3)},
                           .promised = b(1, 3),
                           .settings = {.max_message_bytes = 1}});
@@ -123,7 +123,7 @@ TEST(Phase1, ACandidateThatFindsAChangeOfVotersNeedsTheNewOnesToo) {
   EXPECT_EQ(node.role(), Role::leader);
 }
 
-TEST(Acceptor, AcceptsBehindAGapAndAcknowledgesARange) {
+TEST(Acceptor, AcceptsAfterAGapAndAcknowledgesARange) {
   SingleNodeHarness node;
   node.receive(SingleNodeHarness::accept(2, b(1, 2), {{3, b(1, 2)}}));
   const auto answers = node.sent(MessageKind::accepted);
@@ -201,7 +201,7 @@ TEST(Acceptor, ASoleVoterThatLedLeadsAtOnce) {
   EXPECT_EQ(node.role(), Role::leader);
 }
 
-TEST(Acceptor, TellsAWrongHistoryOfItsOwnDisk) {
+TEST(Acceptor, DetectsAWrongHistoryOnItsOwnDisk) {
   SingleNodeHarness node({.log = {b(1, 2)}, .promised = b(1, 2)});
   Message heartbeat = SingleNodeHarness::make(2, MessageKind::heartbeat, b(1, 2));
   heartbeat.hint_index = model::LogIndex{5};

@@ -262,7 +262,7 @@ TEST_F(Modes, PerformanceFindsOutWhatWasLostWhenItIsNoMemberAnyMore) {
   EXPECT_EQ(cluster_->counters().diverged, 1U);
 }
 
-TEST_F(Modes, PerformanceInheritsNoEndsFromAPrimaryThatNeverSettled) {
+TEST_F(Modes, PerformanceInheritsNoEpochEndsFromAPrimaryThatNeverRecordedItsOwn) {
   start(kPerformance, 2);
   run(100);
   const model::EpochEnd kept{status(1).term, status(1).commit};

@@ -23,7 +23,7 @@ Message promised(const Message& heartbeat) {
 // 3.10: "The prior leader stops accepting new client requests"; the target gets the whole log
 // first; it is told to time out at once; "if it does not complete after about an election timeout,
 // abort".
-TEST(Transfer, WaitsForTheLogThenTellsThenAborts) {
+TEST(Transfer, WaitsForTheLogThenNotifiesThenAborts) {
   SingleNodeHarness node;
   node.lead();
   node.step(Propose{RequestId{1}, 1});
@@ -87,7 +87,7 @@ TEST(Transfer, TheTargetCampaignsWithoutPreVoteAndSaysWhy) {
   EXPECT_EQ(node.sent(MessageKind::vote)[0].context, 7U);
 }
 
-TEST(Transfer, AVoterReleasesOnlyTheRoundsThatWereGivenUp) {
+TEST(Transfer, AVoterReleasesOnlyTheAbandonedRounds) {
   for (const std::uint64_t round : {6U, 7U}) {
     SingleNodeHarness node;
     node.receive(SingleNodeHarness::append(1, 0, 0, {1})).durable();
@@ -105,7 +105,7 @@ TEST(Transfer, AVoterReleasesOnlyTheRoundsThatWereGivenUp) {
 }
 
 // A promise from before a restart, of whatever round, expires one lease after the restart.
-TEST(Transfer, ANodeThatRestartedIsTheTargetWhenItsFormerPromiseIsOver) {
+TEST(Transfer, ARestartedNodeIsTheTargetWhenItsEarlierPromiseIsOver) {
   SingleNodeHarness node({.log = {1}, .term = 1});
   Message heartbeat = SingleNodeHarness::make(2, MessageKind::heartbeat, 1);
   heartbeat.flags = kFlagPromise;
@@ -243,7 +243,7 @@ TEST(Lease, CountsFromTheSendingAndAllowsForDrift) {
   EXPECT_FALSE(node.raft->lease_covers(until));
 }
 
-TEST(Lease, AForgedStampOfTheFutureIsIgnored) {
+TEST(Lease, AForgedFutureTimestampIsIgnored) {
   SingleNodeHarness node;
   node.lead();
   node.heartbeat_timeout();
@@ -302,7 +302,7 @@ TEST(PreVote, WhoWasRefusedAsksAgainWithinAFewHeartbeats) {
   EXPECT_EQ(node.sent(MessageKind::pre_vote).size(), 2U);
 }
 
-TEST(PreVote, ARefusalTellsTheTerm) {
+TEST(PreVote, ARefusalCarriesTheTerm) {
   SingleNodeHarness node({.term = 5});
   node.after(300);
   Message ask = SingleNodeHarness::make(2, MessageKind::pre_vote, 3);
@@ -413,7 +413,7 @@ TEST(Durability, AServerThatLostItsLogOwesNoAcknowledgement) {
   EXPECT_TRUE(node.sent().empty());
 }
 
-TEST(Durability, TheLeaderTellsEachServerWhatItAcknowledged) {
+TEST(Durability, TheLeaderReportsToEachServerWhatItAcknowledged) {
   SingleNodeHarness node;
   node.lead();
   node.heartbeat_timeout();
@@ -424,7 +424,7 @@ TEST(Durability, TheLeaderTellsEachServerWhatItAcknowledged) {
 }
 
 // Heartbeats go on while no entry can be stored, and tell the leader why.
-TEST(DiskSpace, AFollowerTellsItsLeader) {
+TEST(DiskSpace, AFollowerNotifiesItsLeader) {
   SingleNodeHarness node({.log = {1}, .term = 1});
   const Message heartbeat = SingleNodeHarness::make(2, MessageKind::heartbeat, 1);
   node.step(DiskSpace{true}).receive(heartbeat);

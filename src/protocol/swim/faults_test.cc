@@ -121,7 +121,7 @@ TEST_F(HundredMembers, FindEachOtherAfterFiveMinutesInHalves) {
   EXPECT_THAT(group().broken, IsEmpty());
 }
 
-TEST_F(HundredMembers, TakeBackOneThatRestartsWhileItsDeathIsTold) {
+TEST_F(HundredMembers, ReadmitAMemberThatRestartsWhileItsDeathIsGossiped) {
   begin();
   const NodeId id(17);
   for (const char* value : {"first", "second", "third"}) {

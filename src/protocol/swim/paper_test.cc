@@ -102,7 +102,7 @@ TEST(Swim, AMemberOutbidsTheValueOfItsEarlierLife) {
   EXPECT_EQ(view.own(), (Rumour{kSelf, 2}));
 }
 
-TEST(Swim, ARumourIsToldALogarithmicNumberOfTimesAndAgainToWhoIsBehind) {
+TEST(Swim, ARumourIsSentALogarithmicNumberOfTimesAndAgainToOutdatedMembers) {
   View view = view_of(100);
   after(view, {kOther, 2});
   unsigned tellings = 0;
@@ -114,7 +114,7 @@ TEST(Swim, ARumourIsToldALogarithmicNumberOfTimesAndAgainToWhoIsBehind) {
   EXPECT_THAT(view.take_updates(NodeId(3)), ElementsAre(view.own(), Rumour{kOther, 2}));
 }
 
-TEST(Swim, PacketsAreBoundedAndWhatWasToldLeastGoesFirst) {
+TEST(Swim, PacketsAreBoundedAndTheLeastSentRumourGoesFirst) {
   View view = view_of(100);
   for (std::uint32_t i = 2; i <= 100; ++i) {
     after(view, {.member = NodeId(i), .incarnation = 1, .value = std::string(kValueBytesMax, 'v')});
@@ -127,7 +127,7 @@ TEST(Swim, PacketsAreBoundedAndWhatWasToldLeastGoesFirst) {
   EXPECT_EQ(decode_packet(encode(push)), push);
 }
 
-TEST(Swim, AnExchangeOfViewsBringsWhatNoRumourTells) {
+TEST(Swim, AnExchangeOfViewsBringsWhatNoRumourCarries) {
   Group group(30, 1, {.retransmissions = 0, .exchange_periods = 1});
   group.run(Duration::seconds(3));
   group.set_value(kOther, "news");
@@ -148,7 +148,7 @@ TEST(Lifeguard, AnothersVerdictLeavesTheShortestTimeToRefute) {
   EXPECT_EQ(periods_until_dead({{kOther, 1, State::dead, {NodeId(3)}}}), 8U);
 }
 
-TEST(Lifeguard, EveryPacketToASuspectTellsItSo) {
+TEST(Lifeguard, EveryPacketToASuspectCarriesTheSuspicion) {
   View view = view_of(3);
   after(view, suspected_by(3));
   while (view.take_updates(NodeId(3)).size() > 1) {
@@ -156,7 +156,7 @@ TEST(Lifeguard, EveryPacketToASuspectTellsItSo) {
   EXPECT_THAT(view.take_updates(kOther), ElementsAre(view.own(), suspected_by(3)));
 }
 
-TEST(Lifeguard, NacksTellAnothersCrashFromOnesOwnTrouble) {
+TEST(Lifeguard, NacksDistinguishAPeersCrashFromLocalTrouble) {
   Group group(6, 1);
   group.crash(kOther);
   EXPECT_TRUE(group.run_until(Duration::seconds(10), [&] {
@@ -194,7 +194,7 @@ TEST(PhiAccrual, FollowsMeanAndSpreadOfTheLastRoundTrips) {
   EXPECT_EQ(link.overdue_after(3), Duration::milliseconds(10 + 3 * 1));
 }
 
-TEST(PhiAccrual, MembersFarApartLearnToWaitForEachOther) {
+TEST(PhiAccrual, DistantMembersLearnToWaitForEachOther) {
   Group group(5, 1);
   group.delay = Duration::milliseconds(150);
   group.run(Duration::seconds(60));

@@ -131,7 +131,7 @@ TEST(Discovery, TheEpochIsLaterThanAllThatAQuorumAccepted) {
   EXPECT_EQ(node.sent(MessageKind::new_epoch).size(), 2U);
 }
 
-TEST(Discovery, AFollowerAcceptsALaterEpochAndTellsItsHistory) {
+TEST(Discovery, AFollowerAcceptsALaterEpochAndReportsItsHistory) {
   SingleNodeHarness node({.log = {1, 1}, .accepted = 1, .current = 1});
   node.receive(SingleNodeHarness::established(2, 5));
   const auto asks = node.sent(MessageKind::follower_info);

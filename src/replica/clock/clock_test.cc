@@ -44,7 +44,7 @@ class ClockTest : public ::testing::Test {
 
 constexpr base::Duration kSlow = base::Duration::seconds(5);
 
-TEST_F(ClockTest, TheFirstAnswerThatAgreesSettlesIt) {
+TEST_F(ClockTest, TheFirstAnswerThatAgreesDecidesIt) {
   EXPECT_FALSE(is_settled());
   answer(kOther, {});
   EXPECT_TRUE(is_settled());

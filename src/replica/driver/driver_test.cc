@@ -437,7 +437,7 @@ TEST(DriverFullDisk, AQuorumOfFullDisksRefusesWritesAtTheLeader) {
   EXPECT_TRUE(world.submit(2, set_command("k", "v")).has_value());
 }
 
-TEST(DriverFullDisk, ANearlyFullFileSystemRefusesAndTellsTheProtocol) {
+TEST(DriverFullDisk, ANearlyFullFileSystemRefusesAndNotifiesTheProtocol) {
   DriverWorld world;
   lead_three(world);
   world.replica->set_space(Space::low);

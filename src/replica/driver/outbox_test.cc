@@ -79,7 +79,7 @@ TEST_F(Sending, APeerThatNeedsTheDiskBlocksNoOther) {
   EXPECT_EQ(world->peers.sent[3].payloads.size(), 2U);
 }
 
-TEST_F(Sending, AMessageThatAsksToStaysBehindTheEntries) {
+TEST_F(Sending, AMessageIsSentAfterTheEntriesIfItAsksToBe) {
   start(0);
   world->log.hold_reads(true);
   send(kPeer, 1, 2);

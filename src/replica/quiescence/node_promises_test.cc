@@ -90,7 +90,7 @@ TEST_F(PromisesBetweenNodes, ALeaderThatHasWokenSetsItFreeAndKeepsItsLeaseForThe
   EXPECT_EQ(promises.promise(kPeer), generation);
 }
 
-TEST_F(PromisesBetweenNodes, WordsThatComeLateSetNobodyFree) {
+TEST_F(PromisesBetweenNodes, LateMessagesReleaseNoPromise) {
   static_cast<void>(promises.bind(kQuiescedShard, kPeer, kTerm, 2));
   static_cast<void>(promises.promise(kPeer));
   EXPECT_EQ(promises.bind(kQuiescedShard, kPeer, kTerm, 1), 0U);

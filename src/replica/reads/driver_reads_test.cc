@@ -11,7 +11,7 @@ namespace {
 using protocol::Effects;
 using protocol::EventBody;
 
-TEST(DriverReads, LeaseReadWaitsForTheCommitIndexOfItsMoment) {
+TEST(DriverReads, LeaseReadWaitsForTheCommitIndexAtItsArrival) {
   DriverWorld world;
   world.lead();
   world.register_session();

@@ -115,7 +115,7 @@ TEST_F(Scripts, ShareOneEntryAndDoNotWaitWhenNothingIsUnderWay) {
 }
 
 // If the TTL counted from an earlier command's arrival, a lock would expire too early.
-TEST_F(Scripts, ATimeToLiveBehindThemBeginsNoEarlierThanItsCommand) {
+TEST_F(Scripts, ATimeToLiveAfterThemBeginsNoEarlierThanItsCommand) {
   begin();
   script("spin");
   while (runner.begun == 0) {
@@ -135,7 +135,7 @@ TEST_F(Scripts, ATimeToLiveBehindThemBeginsNoEarlierThanItsCommand) {
   EXPECT_EQ(value_of("lock"), "mine");
 }
 
-TEST_F(Scripts, PlainCommandsBehindThemKeepTheirPlaceAndAreNotHeldForLong) {
+TEST_F(Scripts, PlainCommandsAfterThemKeepTheirOrderAndAreNotHeldForLong) {
   begin();
   script("add n 1");
   submit(set_command("n", "5"));

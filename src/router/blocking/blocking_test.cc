@@ -220,7 +220,7 @@ TEST_F(Nodes, WhatIsPushedWhileNobodyLeadsIsFoundByTheNextLeader) {
   EXPECT_EQ(waiter.wakeups, Turns{0});
 }
 
-TEST_F(Nodes, WhoIsCutOffLosesItsTurnAndComesBackToItsPlace) {
+TEST_F(Nodes, APartitionedWaiterLosesItsTurnAndReturnsToItsPosition) {
   TestWaiter& first = wait(2, "k");
   TestWaiter& second = wait(3, "k");
   cut(2, true);

@@ -52,7 +52,7 @@ TEST(Frames, AReplicaReadReportsItsStalenessBound) {
   EXPECT_FALSE(decode_request(beyond, request).has_value());
 }
 
-TEST(Frames, WaitersAreReadAsTheyWereTold) {
+TEST(Frames, WaitersAreDecodedAsTheyWereEncoded) {
   std::string frame;
   begin_waits(frame);
   add_wait(frame, {.kind = WaitKind::leave_all, .number = 0, .waited = {}, .wait_request = {}});

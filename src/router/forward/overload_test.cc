@@ -165,7 +165,7 @@ TEST_F(OverloadTest, ARefusedWriteTakesNoSerial) {
   EXPECT_TRUE(taken.ok);
 }
 
-TEST_F(OverloadTest, AWriteBehindAReadIsRefusedWhenItsTurnComes) {
+TEST_F(OverloadTest, AWriteAfterAReadIsRefusedWhenItsTurnComes) {
   shard_.answer_reads = false;
   Session& other = open();
   submit(other, "r", /*read_only=*/true);

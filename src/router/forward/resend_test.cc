@@ -190,7 +190,7 @@ TEST_F(ResendTest, AReadThatFindsNoLeaderIsAskedAgain) {
   EXPECT_TRUE(call.ok);
 }
 
-TEST_F(ResendTest, TheErrorOfALateReadTellsWhetherThereWasALeader) {
+TEST_F(ResendTest, TheErrorOfALateReadSaysWhetherThereWasALeader) {
   register_node();
   shard_.answer_reads = false;
   TestCall& unanswered = submit(open(), "r", /*read_only=*/true);
@@ -205,7 +205,7 @@ TEST_F(ResendTest, TheErrorOfALateReadTellsWhetherThereWasALeader) {
   EXPECT_EQ(leaderless.code, ErrorCode::no_leader);
 }
 
-TEST_F(ResendTest, ARemovalDoesNotWaitBehindWritesThatAFullDiskRefuses) {
+TEST_F(ResendTest, ARemovalDoesNotWaitForWritesThatAFullDiskRefuses) {
   register_node();
   codec::CommandBuilder builder;
   builder.add({.code = codec::OpCode::set, .key = "k", .value = "v"});
@@ -288,7 +288,7 @@ TEST_F(ReplyTest, LargeAndManyRepliesStayOutOfTheWayOfHeartbeats) {
   }
 }
 
-TEST_F(ReplyTest, LostRepliesAreToldBehindTheOthersOnceTheyCanBe) {
+TEST_F(ReplyTest, LostRepliesAreReportedAfterTheOthersOnceTheyCanBe) {
   transport_.reachable = false;
   reply(10);
   run(Duration::milliseconds(100));
@@ -312,7 +312,7 @@ TEST_F(ReplyTest, ABrokenConnectionMayHaveLostReplies) {
   EXPECT_EQ(transport_.frames[0].second, lost());
 }
 
-TEST_F(ReplyTest, ANodeThatNeverAskedIsToldNothing) {
+TEST_F(ReplyTest, ANodeThatNeverAskedIsSentNothing) {
   router_->on_disconnected(model::NodeId{3});
   router_->on_connected(model::NodeId{3});
   run();

@@ -52,7 +52,7 @@ TEST_F(LockConflictTest, AReadOfAnotherKeyIsNotDoneAgain) {
   EXPECT_EQ(first.text, nil());
 }
 
-TEST_F(LockConflictTest, WhatWaitsForARefusedWriteGoesBehindIt) {
+TEST_F(LockConflictTest, ACommandThatWaitsForARefusedWriteRunsAfterIt) {
   const std::string both =
       command_of({{.code = codec::OpCode::element_all, .keyspace = kRange, .key = "a"},
                   {.code = codec::OpCode::get, .keyspace = kRange, .key = "b"}});

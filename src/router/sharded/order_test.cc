@@ -219,7 +219,7 @@ TEST(Order, ACommandThatOvertakesOneWhoseKeysMovedIsFound) {
 }
 
 // A stale map omits a shard, but the shards report their own upper bounds.
-TEST(Order, AFlushLeavesNothingAndIsBeforeWhatComesBehindIt) {
+TEST(Order, AFlushLeavesNothingAndPrecedesLaterCommands) {
   int flushed = 0;
   for (std::uint64_t seed = 1; seed <= seeds(); ++seed) {
     MovingWorld world(seed);

@@ -151,7 +151,7 @@ TEST_F(ScatterTest, AFlushIsDoneWhenEveryPositionWasRemoved) {
   EXPECT_EQ(scatter_->results(), ok);
 }
 
-TEST_F(ScatterTest, WritesAreNotTakenApart) {
+TEST_F(ScatterTest, WritesAreNotSplit) {
   for (const OpCode second : {OpCode::set, OpCode::flush_keyspace}) {
     const std::string command =
         command_of({{.code = OpCode::set, .keyspace = kRange, .key = "a", .value = "v"},

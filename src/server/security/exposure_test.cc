@@ -58,7 +58,7 @@ TEST(Exposure, OnLoopbackOrWhenInsecureAWarningNamesNopass) {
   EXPECT_THAT(verdict({.redis = kEverywhere, .insecure = true}, kOpen), is_warned_as_open());
 }
 
-TEST(Exposure, ClientCertificatesGuardAClusterAddressOnlyWithoutPlaintext) {
+TEST(Exposure, ClientCertificatesProtectAClusterAddressOnlyWithoutPlaintext) {
   Flags flags{.redis = "off",
               .redis_tls = kEverywhere,
               .tls_cert_file = "c",

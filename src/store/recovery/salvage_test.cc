@@ -131,7 +131,7 @@ TEST_F(SalvageTest, TheWholeLogIsAppliedAndOneMemberIsLeft) {
   EXPECT_FALSE(again.done_for(model::Incarnation(11))->has_value());
 }
 
-TEST_F(SalvageTest, WhatStandsBehindAMissingSlotIsKept) {
+TEST_F(SalvageTest, EntriesAfterAMissingSlotAreKept) {
   // This member never received the session's registration or its first commands.
   add_increment(5, 3);
   add_increment(7, 5);

@@ -62,7 +62,7 @@ class Repairs : public ::testing::Test {
   Cluster cluster_{small_log()};
 };
 
-TEST_F(Repairs, AFollowerGetsAWholeCopyWhileItGoesOnStoring) {
+TEST_F(Repairs, AFollowerGetsAFullSnapshotWhileItKeepsStoringEntries) {
   const model::NodeId damaged = other_than(cluster_.leader());
   // From here on each write needs the log of the damaged node.
   cluster_.isolate(other_than(cluster_.leader(), damaged));

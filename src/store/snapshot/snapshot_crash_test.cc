@@ -178,7 +178,7 @@ port::RecoveredLog log_of(std::uint64_t start, std::uint64_t start_term, std::ui
   return log;
 }
 
-TEST(Recovery, ReplaysWhatIsBehindTheCheckpoint) {
+TEST(Recovery, ReplaysEntriesAfterTheCheckpoint) {
   const Recovery recovery = *recover(applied(5, 2), log_of(3, 1, 9, 2), nullptr);
   EXPECT_FALSE(recovery.reset_log.has_value());
   EXPECT_EQ(recovery.recovered.snapshot.index, model::LogIndex(3));
@@ -188,7 +188,7 @@ TEST(Recovery, ReplaysWhatIsBehindTheCheckpoint) {
   EXPECT_EQ(recovery.unapplied[0].meta.index, model::LogIndex(6));
 }
 
-TEST(Recovery, AnIngestedSnapshotBehindAShortLogResetsTheLog) {
+TEST(Recovery, AnIngestedSnapshotBeyondAShortLogResetsTheLog) {
   const Recovery recovery = *recover(applied(50, 4), log_of(0, 0, 9, 2), nullptr);
   ASSERT_TRUE(recovery.reset_log.has_value());
   EXPECT_EQ(recovery.reset_log->index, model::LogIndex(50));
@@ -204,7 +204,7 @@ TEST(Recovery, AnIngestedSnapshotOverAConflictingSuffixResetsTheLog) {
 }
 
 // An acceptor has promised to remember what it accepted.
-TEST(Recovery, OfASlotEngineKeepsWhatWasAcceptedBehindTheSnapshot) {
+TEST(Recovery, OfASlotEngineKeepsWhatWasAcceptedAfterTheSnapshot) {
   const Recovery recovery = *recover(applied(5, 4), log_of(0, 0, 9, 2), nullptr, true);
   ASSERT_TRUE(recovery.reset_log.has_value());
   EXPECT_EQ(recovery.recovered.snapshot.index, model::LogIndex(5));
@@ -214,7 +214,7 @@ TEST(Recovery, OfASlotEngineKeepsWhatWasAcceptedBehindTheSnapshot) {
 }
 
 // The snapshot's last slot was accepted after a gap, which the snapshot closes.
-TEST(Recovery, OfASlotEngineTheLogStartsAnewBehindAGap) {
+TEST(Recovery, OfASlotEngineTheLogRestartsAfterAGap) {
   port::RecoveredLog log = log_of(0, 0, 9, 2);
   std::erase_if(log.entries, [](const port::LogEntry& each) {
     return each.meta.index > model::LogIndex(2) && each.meta.index < model::LogIndex(5);
@@ -232,13 +232,13 @@ TEST(Recovery, AnIngestedSnapshotInsideTheLogKeepsWhatFollows) {
   EXPECT_EQ(recovery.unapplied.size(), 4U);
 }
 
-TEST(Recovery, ALogThatStartsBehindTheCheckpointIsRefused) {
+TEST(Recovery, ALogThatStartsAfterTheCheckpointIsRefused) {
   const auto recovery = recover(applied(5, 2), log_of(7, 2, 9, 2), nullptr);
   ASSERT_FALSE(recovery.has_value());
   EXPECT_EQ(recovery.error().code, base::ErrorCode::corruption);
 }
 
-TEST(Recovery, BehindALogThatIsGoneNobodyOlderLeads) {
+TEST(Recovery, AfterTheLogIsLostNoLeaderOfAnOlderTermIsAccepted) {
   for (const bool keeps_slots : {false, true}) {
     const Recovery recovery = *recover(applied(5, 3), {}, nullptr, keeps_slots);
     ASSERT_TRUE(recovery.reset_log.has_value());

@@ -325,7 +325,7 @@ TEST_F(UsersTest, AreShownAsRedisShowsThem) {
   EXPECT_TRUE(app->is_closed());
 }
 
-TEST(UsersOfScripts, AreToldWhatTheyMayCall) {
+TEST(UsersOfScripts, AreShownTheCommandsTheyMayCall) {
   const Options options;
   ASSERT_TRUE(options.users->load("user default on nopass ~a +eval +get"));
   World world(options);

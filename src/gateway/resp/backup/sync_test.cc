@@ -147,7 +147,7 @@ TEST_F(Sync, WaitsForItsReaderAndShowsOneSnapshot) {
   EXPECT_GT(values["0 long 0"].size(), 12'000'000U);
 }
 
-TEST_F(Sync, ComesBehindEarlierCommandsAndNothingComesBetween) {
+TEST_F(Sync, RunsAfterEarlierCommandsWithNothingInBetween) {
   fill();
   const auto reader = prepared();
   for (const char* args : {"HELLO 3", "SUBSCRIBE c"}) {

@@ -143,7 +143,7 @@ TEST_F(Blocking, InsideMultiNobodyWaits) {
             "*5\r\n*-1\r\n$-1\r\n*-1\r\n*-1\r\n-ERR timeout is not a float or out of range\r\n");
 }
 
-TEST_F(Blocking, APipelineBehindItWaits) {
+TEST_F(Blocking, LaterPipelinedCommandsWait) {
   client_->send(encode({"RPUSH", "a", "1"}) + encode({"BLPOP", "l", "0"}) + encode({"LLEN", "a"}));
   world_.settle();
   EXPECT_EQ(client_->take(), ":1\r\n");

@@ -138,7 +138,7 @@ TEST_F(ClusterAddress, FollowsTheKeyspaceOfItsName) {
 }
 
 // Each node has one role: c leads nothing, so it is a replica of the first leader that it follows.
-TEST_F(ClusterAddress, TellsWhoHasWhichSlots) {
+TEST_F(ClusterAddress, ReportsWhichNodeHasWhichSlots) {
   const std::string a =
       "*4\r\n$8\r\n10.0.0.1\r\n:7000\r\n$40\r\n" + std::string(40, 'a') + "\r\n*0\r\n";
   const std::string b =

@@ -42,7 +42,7 @@ TEST(Connection, RepliesKeepTheOrderOfRequests) {
   }
 }
 
-TEST(Connection, LocalRepliesWaitForThoseInFront) {
+TEST(Connection, LocalRepliesWaitForEarlierReplies) {
   World world;
   world.router.hold = true;
   const auto client = world.connect();
@@ -66,7 +66,7 @@ TEST(Connection, TheProtocolOfAReplyIsThatOfItsRequest) {
   EXPECT_TRUE(replies.ends_with("_\r\n")) << replies;
 }
 
-TEST(Connection, InlineCommandsAndPieces) {
+TEST(Connection, InlineCommandsAndFragmentedInput) {
   World world;
   const auto client = world.connect();
   EXPECT_EQ(client->ask("SET a \"x y\"\r\nGET a\r\n"), "+OK\r\n$3\r\nx y\r\n");
@@ -105,7 +105,7 @@ TEST(Connection, MalformedRequestsGetAnErrorAndTheEnd) {
   EXPECT_EQ(world.server().statistics().connections_open, 1U);
 }
 
-TEST(Connection, AProtocolErrorWaitsForRepliesInFront) {
+TEST(Connection, AProtocolErrorWaitsForEarlierReplies) {
   World world;
   world.router.hold = true;
   const auto client = world.connect();
@@ -126,7 +126,7 @@ TEST(Connection, LongKeysAreRefused) {
   EXPECT_EQ(client->command("EXISTS a"), ":0\r\n");
 }
 
-TEST(Connection, QuitAnswersAndClosesBehindEarlierReplies) {
+TEST(Connection, QuitAnswersAndClosesAfterEarlierReplies) {
   World world;
   world.router.answer_later = true;
   const auto client = world.connect();

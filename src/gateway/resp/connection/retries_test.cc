@@ -70,7 +70,7 @@ TEST_F(TransientSelect, ANodeThatStillReplaysItsLogDoesNotDenyTheDatabase) {
 }
 
 // The shards of a migrating database stop serving one by one, so a later read may still succeed.
-TEST(MigratingDatabase, ReadsThatOvertookARetriedCommandAreRepeatedBehindIt) {
+TEST(MigratingDatabase, ReadsThatOvertookARetriedCommandAreRepeatedAfterIt) {
   testing::World world;
   const std::unique_ptr<testing::Client> client = world.connect();
   ASSERT_EQ(client->command("SET k 1"), "+OK\r\n");

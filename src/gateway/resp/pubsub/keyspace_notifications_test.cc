@@ -42,7 +42,7 @@ class KeyEvents : public ::testing::Test {
 
 using Events = std::vector<std::string>;
 
-TEST_F(KeyEvents, AreToldOnTheChannelsThatAreAskedFor) {
+TEST_F(KeyEvents, ArePublishedOnTheRequestedChannels) {
   EXPECT_EQ(events("SET k 1"), Events());
   set("KEA");
   EXPECT_EQ(events("SET k 1"), (Events{"__keyspace@0__:k set", "__keyevent@0__:set k"}));
@@ -58,7 +58,7 @@ TEST_F(KeyEvents, AreToldOnTheChannelsThatAreAskedFor) {
   EXPECT_EQ(events("INCR k"), Events());
 }
 
-TEST_F(KeyEvents, ATransactionTellsItsEventsWhenItIsCarriedOut) {
+TEST_F(KeyEvents, ATransactionPublishesItsEventsWhenItIsExecuted) {
   set("EA");
   writer->command("MULTI");
   EXPECT_EQ(events("RPUSH l a"), Events());

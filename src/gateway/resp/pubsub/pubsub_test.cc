@@ -190,7 +190,7 @@ TEST(Channels, CountsWhatOtherNodesSay) {
   EXPECT_EQ(channels.names(kChannel) + channels.names(codec::ChannelKind::pattern), 0U);
 }
 
-TEST(Channels, TellsTheOthersHowManyListenHere) {
+TEST(Channels, ReportsItsSubscriberCountToOtherNodes) {
   Numbers numbers;
   Channels channels;
   channels.set_peers(&numbers);

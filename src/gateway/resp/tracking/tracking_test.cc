@@ -36,7 +36,7 @@ class Tracked : public ::testing::Test {
   std::unique_ptr<Client> writer = world.connect();
 };
 
-TEST_F(Tracked, AClientIsToldOnceOfEachKeyThatItHasRead) {
+TEST_F(Tracked, AClientGetsOneInvalidationForEachKeyThatItHasRead) {
   EXPECT_EQ(reader->command("CLIENT TRACKING on"), "+OK\r\n");
   reader->command("GET k");
   EXPECT_EQ(told("SET other 1"), "");
@@ -70,7 +70,7 @@ TEST_F(Tracked, AKeyThatExpiresIsStale) {
 }
 
 // The reply's value may be older than the write whose invalidation arrived first.
-TEST_F(Tracked, AWriteThatOvertakesAReplyIsToldBehindItAgain) {
+TEST_F(Tracked, AWriteThatOvertakesAReplyInvalidatesAgainAfterTheReply) {
   writer->command("SET k 1");
   reader->command("CLIENT TRACKING on");
   world.router.hold = true;
@@ -81,7 +81,7 @@ TEST_F(Tracked, AWriteThatOvertakesAReplyIsToldBehindItAgain) {
   EXPECT_EQ(reader->take(), "$1\r\n1\r\n" + stale("k"));
 }
 
-TEST_F(Tracked, ItsOwnWriteIsToldBehindTheReply) {
+TEST_F(Tracked, AClientsOwnWriteInvalidatesAfterTheReply) {
   reader->command("CLIENT TRACKING on");
   reader->command("GET k");
   EXPECT_EQ(reader->command("SET k 1"), "+OK\r\n" + stale("k"));
@@ -112,7 +112,7 @@ TEST_F(Tracked, AllButWhatIsNamedIsKeptWithOptout) {
   EXPECT_EQ(told("SET k 2"), stale("k"));
 }
 
-TEST_F(Tracked, PrefixesAreToldWhetherTheyWereReadOrNot) {
+TEST_F(Tracked, PrefixesAreInvalidatedWhetherTheyWereReadOrNot) {
   reader->command("CLIENT TRACKING on BCAST PREFIX user: PREFIX a");
   EXPECT_EQ(told("SET user:1 x"), stale("user:1"));
   EXPECT_EQ(told("SET user:1 x"), stale("user:1"));
@@ -123,7 +123,7 @@ TEST_F(Tracked, PrefixesAreToldWhetherTheyWereReadOrNot) {
             "must not overlap.\r\n");
 }
 
-TEST_F(Tracked, NobodyIsToldOfItsOwnWritesWithNoloop) {
+TEST_F(Tracked, NoloopSuppressesInvalidationsForAClientsOwnWrites) {
   reader->command("CLIENT TRACKING on NOLOOP");
   reader->command("GET k");
   EXPECT_EQ(reader->command("SET k 1"), "+OK\r\n");
@@ -160,7 +160,7 @@ TEST_F(Tracked, AClientIsSparedItsOwnTransactionThatComputes) {
   EXPECT_EQ(reader->command("EXEC"), "*1\r\n$1\r\n1\r\n");
 }
 
-TEST_F(Tracked, WithoutResp3AnotherConnectionIsTold) {
+TEST_F(Tracked, WithoutResp3InvalidationsGoToAnotherConnection) {
   const auto listener = world.connect();
   const std::string id = listener->command("CLIENT ID").substr(1, 1);
   listener->command("SUBSCRIBE __redis__:invalidate");

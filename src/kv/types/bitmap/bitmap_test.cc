@@ -151,7 +151,7 @@ TEST_F(Bits, AnAbsentKeyIsZerosWithoutEnd) {
   EXPECT_EQ(in_range(OpCode::find_bit, 0, -1, codec::kBitsOpenEnd), "-1");
 }
 
-TEST_F(Bits, StringsAreCombinedWithZerosBehindTheShorterOnes) {
+TEST_F(Bits, ShorterStringsArePaddedWithZerosWhenCombined) {
   replica.run(op(OpCode::set, "a", "\x0f\xf0\xff"));
   replica.run(op(OpCode::set, "b", "\x3c"));
   EXPECT_EQ(combine({"a", "b"}, 0), "3");
@@ -223,7 +223,7 @@ TEST_F(Bits, WhatWouldOverflowMakesTheStringAllTheSame) {
   EXPECT_EQ(replica.run(op(OpCode::write_fields, "f", "\x01")), "!bad_arguments");
 }
 
-TEST_F(Bits, AnErrorIsToldWhereTheKeyWouldHaveBeenLookedAt) {
+TEST_F(Bits, AnErrorIsReportedWhereTheKeyWouldHaveBeenRead) {
   Operation refuse = op(OpCode::refuse, "s", "ERR why");
   refuse.number = -1;
   EXPECT_EQ(replica.read(refuse), "-1");

@@ -235,7 +235,7 @@ TEST_F(Collections, RenamingMovesNoElement) {
   EXPECT_EQ(set(OpCode::element_count, "s"), std::to_string(kLarge));
 }
 
-TEST_F(Collections, ACopyIsOnesOwn) {
+TEST_F(Collections, ACopyIsIndependentOfItsSource) {
   constexpr model::KeyspaceId kOther{2};
   set(OpCode::element_put, "s", numbers(1, 3 * kLarge));
   EXPECT_EQ(copy("s", "t"), "1");

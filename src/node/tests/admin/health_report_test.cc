@@ -68,7 +68,7 @@ class KeyspaceShow : public LeaderlessWorldTest {
   }
 };
 
-TEST_F(KeyspaceShow, SaysThatStandInsMayAnswerARead) {
+TEST_F(KeyspaceShow, SaysThatFallbackReplicasMayAnswerARead) {
   begin(3);
   EXPECT_THAT(shown(0), HasSubstr("answered the read"));
 }
@@ -92,7 +92,7 @@ TEST_F(KeyspaceShow, AnswersIsWhatTheNodeThatWasAskedSees) {
   EXPECT_THAT(shown(leading), Not(HasSubstr(R"("answers":false)")));
 }
 
-TEST_F(KeyspaceShow, ReportsTheOutageWhenAProtectedPrimaryIsCutOffFromItsBackup) {
+TEST_F(KeyspaceShow, ReportsTheOutageWhenAProtectedPrimaryIsPartitionedFromItsBackup) {
   const std::string text = shown_with_link_cut("protection");
   EXPECT_THAT(text, HasSubstr("no service"));
   EXPECT_THAT(text, Not(HasSubstr("is behind")));

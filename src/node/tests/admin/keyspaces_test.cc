@@ -13,7 +13,7 @@ namespace ostraka::node::testing {
 namespace {
 
 // Entries of a newer version may appear in a shard's log only after the entry that raises it.
-TEST_F(KeyspacesTest, PiecesFollowTheVersionOfTheCluster) {
+TEST_F(KeyspacesTest, ShardsFollowTheClusterVersion) {
   const auto all_are_at = [this](model::ClusterVersion version, std::size_t replicas) {
     for (std::size_t i = 0; i < 3; ++i) {
       for (const model::ShardId shard : pieces(i)) {
@@ -116,7 +116,7 @@ TEST_F(KeyspacesTest, ARestartFindsItsShardsAgain) {
   expect_filled(1, 18, 20);
 }
 
-TEST_F(KeyspacesTest, ANodeThatEntersTakesItsShareAndALostOneIsMadeGood) {
+TEST_F(KeyspacesTest, AJoiningNodeTakesItsShareAndALostNodeIsReReplicated) {
   start_cluster();
   create(std::string(kSessions) + R"(,"shards":12)");
   fill(18, 40);

@@ -126,7 +126,7 @@ TEST_F(LeaderlessFaults, OneFullDiskDoesNotFailWritesThroughOtherNodes) {
   }
 }
 
-TEST_F(LeaderlessFaults, AStandInReplacesTheOnlyOwnerWhenItsDiskIsFull) {
+TEST_F(LeaderlessFaults, AFallbackReplicaReplacesTheOnlyOwnerWhenItsDiskIsFull) {
   begin(4, R"(,"replicas":1)");
   fill_disk(3);
   EXPECT_THAT(pipeline(0, numbered("SET", 0, 30, " v")), Each("OK"));

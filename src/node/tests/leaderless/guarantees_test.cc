@@ -62,7 +62,7 @@ TEST_F(LeaderlessGuarantees, ASessionWaitsForNoFewerReplicasThanItsKeyspace) {
   EXPECT_THAT(last_of(0, "GET a"), HasSubstr("copies 2"));
 }
 
-TEST_F(LeaderlessGuarantees, NobodyStandsInForASessionAndOthersAreToldWhenSomebodyHas) {
+TEST_F(LeaderlessGuarantees, ASessionUsesNoFallbackReplicaAndOtherClientsAreNotifiedOfOne) {
   begin(4, R"(,"replicas":2,"read_quorum":1,"write_quorum":1)");
   isolate(3);
   wait(Duration::seconds(3));
@@ -99,7 +99,7 @@ TEST_F(LeaderlessGuarantees, WhatASessionHasSeenExpireIsNotBackWhereTheClockIsBe
   EXPECT_THAT(pipeline(1, {"GET a", "GET b", "GET c"}), ElementsAre("", "", "1"));
 }
 
-TEST_F(LeaderlessGuarantees, AWriteThatChangesNothingTellsASessionOnlyWhatIsOnDisk) {
+TEST_F(LeaderlessGuarantees, AWriteThatChangesNothingShowsASessionOnlyWhatIsOnDisk) {
   for (const auto& machine : machines_) {
     machine->job_latency = [this](unsigned) { return sync_time_; };
   }

@@ -96,7 +96,7 @@ TEST_F(Leaderless, WhatWasAcknowledgedIsServedAfterALossOfPowerWithoutALeader) {
               ElementsAre(StartsWith("-NOQUORUM"), "v"));
 }
 
-TEST_F(Leaderless, StandInsKeepHintsUntilTheOwnersAreBack) {
+TEST_F(Leaderless, FallbackReplicasKeepHintsUntilTheOwnersAreBack) {
   begin(5);
   for (const char* small : {"n4", "n5"}) {
     for (const char* large : {"n1", "n2", "n3"}) {
@@ -139,7 +139,7 @@ TEST_F(Leaderless, RepairFetchesWhatDiffersAndNextToNothingBesides) {
   EXPECT_LE(after.repair_bytes - level.repair_bytes, 100 * value.size() * 5);
 }
 
-TEST_F(Leaderless, LargeValuesAreRepairedInPieces) {
+TEST_F(Leaderless, LargeValuesAreRepairedInChunks) {
   begin(3);
   isolate(2);
   wait(Duration::seconds(7));

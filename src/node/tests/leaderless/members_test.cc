@@ -54,7 +54,7 @@ TEST_F(LeaderlessMembers, SoleReplicasMoveToAJoiningNodeAndLeaveADrainedNode) {
   count_on();
 }
 
-TEST_F(LeaderlessMembers, ANodeThatIsGivenUpIsMadeGoodAndBringsItsOwnWritesBack) {
+TEST_F(LeaderlessMembers, ANodeDeclaredDeadIsReReplicatedAndBringsItsOwnWritesBack) {
   begin(4);
   ASSERT_THAT(pipeline(0, numbered("INCR", 0, 50)), Each("1"));
   ASSERT_TRUE(converges());

@@ -148,7 +148,7 @@ TEST_F(NodeTest, AClusterBeginsWhenAllItsFirstMembersAreThere) {
   EXPECT_EQ(incarnations_known(*leader()), 3U);
 }
 
-TEST_F(NodeTest, AMemberThatIsLateCopiesTheFirstConfigurationFromWhoHasIt) {
+TEST_F(NodeTest, ALateMemberCopiesTheFirstConfigurationFromANodeThatHasIt) {
   start(0);
   start(1);
   start(2);
@@ -208,7 +208,7 @@ TEST_F(NodeTest, ANewNodeJoinsAsALearnerAndGetsTheData) {
   EXPECT_EQ(value_of(3, "k"), 7) << "restarts from its own directory";
 }
 
-TEST_F(NodeTest, JoiningIsGivenUpWithTheReasonWhenNobodyAnswers) {
+TEST_F(NodeTest, JoiningFailsWithTheReasonWhenNoNodeAnswers) {
   Options options;
   options.join = "n1:7";
   start(3, std::move(options));

@@ -144,7 +144,7 @@ TEST_F(NodeTest, AJoiningNodeDoesNotRefuseACommandThatTheClusterVersionAllows) {
   EXPECT_FALSE(client.answer.contains("-ERR"));
 }
 
-TEST_F(NodeTest, ARemovedMemberThatJoinsWithItsOldDirectoryIsToldOnceAndEnds) {
+TEST_F(NodeTest, ARemovedMemberThatJoinsWithItsOldDirectoryIsNotifiedOnceAndExits) {
   for (const bool wiped : {true, false}) {
     machines_.clear();
     for (const char* name : {"n1", "n2", "n3", "n4"}) {

@@ -77,7 +77,7 @@ TEST_F(RemovedNode, LearnsOfItsRemovalWhenAPartitionHeals) {
 }
 
 // It may have been removed without knowing, and could then never hand off a hint.
-TEST_F(RemovedNode, ADrainedNodeIsNoStandInForItsOwnClients) {
+TEST_F(RemovedNode, ADrainedNodeIsNoFallbackReplicaForItsOwnClients) {
   begin(4, kOneReplica);
   drain("n4");
   EXPECT_THAT(pipeline(3, numbered("SET", 0, 10, " v")), Each("OK"));

@@ -39,7 +39,7 @@ class StaleKnowledge : public LeaderlessWorldTest {
 };
 
 // A permanent rejection would let the SET write to the previous database.
-TEST_F(StaleKnowledge, ANodeThatIsCutOffDoesNotDenyThatADatabaseExists) {
+TEST_F(StaleKnowledge, APartitionedNodeDoesNotDenyThatADatabaseExists) {
   begin(3);
   const std::size_t client = connect(2);
   ASSERT_THAT(say(client, "SELECT 40"), HasSubstr("out of range"));

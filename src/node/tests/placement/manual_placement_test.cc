@@ -230,7 +230,7 @@ TEST_F(ManualPlacementTest, AMoveThatFailsPinsNothing) {
   EXPECT_FALSE(is_pinned());
 }
 
-TEST_F(ManualPlacementTest, WhatWouldHarmOrMakesNoSenseIsRefusedInWords) {
+TEST_F(ManualPlacementTest, HarmfulOrSenselessRequestsAreRefusedWithAnExplanation) {
   start_four();
   EXPECT_TRUE(says(post(0, "shard/move", R"({"shard":9,"from":"n1","to":"n4"})"), "no shard 9"));
   EXPECT_TRUE(says(post(0, "shard/move", R"({"shard":2,"from":"n1","to":"n9"})"), "'n9'"));

@@ -255,7 +255,7 @@ TEST_F(MergeTest, AChildThatIsDeletedBeforeItWasOpenIsFetchedAnew) {
 
 // A snapshot discards state that has not reached the storage engine. If only that state recorded
 // that the right shard has no keys, deleting the right shard would erase them.
-TEST_F(MergeTest, ASnapshotRightBehindItLeavesTheKeysWithTheLeftOne) {
+TEST_F(MergeTest, ASnapshotRightAfterAMergeLeavesTheKeysWithTheLeftShard) {
   keeps_log_ = false;
   begin_with_two();
   order("shard/merge", R"({"shard":2})");
@@ -371,7 +371,7 @@ TEST_F(MergeTest, NothingIsLeftOfAMergeWhenANodeThatWasAwayIsBack) {
 
 // After a cluster-wide power loss, the child's initial state is rebuilt from the parent's log
 // alone.
-TEST_F(MergeTest, WhatIsSplitOffBehindAMergeBeginsWhenACheckpointHasThat) {
+TEST_F(MergeTest, AShardSplitOffAfterAMergeStartsOnceACheckpointHasTheMerge) {
   begin_with_two();
   order("shard/merge", R"({"shard":2})");
   std::array<std::uint64_t, 3> checkpoints{};

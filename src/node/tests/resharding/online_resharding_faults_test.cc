@@ -25,7 +25,7 @@ using ::testing::StartsWith;
 using OverdueTransaction = PrepareWorldTest;
 using BackupOfAShardedDatabase = PrepareWorldTest;
 
-TEST_F(BackupOfAShardedDatabase, IsToldThatItsKeyspaceIsGoneAndNotToTryAgain) {
+TEST_F(BackupOfAShardedDatabase, LearnsThatItsKeyspaceIsGoneAndMustNotRetry) {
   ASSERT_TRUE(order_move("range"));
   ASSERT_TRUE(await_end_of_move());
   const std::string part = std::to_string(map().database(0)->id.value());

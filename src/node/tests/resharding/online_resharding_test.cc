@@ -68,7 +68,7 @@ TEST_F(Resharding, WhoWaitsGoesOnWaitingInTheNewPlace) {
   }
 }
 
-TEST_F(Resharding, WatchAndOpenTransactionsFailAndMultiWorks) {
+TEST_F(Resharding, WatchAndInteractiveTransactionsFailAndMultiWorks) {
   for (const char* partition : {"range", "whole"}) {
     pipeline(0, {"WATCH w", "MULTI", "SET w 1"});
     pipeline(1, {"MULTI", "SET a 1", "SET z 1"});
@@ -147,7 +147,7 @@ TEST_F(Resharding, CommandsThatAreTooLateForTheOldPlaceGoToTheNewOne) {
 }
 
 // Like the steps of a retrying transaction, which no gateway holds back.
-TEST_F(Resharding, WhatIsOnItsWayToTheShardsThatGoIsStillTurnedAway) {
+TEST_F(Resharding, RequestsInFlightToRetiredShardsAreStillRejected) {
   move("range");
   Machine& machine = *machines_[(*leader() + 1) % 3];
   const model::KeyspaceId cut = machine.node->router()->database(0)->keyspace;
@@ -188,7 +188,7 @@ TEST_F(Resharding, ANodeThatWasAwayServesFromTheNewPlace) {
   EXPECT_THAT(pipeline(connect(away), {"INCR a", "DBSIZE"}), ElementsAre("2", "1"));
 }
 
-TEST_F(Resharding, AnOrderIsTakenBackWhileItCopies) {
+TEST_F(Resharding, ReshardingIsCancelledWhileItCopiesData) {
   for (int i = 0; i < 8; ++i) {
     say(0, "SETRANGE k" + std::to_string(i) + " 600000 x");
   }

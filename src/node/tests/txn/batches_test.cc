@@ -65,7 +65,7 @@ TEST_F(CommitBatcher, EachHasItsOwnAnswersInOneOrder) {
   EXPECT_EQ(replies[3], "0");
 }
 
-TEST_F(CommitBatcher, AGuardThatFailsStopsNobodyElse) {
+TEST_F(CommitBatcher, AFailedReadSetCheckStopsNoOtherTransaction) {
   say(0, "SET b 1");
   EXPECT_THAT(at_once({{"MSET a1 1 b1 1"}, {"MSETNX a 2 b 2"}, {"MSET a2 1 b2 1"}}),
               ElementsAre("OK", "0", "OK"));

@@ -66,7 +66,7 @@ TEST_F(InteractiveTransactions, ReadsCountOnlyAtTheCommit) {
               ElementsAre("OK", "2", "2", "OK"));
 }
 
-TEST_F(InteractiveTransactions, NothingBehindAConflictIsDone) {
+TEST_F(InteractiveTransactions, NothingAfterAConflictIsExecuted) {
   pipeline(0, {kBegin, "GET a"});
   say(1, "SET a 1");
   EXPECT_THAT(pipeline(0, {"SELECT 0", "SELECT 17", "GET a", "SET b 1", "PING", kCommit, "GET b"}),
@@ -118,7 +118,7 @@ TEST_F(InteractiveTransactions, WhatIsRefusedFailsIt) {
               ElementsAre("OK", HasSubstr("not allowed"), StartsWith("-EXECABORT"), "PONG"));
 }
 
-TEST_F(InteractiveTransactions, NothingBehindARefusedBeginIsDone) {
+TEST_F(InteractiveTransactions, NothingAfterARefusedBeginIsExecuted) {
   const auto expect_refused = [this](std::size_t client, const std::string& line, const char* why) {
     EXPECT_THAT(pipeline(client, {line, "SET a 1", kRollback, "PING"}),
                 ElementsAre(HasSubstr(why), has_failed("ERR"), "OK", "PONG"));

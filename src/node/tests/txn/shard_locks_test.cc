@@ -43,7 +43,7 @@ TEST_F(ShardLockTransactions, PlainScansLockNoShard) {
   EXPECT_EQ(router_status().counters.transactions, 0U);
 }
 
-TEST_F(ShardLockTransactions, AFlushStandsBetweenTheWritesBeforeAndBehindIt) {
+TEST_F(ShardLockTransactions, AFlushIsOrderedBetweenEarlierAndLaterWrites) {
   pipeline(0, {"MSET a1 1 b1 1 c1 1 d1 1", "SELECT 0", "SET home 1", "SELECT 17"});
   EXPECT_EQ(exec(0, {"INCR a1", "SET b2 1", "FLUSHDB", "EXISTS a1 b1 b2", "INCR c1", "SET d2 2",
                      "KEYS *"}),
@@ -118,7 +118,7 @@ constexpr const char* kCountMetaShard =
     R"lua(local all, n = redis.call('keys', 'h*'), redis.call('dbsize') )lua"
     R"lua(redis.call('select', 17) redis.call('mset', 'a', #all, 'd', n) return all" 1 a)lua";
 
-TEST_F(ShardLockTransactions, ACrossShardScriptScansAWholeDatabase) {
+TEST_F(ShardLockTransactions, ACrossShardScriptScansAnEntireDatabase) {
   pipeline(0, {"SELECT 0", "MSET h1 1 h2 1 other 1", "SELECT 17"});
   for (int i = 0; i < 2; ++i) {
     EXPECT_EQ(say(0, kCountMetaShard), "h1 h2");

@@ -53,7 +53,7 @@ TEST_F(BitCommands, OneBit) {
         {"GETBIT s 1", kWrongType}});
 }
 
-TEST_F(BitCommands, CountsAndPlaces) {
+TEST_F(BitCommands, CountsAndPositions) {
   play({{"BITCOUNT a x", ":0\r\n"},  // no key, so the arguments are not checked
         {"BITPOS a 1 x", ":-1\r\n"},
         {"BITPOS a 0 1 2 x", ":0\r\n"},

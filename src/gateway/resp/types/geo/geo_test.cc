@@ -37,7 +37,7 @@ class GeoCommands : public ::testing::Test {
   std::unique_ptr<Client> client = world.connect();
 };
 
-TEST_F(GeoCommands, PlacesAreScores) {
+TEST_F(GeoCommands, CoordinatesAreStoredAsScores) {
   play({{"GEOADD s CH 13.361389 38.115556 Palermo 13.583333 37.316667 Agrigento", ":1\r\n"},
         {"ZSCORE s Palermo", "$16\r\n3479099956230698\r\n"},
         {"GEODIST s Palermo Catania", "$11\r\n166274.1516\r\n"},

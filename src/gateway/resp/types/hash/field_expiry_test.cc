@@ -32,7 +32,7 @@ class ExpiringFields : public ::testing::Test {
   std::unique_ptr<testing::Client> client = world.connect();
 };
 
-TEST_F(ExpiringFields, TimesAreGivenAndToldInFourWays) {
+TEST_F(ExpiringFields, TimesAreSetAndReturnedInFourWays) {
   EXPECT_EQ(ask("HEXPIRE h 10 FIELDS 2 a x"), integers({1, -2}));
   EXPECT_EQ(ask("HPEXPIRE h 1001 NX FIELDS 2 a b"), integers({0, 1}));
   EXPECT_EQ(ask("HTTL h FIELDS 4 a b c x"), integers({10, 2, -1, -2}));

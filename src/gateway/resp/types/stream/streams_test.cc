@@ -90,7 +90,7 @@ TEST_F(Streams, OneEntryServesOneConsumerOfAGroup) {
   EXPECT_EQ(third_->command("XACK s g 1 2"), ":2\r\n");
 }
 
-TEST_F(Streams, WhoWaitsInVainIsTold) {
+TEST_F(Streams, AClientThatBlocksInVainIsNotified) {
   client_->command("XGROUP CREATE s g $ MKSTREAM");
   block(*client_, "XREADGROUP GROUP g a BLOCK 0 STREAMS s >");
   block(*other_, "XREAD BLOCK 0 STREAMS s 0");
@@ -109,7 +109,7 @@ TEST_F(Streams, WhoWaitsInVainIsTold) {
   EXPECT_EQ(world_.router.waiters(), 0U);
 }
 
-TEST_F(Streams, WhoWaitsInADatabaseThatIsEmptiedIsTold) {
+TEST_F(Streams, AClientBlockedInAFlushedDatabaseIsNotified) {
   for (const char* emptying : {"FLUSHDB", "FLUSHALL", "SWAPDB 0 1"}) {
     client_->command("XGROUP CREATE s g $ MKSTREAM");
     block(*client_, "XREADGROUP GROUP g a BLOCK 0 STREAMS s >");
